@@ -10,7 +10,7 @@ use crate::support::broker::Broker;
 use crate::support::variable;
 use crate::support::world::{World, verdict};
 
-/// Brokers that no other test uses, thrown away at the end.
+/// Brokers that no other test uses. They are removed on drop.
 struct OwnBrokers;
 
 impl OwnBrokers {
@@ -24,7 +24,7 @@ impl OwnBrokers {
             let output = Command::new(variable("REDRIVE_DEV"))
                 .args(&arguments)
                 .env("REDRIVE_DEV_NAME", Self::name())
-                // It shall start some of its own.
+                // Without these variables, `hack/dev` starts its own brokers.
                 .env_remove("REDRIVE_BROKER_43_URI")
                 .env_remove("REDRIVE_BROKER_43_AMQP_URI")
                 .env_remove("REDRIVE_BROKER_40_URI")
@@ -63,8 +63,8 @@ impl Drop for OwnBrokers {
     }
 }
 
-/// API-25: a drained node closes its listeners, that of the management API too. The edit waits, as
-/// for any broker that can't be reached, and is carried out once the node is back in service.
+/// API-25: a drained node closes its listeners, including that of the management API. The edit waits, as for any
+/// unreachable broker, and is applied once the node is back in service.
 #[rstest]
 #[tokio::test]
 async fn an_edit_waits_while_the_broker_is_drained(#[values("43", "40")] version: &str) {

@@ -1,6 +1,6 @@
-//! What stops parts of the cluster, or changes something for all of it, so that nothing else may use it meanwhile.
+//! Tests that stop parts of the cluster or make cluster-wide changes, so nothing else may use the cluster meanwhile.
 //!
-//! `hack/dev up` must have started all of it; then `eval "$(hack/dev env)"`.
+//! Start the whole cluster with `hack/dev up`, then run `eval "$(hack/dev env)"`.
 
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 

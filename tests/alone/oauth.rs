@@ -12,7 +12,7 @@ use crate::support::world::{World, message};
 
 const KEY: &str = r#"#{<<"kty">> => <<"oct">>, <<"alg">> => <<"HS256">>, <<"k">> => <<"cmVkcml2ZS10ZXN0cy1zaWduLXRoZWlyLXRva2Vucy1zbw">>}"#;
 
-/// Restores passwords when it is dropped.
+/// Switches the broker to tokens only, and restores password authentication on drop.
 struct OnlyTokens(&'static str);
 
 impl OnlyTokens {
@@ -39,7 +39,7 @@ impl OnlyTokens {
         String::from_utf8(output.stdout).unwrap()
     }
 
-    /// Stores a token that is valid for so many seconds.
+    /// Writes a token that is valid for `seconds` to the Secret.
     async fn issue(&self, world: &World, seconds: u64) {
         let expiry = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() + seconds;
         let token = self.eval(&format!(

@@ -1,5 +1,5 @@
-//! What people write into Secrets and annotations by mistake: each is told in a sentence that says
-//! what to write instead, and everything goes on once it is.
+//! Mistakes in Secrets and annotations. The status names each mistake and its fix, and the pipeline recovers after the
+//! correction.
 
 use serde_json::{Value, json};
 
@@ -7,7 +7,7 @@ use crate::deletion::deletion;
 use crate::support::clusters::CLUSTER;
 use crate::support::world::{World, condition, describe, message};
 
-/// Waits until the pipeline says so, for this reason.
+/// Waits until Ready has this reason and a message that contains `text`.
 async fn told(world: &World, reason: &str, text: &str) {
     world
         .until("orders", &format!("{reason}: {text}"), |pipeline| {
@@ -17,7 +17,7 @@ async fn told(world: &World, reason: &str, text: &str) {
 }
 
 #[tokio::test]
-async fn a_secret_that_can_not_be_used_is_told_key_by_key() {
+async fn invalid_secret_is_reported_with_the_key() {
     let mut world = World::new("badsecret").await;
     let right = world.secret();
     world.start();
@@ -49,7 +49,7 @@ async fn a_secret_that_can_not_be_used_is_told_key_by_key() {
 }
 
 #[tokio::test]
-async fn annotations_of_a_cluster_that_can_not_be_read_are_named() {
+async fn invalid_cluster_annotation_is_reported() {
     let mut world = World::new("badcluster").await;
     let owner = world.owner().await;
     let right = json!({
@@ -95,7 +95,7 @@ async fn annotations_of_a_cluster_that_can_not_be_read_are_named() {
 }
 
 #[tokio::test]
-async fn a_cluster_without_its_pieces_is_told_piece_by_piece() {
+async fn incomplete_cluster_is_reported_with_the_missing_part() {
     let mut world = World::new("pieces").await;
     let owner = world.owner_here().await;
     owner.create(CLUSTER, &world.broker, world.addresses()).await;
@@ -110,7 +110,7 @@ async fn a_cluster_without_its_pieces_is_told_piece_by_piece() {
     owner.write_secret("half", json!({"username": "u"})).await;
     owner.set_status(CLUSTER, json!({"binding": {"name": "half"}})).await;
     told(&world, "SecretNotFound", "password is missing").await;
-    // An authority that is none.
+    // An invalid CA certificate.
     owner.write_secret("authority", json!({"ca.crt": "not PEM"})).await;
     owner.set_status(CLUSTER, json!({"binding": {"name": "rmq-default-user"}})).await;
     let tls = json!({"spec": {"tls": {"secretName": "certificate", "caSecretName": "authority"}}});
@@ -126,7 +126,7 @@ async fn a_cluster_without_its_pieces_is_told_piece_by_piece() {
 }
 
 #[tokio::test]
-async fn a_release_that_is_written_otherwise_is_told() {
+async fn invalid_release_annotation_is_reported() {
     let mut world = World::new("release").await;
     world.start();
     world.create_ready("orders", deletion("DeleteIfEmpty")).await;

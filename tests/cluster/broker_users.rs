@@ -1,5 +1,4 @@
-//! Broker users made by `examples/broker-users.sh`: they are enough for all that Redrive does, and
-//! for little else.
+//! Broker users created by `examples/broker-users.sh` have the permissions that Redrive needs, and few others.
 
 use std::collections::BTreeMap;
 use std::process::{Command, Output};
@@ -45,7 +44,7 @@ async fn assert_script_succeeds(version: &str, arguments: &[&str]) {
     assert!(!String::from_utf8_lossy(&said).contains(PASSWORD), "the password is not repeated");
 }
 
-/// A request as one of the users.
+/// Sends a management API request as this user.
 async fn as_user(world: &World, user: &str, method: Method, path: &str, body: Value) -> StatusCode {
     let url = format!("http://{}/api/{path}", world.broker.address);
     let request = reqwest::Client::new().request(method, url).basic_auth(user, Some(PASSWORD));
@@ -94,7 +93,7 @@ async fn check_enough(version: &str) {
     let application = json!({"retry": {"mode": "Application"}, "deletionPolicy": "Delete"});
     world.create_ready("client", application).await;
 
-    // Repairs, and changes, which prove queues empty.
+    // A repair, and an edit that must prove a queue empty.
     world.broker.delete(&["queues", &world.vhost, "orders.queue.retry.1.s0"]).await;
     world.until_event("orders", "orders.queue.retry.1.s0").await;
     world.ready("orders").await;
@@ -106,7 +105,7 @@ async fn check_enough(version: &str) {
         .await;
     world.ready("orders").await;
 
-    // Replays, by the other user.
+    // A replay, which uses the replay user.
     world.broker.fill(&world.vhost, DLQ, 12).await;
     world.replay("all", json!({})).await;
     world.until_phase("all", "Completed").await;
@@ -133,17 +132,17 @@ async fn leave(world: World, users: &[&str]) {
 }
 
 #[tokio::test]
-async fn the_users_of_the_script_are_enough() {
+async fn script_users_have_enough_permissions() {
     check_enough("43").await;
 }
 
 #[tokio::test]
-async fn the_users_of_the_script_are_enough_on_4_0() {
+async fn script_users_have_enough_permissions_on_4_0() {
     check_enough("40").await;
 }
 
 #[tokio::test]
-async fn one_user_may_do_both() {
+async fn one_user_can_serve_both_operator_and_replays() {
     let mut world = World::for_replays("both").await;
     let user = format!("{}-both", world.vhost);
     let arguments = ["--vhost", &world.vhost, "--prefix", "orders.", "--replays", "operator", &user];
@@ -181,9 +180,9 @@ async fn a_target_outside_the_prefix_is_guarded_without_a_permission_on_it() {
     leave(world, &[&replayer]).await;
 }
 
-/// Rights that name the queue alone were enough before messages kept their routing key.
+/// These permissions were enough before replays preserved routing keys.
 #[tokio::test]
-async fn replays_without_the_right_to_their_exchange_say_what_they_replace() {
+async fn replay_without_write_permission_on_its_exchange_reports_replaced_routing_keys() {
     let mut world = World::for_replays("nokeys").await;
     let replayer = format!("{}-replay", world.vhost);
     make_user("43", &["--vhost", &world.vhost, "--prefix", "orders.", "replay", &replayer]).await;
@@ -201,9 +200,9 @@ async fn replays_without_the_right_to_their_exchange_say_what_they_replace() {
     leave(world, &[&replayer]).await;
 }
 
-/// What the flag is for: the broker asks whoever declares such a queue for the right to write there.
+/// RabbitMQ requires write permission on a queue's dead-letter exchange to declare the queue.
 #[tokio::test]
-async fn mode_application_takes_a_right_of_its_own() {
+async fn application_mode_needs_the_scripts_application_flag() {
     let mut world = World::new("noapp").await;
     let user = format!("{}-noapp", world.vhost);
     make_user("43", &["--vhost", &world.vhost, "--prefix", "client.", "operator", &user]).await;
@@ -243,7 +242,7 @@ async fn check_no_more(version: &str) {
     assert_eq!(as_user(&world, &operator, Method::PUT, &mine, queue.clone()).await, StatusCode::CREATED);
     let declared = as_user(&world, &replayer, Method::DELETE, &mine, queue).await;
     assert!(!declared.is_success(), "replays delete nothing: {declared}");
-    // Another vhost is out of sight.
+    // Neither user can list another vhost's queues.
     let other = format!("{vhost}-other");
     world.broker.create_vhost(&other).await;
     for user in [&operator, &replayer] {
@@ -255,17 +254,17 @@ async fn check_no_more(version: &str) {
 }
 
 #[tokio::test]
-async fn the_users_of_the_script_reach_nothing_else() {
+async fn script_users_cannot_access_other_queues_or_vhosts() {
     check_no_more("43").await;
 }
 
 #[tokio::test]
-async fn the_users_of_the_script_reach_nothing_else_on_4_0() {
+async fn script_users_cannot_access_other_queues_or_vhosts_on_4_0() {
     check_no_more("40").await;
 }
 
 #[tokio::test]
-async fn the_script_run_again_sets_everything_again() {
+async fn second_script_run_replaces_tags_and_permissions() {
     let world = World::new("again").await;
     let user = format!("{}-again", world.vhost);
     let vhost = ["--vhost", &world.vhost];
@@ -322,7 +321,7 @@ async fn the_management_api_creates_the_same_user_as_rabbitmqctl() {
 }
 
 #[tokio::test]
-async fn the_script_says_what_is_missing() {
+async fn script_reports_invalid_arguments() {
     let cases: [(&[&str], Option<&str>, &str); 7] = [
         (
             &["--broker", "", "operator", "u"],

@@ -19,7 +19,7 @@ use crate::support::{eventually, kubectl};
 /// Appears only in error texts.
 const PERSONAL: &str = "@example.com";
 
-/// Two of three have an invalid address and belong to one tenant.
+/// Two of three messages fail with a missing address and belong to one tenant.
 fn failure(number: usize) -> BasicProperties {
     let (error_type, error, tenant) = match number % 3 {
         0 => ("Timeout", format!("no answer from 10.0.0.{number}:5432 after {number}00 ms"), "b"),
@@ -60,7 +60,7 @@ async fn until_survey(world: &World, is_wanted: impl Fn(&DeadLetterSurvey) -> bo
 }
 
 #[tokio::test]
-async fn a_cause_is_surveyed_shown_and_replayed_and_its_text_is_stored_nowhere() {
+async fn cause_is_surveyed_and_replayed_without_storing_its_error_text() {
     let policy = json!({"auditHeaders": ["tenant", "x-error-message"]});
     let world = world("causes", json!({"replayPolicy": policy})).await;
     Wire::open(&world).await.publish("", DLQ, (0..9).map(failure).collect()).await;
@@ -108,7 +108,7 @@ async fn a_cause_is_surveyed_shown_and_replayed_and_its_text_is_stored_nowhere()
 }
 
 #[tokio::test]
-async fn a_queue_is_read_once_for_each_change_and_not_again_after_a_restart() {
+async fn survey_does_not_read_an_unchanged_dlq_again_after_a_restart() {
     let mut world = world("survey-once", json!({})).await;
     let wire = Wire::open(&world).await;
     wire.publish("", DLQ, vec![failure(0)]).await;
@@ -125,7 +125,7 @@ async fn a_queue_is_read_once_for_each_change_and_not_again_after_a_restart() {
 }
 
 #[tokio::test]
-async fn the_status_reports_why_a_queue_is_not_read() {
+async fn status_reports_why_a_dlq_is_not_surveyed() {
     let world = world("survey-limits", json!({"deadLetter": {"queueType": "classic"}})).await;
     let wire = Wire::open(&world).await;
     let consumer = wire.keep(DLQ).await;
@@ -207,7 +207,7 @@ async fn a_survey_yields_to_a_replay_and_keeps_the_order() {
 }
 
 #[tokio::test]
-async fn an_export_follows_the_rules_of_the_pipeline_and_leaves_all_messages() {
+async fn export_follows_the_replay_policy_and_leaves_all_messages() {
     let world = world("export", json!({"deadLetter": {"survey": false}})).await;
     Wire::open(&world).await.publish("", DLQ, (0..4).map(failure).collect()).await;
     let export = async |flags: &[&str]| {

@@ -18,7 +18,7 @@ use crate::support::world::{SECRET, World, condition};
 async fn check(world: &World) -> (i32, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
     command.args(["check", "orders", "--namespace", &world.namespace]);
-    // The proxy of this test goes on meanwhile.
+    // The test's proxy must keep running meanwhile.
     let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
     assert_eq!(String::from_utf8(output.stderr).unwrap(), "");
     (output.status.code().unwrap(), String::from_utf8(output.stdout).unwrap())
@@ -34,13 +34,13 @@ async fn consume(world: &World, no_ack: bool, prefetch: u16) -> Connection {
     channel.basic_qos(prefetch, BasicQosOptions::default()).await.unwrap();
     let options = BasicConsumeOptions { no_ack, ..BasicConsumeOptions::default() };
     let consumer = channel.basic_consume(SOURCE.into(), "".into(), options, FieldTable::default());
-    // They live as long as the connection.
+    // The consumer and the channel must live as long as the connection.
     std::mem::forget((consumer.await.unwrap(), channel));
     connection
 }
 
 #[tokio::test]
-async fn each_consumer_is_judged_by_its_settings() {
+async fn check_reports_each_consumers_ack_mode_and_prefetch() {
     let mut world = World::new("check").await;
     world.start();
     world.create_ready("orders", json!({"source": {"ownership": "Shared"}})).await;
@@ -62,7 +62,7 @@ async fn each_consumer_is_judged_by_its_settings() {
     ];
     for (no_ack, prefetch, code, text) in expected {
         let connection = consume(&world, no_ack, prefetch).await;
-        // The broker tells of consumers up to 5 seconds late.
+        // The broker lists consumers up to 5 seconds late.
         eventually(text, async || {
             let (found, out) = check(&world).await;
             let is_right = out.starts_with("orders.queue: 1 consumer\n") && out.contains(text);
@@ -97,7 +97,7 @@ async fn a_pipeline_that_is_not_ready_fails_the_check() {
 }
 
 #[tokio::test]
-async fn a_consumer_that_ended_with_messages_is_named_instead_of_the_declaration() {
+async fn check_reports_a_consumer_that_disconnected_with_unacknowledged_messages() {
     let mut world = World::new("check-ended").await;
     world.start();
     world.create_ready("orders", json!({"source": {"ownership": "Shared"}})).await;
@@ -120,16 +120,16 @@ async fn a_consumer_that_ended_with_messages_is_named_instead_of_the_declaration
     world.leave().await;
 }
 
-/// Retries come back as redeliveries, and whoever rejects all that it gets holds as much at any time.
+/// Retries arrive as redeliveries, and this consumer always holds about the same number of messages.
 #[tokio::test]
-async fn a_consumer_that_rejects_everything_is_no_mistake() {
+async fn consumer_that_rejects_everything_is_not_reported_as_unhealthy() {
     let mut world = World::new("check-rejects").await;
     world.start();
     let retry = json!({"delays": ["500ms", "700ms", "2s"]});
     world.create_ready("orders", json!({"source": {"ownership": "Shared"}, "retry": retry})).await;
     let wire = Wire::open(&world).await;
     let failing = wire.fail(SOURCE).await;
-    // A mistake would be reported after a few polls.
+    // A false warning would appear within a few polls.
     let mut polls = 0;
     while polls < 45 || failing.rejected() < 1_000 {
         wire.publish("", SOURCE, numbered(0..100)).await;
@@ -156,7 +156,7 @@ async fn checked_parts(world: &World) -> Vec<(String, (String, String))> {
 }
 
 #[tokio::test]
-async fn the_check_of_an_installation_names_a_closed_amqp_port_and_the_key_that_cures_it() {
+async fn installation_check_names_a_closed_port_and_the_secret_key_to_fix() {
     let mut world = World::new("check-installation").await;
     world.start();
     world.create_ready("orders", json!({})).await;
@@ -187,7 +187,7 @@ async fn the_check_of_an_installation_names_a_closed_amqp_port_and_the_key_that_
 }
 
 #[tokio::test]
-async fn an_audit_stream_that_only_pods_reach_is_not_called_broken() {
+async fn audit_stream_unreachable_from_the_cli_is_reported_as_not_checked() {
     let world = World::new("check-audit").await;
     let labels = json!({"app.kubernetes.io/name": "redrive", "app.kubernetes.io/component": "controller"});
     let env = json!([{"name": "REDRIVE_AUDIT_VHOST", "value": world.vhost}, {"name": "REDRIVE_AUDIT_SECRET", "value": SECRET}]);
@@ -207,7 +207,7 @@ async fn an_audit_stream_that_only_pods_reach_is_not_called_broken() {
         secret.extend(change.map(|(key, value)| (key, value.to_owned())));
         world.write_secret(&secret).await;
         let parts = checked_parts(&world).await;
-        // Each operator of the cluster is followed by its stream.
+        // The output lists each operator's audit stream directly after that operator.
         let ours = parts
             .iter()
             .position(|(part, (_, text))| part == "operator" && text.starts_with(&world.namespace));

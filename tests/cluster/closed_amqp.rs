@@ -1,4 +1,4 @@
-//! A firewall lets the management API through and not AMQP.
+//! The management API is reachable, but the AMQP port is not.
 
 use std::time::Duration;
 

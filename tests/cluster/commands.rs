@@ -22,7 +22,7 @@ async fn redrive(arguments: &[&str]) -> String {
 }
 
 #[tokio::test]
-async fn a_pipeline_is_repaired_when_a_user_asks() {
+async fn reconcile_command_triggers_a_repair() {
     let mut world = World::new("reconcile").await;
     world.settings.poll_interval = Duration::from_secs(3_600);
     world.start();
@@ -40,7 +40,7 @@ async fn a_pipeline_is_repaired_when_a_user_asks() {
 }
 
 #[tokio::test]
-async fn the_version_is_printed_for_programs() {
+async fn version_is_printed_as_json() {
     let printed: Value = serde_json::from_str(&redrive(&["version", "-o", "json"]).await).unwrap();
     assert_eq!(printed["client"], env!("CARGO_PKG_VERSION"));
     assert!(printed["operators"].is_array() && printed["error"].is_null(), "{printed}");
@@ -61,7 +61,7 @@ async fn a_replay_of_a_missing_pipeline_is_not_created() {
 }
 
 #[tokio::test]
-async fn an_operator_in_a_terminal_replays_without_further_flags() {
+async fn operator_outside_a_pod_runs_replays_without_extra_flags() {
     let world = World::new("terminal").await;
     let _operator = Process::start(&world, &variable("KUBECONFIG"));
     world.create_ready("orders", json!({})).await;

@@ -1,4 +1,4 @@
-//! What a shell completes from the cluster.
+//! Shell completion of names from the cluster.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -11,7 +11,7 @@ use crate::support::world::World;
 use crate::support::{eventually, variable};
 
 #[tokio::test]
-async fn a_shell_completes_the_names_of_pipelines_in_the_namespace_that_is_typed() {
+async fn shell_completes_pipeline_names_in_the_typed_namespace() {
     let world = World::new("completion").await;
     for name in ["orders", "others", "billing"] {
         world.create(world.manifest(name, json!({}))).await;
@@ -50,7 +50,7 @@ async fn kubectl_completes_names_for_the_plugin() {
     world.leave().await;
 }
 
-/// Asks as the script of `redrive completion bash` does.
+/// Requests completions as the script of `redrive completion bash` does.
 async fn completed(typed: &[&str]) -> Vec<String> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
     command.args(["--", "redrive"]).args(typed).arg("o");

@@ -1,5 +1,5 @@
-//! Somebody else writes a pipeline between the operator's look and its write. That is no failure,
-//! and what was decided on the old state is not carried out.
+//! Another client updates a pipeline between the operator's read and its write. The conflict is not reported as a
+//! failure, and decisions based on the old state are not applied.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::support::eventually;
 use crate::support::proxy::{Action, Request};
 use crate::support::world::{World, describe, message, verdict};
 
-/// What the API server says of a write that comes too late.
+/// The API server's response to a write with a stale resourceVersion.
 const TOO_LATE: &str = r#"{"kind":"Status","apiVersion":"v1","metadata":{},"status":"Failure",
     "message":"Operation cannot be fulfilled on retrypipelines: the object has been modified","reason":"Conflict","code":409}"#;
 
@@ -25,7 +25,7 @@ async fn world(purpose: &str) -> World {
     world
 }
 
-/// Refuses the first write that this is about, and all that follows passes.
+/// Answers the first matching request with 409 Conflict and forwards all others.
 fn refuse_once(world: &World, mut is_it: impl FnMut(&Request) -> bool + Send + 'static) {
     let mut refused = false;
     world.proxy.rule(move |request| {
@@ -37,7 +37,7 @@ fn refuse_once(world: &World, mut is_it: impl FnMut(&Request) -> bool + Send + '
     });
 }
 
-/// How often the API server, or the proxy in its place, said that a write came too late.
+/// The number of 409 responses to API server writes, including injected ones.
 fn conflicts(world: &World) -> usize {
     world.proxy.writes().iter().filter(|write| write.to_kubernetes && write.answer == Some(409)).count()
 }
@@ -56,7 +56,7 @@ async fn assert_no_warning(world: &World) {
 }
 
 #[tokio::test]
-async fn a_status_that_comes_too_late_is_written_again_and_is_no_failure() {
+async fn status_write_is_retried_after_a_conflict_without_a_warning() {
     let mut world = world("late").await;
     world.start();
     world.create_ready("orders", json!({})).await;
@@ -64,7 +64,7 @@ async fn a_status_that_comes_too_late_is_written_again_and_is_no_failure() {
     let mut statuses = 0;
     world.proxy.rule(move |request| {
         statuses += usize::from(request.is_status_write());
-        // The record of what is intended, and what came of it.
+        // Fails the first attempt of both status writes: the intent and the result.
         if request.is_status_write() && statuses % 2 == 1 { too_late() } else { Action::Pass }
     });
     world.edit("orders", json!({"retry": {"delays": ["1s", "2s", "3s"]}})).await;
@@ -77,14 +77,14 @@ async fn a_status_that_comes_too_late_is_written_again_and_is_no_failure() {
 }
 
 #[tokio::test]
-async fn an_edit_that_comes_while_another_is_recorded_is_the_only_one_carried_out() {
+async fn edit_superseded_during_its_status_write_is_never_applied() {
     let mut world = world("overtaken").await;
-    // The status that a poll writes would be held in the place of the record.
+    // Otherwise the proxy could hold a poll's status write instead of the edit's.
     world.settings.poll_interval = Duration::from_secs(3_600);
     world.start();
     world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;
     world.proxy.forget();
-    // The record of the first edit waits until the second one is made, and comes too late then.
+    // The first edit's status write is held until the second edit, and then conflicts.
     refuse_once(&world, Request::is_status_write);
     world.proxy.hold_writes();
     world.edit("orders", json!({"retry": {"delays": ["3s"]}})).await;
@@ -112,15 +112,15 @@ async fn an_edit_that_comes_while_another_is_recorded_is_the_only_one_carried_ou
     world.leave().await;
 }
 
-/// The finalizer's write names the version that it is for, so that the API server itself refuses it.
+/// The finalizer patch includes the resourceVersion, so the API server itself refuses the stale write.
 #[tokio::test]
-async fn a_finalizer_for_an_older_version_is_set_on_the_newer_one() {
+async fn finalizer_is_added_after_a_conflict_and_keeps_other_finalizers() {
     let mut world = world("finalizer").await;
     world.proxy.hold_writes();
     world.start();
     world.create(world.manifest("orders", deletion("Delete"))).await;
     world.proxy.write_arrived().await;
-    // Somebody else's finalizer must not be lost either.
+    // Another controller's finalizer must be kept.
     world.patch("orders", json!({"metadata": {"finalizers": ["example.com/theirs"]}})).await;
     world.proxy.release();
     let pipeline = world.ready("orders").await;
@@ -132,7 +132,7 @@ async fn a_finalizer_for_an_older_version_is_set_on_the_newer_one() {
 }
 
 #[tokio::test]
-async fn a_resource_that_was_made_again_gets_nothing_of_its_predecessor() {
+async fn recreated_pipeline_ignores_the_pending_plan_of_its_predecessor() {
     let mut world = world("remade").await;
     world.proxy.hold_writes();
     world.start();
@@ -154,15 +154,14 @@ async fn a_resource_that_was_made_again_gets_nothing_of_its_predecessor() {
 }
 
 #[tokio::test]
-async fn a_deletion_that_meets_a_conflict_proves_again_before_it_deletes() {
+async fn deletion_proves_queues_empty_again_after_a_status_conflict() {
     let mut world = world("prove").await;
     world.start();
     world.create_ready("orders", deletion("DeleteIfEmpty")).await;
     world.proxy.forget();
     refuse_once(&world, |request| request.is_status_write() && request.body.contains("\"ProvingAgain\""));
     world.delete("orders").await;
-    // All was seen empty once more, and only the record of it fails: by the next try it is no
-    // longer true.
+    // The second proof succeeded and only its status write failed. By the retry, the DLQ is no longer empty.
     let vhost = world.vhost.clone();
     eventually("the last record is refused", async || match conflicts(&world) {
         0 => Err(describe(&world.get("orders").await)),
@@ -179,7 +178,7 @@ async fn a_deletion_that_meets_a_conflict_proves_again_before_it_deletes() {
 }
 
 #[tokio::test]
-async fn a_repair_that_could_not_be_reported_at_once_is_reported_later() {
+async fn repair_is_reported_after_a_status_conflict() {
     let mut world = world("news").await;
     world.start();
     world.create_ready("orders", json!({})).await;

@@ -82,7 +82,7 @@ async fn one_cause_of_an_incident_is_replayed_in_six_clicks_with_an_approval() {
 }
 
 #[tokio::test]
-async fn markup_stays_text_and_only_the_user_with_rights_changes_a_replay() {
+async fn console_escapes_markup_and_lets_only_authorized_users_change_a_replay() {
     let mut world = World::for_replays("console-markup").await;
     world.start();
     let owner = json!({"team": MARKUP, "contact": MARKUP, "runbook": "javascript:alert(1)"});
@@ -125,7 +125,7 @@ async fn paused_retries_show_on_the_overview_and_on_the_pipelines_page() {
 }
 
 #[tokio::test]
-async fn console_without_a_cluster_replays_and_discards_and_its_stop_loses_nothing() {
+async fn console_without_a_cluster_replays_discards_and_loses_nothing_on_sigint() {
     let mut world = World::with_dead_letters("console-direct", json!({}), 1).await;
     world.stop().await;
     for queue in ["mail", "bills", "dead"] {
@@ -161,7 +161,7 @@ async fn console_without_a_cluster_replays_and_discards_and_its_stop_loses_nothi
 }
 
 #[tokio::test]
-async fn every_cause_variant_and_body_trait_leads_to_its_messages() {
+async fn every_cause_variant_and_body_trait_links_to_its_messages() {
     let world = World::for_replays("console-causes").await;
     world.broker.put(&["queues", &world.vhost, "dead"], json!({"durable": true})).await;
     let (template, secret) = ("https://traces.example.com/{traceId}", world.secret());
@@ -190,7 +190,7 @@ async fn replay_of_a_search_leaves_messages_that_arrived_after_the_scan() {
 }
 
 #[tokio::test]
-async fn paused_replay_is_tested_on_request_and_a_discard_says_delete() {
+async fn console_tests_a_paused_replay_on_request_and_labels_a_discard_as_deletion() {
     let mut world = World::for_replays("console-operations").await;
     world.start();
     let policy = json!({"allowedTargets": ["WorkQueue", "Discard"]});

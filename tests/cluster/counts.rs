@@ -8,15 +8,15 @@ use crate::support::eventually;
 use crate::support::proxy::Action;
 use crate::support::world::{World, message};
 
-/// So far apart are the two looks that prove a queue empty.
+/// The interval between the two reads that prove a queue empty.
 const BETWEEN_LOOKS: Duration = Duration::from_secs(10);
 
-/// API-03: a look without counts is none that shows an empty queue, however often it is taken.
+/// API-03: a read without message counts never proves a queue empty, even if it is repeated.
 ///
-/// Measured on 4.0.5 and 4.3.6: with `management_agent.disable_metrics_collector` the listing that
-/// the operator asks for still has its counts, so that the answer without them is made here.
+/// Measured on 4.0.5 and 4.3.6: the operator's queue listing has counts even with
+/// `management_agent.disable_metrics_collector`, so the proxy supplies a response without them.
 #[tokio::test]
-async fn a_queue_that_is_not_counted_is_never_taken_for_empty() {
+async fn queue_without_message_counts_is_never_treated_as_empty() {
     let mut world = World::new("uncounted").await;
     world.start();
     let spec = json!({"deletionPolicy": "DeleteIfEmpty", "retry": {"delays": ["1s"]}});

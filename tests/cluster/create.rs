@@ -1,4 +1,4 @@
-//! What a new pipeline becomes, and that nothing is written twice.
+//! The topology of a new pipeline, and the absence of redundant writes.
 
 use std::path::PathBuf;
 use std::time::Instant;
@@ -19,7 +19,7 @@ pub(crate) fn example(world: &World, name: &str) -> Value {
     object
 }
 
-/// What `kubectl get` shows of a pipeline, without its age and what stands in the wide form only.
+/// A pipeline's row in `kubectl get`, without the age and the columns of `-o wide`.
 async fn printed(world: &World, name: &str) -> String {
     let path = format!("/apis/redrive.dev/v1alpha1/namespaces/{}/retrypipelines", world.namespace);
     let mut request = kube::api::Request::new(path).get(name, &Default::default()).unwrap();
@@ -31,7 +31,7 @@ async fn printed(world: &World, name: &str) -> String {
     cells.map(text).collect::<Vec<_>>().join(" ")
 }
 
-/// Creates an example on one of the brokers and checks what its status says of it.
+/// Creates an example on this broker version and checks its status against the broker.
 async fn check_example(version: &str, file: &str, at_least_once: &str, queues: &[&str], columns: &str) {
     let mut world = World::on(version, file).await;
     world.start();
@@ -86,12 +86,12 @@ const ORDERS: [&str; 9] = [
 ];
 
 #[tokio::test]
-async fn the_example_with_a_brokers_ladder_becomes_ready() {
+async fn broker_mode_example_becomes_ready() {
     check_example("43", "orders", "True Reconciled", &ORDERS, "True Reconciled Broker 4 0 False").await;
 }
 
 #[tokio::test]
-async fn the_example_with_a_brokers_ladder_becomes_ready_on_4_0_too() {
+async fn broker_mode_example_becomes_ready_on_4_0_too() {
     check_example("40", "orders", "True Reconciled", &ORDERS, "True Reconciled Broker 4 0 False").await;
 }
 
@@ -164,7 +164,7 @@ async fn everything_is_recorded_as_intended_before_the_first_write() {
 }
 
 #[tokio::test]
-async fn what_messages_need_exists_before_they_can_come() {
+async fn dead_letter_routing_is_declared_before_the_work_queue_is_bound() {
     let mut world = World::new("order").await;
     world.start();
     world.create_ready("orders", json!({"source": {"deliveryLimit": 5}})).await;
@@ -182,7 +182,7 @@ async fn what_messages_need_exists_before_they_can_come() {
     let vhost = &world.vhost;
     let positions = in_order.map(|part| {
         let path = part.replace("{vhost}", vhost);
-        // The source's own path begins those of its derived queues.
+        // The work queue's path is a prefix of the paths of its derived queues.
         if path.ends_with("/queues/orders.queue") || part.ends_with("}/orders.queue") {
             writes.iter().position(|write| write.ends_with(&path)).unwrap()
         } else {
@@ -194,7 +194,7 @@ async fn what_messages_need_exists_before_they_can_come() {
 }
 
 #[tokio::test]
-async fn nothing_is_written_where_nothing_differs() {
+async fn pipeline_in_sync_causes_no_writes_even_after_a_restart() {
     let mut world = World::new("quiet").await;
     world.start();
     world.create_ready("orders", json!({"deadLetter": {"retention": "14d", "parkingLot": true}})).await;
@@ -229,7 +229,7 @@ async fn nothing_is_written_where_nothing_differs() {
         after.1.status
     );
     assert_eq!(events, (world.events("orders").await, world.events("plain").await));
-    // Polls are at least so far apart, and the start takes a few looks of its own.
+    // Polls are at least 80% of the interval apart, and the restart adds a few reads.
     let (looks, time) = (world.looks(), began.elapsed());
     let polls = usize::try_from(time.as_millis() / (POLL * 4 / 5).as_millis()).unwrap();
     assert!(looks <= polls + 5, "one look a poll serves both pipelines: {looks} in {time:?}");
@@ -237,7 +237,7 @@ async fn nothing_is_written_where_nothing_differs() {
 }
 
 #[tokio::test]
-async fn two_operators_tell_each_others_objects_apart() {
+async fn operator_with_another_cluster_id_reports_a_conflict() {
     let mut world = World::new("twins").await;
     world.start();
     world.create_ready("orders", json!({})).await;
@@ -257,7 +257,7 @@ async fn two_operators_tell_each_others_objects_apart() {
 }
 
 #[tokio::test]
-async fn a_recreated_resource_takes_over_what_its_predecessor_left() {
+async fn recreated_pipeline_owns_the_objects_of_its_predecessor() {
     let mut world = World::new("again").await;
     world.start();
     world.create_ready("orders", json!({})).await;

@@ -1,4 +1,4 @@
-//! The end of a pipeline: never stuck, never a message lost unasked.
+//! Pipeline deletion never gets stuck, and deletes messages only if the deletion policy allows it.
 
 use std::time::{Duration, Instant};
 
@@ -16,7 +16,7 @@ pub(crate) async fn queue_names(world: &World) -> Vec<String> {
     world.broker.names("queues", &world.vhost).await
 }
 
-/// What stays of a pipeline that was deleted whole: the exchange that all markers hang on.
+/// Asserts that the vhost is empty except for the exchange of the ownership markers.
 pub(crate) async fn nothing_is_left(world: &World) {
     let left = world.broker.contents(&world.vhost).await;
     assert!(left.iter().all(|line| line.starts_with("exchange redrive.owner ")), "{left:#?}");
@@ -48,7 +48,7 @@ async fn delete_if_empty_waits_for_messages_with_the_bindings_in_place() {
     let contents = world.broker.contents(&world.vhost).await;
     world.broker.fill(&world.vhost, "orders.queue.dlq", 2).await;
     world.delete("orders").await;
-    // The broker's totals, which are late, may show one of them first.
+    // The broker's message counts lag and may show only one message at first.
     let pipeline = world
         .until("orders", "waits for two", |pipeline| {
             message(pipeline, "Ready").contains("orders.queue.dlq holds 2 messages")
@@ -59,7 +59,7 @@ async fn delete_if_empty_waits_for_messages_with_the_bindings_in_place() {
     assert_eq!(verdict(&pipeline, "Stalled"), "False QueueNotEmpty");
     assert_eq!(world.broker.contents(&world.vhost).await, contents);
 
-    // A message that arrives while the inflow is cut puts it back.
+    // A message that arrives after the inbound bindings are removed makes the operator restore them.
     world.broker.purge(&world.vhost, "orders.queue.dlq").await;
     let is_cut = async || {
         let bindings = world.broker.bindings(&world.vhost).await;
@@ -78,7 +78,7 @@ async fn delete_if_empty_waits_for_messages_with_the_bindings_in_place() {
 }
 
 #[tokio::test]
-async fn an_empty_pipeline_goes_and_says_how_far_it_is() {
+async fn delete_if_empty_deletes_an_empty_pipeline_and_reports_progress() {
     let mut world = World::new("empty").await;
     world.start();
     world.create_ready("orders", deletion("DeleteIfEmpty")).await;
@@ -98,7 +98,7 @@ async fn an_empty_pipeline_goes_and_says_how_far_it_is() {
 }
 
 #[tokio::test]
-async fn a_deletion_that_was_interrupted_proves_again_before_it_goes_on() {
+async fn interrupted_deletion_proves_queues_empty_again() {
     let mut world = World::new("interrupted").await;
     world.settings.release_after = Duration::from_secs(600);
     world.start();
@@ -120,7 +120,7 @@ async fn a_deletion_that_was_interrupted_proves_again_before_it_goes_on() {
 }
 
 #[tokio::test]
-async fn a_change_to_delete_ends_the_waiting() {
+async fn switch_to_delete_policy_unblocks_a_waiting_deletion() {
     let mut world = World::new("todelete").await;
     world.start();
     world.create_ready("orders", deletion("DeleteIfEmpty")).await;
@@ -146,7 +146,7 @@ async fn a_secret_that_is_deleted_first_does_not_stop_the_cleanup() {
 }
 
 #[tokio::test]
-async fn without_the_secret_and_its_memory_a_deletion_ends_after_a_while() {
+async fn deletion_without_secret_or_cached_credentials_orphans_after_the_timeout() {
     let mut world = World::new("forgotten").await;
     world.settings.release_after = Duration::from_secs(20);
     world.start();
@@ -167,7 +167,7 @@ async fn without_the_secret_and_its_memory_a_deletion_ends_after_a_while() {
 }
 
 #[tokio::test]
-async fn a_whole_namespace_goes_with_what_is_on_the_broker() {
+async fn namespace_deletion_removes_the_broker_objects() {
     let mut world = World::new("namespace").await;
     world.start();
     world.create_ready("orders", deletion("Delete")).await;
@@ -179,7 +179,7 @@ async fn a_whole_namespace_goes_with_what_is_on_the_broker() {
 }
 
 #[tokio::test]
-async fn a_vhost_that_is_deleted_first_leaves_nothing_to_do() {
+async fn deletion_after_the_vhost_is_gone_reports_no_orphans() {
     let mut world = World::new("novhost").await;
     world.start();
     world.create_ready("orders", deletion("DeleteIfEmpty")).await;
@@ -194,7 +194,7 @@ async fn a_vhost_that_is_deleted_first_leaves_nothing_to_do() {
 }
 
 #[tokio::test]
-async fn a_broker_that_is_down_is_waited_for_and_then_let_go() {
+async fn deletion_with_an_unreachable_broker_orphans_after_the_timeout() {
     let mut world = World::new("down").await;
     world.settings.release_after = Duration::from_secs(15);
     world.start();
@@ -212,7 +212,7 @@ async fn a_broker_that_is_down_is_waited_for_and_then_let_go() {
 }
 
 #[tokio::test]
-async fn a_broker_that_comes_back_in_time_is_cleaned_up() {
+async fn deletion_completes_if_the_broker_recovers_before_the_timeout() {
     let mut world = World::new("back").await;
     world.settings.release_after = Duration::from_secs(600);
     world.start();
@@ -227,22 +227,22 @@ async fn a_broker_that_comes_back_in_time_is_cleaned_up() {
 }
 
 #[tokio::test]
-async fn created_and_deleted_at_once_leaves_nothing() {
+async fn pipeline_deleted_during_creation_leaves_nothing() {
     let mut world = World::new("atonce").await;
     let count = size("pipelines that are deleted while they are declared", 17, 50) as u64;
     world.start();
     for number in 0..count {
         let name = format!("orders-{number}");
         world.create(world.manifest(&name, deletion("Delete"))).await;
-        // Each at another moment of the declaration.
+        // Each pipeline is deleted at a different point of its declaration.
         tokio::time::sleep(Duration::from_millis(number * 7 % 120)).await;
         world.delete(&name).await;
     }
     for number in 0..count {
         world.until_gone(&format!("orders-{number}")).await;
     }
-    // The API server may delete a resource at once while it gets its finalizer: what was declared for
-    // it is cleaned up afterwards.
+    // The API server may delete a resource immediately while its finalizer is being added. The objects declared for it
+    // are cleaned up afterwards.
     eventually("nothing is left", async || {
         let mut left = world.broker.contents(&world.vhost).await;
         left.retain(|line| !line.starts_with("exchange redrive.owner "));
@@ -253,11 +253,11 @@ async fn created_and_deleted_at_once_leaves_nothing() {
 }
 
 #[tokio::test]
-async fn a_specification_that_does_not_hold_can_still_be_deleted() {
+async fn pipeline_with_an_invalid_spec_can_be_deleted() {
     let mut world = World::new("invalid").await;
     world.start();
     world.create_ready("orders", deletion("Delete")).await;
-    // The exchange called "orders.queue.dlx" would stand for two things.
+    // The name collides with the pipeline's own dead-letter exchange.
     world.edit("orders", json!({"source": {"exchange": {"name": "orders.queue.dlx"}}})).await;
     world.until_reason("orders", "InvalidSpec").await;
     world.delete("orders").await;
@@ -284,7 +284,7 @@ async fn a_suspended_pipeline_can_still_be_deleted() {
 }
 
 #[tokio::test]
-async fn what_was_removed_by_hand_is_no_obstacle() {
+async fn deletion_tolerates_manually_deleted_objects() {
     let mut world = World::new("byhand").await;
     world.start();
     world.create_ready("orders", deletion("Delete")).await;
@@ -303,7 +303,7 @@ async fn what_was_removed_by_hand_is_no_obstacle() {
 }
 
 #[tokio::test]
-async fn a_deletion_that_has_waited_long_survives_a_short_failure_of_the_broker() {
+async fn long_waiting_deletion_survives_a_short_broker_outage() {
     let mut world = World::new("patient").await;
     world.settings.release_after = Duration::from_secs(20);
     world.start();
@@ -311,7 +311,7 @@ async fn a_deletion_that_has_waited_long_survives_a_short_failure_of_the_broker(
     world.broker.fill(&world.vhost, "orders.queue.dlq", 1).await;
     world.delete("orders").await;
     world.until_reason_of_deletion("QueueNotEmpty").await;
-    // Longer than it would wait for a broker.
+    // Longer than the operator waits for an unreachable broker.
     tokio::time::sleep(world.settings.release_after + Duration::from_secs(1)).await;
     world.proxy.rule(|_| Action::Cut);
     world.until_reason_of_deletion("BrokerUnreachable").await;

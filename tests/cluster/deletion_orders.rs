@@ -1,5 +1,5 @@
-//! A pipeline and what its deletion needs go in every order: it never sticks, and what stays on
-//! the broker is told.
+//! A pipeline and the dependencies of its cleanup are deleted in every order. The deletion never gets stuck, and
+//! orphaned objects are reported.
 
 use futures::StreamExt;
 use reqwest::Method;
@@ -9,7 +9,7 @@ use crate::deletion::{deletion, queue_names};
 use crate::support::full::sample;
 use crate::support::world::{POLL, SHORT_PROOF, World};
 
-/// Worlds at a time.
+/// The number of worlds that run in parallel.
 const AT_ONCE: usize = 6;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,7 +38,7 @@ fn orders_of(steps: &[Step]) -> Vec<Vec<Step>> {
 async fn take(world: &World, step: Step) {
     match step {
         Step::Secret => world.delete_secret().await,
-        // They are gone where the vhost is.
+        // Errors are ignored: deleting the vhost also deletes its permissions.
         Step::Rights => {
             let path = ["permissions", &world.vhost, &world.namespace];
             world.broker.call(Method::DELETE, &path, Value::Null).await;
@@ -48,7 +48,7 @@ async fn take(world: &World, step: Step) {
     }
 }
 
-/// `slowly` lets the operator see each step by itself.
+/// `slowly` lets the operator observe each step separately.
 async fn ends(spec: &Value, order: &[Step], slowly: bool) {
     let mut world = World::new("goes").await;
     world.settings.proof_interval = SHORT_PROOF;
@@ -59,7 +59,7 @@ async fn ends(spec: &Value, order: &[Step], slowly: bool) {
         if slowly && index > 0 {
             tokio::time::sleep(POLL * 3 / 2).await;
         }
-        // The broker still shows what is left.
+        // The last chance to check for orphaned objects before the vhost is deleted.
         if index == order.len() - 1 && *step == Step::Vhost {
             world.until_gone("orders").await;
             if !queue_names(&world).await.is_empty() {
@@ -83,11 +83,11 @@ async fn each_order_ends(policy: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_order_ends_with_delete() {
+async fn delete_finishes_in_every_order_of_removals() {
     each_order_ends("Delete").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_order_ends_with_delete_if_empty() {
+async fn delete_if_empty_finishes_in_every_order_of_removals() {
     each_order_ends("DeleteIfEmpty").await;
 }

@@ -1,8 +1,8 @@
-//! A deletion among troubles: one or two things that it needs go before it, after it or around it.
-//! However they come, it ends; what is left is told, and nothing goes that nobody asked to go.
+//! Pipeline deletion while one or two of its dependencies fail before or after it. In every order the deletion
+//! finishes, reports orphaned objects, and deletes only what the deletion policy allows.
 //!
-//! `deletion_orders` has every order of four things that go for good. Here are those that come back
-//! as well, RabbitmqClusters, and whole namespaces.
+//! `deletion_orders` covers every order of four permanent removals. This module adds temporary failures,
+//! RabbitmqClusters and namespace deletion.
 
 use std::time::Duration;
 
@@ -22,12 +22,12 @@ use crate::support::full::sample;
 use crate::support::proxy::Action;
 use crate::support::world::{SECRET, SHORT_PROOF, World, message};
 
-/// Worlds at a time.
+/// The number of worlds that run in parallel.
 const AT_ONCE: usize = 4;
 
 const ROLES: [&str; 2] = ["redrive-operator", "redrive-operator-clusters"];
 
-/// What a deletion needs, and what ends it.
+/// The loss of a dependency, or the deletion itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
     /// The Secret with the credentials, of the pipeline or of its cluster.
@@ -35,9 +35,9 @@ enum Step {
     /// The rights of the operator's user in the vhost.
     BrokerRights,
     Vhost,
-    /// The broker answers nobody.
+    /// The management API is unreachable.
     BrokerDown,
-    /// The operator may read Secrets no more.
+    /// The operator loses its permission to read Secrets.
     KubernetesRights,
     /// The RabbitmqCluster.
     Cluster,
@@ -53,13 +53,13 @@ use Step::{
 const WITH_A_SECRET: [Step; 5] = [TheSecret, BrokerRights, Vhost, BrokerDown, KubernetesRights];
 const WITH_A_CLUSTER: [Step; 5] = [TheSecret, Vhost, BrokerDown, KubernetesRights, Cluster];
 
-/// Each trouble before and after the end; one in `step` of these orders unless the series is full.
+/// Each fault before and after the deletion `end`. Takes one order in `step`, except in the full series.
 fn some_singles(troubles: &[Step], end: Step, step: usize) -> Vec<Vec<Step>> {
     let orders = troubles.iter().flat_map(|trouble| [vec![*trouble, end], vec![end, *trouble]]);
     sample("orders of one trouble during a deletion", orders.collect(), step)
 }
 
-/// Each two troubles in every order with the end.
+/// Each pair of faults in every order with the deletion `end`.
 fn pairs(troubles: &[Step], end: Step) -> Vec<Vec<Step>> {
     let mut orders = Vec::new();
     for (index, one) in troubles.iter().copied().enumerate() {
@@ -71,7 +71,7 @@ fn pairs(troubles: &[Step], end: Step) -> Vec<Vec<Step>> {
     orders
 }
 
-/// A world with the pipeline `orders`, and what the troubles need.
+/// A world with the pipeline `orders`, and the steps to run on it.
 struct Case {
     world: World,
     owner: Option<Owner>,
@@ -140,7 +140,7 @@ impl Case {
         }
     }
 
-    /// Runs the whole of it.
+    /// Runs the steps and checks that the deletion finishes.
     async fn ends(self) {
         let before = self.contents().await;
         for step in &self.order {
@@ -148,7 +148,7 @@ impl Case {
         }
         let what = format!("{} {:?}", self.policy, self.order);
         if self.order.contains(&KubernetesRights) {
-            // Whether they were needed by then or not.
+            // Restores the permission, whether or not the deletion still needs it.
             give_rights(&self.world).await;
         }
         self.world.until_gone("orders").await;
@@ -164,10 +164,10 @@ impl Case {
         self.world.leave().await;
     }
 
-    /// What stays is told, and goes on working.
+    /// Asserts that an orphaned work queue is reported, and that it is still bound unless the event reports otherwise.
     async fn assert_told(&self, after: &[String], what: &str) {
         let stays = after.iter().any(|line| line.starts_with("queue \"orders.queue\" "));
-        // Where the cluster is gone, nobody cleans up after it; events of a namespace go with it.
+        // A deleted cluster leaves nothing to clean up, and events are deleted with their namespace.
         let nobody_listens = self.order.contains(&WholeNamespace) || self.order.contains(&Cluster);
         if !stays || nobody_listens {
             return;
@@ -178,7 +178,7 @@ impl Case {
         assert!(bound || event.contains("could not be restored"), "{what}: {event}\n{after:#?}");
     }
 
-    /// What the vhost holds; nothing where it is gone.
+    /// The contents of the vhost, or an empty list if it was deleted.
     async fn contents(&self) -> Vec<String> {
         let (status, _) =
             self.world.broker.call(Method::GET, &["vhosts", &self.world.vhost], Value::Null).await;
@@ -207,14 +207,14 @@ async fn give_rights(world: &World) {
     until_secrets_answer(world, false).await;
 }
 
-/// Withdraws that right.
+/// Revokes the operator's permission to read Secrets.
 async fn take_rights(world: &World) {
     let bindings = Api::<ClusterRoleBinding>::all(world.client.clone());
     bindings.delete(&secrets_role(world), &DeleteParams::default()).await.unwrap();
     until_secrets_answer(world, true).await;
 }
 
-/// The API server takes a moment to work by a change of rights.
+/// The API server applies RBAC changes after a short delay.
 async fn until_secrets_answer(world: &World, refused: bool) {
     let client = world.operators_client.clone().unwrap();
     let secrets = Api::<Secret>::namespaced(client, &world.namespace);
@@ -223,7 +223,7 @@ async fn until_secrets_answer(world: &World, refused: bool) {
         let is_refused = match &answer {
             Err(kube::Error::Api(status)) => match status.code {
                 403 => true,
-                // The account went with its namespace.
+                // The service account was deleted with its namespace.
                 401 => return Ok(()),
                 _ => false,
             },
@@ -242,34 +242,34 @@ async fn all_end(policy: &'static str, orders: Vec<Vec<Step>>, on_cluster: bool)
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_troubles_in_every_order_stop_no_deletion() {
+async fn deletion_finishes_with_two_faults_in_every_order() {
     let orders = pairs(&WITH_A_SECRET, Pipeline);
     assert_eq!(orders.len(), 60);
     all_end("Delete", sample("orders of two troubles during a deletion", orders, 29), false).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_troubles_in_every_order_stop_no_deletion_on_a_cluster() {
+async fn deletion_finishes_with_two_faults_in_every_order_on_a_cluster() {
     let orders = pairs(&WITH_A_CLUSTER, Pipeline);
     assert_eq!(orders.len(), 60);
     all_end("Delete", sample("orders of two troubles during a deletion", orders, 29), true).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_trouble_stops_one_that_waits_for_empty_queues() {
+async fn delete_if_empty_finishes_with_any_single_fault() {
     all_end("DeleteIfEmpty", some_singles(&WITH_A_SECRET, Pipeline, 3), false).await;
     all_end("DeleteIfEmpty", some_singles(&WITH_A_CLUSTER, Pipeline, 9), true).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_trouble_makes_retain_delete_anything() {
+async fn retain_deletes_nothing_with_any_single_fault() {
     all_end("Retain", some_singles(&WITH_A_SECRET, Pipeline, 3), false).await;
     all_end("Retain", some_singles(&WITH_A_CLUSTER, Pipeline, 9), true).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_whole_namespace_goes_among_troubles() {
-    // The operator's account is in it, so that its rights go anyway.
+async fn namespace_deletion_finishes_with_any_single_fault() {
+    // No `KubernetesRights` step: the operator's service account is deleted with the namespace anyway.
     let with_secret = [TheSecret, BrokerRights, Vhost, BrokerDown];
     let with_cluster = [TheSecret, Vhost, BrokerDown, Cluster];
     for policy in ["Retain", "DeleteIfEmpty", "Delete"] {
@@ -278,9 +278,9 @@ async fn a_whole_namespace_goes_among_troubles() {
     }
 }
 
-/// An operator that was restarted knows no password, and may not read it: that is no reason to let go.
+/// A restarted operator has no cached password and may not read the Secret. That must not orphan the objects.
 #[tokio::test]
-async fn a_right_that_is_missing_keeps_the_finalizer_until_it_is_back() {
+async fn finalizer_is_kept_until_the_operator_may_read_the_secret_again() {
     for policy in ["Delete", "DeleteIfEmpty"] {
         let mut case = Case::start(policy, vec![KubernetesRights], false).await;
         case.world.stop().await;
@@ -292,7 +292,7 @@ async fn a_right_that_is_missing_keeps_the_finalizer_until_it_is_back() {
         case.world
             .until("orders", "says what it lacks", |told| message(told, "Ready").starts_with(why))
             .await;
-        // Longer than it waits for what is gone.
+        // Longer than the operator waits for a deleted Secret.
         tokio::time::sleep(case.world.settings.release_after + Duration::from_secs(2)).await;
         assert!(case.world.get("orders").await.metadata.finalizers.is_some(), "{policy}");
         give_rights(&case.world).await;

@@ -1,4 +1,4 @@
-//! Pipelines that refer to a RabbitmqCluster: found, parked, built again, and let go with it.
+//! Pipelines with a `clusterRef`: discovery, scaling to zero, and recreation and deletion of the RabbitmqCluster.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::support::proxy::Action;
 use crate::support::scene::detection;
 use crate::support::world::{World, condition, describe, message, verdict};
 
-/// A poll that never comes within a test: what is noticed then, the watch has shown.
+/// A poll interval longer than any test, so that only the watch can reveal a change.
 const NEVER: Duration = Duration::from_secs(3_600);
 
 /// A running operator and the cluster `rmq` in the same namespace.
@@ -35,9 +35,9 @@ fn cluster_uid(pipeline: &redrive::api::RetryPipeline) -> Option<String> {
 }
 
 #[tokio::test]
-async fn a_pipeline_is_built_on_the_cluster_that_it_refers_to() {
+async fn pipeline_is_declared_on_its_referenced_cluster() {
     let mut world = World::new("cl-ready").await;
-    // The connection Secret of other tests is of no use here.
+    // A `clusterRef` must work without the usual connection Secret.
     world.delete_secret().await;
     let owner = world.owner_here().await;
     let cluster = owner.create(CLUSTER, &world.broker, world.addresses()).await;
@@ -54,7 +54,7 @@ async fn a_pipeline_is_built_on_the_cluster_that_it_refers_to() {
 }
 
 #[tokio::test]
-async fn a_pipeline_may_come_before_its_cluster_and_each_missing_piece_is_told() {
+async fn pipeline_created_before_its_cluster_reports_each_missing_part() {
     let mut world = World::new("cl-pieces").await;
     world.settings.poll_interval = NEVER;
     let owner = world.owner_here().await;
@@ -68,7 +68,7 @@ async fn a_pipeline_may_come_before_its_cluster_and_each_missing_piece_is_told()
     );
     assert_eq!(verdict(&pipeline, "Stalled"), "False Progressing");
 
-    // The cluster operator has not come to it yet.
+    // The cluster operator has not reconciled the cluster yet.
     let nothing = json!({"binding": null, "defaultUser": null});
     owner.create_with(CLUSTER, world.addresses(), json!({}), nothing.clone()).await;
     owner.set_status(CLUSTER, nothing).await;
@@ -88,12 +88,12 @@ async fn a_pipeline_may_come_before_its_cluster_and_each_missing_piece_is_told()
 }
 
 #[tokio::test]
-async fn an_external_secret_holds_the_user() {
+async fn credentials_are_read_from_the_clusters_external_secret() {
     let mut world = World::new("cl-external").await;
     let owner = world.owner_here().await;
     owner.write_user("from-elsewhere", &world.broker.user, &world.broker.password).await;
     let spec = json!({"secretBackend": {"externalSecret": {"name": "from-elsewhere"}}});
-    // As the cluster operator writes it, the default user's Secret is named and does not exist.
+    // As with the real cluster operator, the status names a default-user Secret that does not exist.
     owner.create_with(CLUSTER, world.addresses(), spec, json!({"binding": {"name": "from-elsewhere"}})).await;
     world.start();
     create_ready(&world, &owner, json!({})).await;
@@ -101,7 +101,7 @@ async fn an_external_secret_holds_the_user() {
 }
 
 #[tokio::test]
-async fn a_new_password_in_the_clusters_secret_is_taken() {
+async fn rotated_password_in_the_clusters_secret_is_used() {
     let mut world = World::new("cl-password").await;
     let owner = world.owner_here().await;
     let user = world.namespace.clone();
@@ -118,7 +118,7 @@ async fn a_new_password_in_the_clusters_secret_is_taken() {
     world.leave().await;
 }
 
-/// T-15: and no other cluster is any the worse for it.
+/// T-15. Pipelines on other clusters are unaffected.
 #[tokio::test]
 async fn the_broker_of_a_cluster_without_nodes_is_not_contacted() {
     let (world, owner) = started("cl-zero").await;
@@ -133,7 +133,7 @@ async fn the_broker_of_a_cluster_without_nodes_is_not_contacted() {
     let pipeline = world.until_reason("orders", "ClusterScaledToZero").await;
     assert_eq!(verdict(&pipeline, "Ready"), "False ClusterScaledToZero");
     assert_eq!(verdict(&pipeline, "Stalled"), "False Progressing");
-    // A look of before may still be under way.
+    // An earlier read may still be in progress.
     world.proxy.is_quiet().await;
     world.proxy.forget();
     world.broker.delete(&["queues", &world.vhost, "orders.queue.retry.0"]).await;
@@ -149,9 +149,9 @@ async fn the_broker_of_a_cluster_without_nodes_is_not_contacted() {
     world.leave().await;
 }
 
-/// T-17: with the other broker of the development cluster as its nodes.
+/// T-17. The development cluster's other broker serves as the new cluster's nodes.
 #[tokio::test]
-async fn a_cluster_that_is_made_again_is_built_on_again() {
+async fn topology_is_declared_again_on_a_recreated_cluster() {
     let (world, owner) = started("cl-again").await;
     create_ready(&world, &owner, json!({})).await;
     let before = world.get("orders").await;
@@ -174,7 +174,7 @@ async fn a_cluster_that_is_made_again_is_built_on_again() {
 }
 
 #[tokio::test]
-async fn a_cluster_that_was_made_again_while_nobody_looked_is_another_one() {
+async fn cluster_recreated_while_the_operator_is_down_is_treated_as_new() {
     let (mut world, owner) = started("cl-unseen").await;
     create_ready(&world, &owner, json!({})).await;
     let before = world.get("orders").await;
@@ -182,7 +182,7 @@ async fn a_cluster_that_was_made_again_while_nobody_looked_is_another_one() {
     owner.delete(CLUSTER).await;
     let new = Broker::of("40");
     new.create_vhost(&world.vhost).await;
-    // Of somebody else, though the pipeline's records say that it is ours.
+    // Another user's queue, although the inventory lists its name as created by Redrive.
     new.put(&["queues", &world.vhost, "orders.queue.dlq"], json!({"durable": true})).await;
     owner.create(CLUSTER, &new, addresses(&new.address, &new)).await;
     world.start();
@@ -199,9 +199,9 @@ async fn a_cluster_that_was_made_again_while_nobody_looked_is_another_one() {
     world.leave().await;
 }
 
-/// The same data under a new resource: the markers say what is ours.
+/// The same broker data under a new RabbitmqCluster: the ownership markers identify Redrive's objects.
 #[tokio::test]
-async fn a_new_cluster_with_the_data_of_the_old_one_loses_nothing() {
+async fn recreated_cluster_with_the_old_data_keeps_objects_and_ownership() {
     let (mut world, owner) = started("cl-data").await;
     create_ready(&world, &owner, json!({"deletionPolicy": "Delete"})).await;
     world.stop().await;
@@ -220,9 +220,9 @@ async fn a_new_cluster_with_the_data_of_the_old_one_loses_nothing() {
     world.leave().await;
 }
 
-/// T-13: whichever goes first, nothing is left to clean then, and nobody waits for a broker.
+/// T-13. In either order there is nothing left to clean up, so no deletion waits for the broker.
 #[tokio::test]
-async fn pipelines_go_with_their_cluster() {
+async fn pipelines_deleted_with_their_cluster_do_not_wait_for_the_broker() {
     let (mut world, owner) = started("cl-together").await;
     world.stop().await;
     world.settings.release_after = NEVER;
@@ -235,7 +235,7 @@ async fn pipelines_go_with_their_cluster() {
     for name in &names {
         world.ready(name).await;
     }
-    // Its nodes answer nobody any more.
+    // The cluster's nodes are unreachable from here on.
     world.proxy.rule(|_| Action::Cut);
     for name in &names[..25] {
         world.delete(name).await;
@@ -252,7 +252,7 @@ async fn pipelines_go_with_their_cluster() {
 }
 
 #[tokio::test]
-async fn a_cluster_that_is_being_deleted_holds_no_pipeline() {
+async fn terminating_cluster_does_not_block_pipeline_deletion() {
     let (world, owner) = started("cl-going").await;
     create_ready(&world, &owner, json!({"deletionPolicy": "DeleteIfEmpty"})).await;
     owner.patch(CLUSTER, json!({"metadata": {"finalizers": ["example.com/slow"]}})).await;
@@ -266,10 +266,10 @@ async fn a_cluster_that_is_being_deleted_holds_no_pipeline() {
     world.leave().await;
 }
 
-/// The kind is unknown as far as this operator can see; the tests beside it need it. In
-/// `tests/alone/outages` it is really taken away.
+/// The proxy hides the CRD from this operator only, because concurrent tests need it. `tests/alone/outages` really
+/// deletes it.
 #[tokio::test]
-async fn without_the_cluster_operator_the_operator_runs_and_goes_on_once_it_comes() {
+async fn operator_runs_without_the_rabbitmqcluster_crd_and_detects_its_installation() {
     let mut world = World::new("cl-absent").await;
     world.settings.poll_interval = NEVER;
     let owner = world.owner_here().await;
@@ -284,17 +284,17 @@ async fn without_the_cluster_operator_the_operator_runs_and_goes_on_once_it_come
     let pipeline = world.until_reason("orders", "ClusterNotFound").await;
     let told = message(&pipeline, "Ready");
     assert!(told.contains("does not know the kind: install the RabbitMQ cluster operator"), "{told}");
-    // Whoever has a Secret is none the worse.
+    // Pipelines with a `secretRef` are unaffected.
     world.create_ready("stock", json!({})).await;
     world.proxy.heal();
     world.ready("orders").await;
-    // And the watch is there by itself.
+    // The watch has started automatically.
     owner.patch(CLUSTER, json!({"spec": {"replicas": 0}})).await;
     world.until_reason("orders", "ClusterScaledToZero").await;
     world.leave().await;
 }
 
-/// What a change of the cluster costs: requests to the broker, readings of the cluster.
+/// Changes the cluster, and returns the resulting number of broker requests and of RabbitmqCluster reads.
 async fn cost(world: &World, owner: &Owner, number: usize) -> (usize, usize) {
     world.proxy.forget();
     owner.annotate(CLUSTER, json!({"redrive.dev/grants": format!("other=/{number}")})).await;
@@ -314,7 +314,7 @@ async fn cost(world: &World, owner: &Owner, number: usize) -> (usize, usize) {
     count()
 }
 
-/// Waits until a pipeline is told of changes, and everything was looked at because of that.
+/// Waits until a pipeline receives broker events and the resulting full read has finished.
 async fn hears(world: &World, name: &str) {
     let hears = |pipeline: &_| detection(pipeline) == Some((DetectionMode::Events, None));
     world.until(name, "hears", hears).await;
@@ -322,7 +322,7 @@ async fn hears(world: &World, name: &str) {
 }
 
 #[tokio::test]
-async fn what_does_not_matter_in_a_cluster_wakes_nobody() {
+async fn irrelevant_cluster_changes_trigger_no_reconciliation() {
     let mut world = World::new("cl-quiet").await;
     world.settings.poll_interval = NEVER;
     world.proxy_kubernetes().await;
@@ -331,7 +331,7 @@ async fn what_does_not_matter_in_a_cluster_wakes_nobody() {
     world.start();
     create_ready(&world, &owner, json!({})).await;
     hears(&world, "orders").await;
-    // Its watch has begun once a change is seen.
+    // The first observed change proves that the watch has started.
     cost(&world, &owner, 0).await;
     let one = cost(&world, &owner, 1).await;
     assert_eq!(one.1, 1, "the cluster is read once for a change");
@@ -347,13 +347,13 @@ async fn what_does_not_matter_in_a_cluster_wakes_nobody() {
     }
     let seen: Vec<_> = world.proxy.seen().into_iter().filter(|request| !request.to_kubernetes).collect();
     assert!(seen.is_empty(), "{seen:#?}");
-    // The watch tells in order: whatever came before this was passed over.
+    // Watch events are ordered, so all earlier changes have been ignored by now.
     assert_eq!(cost(&world, &owner, 2).await, one);
     world.leave().await;
 }
 
 #[tokio::test]
-async fn a_change_of_one_cluster_wakes_no_pipeline_of_another() {
+async fn change_of_one_cluster_reconciles_no_pipeline_of_another() {
     let mut world = World::new("cl-others").await;
     world.settings.poll_interval = NEVER;
     let owner = world.owner_here().await;

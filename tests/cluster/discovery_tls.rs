@@ -12,7 +12,7 @@ use crate::support::steadily;
 use crate::support::tls::Terminator;
 use crate::support::world::{World, describe, message, verdict};
 
-/// A cluster whose listeners speak TLS alone, with the certificate of an authority.
+/// A cluster with TLS-only listeners and a certificate from the given CA.
 struct Secured {
     world: World,
     owner: Owner,
@@ -37,20 +37,20 @@ impl Secured {
     }
 }
 
-/// T-19: without `caSecretName` it is the authority beside the certificate.
+/// T-19. Without `caSecretName`, the CA is `ca.crt` in the certificate's Secret.
 #[tokio::test]
-async fn the_authority_beside_the_certificate_is_trusted_and_so_is_its_successor() {
+async fn ca_in_the_certificate_secret_is_trusted_and_can_be_rotated() {
     let (first, second) = (Authority::new(), Authority::new());
     let secured = Secured::new("cl-tls", &first, json!({"secretName": "cert"})).await;
     let Secured { world, owner, terminator } = secured;
     world.create(world.on_cluster(&owner, "orders", json!({"deletionPolicy": "DeleteIfEmpty"}))).await;
     let told = world.until_reason("orders", "SecretNotFound").await;
     assert!(message(&told, "Ready").contains("the Secret \"cert\""), "{}", describe(&told));
-    // Without ca.crt the operator trusts only the system's authorities.
+    // Without ca.crt the operator trusts only the system's CAs.
     owner.write_secret("cert", json!({"tls.crt": "-", "tls.key": "-"})).await;
     world.until_reason("orders", "TLSVerifyFailed").await;
     owner.write_secret("cert", json!({"tls.crt": "-", "tls.key": "-", "ca.crt": first.pem()})).await;
-    // What TLS refuses is a matter for people, who may wait: an edit is looked at at once.
+    // A TLS error needs a manual fix and is retried slowly. An edit triggers an immediate reconciliation.
     world.edit("orders", json!({"source": {"deliveryLimit": 7}})).await;
     world.ready("orders").await;
 
@@ -64,10 +64,10 @@ async fn the_authority_beside_the_certificate_is_trusted_and_so_is_its_successor
     world.leave().await;
 }
 
-/// As the cluster operator documents mutual TLS.
+/// The setup that the cluster operator documents for mutual TLS.
 #[rstest::rstest]
 #[tokio::test]
-async fn the_server_may_have_another_authority_than_its_clients(#[values(false, true)] is_in_chain: bool) {
+async fn server_ca_may_differ_from_the_client_ca(#[values(false, true)] is_in_chain: bool) {
     let (server, clients) = (Authority::new(), Authority::new());
     let tls = json!({"secretName": "cert", "caSecretName": "ca"});
     let Secured { world, owner, terminator: _terminator } = Secured::new("cl-mtls", &server, tls).await;
@@ -84,7 +84,7 @@ async fn the_server_may_have_another_authority_than_its_clients(#[values(false, 
 }
 
 #[tokio::test]
-async fn the_authority_of_clients_may_have_issued_the_certificate_of_the_server() {
+async fn client_ca_is_trusted_for_the_server_certificate() {
     let (right, wrong) = (Authority::new(), Authority::new());
     let tls = json!({"secretName": "cert", "caSecretName": "ca", "disableNonTLSListeners": true});
     let Secured { world, owner, terminator: _terminator } = Secured::new("cl-ca", &right, tls).await;
@@ -106,7 +106,7 @@ async fn the_authority_of_clients_may_have_issued_the_certificate_of_the_server(
 
 /// A user who may write the status of a RabbitmqCluster could otherwise make the operator read any Secret.
 #[tokio::test]
-async fn a_cluster_leads_to_no_secret_of_another_namespace() {
+async fn cluster_status_cannot_reference_a_secret_in_another_namespace() {
     let mut world = World::new("cl-secret").await;
     let (owner, victim) = (world.owner_here().await, world.owner().await);
     victim.write_user("stolen", &world.broker.user, &world.broker.password).await;

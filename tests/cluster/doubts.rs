@@ -1,4 +1,4 @@
-//! Answers that are not to be believed at once, and questions that nobody may ask.
+//! A broker that wrongly reports a missing vhost, and a connection limit that prevents proving queues empty.
 
 use serde_json::json;
 
@@ -7,7 +7,7 @@ use crate::support::eventually;
 use crate::support::proxy::{Action, Request};
 use crate::support::world::{World, describe, inventory, message, verdict};
 
-/// What a broker says of a list in a vhost that it does not have.
+/// The broker's response to a list request for a missing vhost.
 const NO_VHOST: &str = r#"{"error":"Object Not Found","reason":"Not Found"}"#;
 
 fn no_vhost() -> Action {
@@ -20,13 +20,13 @@ fn is_in(vhost: &str) -> impl Fn(&Request) -> bool + Send + 'static {
     move |request| !request.is_write() && request.path.contains(&segment)
 }
 
-/// The question that tells a missing vhost from a missing object.
+/// The request that distinguishes a missing vhost from a missing object.
 fn asks_for_the_vhost(request: &Request) -> bool {
     request.path.contains("/amq.direct")
 }
 
 #[tokio::test]
-async fn a_vhost_that_is_called_missing_costs_no_state() {
+async fn transient_vhost_not_found_keeps_the_inventory() {
     let mut world = World::new("doubt").await;
     world.start();
     let before = world.create_ready("orders", json!({})).await;
@@ -44,14 +44,14 @@ async fn a_vhost_that_is_called_missing_costs_no_state() {
 }
 
 #[tokio::test]
-async fn a_deletion_does_not_believe_at_once_that_the_vhost_is_gone() {
+async fn deletion_checks_again_after_one_vhost_not_found() {
     let mut world = World::new("once").await;
     world.start();
     world.create_ready("orders", deletion("Delete")).await;
-    // The deletion is the first to ask.
+    // The operator is stopped so that the deletion sends the first request.
     world.stop().await;
     world.proxy.forget();
-    // One look finds no vhost, in each of its questions; the next one is answered rightly.
+    // All requests of the first read get a 404. The next read is forwarded.
     let (concerns, mut is_over) = (is_in(&world.vhost), false);
     world.proxy.rule(move |request| {
         if is_over || !concerns(request) {
@@ -66,14 +66,14 @@ async fn a_deletion_does_not_believe_at_once_that_the_vhost_is_gone() {
     let answers: Vec<u16> =
         world.proxy.seen().into_iter().filter(asks_for_the_vhost).filter_map(|seen| seen.answer).collect();
     assert_eq!(answers, [404, 200], "it looked twice");
-    // Had it believed the first answer, all would still be there.
+    // If the operator had trusted the first response, all objects would still exist.
     nothing_is_left(&world).await;
     world.assert_no_event("orders", "Orphaned").await;
     world.leave().await;
 }
 
 #[tokio::test]
-async fn a_limit_of_connections_that_stops_a_deletion_is_told() {
+async fn connection_limit_that_blocks_a_deletion_is_reported() {
     let mut world = World::new("connections").await;
     world.broker.put(&["vhost-limits", &world.vhost, "max-connections"], json!({"value": 0})).await;
     world.start();
@@ -91,7 +91,7 @@ async fn a_limit_of_connections_that_stops_a_deletion_is_told() {
 }
 
 #[tokio::test]
-async fn a_limit_of_connections_that_keeps_an_old_queue_deletes_nothing() {
+async fn old_retry_queue_is_kept_while_a_connection_limit_prevents_the_proof() {
     let mut world = World::new("oldqueue").await;
     world.broker.put(&["vhost-limits", &world.vhost, "max-connections"], json!({"value": 0})).await;
     world.start();

@@ -1,4 +1,4 @@
-//! What people change by hand on the broker, and what becomes of it.
+//! Detection and repair of manual changes on the broker.
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -6,14 +6,13 @@ use serde_json::{Value, json};
 use crate::support::world::{POLL, World, describe, inventory, is_ready, message, verdict};
 use crate::support::{eventually, steadily};
 
-/// Something done by hand, and the finding that it causes.
+/// The finding that a manual change causes, and the expected number of its events.
 struct ByHand {
     finding: &'static str,
     events: usize,
 }
 
-/// Waits until the contents are as before and the findings are counted, and checks that each of
-/// them made one event.
+/// Waits until the vhost is restored and the findings are counted. Checks that each finding caused one event.
 async fn repaired(world: &World, contents: &[String], drift_before: i64, by_hand: &ByHand) {
     eventually(&format!("{} is repaired", by_hand.finding), async || {
         let now = without_generations(&world.broker.contents(&world.vhost).await);
@@ -42,7 +41,8 @@ async fn repaired(world: &World, contents: &[String], drift_before: i64, by_hand
     assert!(last.contains("; repaired"), "{last}");
 }
 
-/// A chain that lost an exchange comes back as its next generation, at either slot.
+/// Removes generation suffixes and the slot: routing that lost an exchange is recreated as its next generation, in
+/// either slot.
 fn without_generations(lines: &[String]) -> Vec<String> {
     let generation = fancy_regex::Regex::new(r"\.g[0-9]+").unwrap();
     let mut plain: Vec<String> = lines
@@ -77,7 +77,7 @@ const SPEC: fn() -> Value = || {
 };
 
 #[tokio::test]
-async fn every_queue_that_is_deleted_comes_back_with_one_event() {
+async fn every_deleted_queue_is_recreated_with_one_event() {
     let mut world = World::new("queues").await;
     world.start();
     world.create_ready("orders", SPEC()).await;
@@ -103,7 +103,7 @@ async fn every_queue_that_is_deleted_comes_back_with_one_event() {
 }
 
 #[tokio::test]
-async fn every_exchange_that_is_deleted_comes_back_with_one_event() {
+async fn every_deleted_exchange_is_recreated_with_one_event() {
     let mut world = World::new("exchanges").await;
     world.start();
     world.create_ready("orders", SPEC()).await;
@@ -126,7 +126,7 @@ async fn every_exchange_that_is_deleted_comes_back_with_one_event() {
 }
 
 #[tokio::test]
-async fn bindings_and_policies_come_back_and_strange_ones_go() {
+async fn bindings_and_policies_are_repaired_and_foreign_bindings_removed() {
     let mut world = World::new("bindings").await;
     world.start();
     world.create_ready("orders", SPEC()).await;
@@ -145,7 +145,7 @@ async fn bindings_and_policies_come_back_and_strange_ones_go() {
     broker.unbind(&vhost, "orders.exchange", "q", "orders.queue").await;
     repaired(&world, &contents, before, &expected).await;
 
-    // Without it, dead letters find no way into the chain.
+    // Without this binding, dead letters don't reach the dead-letter routing.
     let (before, expected) = check("binding orders.queue.dlx -> ").await;
     broker.unbind(&vhost, "orders.queue.dlx", "e", "orders.queue.dlx.dead").await;
     repaired(&world, &contents, before, &expected).await;
@@ -164,7 +164,7 @@ async fn bindings_and_policies_come_back_and_strange_ones_go() {
     let expected = ByHand { finding: ":dlq is missing or was changed", events: 1 };
     repaired(&world, &contents, before, &expected).await;
 
-    // Messages that return would be doubled.
+    // This binding would duplicate retried messages.
     broker.put(&["queues", &vhost, "spy"], json!({"durable": true})).await;
     let contents = broker.contents(&vhost).await;
     let (before, expected) = check("binding orders.queue.return.1 -> queue spy").await;
@@ -174,7 +174,7 @@ async fn bindings_and_policies_come_back_and_strange_ones_go() {
     broker.bind(&vhost, "orders.queue.dlx", "q", "spy", "").await;
     repaired(&world, &contents, before, &expected).await;
 
-    // The application's own bindings are none of our business.
+    // The application's own bindings are kept.
     broker.bind(&vhost, "amq.topic", "q", "orders.queue", "other").await;
     let contents = broker.contents(&vhost).await;
     steadily("the application's binding stays", POLL * 4, async || {
@@ -193,13 +193,13 @@ async fn bindings_and_policies_come_back_and_strange_ones_go() {
 }
 
 #[tokio::test]
-async fn a_queue_that_people_declare_again_is_used_and_never_deleted() {
+async fn manually_redeclared_queue_is_adopted_and_never_deleted() {
     let mut world = World::new("redeclared").await;
     world.start();
     world.create_ready("orders", json!({"deletionPolicy": "Delete"})).await;
     let declared = world.broker.queue(&world.vhost, "orders.queue.dlq").await;
     let body = json!({"durable": true, "arguments": declared["arguments"]});
-    // While no operator runs: one that looks in between declares the queue itself.
+    // A running operator could recreate the queue between these two requests.
     world.stop().await;
     world.broker.delete(&["queues", &world.vhost, "orders.queue.dlq"]).await;
     world.broker.put(&["queues", &world.vhost, "orders.queue.dlq"], body).await;
@@ -216,7 +216,7 @@ async fn a_queue_that_people_declare_again_is_used_and_never_deleted() {
 }
 
 #[tokio::test]
-async fn report_never_writes_and_tells_each_finding_once() {
+async fn report_policy_never_writes_and_reports_each_finding_once() {
     let mut world = World::new("report").await;
     world.start();
     let mut spec = SPEC();
@@ -256,7 +256,7 @@ async fn report_never_writes_and_tells_each_finding_once() {
         assert_eq!(verdict(&pipeline, "Ready"), "False DriftFound", "{number}");
         assert_eq!(verdict(&pipeline, "Drifted"), "True DriftFound");
     }
-    // Nothing more is said while nothing more changes, not even after a start.
+    // Without further changes there are no new events, even after a restart.
     world.looked_at(2).await;
     let before = (world.get("orders").await, world.events("orders").await);
     world.stop().await;
@@ -276,7 +276,7 @@ async fn report_never_writes_and_tells_each_finding_once() {
     let writes = world.proxy.writes();
     assert!(writes.is_empty(), "{writes:#?}");
 
-    // A change of the specification is carried out all the same, and then everything is as wanted.
+    // A spec edit is applied even under Report, and repairs the drift too.
     world.edit("orders", json!({"source": {"deliveryLimit": 6}})).await;
     world.ready("orders").await;
     assert!(broker.exists("queues", &vhost, "orders.queue.retry.1").await);
@@ -308,7 +308,7 @@ async fn dangerous_policies_are_refused_before_the_first_write_and_reported_afte
         broker.delete(&["policies", &vhost, "wildcard"]).await;
         world.ready("orders").await;
     }
-    // Harmless keys that hide our numbers are told as well.
+    // A harmless policy is reported too if it overrides Redrive's policy.
     wildcard(json!({"consumer-timeout": 3_600_000})).await;
     let pipeline = world.until_reason("orders", "PolicyShadowed").await;
     assert!(message(&pipeline, "Ready").contains("overrides Redrive's policy"), "{}", describe(&pipeline));
@@ -333,7 +333,7 @@ async fn a_dangerous_operator_policy_is_reported() {
 }
 
 #[tokio::test]
-async fn a_retry_queue_that_people_declare_otherwise_is_replaced_or_only_reported() {
+async fn retry_queue_redeclared_with_other_arguments_is_reported_or_replaced() {
     let mut world = World::new("otherwise").await;
     world.start();
     world.create_ready("orders", json!({"driftPolicy": "Report"})).await;

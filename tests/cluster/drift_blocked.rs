@@ -1,4 +1,4 @@
-//! Drift that can't be put right from here, made by hand on a real broker: blocked, and told once.
+//! Drift that Redrive can't repair, caused manually on a real broker. It blocks the pipeline and is reported once.
 
 use std::time::Duration;
 
@@ -13,12 +13,12 @@ use crate::support::world::{World, describe, verdict};
 
 #[rstest]
 #[tokio::test]
-async fn policies_of_others_are_blocked_and_named_key_by_key(#[values("43", "40")] version: &str) {
+async fn foreign_policy_blocks_the_pipeline_and_its_key_is_reported(#[values("43", "40")] version: &str) {
     let mut table = Table::new(version, "kinds-danger").await;
     let contents = table.contents().await;
     let shadowed = Blocked("PolicyShadowed");
     let keys = [
-        // What only hides our numbers.
+        // A harmless key, in a policy that overrides Redrive's policy.
         (
             "policies",
             r"^orders\.queue$",
@@ -30,7 +30,7 @@ async fn policies_of_others_are_blocked_and_named_key_by_key(#[values("43", "40"
         ("policies", r"retry\.0$", json!({"overflow": "drop-head"}), "sets overflow"),
         ("policies", r"retry\.0$", json!({"delivery-limit": 5}), "sets delivery-limit"),
         ("policies", r"retry\.0$", json!({"dead-letter-routing-key": "x"}), "sets dead-letter-routing-key"),
-        // One policy is one finding, however many queues it meets.
+        // One policy is one finding, however many queues it matches.
         (
             "policies",
             "retry",
@@ -47,7 +47,7 @@ async fn policies_of_others_are_blocked_and_named_key_by_key(#[values("43", "40"
         table.delete(kind, "theirs").await;
         table.is_well().await;
     }
-    // Of an exchange whose messages must wait where they are; the same once more is news once more.
+    // An alternate exchange would divert messages that the retry queue must hold. A recurrence is reported again.
     for _ in 0..2 {
         let definition = json!({"alternate-exchange": "amq.fanout"});
         table.put_policy("policies", r"return\.0$", "exchanges", definition).await;
@@ -60,10 +60,10 @@ async fn policies_of_others_are_blocked_and_named_key_by_key(#[values("43", "40"
 }
 
 #[tokio::test]
-async fn a_dead_letter_queue_that_a_policy_would_lead_elsewhere_is_blocked() {
+async fn policy_with_a_dead_letter_exchange_on_the_dlq_blocks_the_pipeline() {
     let mut world = World::new("kinds-dlq").await;
     world.start();
-    // Without a number of its own the DLQ has no policy that would win.
+    // With default settings Redrive sets no policy on the DLQ that would take precedence.
     world.create_ready("orders", json!({})).await;
     let mut table = Table { world, findings: 0 };
     table.put_policy("policies", "dlq$", "queues", json!({"dead-letter-exchange": "orders.exchange"})).await;
@@ -75,13 +75,13 @@ async fn a_dead_letter_queue_that_a_policy_would_lead_elsewhere_is_blocked() {
 
 #[rstest]
 #[tokio::test]
-async fn what_was_replaced_by_another_type_is_blocked_or_gets_a_successor(
+async fn object_replaced_with_another_type_blocks_or_gets_a_new_generation(
     #[values("43", "40")] version: &str,
 ) {
     let mut table = Table::new(version, "kinds-type").await;
     let mismatch = Blocked("ArgumentMismatch");
 
-    // Names that others know stay, and so does what is there.
+    // Objects whose names clients use are neither renamed nor deleted.
     let replaced = [
         (
             "queues",
@@ -103,12 +103,12 @@ async fn what_was_replaced_by_another_type_is_blocked_or_gets_a_successor(
         let singular = kind.strip_suffix('s').unwrap();
         table.again(kind, name, changes).await;
         table.finds(&format!("{singular} {name}: {how}"), mismatch).await;
-        // Whoever deletes it gets the right one.
+        // After a manual deletion, Redrive declares the correct object.
         table.delete(kind, name).await;
         table.finds(&format!("{singular} {name} is missing"), Repaired).await;
     }
 
-    // Names that nobody else knows get a successor, and what is there is left alone.
+    // Internal objects get a new generation, and the foreign object is kept.
     table.again("queues", "orders.queue.retry.0", json!({"arguments": {"x-queue-type": "classic"}})).await;
     table
         .finds("queue orders.queue.retry.0 was replaced by another user; its messages are lost: x-queue-type is classic", Repaired)
@@ -129,14 +129,14 @@ async fn what_was_replaced_by_another_type_is_blocked_or_gets_a_successor(
 #[case::on_4_3("43")]
 #[case::differs_on_4_0("40")]
 #[tokio::test]
-async fn a_consumer_on_a_retry_queue_is_told_with_its_user(#[case] version: &str) {
+async fn consumer_on_a_retry_queue_is_reported_with_its_user(#[case] version: &str) {
     let mut table = Table::new(version, "kinds-consumer").await;
     let user = table.world.broker.user.clone();
-    // Without `monitoring` the broker shows that somebody consumes, and not who.
+    // Without the tag `monitoring`, the broker reports a consumer but not its user.
     let who = if version == "43" {
         table.world.stop().await;
         table.world.as_user("pass", "policymaker,monitoring", ".*").await;
-        // The broker names the user of a new consumer a moment later: by the next poll.
+        // The broker lists a new consumer's user after a short delay, which this poll interval covers.
         table.world.settings.poll_interval = Duration::from_secs(4);
         table.world.start();
         Some(user)
@@ -144,7 +144,7 @@ async fn a_consumer_on_a_retry_queue_is_told_with_its_user(#[case] version: &str
         None
     };
     let wire = Wire::open(&table.world).await;
-    // Where consumers belong, they are none of our business.
+    // Consumers on the work queue and the DLQ are not reported.
     let on_source = wire.fail("orders.queue").await;
     let on_dlq = wire.fail("orders.queue.dlq").await;
     let consumer = wire.fail("orders.queue.retry.0").await;
@@ -153,7 +153,7 @@ async fn a_consumer_on_a_retry_queue_is_told_with_its_user(#[case] version: &str
     table.finds(&text, Blocked("Blocked")).await;
     let drift = table.world.get("orders").await.status.unwrap().drift.unwrap();
     assert_eq!(drift.last.unwrap().by, who);
-    // Edits are carried out all the same.
+    // Edits are still applied.
     table.world.edit("orders", json!({"source": {"deliveryLimit": 6}})).await;
     let generation = table.world.get("orders").await.metadata.generation;
     table
@@ -171,9 +171,9 @@ async fn a_consumer_on_a_retry_queue_is_told_with_its_user(#[case] version: &str
 
 #[rstest]
 #[tokio::test]
-async fn dead_letters_that_do_not_move_are_told(#[values("43", "40")] version: &str) {
+async fn stuck_dead_letters_are_reported(#[values("43", "40")] version: &str) {
     let mut world = World::on(version, "kinds-stuck").await;
-    // Longer than the broker takes to count.
+    // Longer than the broker takes to update its message counts.
     world.settings.stuck_after = Duration::from_secs(8);
     world.start();
     let spec = json!({"retry": {"mode": "None", "delays": null}, "deadLetter": {"maxLength": 1}});
@@ -190,7 +190,7 @@ async fn dead_letters_that_do_not_move_are_told(#[values("43", "40")] version: &
     table
         .finds("queue orders.queue: its dead letters are held and do not move", Blocked("DeadLettersStuck"))
         .await;
-    // Another operator has not waited for so long, and knows it all the same.
+    // A restarted operator keeps the condition, although its own timer has not expired.
     table.world.stop().await;
     table.world.settings.stuck_after = Duration::from_secs(3_600);
     table.world.start();
@@ -198,7 +198,7 @@ async fn dead_letters_that_do_not_move_are_told(#[values("43", "40")] version: &
     let pipeline = table.world.get("orders").await;
     assert_eq!(verdict(&pipeline, "Ready"), "False DeadLettersStuck", "{}", describe(&pipeline));
     assert_eq!(table.events().await.len(), table.findings);
-    // They are in the source: who deletes it loses them, and then nothing is held any more.
+    // The work queue holds the stuck messages. Deleting it loses them and clears the condition.
     table.delete("queues", "orders.queue").await;
     table.finds("queue orders.queue is missing; its messages are lost", Repaired).await;
     table.world.leave().await;
@@ -206,7 +206,7 @@ async fn dead_letters_that_do_not_move_are_told(#[values("43", "40")] version: &
 
 #[rstest]
 #[tokio::test]
-async fn an_external_source_that_its_application_changes_is_told(#[values("43", "40")] version: &str) {
+async fn changes_to_an_external_work_queue_are_reported(#[values("43", "40")] version: &str) {
     let mut world = World::on(version, "kinds-external").await;
     let (broker, vhost) = (world.broker.clone(), world.vhost.clone());
     let declare = async |arguments: Value| {
@@ -219,11 +219,11 @@ async fn an_external_source_that_its_application_changes_is_told(#[values("43", 
     let contents = broker.contents(&vhost).await;
     let mut table = Table { world, findings: 0 };
 
-    // Without our policy its dead letters would be lost.
+    // Without Redrive's policy the queue's dead letters would be lost.
     let policy = table.policy("source").await;
     table.delete("policies", &policy).await;
     table.finds("until it applies, rejected messages are lost", Repaired).await;
-    // One of its own, which the policy of Redrive overrides.
+    // The application's own policy, which Redrive's policy would override.
     let own = json!({"pattern": r"^orders\.queue$", "definition": {"max-length": 1_000}, "priority": 1, "apply-to": "queues"});
     broker.put(&["policies", &vhost, "own"], own).await;
     table
@@ -242,7 +242,7 @@ async fn an_external_source_that_its_application_changes_is_told(#[values("43", 
     table.finds(text, Repaired).await;
     assert_eq!(broker.contents(&vhost).await, contents);
 
-    // An argument beats any policy.
+    // A queue argument takes precedence over any policy.
     let arguments = json!({"x-queue-type": "quorum", "x-dead-letter-exchange": "amq.fanout"});
     table.again("queues", "orders.queue", json!({"arguments": arguments})).await;
     table

@@ -1,4 +1,4 @@
-//! Drift that the broker itself tells of: found long before any poll, with who did it.
+//! Drift detected through broker events: found without a poll, and attributed to the user who caused it.
 
 use std::time::{Duration, Instant};
 
@@ -19,7 +19,7 @@ fn spec() -> Value {
     json!({"source": {"deliveryLimit": 5}, "deadLetter": {"retention": "14d"}})
 }
 
-/// The policy of this role.
+/// The name of the pipeline's policy for this role.
 async fn policy(broker: &Broker, vhost: &str, role: &str) -> String {
     let names = broker.names("policies", vhost).await;
     names.into_iter().find(|name| name.ends_with(role)).unwrap()
@@ -29,7 +29,7 @@ async fn policy(broker: &Broker, vhost: &str, role: &str) -> String {
 #[case::on_4_3("43")]
 #[case::differs_on_4_0("40")]
 #[tokio::test]
-async fn what_is_changed_by_hand_is_found_without_a_poll_with_who_did_it(#[case] version: &str) {
+async fn manual_changes_are_repaired_without_a_poll_and_name_the_user(#[case] version: &str) {
     let scene = Scene::settled(version, "ev-kinds", spec()).await;
     let (alice, vhost) = (scene.alice.clone(), scene.world.vhost.clone());
     alice.put(&["queues", &vhost, "spy"], json!({"durable": true})).await;
@@ -56,12 +56,12 @@ async fn what_is_changed_by_hand_is_found_without_a_poll_with_who_did_it(#[case]
     scene.leave().await;
 }
 
-/// The status of an edit is on its way, and the broker was looked at before the change.
+/// The change happens after the edit's read of the broker, while the edit's status write is pending.
 #[rstest]
 #[case::on_4_3("43")]
 #[case::on_4_0("40")]
 #[tokio::test]
-async fn what_is_changed_while_a_status_is_written_is_found_when_that_is_done(#[case] version: &str) {
+async fn drift_during_a_status_write_is_repaired_afterwards(#[case] version: &str) {
     let mut scene = Scene::settled(version, "ev-busy", spec()).await;
     scene.world.stop().await;
     scene.world.proxy_kubernetes().await;
@@ -93,13 +93,13 @@ async fn what_is_changed_while_a_status_is_written_is_found_when_that_is_done(#[
 #[case::on_4_3("43")]
 #[case::on_4_0("40")]
 #[tokio::test]
-async fn a_queue_that_is_declared_again_bare_is_bound_again_without_a_poll(#[case] version: &str) {
+async fn redeclared_queue_gets_its_bindings_back_without_a_poll(#[case] version: &str) {
     let scene = Scene::settled(version, "ev-bare", json!({})).await;
     let (alice, vhost) = (scene.alice.clone(), scene.world.vhost.clone());
     let before = alice.bindings(&vhost).await;
     let arguments = alice.queue(&vhost, "orders.queue").await["arguments"].clone();
     alice.delete(&["queues", &vhost, "orders.queue"]).await;
-    // Whoever is faster: its bindings come back, and it is said who did it.
+    // Whether alice or the operator declares the queue first, its bindings are restored and alice is named.
     let body = json!({"durable": true, "arguments": arguments});
     alice.call(Method::PUT, &["queues", &vhost, "orders.queue"], body).await;
     scene.repairs("queue orders.queue ").await;
@@ -115,7 +115,7 @@ async fn a_queue_that_is_declared_again_bare_is_bound_again_without_a_poll(#[cas
 #[case::on_4_3("43")]
 #[case::on_4_0("40")]
 #[tokio::test]
-async fn policies_of_others_are_found_and_found_gone_without_a_poll(#[case] version: &str) {
+async fn foreign_policy_and_its_removal_are_detected_without_a_poll(#[case] version: &str) {
     let scene = Scene::settled(version, "ev-policies", spec()).await;
     let (alice, vhost) = (scene.alice.clone(), scene.world.vhost.clone());
     let dangers = [
@@ -136,18 +136,18 @@ async fn policies_of_others_are_found_and_found_gone_without_a_poll(#[case] vers
 }
 
 #[tokio::test]
-async fn what_the_operator_writes_itself_leads_to_no_look() {
+async fn operators_own_writes_trigger_no_read() {
     let scene = Scene::settled("43", "ev-own", spec()).await;
     let before = scene.looks();
     scene.world.create(scene.world.on_cluster(&scene.owner, "stock", spec())).await;
     scene.hears("stock").await;
     scene.is_quiet().await;
-    // The one before it was declared; a write that met a conflict takes another. Its own writes are
-    // more than twenty changes.
+    // One read precedes the declaration, and each write conflict adds another. The declaration causes more than twenty
+    // broker events.
     assert!((1..=3).contains(&(scene.looks() - before)), "{}", scene.looks() - before);
     assert_eq!(scene.world.get("orders").await.status.unwrap().drift, None);
 
-    // The read that the change leads to serves the repair as well.
+    // The repair reuses the read that the broker event triggered.
     let before = scene.looks();
     scene.alice.delete(&["queues", &scene.world.vhost, "orders.queue.dlq"]).await;
     scene.repairs("queue orders.queue.dlq is missing").await;
@@ -165,7 +165,7 @@ async fn what_the_operator_writes_itself_leads_to_no_look() {
 }
 
 #[tokio::test]
-async fn what_concerns_no_pipeline_leads_to_no_look() {
+async fn unrelated_broker_events_trigger_no_read() {
     let scene = Scene::settled("43", "ev-others", json!({})).await;
     let (alice, vhost) = (scene.alice.clone(), scene.world.vhost.clone());
     let before = scene.looks();
@@ -174,18 +174,18 @@ async fn what_concerns_no_pipeline_leads_to_no_look() {
         alice.put(&["queues", &vhost, &queue], json!({"durable": true})).await;
         alice.put(&["exchanges", &vhost, &exchange], json!({"type": "topic"})).await;
         alice.bind(&vhost, &exchange, "q", &queue, "k").await;
-        // Others subscribe to the pipeline's exchange as well.
+        // Other queues are bound to the pipeline's exchange too.
         alice.bind(&vhost, "orders.exchange", "q", &queue, "k").await;
         alice.delete(&["queues", &vhost, &queue]).await;
         alice.delete(&["exchanges", &vhost, &exchange]).await;
     }
-    // In another vhost it may even have the same name.
+    // A queue with the same name in another vhost is unrelated too.
     let other = format!("{vhost}-other");
     alice.create_vhost(&other).await;
     alice.put(&["queues", &other, "orders.queue"], json!({"durable": true})).await;
     alice.delete(&["vhosts", &other]).await;
     assert!(scene.looks() <= before + 2, "{} looks for 120 changes", scene.looks() - before);
-    // All of that was told before this is.
+    // Events are ordered, so all earlier ones were processed once this drift is repaired.
     alice.delete(&["queues", &vhost, "orders.queue.dlq"]).await;
     scene.repairs("queue orders.queue.dlq is missing").await;
     scene.is_quiet().await;
@@ -193,13 +193,13 @@ async fn what_concerns_no_pipeline_leads_to_no_look() {
     scene.leave().await;
 }
 
-/// Needs the cluster for itself.
+/// These tests need exclusive use of the cluster.
 mod alone {
     use super::*;
 
-    /// Each of them concerns the pipeline, and none of them changes anything.
+    /// Every event of the storm concerns the pipeline, but none changes the topology.
     #[tokio::test]
-    async fn a_storm_of_changes_makes_few_looks_and_a_last_one() {
+    async fn event_storm_triggers_few_reads_and_the_last_change_is_found() {
         let scene = Scene::settled("43", "ev-storm", json!({})).await;
         let before = scene.looks();
         let wire = Wire::open(&scene.world).await;
@@ -216,7 +216,7 @@ mod alone {
         scene.world.ready("orders").await;
         scene.is_quiet().await;
         let (looks, seconds) = (scene.looks() - before, began.elapsed().as_secs());
-        // One a second at the most, and the repair's own.
+        // At most one read per second, plus those of the repair.
         assert!(looks <= usize::try_from(seconds).unwrap() + 3, "{looks} looks in {seconds} s");
         assert!(looks >= 2, "{looks}");
         let mut writes = scene.world.proxy.writes();
@@ -226,9 +226,8 @@ mod alone {
     }
 }
 
-/// Report tells and repairs nothing, at once as well.
 #[tokio::test]
-async fn report_tells_at_once_and_writes_nothing() {
+async fn report_policy_reports_drift_without_a_poll_and_writes_nothing() {
     let scene = Scene::settled("43", "ev-report", json!({"driftPolicy": "Report"})).await;
     scene.world.proxy.forget();
     scene.alice.delete(&["queues", &scene.world.vhost, "orders.queue.dlq"]).await;

@@ -1,4 +1,4 @@
-//! Every kind of drift, made by hand on a real broker: found, told once, and put right or blocked.
+//! Every kind of drift, caused manually on a real broker: each is detected, reported once, and repaired or blocked.
 
 use rstest::rstest;
 use serde_json::{Value, json};
@@ -7,7 +7,7 @@ use crate::support::amqp::Wire;
 use crate::support::eventually;
 use crate::support::world::{World, describe, message, verdict};
 
-/// What a finding becomes, and the reason of Ready while it is there.
+/// The outcome of a finding. `Blocked` has the reason of the Ready condition.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Becomes {
     Repaired,
@@ -16,7 +16,7 @@ pub(crate) enum Becomes {
 
 use Becomes::{Blocked, Repaired};
 
-/// A pipeline of which one thing after the other is changed by hand.
+/// A pipeline that a test changes manually, one object at a time.
 pub(crate) struct Table {
     pub(crate) world: World,
     /// Findings so far.
@@ -33,7 +33,7 @@ impl Table {
         Self { world, findings: 0 }
     }
 
-    /// Waits for one finding more that reads so, and checks all that is said of it.
+    /// Waits for exactly one new finding that contains `text`, and checks its event, conditions and `status.drift`.
     pub(crate) async fn finds(&mut self, text: &str, becomes: Becomes) {
         let ending = match becomes {
             Repaired => "; repaired",
@@ -67,12 +67,12 @@ impl Table {
         let last = drift.last.unwrap();
         assert!(event.contains(&last.object) && event.contains(&last.what), "{last:?} and {event}");
         assert!(ending.contains(&format!("{:?}", last.action).to_lowercase()), "{last:?}");
-        // And not once more at the next looks.
+        // Later reads don't report it again.
         self.world.looked_at(2).await;
         assert_eq!(self.events().await.len(), self.findings, "{text:?} is told once");
     }
 
-    /// Waits until nothing differs any more, for a reason that is no finding.
+    /// Waits until the pipeline is Ready and in sync, and asserts that there is no new finding.
     pub(crate) async fn is_well(&self) {
         self.world
             .until("orders", "is well again", |pipeline| {
@@ -93,7 +93,7 @@ impl Table {
         self.world.broker.contents(&self.world.vhost).await
     }
 
-    /// Deletes something and declares it again with some changes, while nobody looks.
+    /// Deletes an object and redeclares it with `changes` while the operator is stopped.
     pub(crate) async fn again(&mut self, kind: &str, name: &str, changes: Value) {
         self.world.stop().await;
         let (broker, vhost) = (&self.world.broker, &self.world.vhost);
@@ -113,13 +113,13 @@ impl Table {
         self.world.broker.delete(&[kind, &self.world.vhost, name]).await;
     }
 
-    /// The one policy of the pipeline whose name ends so.
+    /// The name of the pipeline's policy for this role.
     pub(crate) async fn policy(&self, role: &str) -> String {
         let names = self.world.broker.names("policies", &self.world.vhost).await;
         names.into_iter().find(|name| name.ends_with(&format!(":{role}"))).unwrap()
     }
 
-    /// Writes a policy of somebody else.
+    /// Writes the foreign policy `theirs`.
     pub(crate) async fn put_policy(&self, kind: &str, pattern: &str, apply_to: &str, definition: Value) {
         let policy =
             json!({"pattern": pattern, "definition": definition, "priority": 99, "apply-to": apply_to});
@@ -129,9 +129,7 @@ impl Table {
 
 #[rstest]
 #[tokio::test]
-async fn what_was_deleted_or_declared_again_comes_back_with_what_it_lost(
-    #[values("43", "40")] version: &str,
-) {
+async fn deleted_or_redeclared_objects_get_their_bindings_back(#[values("43", "40")] version: &str) {
     let mut table = Table::new(version, "kinds-lost").await;
     let (broker, vhost) = (table.world.broker.clone(), table.world.vhost.clone());
     let contents = table.contents().await;
@@ -152,7 +150,7 @@ async fn what_was_deleted_or_declared_again_comes_back_with_what_it_lost(
         table.finds(&text, Repaired).await;
     }
     let now = table.contents().await;
-    // What somebody else declared is used, and marked as theirs.
+    // Objects that another user declared are used, and marked as adopted.
     let unmarked = |lines: &[String]| -> Vec<String> {
         lines.iter().map(|line| line.replace(r#""adopted":true,"#, "")).collect()
     };
@@ -165,7 +163,7 @@ async fn what_was_deleted_or_declared_again_comes_back_with_what_it_lost(
 
 #[rstest]
 #[tokio::test]
-async fn bindings_that_were_changed_are_put_right(#[values("43", "40")] version: &str) {
+async fn changed_bindings_are_repaired(#[values("43", "40")] version: &str) {
     let mut table = Table::new(version, "kinds-bound").await;
     let (broker, vhost) = (table.world.broker.clone(), table.world.vhost.clone());
     let contents = table.contents().await;
@@ -173,7 +171,7 @@ async fn bindings_that_were_changed_are_put_right(#[values("43", "40")] version:
     broker.unbind(&vhost, "orders.queue.dlx.fallback", "q", "orders.queue.dlq").await;
     table.finds("binding orders.queue.dlx.fallback -> queue orders.queue.dlq is missing", Repaired).await;
 
-    // Back to the source, round the chain once more, and past the source into the middle.
+    // These bindings would loop messages, divert them, or let them bypass the work queue.
     let strange = [
         ("orders.queue.dlx.rest", "q", "orders.queue"),
         ("orders.queue.dlx.ladder", "e", "orders.queue.return.0"),
@@ -196,7 +194,7 @@ async fn bindings_that_were_changed_are_put_right(#[values("43", "40")] version:
 
 #[rstest]
 #[tokio::test]
-async fn policies_of_ours_that_were_changed_are_put_right(#[values("43", "40")] version: &str) {
+async fn changed_redrive_policies_are_repaired(#[values("43", "40")] version: &str) {
     let mut table = Table::new(version, "kinds-policy").await;
     let (broker, vhost) = (table.world.broker.clone(), table.world.vhost.clone());
     let contents = table.contents().await;
@@ -205,7 +203,7 @@ async fn policies_of_ours_that_were_changed_are_put_right(#[values("43", "40")] 
     table.delete("policies", &source).await;
     table.finds(":source is missing or was changed", Repaired).await;
     assert_eq!(table.contents().await, contents);
-    // Edited in each of its parts.
+    // One edit for each field of the policy.
     let edits = [
         json!({"definition": {"message-ttl": 60_000}}),
         json!({"pattern": "^nothing$"}),
@@ -223,7 +221,7 @@ async fn policies_of_ours_that_were_changed_are_put_right(#[values("43", "40")] 
 }
 
 #[tokio::test]
-async fn report_tells_each_kind_and_writes_nothing() {
+async fn report_policy_reports_each_kind_of_drift_and_writes_nothing() {
     let mut world = World::new("kinds-report").await;
     world.start();
     let spec = json!({"driftPolicy": "Report", "deadLetter": {"retention": "14d"}});
@@ -271,7 +269,7 @@ async fn report_tells_each_kind_and_writes_nothing() {
     assert_eq!(usize::try_from(count).unwrap(), findings.len());
     assert!(table.world.proxy.writes().is_empty(), "{:#?}", table.world.proxy.writes());
 
-    // A restart finds the same, which is no news.
+    // A restarted operator finds the same drift and does not report it again.
     table.world.stop().await;
     table.world.start();
     table.world.looked_at(4).await;
@@ -292,7 +290,7 @@ async fn report_tells_each_kind_and_writes_nothing() {
 
 #[rstest]
 #[tokio::test]
-async fn a_rule_that_was_bound_elsewhere_is_named_both_ways(#[values("43", "40")] version: &str) {
+async fn redirected_routing_binding_is_reported_as_extra_and_as_missing(#[values("43", "40")] version: &str) {
     let mut table = Table::new(version, "kinds-rebound").await;
     let (broker, vhost) = (table.world.broker.clone(), table.world.vhost.clone());
     table.world.stop().await;
@@ -314,7 +312,7 @@ async fn a_rule_that_was_bound_elsewhere_is_named_both_ways(#[values("43", "40")
     }
     table.findings = 2;
     table.is_well().await;
-    // Another chain is in use, in which the first failure leads to the first tier.
+    // The routing was replaced, and a first failure goes to the first retry queue again.
     let bindings = broker.bindings(&vhost).await;
     let leads = |to: &str| {
         bindings

@@ -1,4 +1,4 @@
-//! Changes of a specification that are carried out, without a second way for any message.
+//! Spec edits are applied without ever giving a message two routes.
 
 use serde_json::{Value, json};
 
@@ -9,7 +9,7 @@ async fn queue_names(world: &World) -> Vec<String> {
     world.broker.names("queues", &world.vhost).await
 }
 
-/// Waits until exactly these queues are there and the pipeline is Ready.
+/// Waits until exactly these queues exist and the pipeline is Ready.
 async fn settled_with(world: &World, queues: &[&str]) {
     eventually(&format!("{queues:?} are all there is"), async || {
         let pipeline = world.get("orders").await;
@@ -27,11 +27,11 @@ fn policy_value(policies: &Value, suffix: &str, key: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_changed_delay_is_a_new_generation_and_the_old_one_goes_when_it_is_empty() {
+async fn changed_delay_creates_a_new_generation_and_deletes_the_old_one_when_empty() {
     let mut world = World::new("delay").await;
     world.start();
     world.create_ready("orders", json!({"retry": {"delays": ["2s", "4s"]}})).await;
-    // On its way: it must come back through the generation that goes.
+    // This message must still return through the old generation.
     world.broker.fill(&world.vhost, "orders.queue.retry.0", 1).await;
     world.edit("orders", json!({"retry": {"delays": ["3s", "4s"]}})).await;
     let pipeline = world
@@ -61,7 +61,7 @@ async fn a_changed_delay_is_a_new_generation_and_the_old_one_goes_when_it_is_emp
 }
 
 #[tokio::test]
-async fn tiers_are_added_and_removed() {
+async fn retry_queues_are_added_and_removed() {
     let mut world = World::new("tiers").await;
     world.start();
     world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;
@@ -97,7 +97,7 @@ async fn tiers_are_added_and_removed() {
 }
 
 #[tokio::test]
-async fn categories_come_and_go() {
+async fn quarantine_queues_are_added_and_removed() {
     let mut world = World::new("categories").await;
     world.start();
     world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;
@@ -120,7 +120,7 @@ async fn categories_come_and_go() {
 }
 
 #[tokio::test]
-async fn the_ladder_goes_and_comes_back() {
+async fn switching_retries_off_and_on_keeps_the_work_queue() {
     let mut world = World::new("mode").await;
     world.start();
     world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;
@@ -141,7 +141,7 @@ async fn the_ladder_goes_and_comes_back() {
 }
 
 #[tokio::test]
-async fn numbers_in_policies_change_without_a_new_queue() {
+async fn limits_in_policies_change_without_recreating_a_queue() {
     let mut world = World::new("numbers").await;
     world.start();
     world
@@ -185,7 +185,7 @@ async fn numbers_in_policies_change_without_a_new_queue() {
 }
 
 #[tokio::test]
-async fn the_users_bindings_follow_the_specification() {
+async fn source_bindings_follow_the_spec() {
     let mut world = World::new("ubindings").await;
     world.start();
     world.create_ready("orders", json!({})).await;
@@ -195,7 +195,8 @@ async fn the_users_bindings_follow_the_specification() {
         bindings.retain(|binding| binding.starts_with("binding orders.exchange -> orders.queue"));
         bindings
     };
-    // Dots alone are no part of a path, and a tilde parts key and arguments in the broker's names.
+    // A URL path segment can't consist of dots only, and a tilde separates key and arguments in the broker's
+    // `properties_key`.
     let odd = ["created", "paid.*", ".", "..", "~", "a~b", "a/..", "%2E%2E"];
     let bindings: Vec<Value> = odd.into_iter().map(binding).collect();
     world.edit("orders", json!({"source": {"bindings": bindings}})).await;
@@ -208,7 +209,7 @@ async fn the_users_bindings_follow_the_specification() {
 }
 
 #[tokio::test]
-async fn another_dead_letter_queue_never_doubles_a_message() {
+async fn renaming_the_dlq_never_duplicates_a_message() {
     let mut world = World::new("rename").await;
     world.start();
     world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;
@@ -216,7 +217,7 @@ async fn another_dead_letter_queue_never_doubles_a_message() {
     let pipeline = world.edit("orders", json!({"deadLetter": {"name": "{queue}.graveyard"}})).await;
     let generation = pipeline.metadata.generation;
     eventually("the edit is carried out", async || {
-        // Whatever the moment, no end of a chain leads to two queues.
+        // The last exchange of the routing is never bound to two queues at the same time.
         let ends = world.broker.bindings(&world.vhost).await;
         let ends = ends.iter().filter_map(|binding| binding.split_once(" -> "));
         let ends: Vec<&str> =
@@ -232,7 +233,7 @@ async fn another_dead_letter_queue_never_doubles_a_message() {
     let pipeline = world.get("orders").await;
     let verdict = verdict(&pipeline, "Ready");
     assert!(matches!(verdict.as_str(), "True Migrating" | "True Reconciled"), "{}", describe(&pipeline));
-    // The old one holds messages, so it stays; new dead letters go to the new one.
+    // The old DLQ is kept while it holds messages. New dead letters go to the new DLQ.
     assert!(queue_names(&world).await.contains(&"orders.queue.dlq".to_owned()));
     assert!(queue_names(&world).await.contains(&"orders.queue.graveyard".to_owned()));
     world.broker.purge(&world.vhost, "orders.queue.dlq").await;
@@ -241,7 +242,7 @@ async fn another_dead_letter_queue_never_doubles_a_message() {
 }
 
 #[tokio::test]
-async fn a_dead_letter_queue_of_another_type_comes_under_another_name() {
+async fn dlq_type_can_change_together_with_its_name() {
     let mut world = World::new("retypenew").await;
     world.start();
     world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;

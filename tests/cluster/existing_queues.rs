@@ -1,5 +1,5 @@
-//! Pipelines on the queues that an application has declared. `existing_queues.json` has topologies that follow those of
-//! public projects, each with the way in which its messages fail.
+//! Pipelines on queues that an application has declared. `existing_queues.json` has topologies modelled on public
+//! projects, each with its way of failing messages.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -149,7 +149,7 @@ fn checks(replay: &DlqReplay) -> Vec<&str> {
 #[case("43", "23-spring-cloud-stream", true)]
 #[case("43", "24-shared-error-queue", true)]
 #[tokio::test]
-async fn each_message_returns_to_its_queue_with_its_key(
+async fn replay_returns_each_message_to_its_queue_with_its_routing_key(
     #[case] version: &str,
     #[case] case: &str,
     #[case] is_external: bool,
@@ -197,7 +197,7 @@ async fn a_replay_is_refused_if_a_second_failure_would_lose_its_messages() {
     let (world, traffic) = declare("43", "04-policy-for-all").await;
     let wire = Wire::open(&world).await;
     let mut consumer = fail(&wire, "reject", &traffic["queues"][0]).await;
-    // It has reached the DLQ with the key `jobs`, and was first published with another one.
+    // This message reached the DLQ with the key `jobs`, but was first published with another key.
     let copy =
         with_headers("retried", &[("x-original-exchange", "in"), ("x-original-routingKey", "job.new")]);
     wire.publish("dlx", "jobs", vec![copy]).await;
@@ -268,7 +268,7 @@ async fn a_message_that_names_no_queue_stays_in_a_shared_dlq() {
         "{report}"
     );
 
-    // Both at the same time: the second waits for the lock.
+    // Both replays start at the same time, and the second waits for the lock.
     replay(&world, "jobs", "jobs", json!({})).await;
     replay(&world, "mails", "mails", json!({})).await;
     for name in ["jobs", "mails"] {
@@ -328,7 +328,7 @@ async fn a_read_never_deletes_a_message_that_has_exceeded_its_delivery_limit() {
 }
 
 #[tokio::test]
-async fn an_external_pipeline_gets_managed_retries_by_an_edit_and_not_the_other_way() {
+async fn external_dlq_can_be_edited_to_managed_retries_but_not_back() {
     let (world, _) = declare("43", "24-shared-error-queue").await;
     import(&world, &["--queue", "jobs"]).await;
     let external = json!(world.get("jobs").await.spec.dead_letter);
@@ -349,7 +349,7 @@ async fn an_external_pipeline_gets_managed_retries_by_an_edit_and_not_the_other_
 }
 
 #[tokio::test]
-async fn only_the_exchange_for_replays_is_repaired_and_deleted() {
+async fn external_pipeline_repairs_and_deletes_only_its_replay_exchange() {
     let (world, _) = declare("43", "02-default-exchange").await;
     let before = world.broker.contents(&world.vhost).await;
     import(&world, &["--external"]).await;
@@ -436,7 +436,7 @@ async fn the_printed_code_reports_the_error_and_the_routing_key_to_an_external_d
     let (world, _) = declare("43", "24-shared-error-queue").await;
     let wire = Wire::open(&world).await;
     import(&world, &[]).await;
-    // The route alone can't show the work queue.
+    // With this binding, the exchange and routing key no longer identify the work queue.
     world.broker.bind(&world.vhost, "jobs", "q", "mails", "both").await;
     wire.publish("jobs", "job.new", numbered(0..1)).await;
     let (_, code, _) = run(&["client", "jobs", "-n", &world.namespace, "--for", "pika"], &[]).await;

@@ -1,7 +1,7 @@
-//! A source that its application declares, and that has a policy of its own.
+//! An External work queue that has the application's own policy.
 //!
-//! Only one policy applies to a queue. Ours has the higher priority, so it must hold the
-//! application's keys as well, and the application's policy itself is never touched.
+//! Only one policy applies to a queue. Redrive's policy has the higher priority, so it must include the application's
+//! keys. The application's policy is never changed.
 
 use serde_json::{Value, json};
 
@@ -12,7 +12,7 @@ use crate::support::{eventually, steadily};
 const QUEUE: &str = "orders.queue";
 const EXCHANGE: &str = "orders.exchange";
 
-/// What the application has made before us: queue, exchange, binding, and a policy.
+/// Declares the application's queue, exchange, binding and policy.
 async fn application(world: &World, definition: Value) {
     let (broker, vhost) = (&world.broker, world.vhost.as_str());
     let queue = json!({"durable": true, "arguments": {"x-queue-type": "quorum"}});
@@ -29,7 +29,7 @@ async fn team_policy(world: &World, definition: Value) {
     world.broker.put(&["policies", &world.vhost, "team"], policy).await;
 }
 
-/// An External source; its delays are short enough to be walked.
+/// The spec of an External work queue, with delays that are short enough to wait for.
 fn external(rest: Value) -> Value {
     let mut spec = json!({
         "source": {"ownership": "External", "exchange": null, "deliveryLimit": 4},
@@ -52,7 +52,7 @@ async fn publish(world: &World, message: &str) {
     assert_eq!(answer["routed"], true);
 }
 
-/// Waits for the only message of a queue, takes it as told, and says by which exchange it came.
+/// Waits for a queue's only message and gets it with this `ackmode`. Returns the exchange that delivered it.
 async fn take(world: &World, queue: &str, acknowledge: &str) -> String {
     let get = json!({"count": 10, "ackmode": acknowledge, "encoding": "auto"});
     let found = eventually(&format!("a message in {queue}"), async || {
@@ -65,7 +65,7 @@ async fn take(world: &World, queue: &str, acknowledge: &str) -> String {
     found[0]["exchange"].as_str().unwrap().to_owned()
 }
 
-/// A message that fails three times walks the ladder into the DLQ.
+/// Asserts that a message that fails three times passes both retry queues and reaches the DLQ.
 async fn assert_ladder(world: &World) {
     publish(world, "fails").await;
     for exchange in [EXCHANGE, "orders.queue.return.0", "orders.queue.return.1"] {
@@ -74,14 +74,14 @@ async fn assert_ladder(world: &World) {
     take(world, "orders.queue.dlq", "ack_requeue_false").await;
 }
 
-/// The definition of our policy for the source.
+/// The definition of Redrive's policy for the work queue.
 async fn ours(world: &World) -> Value {
     let policies = world.broker.names("policies", &world.vhost).await;
     let ours = policies.iter().find(|name| name.ends_with(":source")).expect("our policy");
     world.broker.get(&["policies", &world.vhost, ours]).await["definition"].clone()
 }
 
-/// What our policy holds beside the application's keys: the limit is for a whole walk since 4.3.
+/// Redrive's policy keys merged with the application's. From 4.3 on, the delivery limit covers all retries.
 fn keys(version: &str, of_the_team: &Value) -> Value {
     let mut keys = json!({
         "dead-letter-exchange": "orders.queue.dlx", "dead-letter-strategy": "at-least-once",
@@ -92,7 +92,7 @@ fn keys(version: &str, of_the_team: &Value) -> Value {
 }
 
 #[tokio::test]
-async fn the_example_with_an_external_source_takes_its_policy_over() {
+async fn external_example_merges_the_applications_policy() {
     let mut world = World::new("external").await;
     let (broker, vhost) = (world.broker.clone(), world.vhost.clone());
     // The policy comes first, because the pipeline can be ready as soon as its queue exists.
@@ -102,7 +102,7 @@ async fn the_example_with_an_external_source_takes_its_policy_over() {
     world.start();
     let manifest = example(&world, "external");
     world.create(manifest).await;
-    // The queue is its application's to declare.
+    // Only the application may declare an External queue.
     let blocked = world.until_reason("shipping", "Blocked").await;
     assert!(message(&blocked, "Ready").contains("queue shipping.queue"), "{}", describe(&blocked));
     let queue = json!({"durable": true, "arguments": {"x-queue-type": "quorum"}});
@@ -122,7 +122,7 @@ async fn a_policy_is_refused_and_merged(version: &str) {
     let before = team(&world).await;
     world.start();
 
-    // Without mergePolicy it is refused: the condition names the policy, its keys and the way out.
+    // Without mergePolicy the pipeline is refused. The condition names the policy, its keys and the fix.
     world.create(world.manifest("orders", external(json!({"deletionPolicy": "Delete"})))).await;
     let refused = world.until_reason("orders", "PolicyConflict").await;
     assert_eq!(verdict(&refused, "Ready"), "False PolicyConflict");
@@ -139,7 +139,7 @@ async fn a_policy_is_refused_and_merged(version: &str) {
     assert_eq!(team(&world).await, before);
     world.broker.effective_policy(&world.vhost, QUEUE, "team").await;
 
-    // With it, ours holds the keys of both, and applies.
+    // With mergePolicy, Redrive's policy has the keys of both and applies.
     world.edit("orders", json!({"mergePolicy": true})).await;
     world.ready("orders").await;
     assert_eq!(ours(&world).await, keys(version, &limits));
@@ -148,7 +148,7 @@ async fn a_policy_is_refused_and_merged(version: &str) {
     assert_eq!(effective, keys(version, &limits));
     assert_ladder(&world).await;
 
-    // The application changes its own policy: ours follows.
+    // Redrive's policy follows changes to the application's policy.
     let limits = json!({"max-length": 6_000});
     team_policy(&world, limits.clone()).await;
     eventually("our policy holds what the application wants now", async || {
@@ -159,7 +159,7 @@ async fn a_policy_is_refused_and_merged(version: &str) {
     world.ready("orders").await;
     assert_ladder(&world).await;
 
-    // Without us, the application's policy applies again.
+    // After the pipeline's deletion, the application's policy applies again.
     let before = team(&world).await;
     world.delete("orders").await;
     world.until_gone("orders").await;
@@ -171,17 +171,17 @@ async fn a_policy_is_refused_and_merged(version: &str) {
 }
 
 #[tokio::test]
-async fn a_policy_of_an_external_source_is_refused_or_merged_and_never_touched() {
+async fn external_queues_policy_is_refused_or_merged_but_never_changed() {
     a_policy_is_refused_and_merged("43").await;
 }
 
 #[tokio::test]
-async fn a_policy_of_an_external_source_on_4_0_is_refused_or_merged_and_never_touched() {
+async fn external_queues_policy_is_refused_or_merged_but_never_changed_on_4_0() {
     a_policy_is_refused_and_merged("40").await;
 }
 
 #[tokio::test]
-async fn a_policy_that_can_not_be_merged_is_refused_with_the_key_that_must_go() {
+async fn unmergeable_policy_is_refused_with_the_conflicting_key() {
     let mut world = World::new("unmergeable").await;
     application(&world, json!({"delivery-limit": 3})).await;
     world.start();
@@ -204,7 +204,7 @@ async fn a_policy_that_can_not_be_merged_is_refused_with_the_key_that_must_go() 
         assert_eq!(world.broker.names("policies", &world.vhost).await, ["team"]);
         assert_eq!(team(&world).await["definition"], definition);
     }
-    // Once what was in the way is gone, nothing else is needed.
+    // The pipeline recovers automatically once the conflicting key is removed.
     team_policy(&world, json!({"max-length": 100})).await;
     world.ready("orders").await;
     assert_ladder(&world).await;

@@ -1,4 +1,4 @@
-//! Brokers, Secrets and users that are not as they should be.
+//! Unavailable or misconfigured brokers, Secrets and broker users.
 
 use std::time::{Duration, Instant};
 
@@ -12,7 +12,7 @@ use crate::support::proxy::{Action, Proxy};
 use crate::support::world::{POLL, World, condition, describe, inventory, is_ready, message, verdict};
 
 #[tokio::test]
-async fn a_broker_that_is_down_at_the_start_is_found_when_it_comes() {
+async fn pipeline_becomes_ready_when_an_unreachable_broker_recovers() {
     let mut world = World::new("start").await;
     world.proxy.rule(|_| Action::Cut);
     world.start();
@@ -26,7 +26,7 @@ async fn a_broker_that_is_down_at_the_start_is_found_when_it_comes() {
     world.leave().await;
 }
 
-/// Breaks the connections off after nine writes, and then they hold again.
+/// Applies `ninth` to the ninth write, cuts all later requests, and then lets the broker recover.
 async fn check_broken_off(purpose: &str, ninth: Action) {
     let mut world = World::new(purpose).await;
     world.proxy.rule(move |request| match request.writes_before {
@@ -45,12 +45,12 @@ async fn check_broken_off(purpose: &str, ninth: Action) {
 }
 
 #[tokio::test]
-async fn an_apply_that_breaks_off_in_the_middle_goes_on_later() {
+async fn interrupted_declaration_resumes_later() {
     check_broken_off("middle", Action::Cut).await;
 }
 
 #[tokio::test]
-async fn a_write_whose_answer_is_lost_is_found_done() {
+async fn declaration_resumes_after_a_lost_write_response() {
     check_broken_off("answer", Action::CutAnswer).await;
 }
 
@@ -94,7 +94,7 @@ async fn an_interrupted_repair_reports_its_drift_once(#[case] at_queue: Action) 
 }
 
 #[tokio::test]
-async fn a_wrong_password_is_told_apart_and_its_correction_is_found() {
+async fn wrong_password_is_reported_as_unauthorized_until_corrected() {
     let mut world = World::new("password").await;
     let mut secret = world.secret();
     secret.insert("password", "wrong".to_owned());
@@ -110,7 +110,7 @@ async fn a_wrong_password_is_told_apart_and_its_correction_is_found() {
 }
 
 #[tokio::test]
-async fn a_rotated_password_costs_one_refusal() {
+async fn rotated_password_is_reloaded_after_a_401_without_a_warning() {
     let mut world = World::new("rotated").await;
     world.settings.poll_interval = Duration::from_secs(3_600);
     world.as_user("first", "policymaker", ".*").await;
@@ -126,7 +126,7 @@ async fn a_rotated_password_costs_one_refusal() {
 }
 
 #[tokio::test]
-async fn a_secret_or_key_that_is_missing_is_named_until_it_is_there() {
+async fn missing_secret_or_key_is_reported_until_it_exists() {
     let mut world = World::new("secret").await;
     world.delete_secret().await;
     world.start();
@@ -152,7 +152,7 @@ async fn a_secret_or_key_that_is_missing_is_named_until_it_is_there() {
 }
 
 #[tokio::test]
-async fn a_vhost_that_is_missing_is_waited_for_and_never_made() {
+async fn missing_vhost_is_awaited_and_never_created() {
     let mut world = World::new("vhost").await;
     world.broker.delete(&["vhosts", &world.vhost]).await;
     world.start();
@@ -163,7 +163,7 @@ async fn a_vhost_that_is_missing_is_waited_for_and_never_made() {
     world.broker.create_vhost(&world.vhost).await;
     world.let_in(&world.broker).await;
     world.ready("orders").await;
-    // Lost with all that was in it, it is not made again either.
+    // A vhost that is deleted later is not recreated either.
     world.broker.delete(&["vhosts", &world.vhost]).await;
     world.until_reason("orders", "VhostNotFound").await;
     let (status, _) = world.broker.call(Method::GET, &["vhosts", &world.vhost], json!(null)).await;
@@ -190,7 +190,7 @@ async fn a_user_without_policymaker_is_forbidden_before_anything_is_written() {
 }
 
 #[tokio::test]
-async fn a_name_that_the_user_may_not_configure_is_named() {
+async fn missing_configure_permission_is_reported_with_the_queue_name() {
     let mut world = World::new("rights").await;
     // All but one of the derived names.
     let most = "^(redrive|orders\\.(exchange|queue($|\\.dl|\\.return|\\.retry\\.0)))";
@@ -211,7 +211,7 @@ async fn a_name_that_the_user_may_not_configure_is_named() {
 }
 
 #[tokio::test]
-async fn a_broker_that_never_answers_costs_its_own_pipelines_only() {
+async fn unresponsive_broker_delays_only_its_own_pipelines() {
     let mut world = World::new("silence").await;
     let silent = Proxy::start(&world.broker.address).await;
     silent.rule(|_| Action::Silence);
@@ -221,7 +221,7 @@ async fn a_broker_that_never_answers_costs_its_own_pipelines_only() {
     world.start();
     let started = Instant::now();
     world.create(world.manifest("slow", json!({}))).await;
-    // One more Secret, for the broker that answers.
+    // A second Secret, for the responsive broker.
     let second = json!({
         "apiVersion": "v1", "kind": "Secret", "metadata": {"name": "second"}, "stringData": world.secret(),
     });
@@ -230,7 +230,7 @@ async fn a_broker_that_never_answers_costs_its_own_pipelines_only() {
     secrets.create(&Default::default(), &serde_json::from_value(second).unwrap()).await.unwrap();
     world.create_ready("fast", json!({"broker": {"secretRef": {"name": "second"}}})).await;
     let slow = world.get("slow").await;
-    // Only on a machine on which that took longer than the broker is waited for.
+    // `slow` has a condition only if the machine was so slow that its request has timed out.
     if verdict(&slow, "Ready") != "- -" {
         assert!(started.elapsed() > Duration::from_secs(29), "its vhost worker waits: {}", describe(&slow));
     }
@@ -242,7 +242,7 @@ async fn a_broker_that_never_answers_costs_its_own_pipelines_only() {
 }
 
 #[tokio::test]
-async fn something_that_is_no_rabbitmq_is_not_believed() {
+async fn server_that_is_not_rabbitmq_gets_no_writes_and_is_not_quoted() {
     let html = "<html><h1>Welcome</h1><p>the secret is xyzzy</p></html>";
     let answers: [(&str, Action); 5] = [
         ("UnsupportedBroker", Action::Answer(200, "Content-Type: text/html", html)),
@@ -298,7 +298,7 @@ async fn another_broker_behind_the_same_secret_is_not_written_to() {
     world.edit("orders", json!({"deletionPolicy": "Delete"})).await;
     world.proxy.lead_to(&world.broker.address);
     world.ready("orders").await;
-    // Once a user accepts it, everything is declared there.
+    // Once a user accepts the new broker, the topology is declared there.
     let wanted = world.broker.names("queues", &world.vhost).await;
     world.proxy.lead_to(&other.address);
     let text = message(&world.until_reason("orders", "BrokerChanged").await, "Ready");
@@ -320,7 +320,7 @@ async fn another_broker_behind_the_same_secret_is_not_written_to() {
 }
 
 #[tokio::test]
-async fn a_new_pipeline_is_declared_on_the_broker_that_the_secret_names_at_that_moment() {
+async fn new_pipeline_is_declared_on_the_secrets_current_broker() {
     let mut world = World::new("switched").await;
     world.settings.poll_interval = Duration::from_secs(600);
     let other = Broker::of("40");
@@ -340,7 +340,7 @@ async fn a_new_pipeline_is_declared_on_the_broker_that_the_secret_names_at_that_
 }
 
 #[tokio::test]
-async fn a_queue_with_other_arguments_is_named_and_left_alone_while_all_else_is_made() {
+async fn mismatched_queue_is_reported_and_kept_while_the_others_are_declared() {
     let mut world = World::new("mismatch").await;
     let body = json!({"durable": true, "arguments": {"x-queue-type": "quorum", "x-message-ttl": 7}});
     world.broker.put(&["queues", &world.vhost, "orders.queue.retry.1"], body).await;
@@ -365,7 +365,7 @@ async fn a_queue_with_other_arguments_is_named_and_left_alone_while_all_else_is_
 }
 
 #[tokio::test]
-async fn the_queue_limit_of_the_vhost_is_told_and_nothing_flows() {
+async fn vhost_queue_limit_blocks_the_pipeline_before_its_work_queue_is_declared() {
     let mut world = World::new("limit").await;
     world.broker.put(&["vhost-limits", &world.vhost, "max-queues"], json!({"value": 2})).await;
     world.start();
@@ -379,7 +379,7 @@ async fn the_queue_limit_of_the_vhost_is_told_and_nothing_flows() {
 }
 
 #[tokio::test]
-async fn a_suspended_pipeline_is_left_alone() {
+async fn suspended_pipeline_is_not_reconciled() {
     let mut world = World::new("suspend").await;
     world.start();
     world.create(world.manifest("first", json!({"suspend": true}))).await;
@@ -406,7 +406,7 @@ async fn a_suspended_pipeline_is_left_alone() {
 }
 
 #[tokio::test]
-async fn the_operator_says_what_it_was_not_told_to_do() {
+async fn unsupported_mode_and_missing_external_queue_are_reported() {
     // Mode Native needs 4.3.1.
     let mut world = World::on("40", "unsupported").await;
     world.start();
@@ -416,7 +416,7 @@ async fn the_operator_says_what_it_was_not_told_to_do() {
     let pipeline = world.until_reason("orders", "UnsupportedBroker").await;
     assert!(message(&pipeline, "Ready").contains("4.3.1"), "{}", describe(&pipeline));
     assert!(world.proxy.writes().is_empty());
-    // An External source that nobody has declared.
+    // An External work queue that does not exist yet.
     let external = json!({"source": {"ownership": "External", "exchange": null, "bindings": null}});
     let mut manifest = world.manifest("shipping", external);
     let source = manifest["spec"]["source"].as_object_mut().unwrap();

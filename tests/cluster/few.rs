@@ -1,4 +1,4 @@
-//! One change in a vhost of many pipelines, which is looked at by its own objects.
+//! In a vhost with many pipelines, an edit reads only the objects of the edited pipeline.
 
 use std::time::Duration;
 
@@ -8,10 +8,10 @@ use serde_json::{Value, json};
 use crate::support::proxy::{Action, Request};
 use crate::support::world::World;
 
-/// From so many pipelines on, a few are looked at alone.
+/// From this number of pipelines on, the operator reads a few pipelines individually instead of the whole vhost.
 const MANY: usize = 30;
 
-/// Wakes nobody while a test runs.
+/// A poll interval longer than any test.
 const NO_POLL: Duration = Duration::from_secs(600);
 
 /// A vhost of many pipelines, one of which is called `orders`.
@@ -37,7 +37,7 @@ fn one_more_binding() -> Value {
 
 const BOUND: &str = "binding orders.exchange -> orders.queue [changed] {}";
 
-/// Whether it reads all queues of the vhost.
+/// Whether the request lists all queues of the vhost.
 fn reads_all(request: &Request, vhost: &str) -> bool {
     request.path.contains(&format!("/queues/{vhost}?"))
 }
@@ -56,7 +56,7 @@ async fn one_edit_reads_the_objects_of_its_own_pipeline() {
 }
 
 #[tokio::test]
-async fn what_can_not_be_read_alone_is_read_with_all() {
+async fn failed_single_object_read_falls_back_to_a_full_read() {
     let world = crowd("unread").await;
     let single = format!("/queues/{}/orders.queue?", world.vhost);
     world.proxy.rule(move |request| match request.path.contains(&single) {

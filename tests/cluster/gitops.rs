@@ -1,5 +1,5 @@
-//! What GitOps tools make of real objects: kstatus itself, Argo CD's interpreter on our health script
-//! (both by `hack/gitops`), and kubectl.
+//! How GitOps tools assess real objects: kstatus, Argo CD's interpreter with Redrive's health script (both through
+//! `hack/gitops`), and kubectl.
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -19,7 +19,7 @@ fn from_here(program: &str) -> Command {
     command
 }
 
-/// Runs it with this input; the operator of the test goes on meanwhile.
+/// Runs a command with this standard input, without blocking the test's operator.
 async fn run(mut command: Command, input: String) -> Output {
     tokio::task::spawn_blocking(move || feed(&mut command, input)).await.unwrap()
 }
@@ -28,7 +28,7 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// `kstatus Argo`, such as `Current Healthy`.
+/// The results of kstatus and Argo CD, such as `Current Healthy`.
 async fn verdicts(object: &impl Serialize) -> String {
     static TOOL: OnceCell<String> = OnceCell::const_new();
     let make = async || {
@@ -50,16 +50,16 @@ async fn verdicts(object: &impl Serialize) -> String {
 async fn kubectl(arguments: &[&str], namespace: &str) -> Output {
     let mut command = from_here("kubectl");
     command.args(["--namespace", namespace]).args(arguments);
-    // What it remembers of an API server may be of an earlier one at the same address.
+    // kubectl's cache may come from an earlier API server at the same address.
     command.env("KUBECACHEDIR", env!("CARGO_TARGET_TMPDIR"));
     run(command, String::new()).await
 }
 
 #[tokio::test]
-async fn a_pipeline_is_judged_as_it_is() {
+async fn kstatus_and_argo_cd_report_a_pipelines_health() {
     let mut world = World::new("gitops").await;
     let unseen = world.create(world.manifest("orders", json!({}))).await;
-    // kstatus has nothing to go by yet, and takes that for the best.
+    // kstatus treats an object without a status as Current.
     assert_eq!(verdicts(&unseen).await, "Current Progressing");
     world.start();
     let well = world.ready("orders").await;
@@ -78,7 +78,7 @@ async fn a_pipeline_is_judged_as_it_is() {
     world.edit("orders", json!({"suspend": true})).await;
     let held =
         world.until("orders", "is suspended", |one| verdict(one, "Suspended").starts_with("True")).await;
-    // Nothing of the new generation is looked at, so that the old one stays the observed one.
+    // A suspended pipeline is not reconciled, so observedGeneration stays behind.
     assert_eq!(verdicts(&held).await, "InProgress Suspended");
 
     let invalid = json!({"retry": {"delays": ["3651d"]}});
@@ -89,7 +89,7 @@ async fn a_pipeline_is_judged_as_it_is() {
 }
 
 #[tokio::test]
-async fn a_replay_is_judged_as_it_is() {
+async fn kstatus_and_argo_cd_report_a_replays_health() {
     let policy = json!({"requireApproval": true, "messagesWithoutApproval": 3});
     let world = World::with_dead_letters("gitops-replay", policy, 10).await;
     world.replay("waits", json!({"select": {"limit": 2}, "notBefore": "2100-01-01T00:00:00Z"})).await;
@@ -110,7 +110,7 @@ async fn a_replay_is_judged_as_it_is() {
 }
 
 #[tokio::test]
-async fn kubectl_waits_for_the_generation_that_is_asked_for() {
+async fn kubectl_wait_waits_for_the_current_generation() {
     let mut world = World::new("gitops-wait").await;
     world.start();
     world.create_ready("orders", json!({})).await;
@@ -118,7 +118,7 @@ async fn kubectl_waits_for_the_generation_that_is_asked_for() {
     let old = kubectl(&[wait.as_slice(), &["--timeout=240s"]].concat(), &world.namespace).await;
     assert!(old.status.success(), "{}", text(&old.stderr));
 
-    // The condition of the old generation is there and True, and does not count.
+    // Ready is still True for the old generation, which must not satisfy the wait.
     world.stop().await;
     let edited = world.edit("orders", json!({"retry": {"delays": ["1s", "2s", "3s"]}})).await;
     assert_eq!(verdict(&edited, "Ready"), "True Reconciled");
@@ -135,7 +135,7 @@ async fn kubectl_waits_for_the_generation_that_is_asked_for() {
     world.leave().await;
 }
 
-/// Needs no cluster but its kubectl.
+/// Needs only the development cluster's kubectl, not the cluster.
 #[tokio::test]
 async fn the_kustomize_example_is_a_valid_pipeline() {
     let built = kubectl(&["kustomize", "examples/kustomize/production"], "shop").await;
@@ -150,7 +150,7 @@ async fn the_kustomize_example_is_a_valid_pipeline() {
 
 /// kustomize names a generated Secret by its content.
 #[tokio::test]
-async fn a_generated_secret_gets_another_name_with_each_content() {
+async fn pipeline_follows_the_name_of_a_generated_secret() {
     let mut world = World::new("kustomize").await;
     let overlay = Path::new(env!("CARGO_TARGET_TMPDIR")).join(&world.namespace);
     let base = overlay.join("base");
@@ -182,7 +182,7 @@ async fn a_generated_secret_gets_another_name_with_each_content() {
     let first = apply("before").await;
     let second = apply("after").await;
     assert!(first.starts_with("eu-rabbit-connection-") && first != second, "{first} {second}");
-    // As a prune does.
+    // Deletes the old Secret, as a prune would.
     let pruned = kubectl(&["delete", "secret", &first], &world.namespace).await;
     assert!(pruned.status.success(), "{}", text(&pruned.stderr));
     world.edit("eu-orders", json!({"retry": {"delays": ["1s"]}})).await;

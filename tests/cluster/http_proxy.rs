@@ -1,4 +1,4 @@
-//! A company's HTTP proxy before the API server, as `HTTPS_PROXY` and `NO_PROXY` name it.
+//! An HTTP proxy for the API server, configured with `HTTPS_PROXY` and `NO_PROXY`.
 
 use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
@@ -10,7 +10,7 @@ use tokio::net::{TcpListener, TcpStream};
 use crate::support::kubernetes;
 use crate::support::world::World;
 
-/// Leads connections on, and remembers to where.
+/// A CONNECT proxy that records its targets.
 struct HttpProxy {
     address: String,
     asked: Arc<Mutex<Vec<String>>>,
@@ -48,7 +48,7 @@ async fn lead_on(mut client: TcpStream, asked: Arc<Mutex<Vec<String>>>) {
     let _ = copy_bidirectional(&mut client, &mut server).await;
 }
 
-/// `redrive` with these variables, and no others of a proxy.
+/// `redrive` with `HTTPS_PROXY` and `NO_PROXY` set, and all other proxy variables removed.
 fn redrive(arguments: &[&str], proxy: &str, without: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
     for name in ["https_proxy", "http_proxy", "HTTP_PROXY", "no_proxy"] {
@@ -60,7 +60,7 @@ fn redrive(arguments: &[&str], proxy: &str, without: &str) -> Command {
 }
 
 #[tokio::test]
-async fn command_line_and_operator_go_through_a_proxy_or_past_it() {
+async fn cli_and_operator_respect_the_proxy_variables() {
     let world = World::new("http-proxy").await;
     let api_server = kubernetes::config().await.cluster_url;
     let host = api_server.host().unwrap().to_owned();
@@ -79,14 +79,14 @@ async fn command_line_and_operator_go_through_a_proxy_or_past_it() {
         let before = proxy.asked().len();
         let mut command = redrive(&look, address, without);
         let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
-        // There is no dead-letter queue yet, which it learns from the broker.
+        // This error comes from the broker, so the command has reached the API server.
         let said = String::from_utf8(output.stderr).unwrap();
         assert!(said.contains("there is no queue"), "{said}");
         assert_eq!(proxy.asked().len() > before, is_asked, "NO_PROXY={without}: {:?}", proxy.asked());
     }
     assert!(proxy.asked().iter().all(|target| target.starts_with(&host)), "{:?}", proxy.asked());
 
-    // Nobody answers there: whoever does not heed NO_PROXY can't work.
+    // This proxy never responds, so the operator works only if it respects NO_PROXY.
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let silent = silent.local_addr().unwrap().to_string();
     let arguments = ["controller", "--watch-namespace", &world.namespace, "--allow-local-brokers"];

@@ -1,5 +1,5 @@
-//! What `redrive import` writes is applied: the operator takes over what is there, and writes
-//! nothing but markers.
+//! Applies the output of `redrive import`: the operator adopts the existing objects, and adds only ownership markers
+//! and the replay exchange.
 
 use std::process::Command;
 
@@ -32,7 +32,7 @@ pub(crate) async fn run_import(world: &World, arguments: &[&str]) -> (Vec<Value>
     (manifests, String::from_utf8(output.stderr).unwrap(), output.status.code())
 }
 
-/// A work queue with rabbitkit's queues around it, as its application would declare them.
+/// Declares a work queue with rabbitkit's retry queues and DLQ, as its application would.
 async fn declare_rabbitkits(world: &World, queue: &str) {
     let classic = |arguments: Value| json!({"durable": true, "auto_delete": false, "arguments": arguments});
     let way = |to: &str| json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": to});
@@ -51,7 +51,7 @@ async fn declare_rabbitkits(world: &World, queue: &str) {
     world.broker.bind(&world.vhost, &exchange, "q", queue, queue).await;
 }
 
-/// Creates what was imported and waits until it is ready.
+/// Creates an imported pipeline and waits until it is Ready.
 pub(crate) async fn apply(world: &World, manifest: &Value) -> RetryPipeline {
     let name = manifest["metadata"]["name"].as_str().unwrap().to_owned();
     world.create(manifest.clone()).await;
@@ -70,7 +70,7 @@ fn is_addition(text: &str) -> bool {
     text.contains("redrive.owner") || text.contains(".return.replay")
 }
 
-/// Everything else in the vhost.
+/// The vhost's contents without those additions.
 async fn contents(world: &World) -> Vec<String> {
     let mut lines = world.broker.contents(&world.vhost).await;
     lines.retain(|line| !is_addition(line));
@@ -100,7 +100,7 @@ async fn check_adopted(version: &str) {
     world.looked_at(2).await;
     assert_only_additions(&world);
     assert_eq!(contents(&world).await, before);
-    // And nothing of it goes with its resource, even where that deletes.
+    // Adopted objects are kept when the pipeline is deleted, even with deletionPolicy Delete.
     world.edit("refunds", json!({"deletionPolicy": "Delete"})).await;
     world.ready("refunds").await;
     world.delete("refunds").await;
@@ -110,18 +110,18 @@ async fn check_adopted(version: &str) {
 }
 
 #[tokio::test]
-async fn what_an_application_declared_is_adopted_without_a_write() {
+async fn imported_pipeline_adopts_the_applications_objects_unchanged() {
     check_adopted("43").await;
 }
 
 #[tokio::test]
-async fn what_an_application_declared_is_adopted_without_a_write_on_4_0() {
+async fn imported_pipeline_adopts_the_applications_objects_unchanged_on_4_0() {
     check_adopted("40").await;
 }
 
-/// The resources of a cluster are lost, and the broker is not.
+/// The Kubernetes resources are lost, but the broker's objects still exist.
 #[tokio::test]
-async fn lost_resources_are_described_again_and_nothing_is_written_but_markers() {
+async fn import_restores_lost_pipelines_without_changing_the_topology() {
     let mut world = World::new("rebuild").await;
     world.start();
     let everything = json!({
@@ -143,7 +143,7 @@ async fn lost_resources_are_described_again_and_nothing_is_written_but_markers()
     let native =
         json!({"mode": "Native", "delays": null, "native": {"min": "1s", "max": "1m", "attempts": 9}});
     world.create_ready("native", json!({"retry": native})).await;
-    // A second generation of a tier and of the chain.
+    // Creates a second generation of a retry queue and of the routing.
     world.create_ready("edited", json!({})).await;
     world.edit("edited", json!({"retry": {"delays": ["1s", "3s"]}})).await;
     world.ready("edited").await;
@@ -171,7 +171,7 @@ async fn lost_resources_are_described_again_and_nothing_is_written_but_markers()
     world.looked_at(2).await;
     assert_only_additions(&world);
     assert_eq!(contents(&world).await, before);
-    // They were Redrive's own before, and are again.
+    // Objects that Redrive created are recorded as Created again, not as Adopted.
     let orders = world.get("orders").await;
     let created = inventory(&orders, "Created");
     assert!(created.contains(&"Queue orders.queue".to_owned()), "{created:?}");
@@ -179,13 +179,12 @@ async fn lost_resources_are_described_again_and_nothing_is_written_but_markers()
     world.leave().await;
 }
 
-/// Needs the cluster for itself.
+/// These tests need exclusive use of the cluster.
 mod alone {
     use super::*;
 
-    /// A vhost with a thousand queues of others is read, described and taken over all the same.
     #[tokio::test]
-    async fn a_thousand_queues_of_others_do_not_stand_in_the_way() {
+    async fn import_and_adoption_work_among_a_thousand_unrelated_queues() {
         let mut world = World::new("many").await;
         declare_rabbitkits(&world, "payments").await;
         let body = json!({"durable": true, "auto_delete": false, "arguments": {"x-queue-type": "classic"}});
@@ -210,19 +209,19 @@ mod alone {
 }
 
 #[tokio::test]
-async fn a_rabbitmq_cluster_may_stand_for_the_secret() {
+async fn import_with_cluster_ref_writes_a_cluster_reference() {
     let world = World::new("importref").await;
     declare_rabbitkits(&world, "payments").await;
     let manifests = import(&world, &["--cluster-ref", &format!("messaging/{CLUSTER}")]).await;
     let broker = json!({"clusterRef": {"name": CLUSTER, "namespace": "messaging"}});
     assert_eq!(manifests[0]["spec"]["broker"], broker);
-    // The API server takes it as it is; nothing runs that would look for the cluster.
+    // The API server accepts the manifest. No operator runs, so the cluster need not exist.
     world.create(manifests[0].clone()).await;
     world.leave().await;
 }
 
 #[tokio::test]
-async fn only_the_named_queue_and_those_around_it_are_counted() {
+async fn import_of_one_queue_reads_statistics_only_for_its_related_queues() {
     let world = World::new("import-narrow").await;
     for queue in ["mails", "orders"] {
         declare_rabbitkits(&world, queue).await;
@@ -240,7 +239,7 @@ async fn only_the_named_queue_and_those_around_it_are_counted() {
 }
 
 #[tokio::test]
-async fn statistics_that_can_not_be_listed_cost_only_a_warning() {
+async fn import_warns_and_continues_if_statistics_are_unavailable() {
     let world = World::new("import-statistics").await;
     declare_rabbitkits(&world, "orders").await;
     world.proxy.rule(|request| match request.path.contains("message_stats") {

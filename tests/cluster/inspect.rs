@@ -1,4 +1,4 @@
-//! `redrive inspect` on real dead letters, with and without rights on the Secret.
+//! `redrive inspect` on real dead letters, with and without access to the Secret.
 
 use std::process::Command;
 
@@ -15,7 +15,7 @@ use crate::support::eventually;
 use crate::support::replays::DLQ;
 use crate::support::world::World;
 
-/// How it ended, with standard output and standard error.
+/// Runs `redrive inspect orders`. Returns the exit code, standard output and standard error.
 pub(crate) async fn inspect(
     world: &World,
     arguments: &[&str],
@@ -24,12 +24,12 @@ pub(crate) async fn inspect(
     run(&[&["inspect", "orders", "--namespace", &world.namespace], arguments].concat(), variables).await
 }
 
-/// Runs any command.
+/// Runs `redrive` with these arguments and environment variables.
 pub(crate) async fn run(arguments: &[&str], variables: &[(&str, &str)]) -> (i32, String, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
     command.args(arguments);
     command.envs(variables.iter().copied());
-    // The operator and the proxy of this test go on meanwhile.
+    // The test's operator and proxy must keep running meanwhile.
     let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
     (output.status.code().unwrap(), text(output.stdout), text(output.stderr))
@@ -45,7 +45,7 @@ async fn publish(world: &World, queue: &str, id: usize, tenant: &str) {
     assert_eq!(world.broker.post(&path, message).await["routed"], true);
 }
 
-/// All messages in their order, by their ids; they go back.
+/// The ids of the first 100 messages, in order. The messages are requeued.
 pub(crate) async fn ids(world: &World, queue: &str) -> Vec<Value> {
     let path = ["queues", &world.vhost, queue, "get"];
     let get = json!({"count": 100, "ackmode": "ack_requeue_true", "encoding": "auto"});
@@ -67,7 +67,7 @@ async fn with_dead_letters(purpose: &str, policy: Value) -> World {
 }
 
 #[tokio::test]
-async fn dead_letters_are_shown_and_stay_in_their_order() {
+async fn inspect_shows_dead_letters_and_keeps_their_order() {
     let world = with_dead_letters("inspect", json!({"auditHeaders": ["x-tenant-id"]})).await;
     let (code, out, err) = inspect(&world, &["--samples", "2"], &[]).await;
     assert_eq!((code, err.as_str()), (0, ""), "{out}");
@@ -100,7 +100,7 @@ async fn dead_letters_are_shown_and_stay_in_their_order() {
 }
 
 #[tokio::test]
-async fn whoever_may_read_a_clusters_secrets_looks_with_its_user() {
+async fn inspect_uses_the_credentials_of_the_referenced_cluster() {
     let mut world = World::new("inspect-cluster").await;
     let owner = world.owner_here().await;
     owner.create(CLUSTER, &world.broker, world.addresses()).await;
@@ -121,9 +121,9 @@ async fn whoever_may_read_a_clusters_secrets_looks_with_its_user() {
 }
 
 #[tokio::test]
-async fn two_readers_do_not_take_messages_from_each_other() {
+async fn inspect_refuses_a_dlq_that_a_replay_is_reading() {
     let mut world = with_dead_letters("inspect-running", json!({})).await;
-    // It would say itself how far this replay is.
+    // A running operator would overwrite the replay's status.
     world.stop().await;
     let replay = json!({
         "apiVersion": "redrive.dev/v1alpha1", "kind": "DlqReplay", "metadata": {"name": "orders-1"},
@@ -154,13 +154,13 @@ async fn two_readers_do_not_take_messages_from_each_other() {
 }
 
 #[tokio::test]
-async fn who_has_a_broker_user_needs_no_secret() {
+async fn inspect_with_broker_credentials_needs_no_secret() {
     let world = with_dead_letters("inspect-user", json!({"allowBody": true})).await;
     world.delete_secret().await;
     let (code, _, err) = inspect(&world, &[], &[]).await;
     assert_eq!((code, err.as_str()), (1, "error: secrets \"rabbit-connection\" not found\n"));
     let uri = format!("http://{}", world.proxy.address);
-    // Who may read this queue and nothing else.
+    // A user with read permission on the DLQ only.
     let reader = format!("{}-reader", world.namespace);
     world.broker.create_user(&reader, "pass word", "policymaker").await;
     let rights = json!({"configure": "^$", "write": "^$", "read": "^orders\\.queue\\.dlq$"});
@@ -181,7 +181,7 @@ async fn who_has_a_broker_user_needs_no_secret() {
     let arguments = [&user[..], &["--password-file", file.to_str().unwrap()]].concat();
     let (code, out, err) = inspect(&world, &arguments, &[]).await;
     assert_eq!((code, err.as_str()), (0, ""), "{out}");
-    // Whoever reads it meanwhile has the queue to itself.
+    // Another reader holds the queue's lock.
     let endpoint = endpoint(&world);
     let connection =
         amqp::connect(&endpoint, &AddressGuard::new(true, []), &world.vhost, "test").await.unwrap();
@@ -205,7 +205,7 @@ async fn a_stream_is_read_from_its_beginning() {
         publish(&world, "orders.queue.dlq", id, "a").await;
     }
     for _ in 0..2 {
-        // It takes a silence for the end, and a busy broker may be silent before that.
+        // `inspect` treats an idle stream as fully read, and a busy broker may pause before the end.
         let out = eventually("all three are read", async || {
             let (code, out, err) = inspect(&world, &["--samples", "1"], &[]).await;
             assert_eq!((code, err.as_str()), (0, ""), "{out}");

@@ -1,4 +1,4 @@
-//! A write whose connection ends halfway is never taken for done, and no limit of the broker is a dead end.
+//! A write whose connection is cut is never assumed to have succeeded, and a pipeline can recover from a broker limit.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ async fn raft_states(world: &World, queue: &str) -> Value {
         .collect()
 }
 
-/// Declares a quorum queue anew, and cuts the request so that the queue never gets a leader.
+/// Recreates a quorum queue, and cuts the request so that the queue never gets a leader.
 async fn declare_halfway(world: &World, queue: &str, arguments: Value) {
     let broker = &world.broker;
     let url = format!(
@@ -99,9 +99,9 @@ async fn a_queue_that_an_earlier_process_left_without_a_leader_is_recreated(
     world.leave().await;
 }
 
-/// Released versions marked and bound such a queue.
+/// Released versions added the ownership marker and bindings to a leaderless queue.
 #[tokio::test]
-async fn stuck_dead_letters_have_a_queue_verified_that_is_in_use() {
+async fn stuck_dead_letters_trigger_the_repair_of_a_bound_leaderless_dlq() {
     let mut world = World::new("half-used").await;
     (world.settings.proof_interval, world.settings.stuck_after) = (SHORT_PROOF, Duration::from_secs(2));
     world.start();
@@ -131,7 +131,7 @@ async fn stuck_dead_letters_have_a_queue_verified_that_is_in_use() {
 }
 
 #[tokio::test]
-async fn nothing_leads_to_a_new_queue_before_it_has_a_leader() {
+async fn new_queue_is_not_bound_before_it_has_a_leader() {
     let mut world = World::new("half-new").await;
     let electing =
         Action::Answer(200, "Content-Type: application/json", r#"[{"Raft State": "candidate", "Term": 1}]"#);
@@ -149,7 +149,7 @@ async fn nothing_leads_to_a_new_queue_before_it_has_a_leader() {
 }
 
 #[tokio::test]
-async fn the_queue_of_an_application_is_named_and_left_alone() {
+async fn leaderless_external_queue_is_reported_and_not_changed() {
     let mut world = World::new("half-external").await;
     declare_halfway(&world, SOURCE, json!({"x-queue-type": "quorum"})).await;
     world.start();
@@ -165,7 +165,7 @@ async fn the_queue_of_an_application_is_named_and_left_alone() {
     world.leave().await;
 }
 
-/// Each policy and each binding of the work queue is cut, until one attempt is left alone.
+/// The first five attempts of each policy write and each work queue binding are cut.
 #[rstest]
 #[case::on_4_3("43")]
 #[case::differs_on_4_0("40")]
@@ -174,7 +174,7 @@ async fn a_pipeline_whose_writes_were_cut_works_once_it_is_ready(#[case] version
     let mut world = World::on(version, "cut-writes").await;
     let classic = json!({"durable": true, "arguments": {"x-queue-type": "classic"}});
     world.broker.put(&["queues", &world.vhost, SOURCE], classic).await;
-    // The first moment at which the write takes effect on the list is the one that leaves it half done.
+    // The delay grows with each attempt, to hit the moment when the write is listed but only half applied.
     let mut delay = Duration::from_micros(200);
     let mut paths = std::collections::BTreeMap::<String, usize>::new();
     world.proxy.rule(move |request| {

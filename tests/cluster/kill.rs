@@ -1,8 +1,8 @@
-//! An operator that is killed between any two writes, on the broker or the API server: whatever
-//! was done by then, the next one goes on with.
+//! The operator is killed between any two writes to the broker or the API server, and its successor finishes the
+//! change.
 //!
-//! The operator is the command itself, and a proxy stands between it and both servers. It lets so
-//! many writes through and keeps the next one, and then comes the `kill -9`.
+//! The operator runs as a subprocess behind a proxy for both servers. The proxy forwards a given number of writes and
+//! holds the next one, and then the test sends SIGKILL.
 
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
@@ -17,17 +17,16 @@ use crate::support::proxy::Action;
 use crate::support::world::{World, describe, inventory, is_ready};
 use crate::support::{PATIENCE, eventually};
 
-/// So many operators of one series are killed side by side, each in a world of its own: most of
-/// the time goes by in waiting.
+/// The number of kill points that run in parallel, each in its own world. They mostly wait.
 const SIDE_BY_SIDE: usize = 8;
 
-/// Looks at the vhost, ten seconds apart, in which a queue is surely proven empty and deleted.
+/// The number of vhost reads, ten seconds apart, within which a queue is proven empty and deleted.
 const LOOKS: usize = 3;
 
-/// How many points of each series are tried where there is little time.
+/// The number of kill points for each series, except in the full series.
 const FEW: usize = 4;
 
-/// A pipeline with everything in it that is written in a way of its own.
+/// A spec that needs every kind of write.
 fn rich() -> Value {
     json!({
         "source": {"queue": {"maxLength": 1000}, "deliveryLimit": 5},
@@ -37,25 +36,25 @@ fn rich() -> Value {
     })
 }
 
-/// What is done while the operator is killed.
+/// The change that the kill interrupts.
 enum Change {
     Create,
     Edit(Value),
     Delete,
 }
 
-/// One change, with the operator killed in every moment of it.
+/// One change, repeated with a kill at each point.
 struct Series {
     name: &'static str,
-    /// The pipeline, before the change if it is there then.
+    /// The spec to create, or the spec before an edit or a deletion.
     spec: Value,
     change: Change,
 }
 
-/// What there is once all is done, without what is another one in each world.
+/// The vhost's final contents, with placeholders for the namespace and the UID.
 type Contents = Vec<String>;
 
-/// The command itself, which `kill -9` ends.
+/// The operator as a subprocess, so that it can be killed.
 pub(crate) struct Process(Child);
 
 impl Process {
@@ -71,8 +70,7 @@ impl Process {
     ) -> Self {
         let child = Command::new(env!("CARGO_BIN_EXE_redrive"))
             .args(["controller", "--allow-local-brokers", "--watch-namespace", &world.namespace])
-            // Hardly anything here waits for a poll, and so many operators would only be in each
-            // other's way.
+            // These tests rarely wait for a poll, and frequent polls by many operators would slow each other down.
             .args(["--poll-interval", "10s"])
             // Tests that count the ready messages of a DLQ would miss those that a survey holds.
             .args(["--survey-interval", "0s"])
@@ -85,7 +83,7 @@ impl Process {
         Self(child.expect("the command starts"))
     }
 
-    /// Tells it to stop, and waits until it has ended by itself.
+    /// Sends SIGTERM and waits for the exit.
     pub(crate) async fn stop(&mut self) -> ExitStatus {
         let told = Command::new("kill").arg(self.0.id().to_string()).status();
         assert!(told.unwrap().success());
@@ -134,11 +132,11 @@ impl Stage {
         Self { world, kubeconfig, process }
     }
 
-    /// Everything as it is before the change, with nothing left of the turn before.
+    /// Restores the state before the change, after deleting the previous round's pipeline.
     async fn prepare(&self, series: &Series) {
         let world = &self.world;
         if matches!(series.change, Change::Delete) && series.spec["deletionPolicy"] == "Delete" {
-            // Without AMQP the deletions pass the proxy too.
+            // Without AMQP, deletions use the management API and pass through the proxy too.
             let mut secret = world.secret();
             secret.insert("amqpUri", "amqp://127.0.0.1:1".to_owned());
             world.write_secret(&secret).await;
@@ -163,7 +161,7 @@ impl Stage {
         }
     }
 
-    /// Whether the change is carried out to its end.
+    /// Checks whether the change is complete.
     async fn look(&self, series: &Series) -> Result<(), String> {
         let found = self.world.pipelines().get_opt("orders").await.map_err(|error| error.to_string())?;
         match (found, &series.change) {
@@ -177,7 +175,7 @@ impl Stage {
         eventually(&format!("{}, {when}: done", series.name), async || self.look(series).await).await;
     }
 
-    /// What is on the broker. Names of generations depend on how often one was begun.
+    /// The vhost's contents. Generation suffixes depend on how often a generation was started.
     async fn contents(&self) -> Contents {
         let uid =
             self.world.pipelines().get_opt("orders").await.unwrap().and_then(|found| found.metadata.uid);
@@ -191,9 +189,9 @@ impl Stage {
         lines
     }
 
-    /// The change without a kill: how many writes it takes, and what it comes to.
+    /// Runs the change without a kill. Returns the number of writes and the final contents.
     async fn undisturbed(&self, series: &Series) -> (usize, Contents) {
-        // The first pipeline in a vhost makes what stays for ever.
+        // The first pipeline in a vhost also creates `redrive.owner`, so the second round is the one that counts.
         let turns = if matches!(series.change, Change::Create) { 2 } else { 1 };
         for _ in 0..turns {
             self.prepare(series).await;
@@ -205,8 +203,7 @@ impl Stage {
         (self.world.proxy.writes().len(), self.at_rest().await)
     }
 
-    /// What is on the broker once nothing more goes: what an edit leaves behind stands until it is
-    /// proven empty.
+    /// The vhost's contents once they stop changing. An edit's obsolete queues remain until they are proven empty.
     async fn at_rest(&self) -> Contents {
         let mut last = self.contents().await;
         // Once the pipeline is gone, the operator stops polling and deletes nothing more.
@@ -221,7 +218,7 @@ impl Stage {
         last
     }
 
-    /// The change with a kill after so many writes; says whether it came to that.
+    /// Runs the change and kills the operator after `writes` writes. Returns false if the change finished first.
     async fn killed_after(&mut self, series: &Series, writes: usize) -> bool {
         self.prepare(series).await;
         self.world.proxy.rule(move |request| {
@@ -243,7 +240,7 @@ impl Stage {
         is_met
     }
 
-    /// Checks that nothing tells that there was a kill.
+    /// Checks that the result equals that of a run without a kill.
     async fn check(&self, wanted: &Contents, series: &Series, writes: usize) {
         let what = format!("{}, killed after {writes} writes", series.name);
         eventually(&format!("{what}: as if there had been no kill"), async || {
@@ -270,7 +267,7 @@ impl Stage {
     }
 }
 
-/// Every point between the writes, before the first and after the last included, or a few of them.
+/// All kill points, including before the first write and after the last. Only a few outside the full series.
 fn points(writes: usize) -> Vec<usize> {
     let step = if full("a kill at each point between the writes, and not at a few") {
         1
@@ -322,25 +319,25 @@ async fn run(series: Series) {
 }
 
 #[tokio::test]
-async fn a_process_that_is_killed_at_any_time_is_followed_by_one_that_goes_on() {
+async fn creation_converges_after_a_kill_at_any_write() {
     run(Series { name: "kill-create", spec: rich(), change: Change::Create }).await;
 }
 
 #[tokio::test]
-async fn cut_off_after_any_write_an_edit_converges() {
+async fn edit_converges_after_a_kill_at_any_write() {
     let spec = json!({"retry": {"delays": ["1s"]}, "deletionPolicy": "Delete"});
     let edit = json!({"retry": {"delays": ["2s", "1s"]}, "deadLetter": {"parkingLot": true}});
     run(Series { name: "kill-edit", spec, change: Change::Edit(edit) }).await;
 }
 
 #[tokio::test]
-async fn cut_off_after_any_write_a_pipeline_that_shrinks_converges() {
+async fn shrinking_edit_converges_after_a_kill_at_any_write() {
     let edit = json!({"retry": {"delays": ["1s"]}, "deadLetter": {"retention": null, "quarantine": null}});
     run(Series { name: "kill-shrink", spec: rich(), change: Change::Edit(edit) }).await;
 }
 
 #[tokio::test]
-async fn cut_off_after_any_write_a_queue_is_recreated_under_its_name() {
+async fn queue_recreation_converges_after_a_kill_at_any_write() {
     let spec =
         json!({"retry": {"delays": ["1s"]}, "deadLetter": {"parkingLot": true}, "deletionPolicy": "Delete"});
     let edit = json!({"deadLetter": {"queueType": "classic"}});
@@ -348,12 +345,12 @@ async fn cut_off_after_any_write_a_queue_is_recreated_under_its_name() {
 }
 
 #[tokio::test]
-async fn cut_off_after_any_write_a_deletion_leaves_nothing() {
+async fn delete_leaves_nothing_after_a_kill_at_any_write() {
     run(Series { name: "kill-delete", spec: rich(), change: Change::Delete }).await;
 }
 
 #[tokio::test]
-async fn cut_off_after_any_write_a_deletion_that_proves_first_leaves_nothing() {
+async fn delete_if_empty_leaves_nothing_after_a_kill_at_any_write() {
     let mut spec = rich();
     spec["deletionPolicy"] = json!("DeleteIfEmpty");
     run(Series { name: "kill-if-empty", spec, change: Change::Delete }).await;

@@ -1,4 +1,4 @@
-//! What a deletion leaves on the broker, and that it says so.
+//! The objects that a deletion leaves on the broker, and how they are reported.
 
 use serde_json::json;
 
@@ -24,7 +24,7 @@ async fn retain_leaves_everything_and_lists_it() {
 }
 
 #[tokio::test]
-async fn the_annotation_lets_go_with_everything_in_place() {
+async fn release_annotation_removes_the_finalizer_and_keeps_all_objects() {
     let mut world = World::new("release").await;
     world.start();
     world.create_ready("orders", deletion("DeleteIfEmpty")).await;
@@ -41,11 +41,11 @@ async fn the_annotation_lets_go_with_everything_in_place() {
 }
 
 #[tokio::test]
-async fn a_change_to_retain_stops_a_deletion_and_puts_the_inflow_back() {
+async fn switch_to_retain_stops_a_deletion_and_restores_the_inbound_bindings() {
     let mut world = World::new("changed").await;
     world.start();
     let mut spec = deletion("DeleteIfEmpty");
-    // For the longest delay the inflow stays cut: time enough to change the policy.
+    // The inbound bindings stay removed for the longest delay, which leaves time to change the policy.
     spec["retry"]["delays"] = json!(["1s", "10m"]);
     world.create_ready("orders", spec).await;
     let contents = world.broker.contents(&world.vhost).await;
@@ -63,7 +63,7 @@ async fn a_change_to_retain_stops_a_deletion_and_puts_the_inflow_back() {
 }
 
 #[tokio::test]
-async fn adopted_objects_stay_unless_the_user_says_so() {
+async fn adopted_objects_are_kept_unless_delete_adopted_is_set() {
     let mut world = World::new("adopted").await;
     let (broker, vhost) = (world.broker.clone(), world.vhost.clone());
     let arguments = json!({"x-queue-type": "quorum", "x-overflow": "reject-publish", "x-delivery-limit": -1});
@@ -99,7 +99,7 @@ async fn adopted_objects_stay_unless_the_user_says_so() {
 }
 
 #[tokio::test]
-async fn a_shared_exchange_goes_with_its_last_owner() {
+async fn shared_exchange_is_deleted_with_its_last_owner() {
     let mut world = World::new("shared").await;
     world.start();
     let exchange = json!({"name": "events", "type": "topic"});
@@ -126,7 +126,7 @@ async fn a_shared_exchange_goes_with_its_last_owner() {
 }
 
 #[tokio::test]
-async fn an_exchange_that_others_use_stays() {
+async fn exchange_with_a_foreign_binding_is_kept() {
     let mut world = World::new("used").await;
     world.start();
     world.create_ready("orders", deletion("Delete")).await;

@@ -1,4 +1,4 @@
-//! Who listens to a broker's events, when nobody does, and what a gap leads to.
+//! Broker events: which credentials the listener uses, when there is no listener, and what happens after a gap.
 
 use serde_json::json;
 
@@ -15,10 +15,10 @@ use crate::support::world::{POLL, verdict};
 #[case::on_4_3("43")]
 #[case::on_4_0("40")]
 #[tokio::test]
-async fn what_changes_while_nothing_is_heard_is_found_once_something_is_again(#[case] version: &str) {
+async fn drift_during_an_event_gap_is_found_after_reconnecting(#[case] version: &str) {
     let scene = Scene::settled(version, "ev-gap", json!({})).await;
     let (alice, vhost) = (scene.alice.clone(), scene.world.vhost.clone());
-    // Without rights it can't come back at once.
+    // Without permissions the listener can't reconnect.
     scene.world.broker.delete(&["permissions", "/", &scene.listener]).await;
     scene.cut().await;
     let pipeline = scene.is_deaf("orders", "may not consume the broker's events").await;
@@ -33,14 +33,14 @@ async fn what_changes_while_nothing_is_heard_is_found_once_something_is_again(#[
     assert!(!event.contains("by the user"), "nobody has told who it was: {event}");
     scene.hears("orders").await;
     scene.is_quiet().await;
-    // And from here on all is heard again.
+    // Events are received again from here on.
     alice.delete(&["queues", &vhost, "orders.queue.retry.0"]).await;
     scene.repairs("queue orders.queue.retry.0 is missing").await;
     scene.leave().await;
 }
 
 #[tokio::test]
-async fn a_connection_that_comes_back_at_once_is_no_news() {
+async fn immediate_reconnect_triggers_a_read_but_no_status_change() {
     let scene = Scene::settled("43", "ev-cut", json!({})).await;
     let (alice, vhost) = (scene.alice.clone(), scene.world.vhost.clone());
     let version = scene.world.get("orders").await.metadata.resource_version;
@@ -60,7 +60,7 @@ async fn a_connection_that_comes_back_at_once_is_no_news() {
     scene.leave().await;
 }
 
-/// The exchange of events shows all vhosts: what a tenant's user could read does not matter.
+/// The event exchange exposes all vhosts, so a tenant's user is not used even if it has the permissions.
 #[tokio::test]
 async fn events_are_not_read_with_the_credentials_of_a_tenant() {
     let mut scene = Scene::new("43", "ev-tenant").await;
@@ -71,7 +71,7 @@ async fn events_are_not_read_with_the_credentials_of_a_tenant() {
     let pipeline = scene.is_deaf("orders", "never uses a pipeline's Secret").await;
     assert_eq!(verdict(&pipeline, "Ready"), "True Reconciled");
 
-    // Once a cluster's own user listens there, the tenant's pipelines are compared after each change.
+    // Once a cluster's own user listens on this broker, the tenant's pipelines get its events too.
     scene.cluster(json!({})).await;
     let stock = scene.world.on_cluster(&scene.owner, "stock", json!({"deletionPolicy": "Delete"}));
     scene.world.create(stock).await;
@@ -82,7 +82,7 @@ async fn events_are_not_read_with_the_credentials_of_a_tenant() {
     scene.repairs("queue orders.queue.dlq is missing").await;
     scene.listens(&scene.listener, 1).await;
     assert_eq!(scene.connections(&tenant).await, [""; 0], "the list has the other's connection by now");
-    // When the cluster's last pipeline goes, so does its connection.
+    // The connection is closed when the cluster's last pipeline is deleted.
     scene.world.delete("stock").await;
     scene.world.until_gone("stock").await;
     scene.listens(&scene.listener, 0).await;
@@ -91,7 +91,7 @@ async fn events_are_not_read_with_the_credentials_of_a_tenant() {
     scene.leave().await;
 }
 
-/// A world in which the operator has a Secret of its own for events, as a user; no cluster.
+/// A scene without a RabbitmqCluster, whose operator has an `--events-secret`.
 async fn with_own_secret(purpose: &str) -> Scene {
     let mut scene = Scene::new("43", purpose).await;
     scene.world.settings.events.secrets = vec![(scene.world.namespace.clone(), "events".to_owned())];
@@ -106,9 +106,9 @@ async fn write_secret(scene: &Scene, user: &str) {
     scene.owner.write_secret("events", secret).await;
 }
 
-/// For brokers that are no RabbitmqCluster.
+/// `--events-secret` is for brokers that are not RabbitmqClusters.
 #[tokio::test]
-async fn the_operators_own_secret_tells_of_changes_to_pipelines_with_theirs() {
+async fn events_secret_provides_events_for_pipelines_with_a_secret_ref() {
     let mut scene = with_own_secret("ev-secret").await;
     scene.world.start();
     scene.world.create_ready("orders", json!({})).await;
@@ -121,7 +121,7 @@ async fn the_operators_own_secret_tells_of_changes_to_pipelines_with_theirs() {
 }
 
 #[tokio::test]
-async fn another_user_in_the_operators_own_secret_takes_over() {
+async fn listener_follows_changes_of_the_events_secret() {
     let mut scene = with_own_secret("ev-another").await;
     scene.world.settings.poll_interval = POLL;
     scene.world.start();
@@ -133,7 +133,7 @@ async fn another_user_in_the_operators_own_secret_takes_over() {
     scene.listens(&other, 1).await;
     scene.listens(&scene.listener, 0).await;
     scene.hears("orders").await;
-    // Without it nobody listens, until it is there again.
+    // There is no listener while the Secret is missing.
     scene.owner.delete_secret("events").await;
     scene.is_deaf("orders", "setting --events-secret").await;
     scene.listens(&other, 0).await;
@@ -144,9 +144,9 @@ async fn another_user_in_the_operators_own_secret_takes_over() {
     scene.leave().await;
 }
 
-/// As without the plugin: there is no exchange of events in the vhost where it is configured to be.
+/// Simulates a disabled plugin: the configured vhost has no event exchange.
 #[tokio::test]
-async fn without_the_exchange_polls_find_everything_and_it_is_said_what_is_missing() {
+async fn missing_event_exchange_is_reported_and_polls_still_find_drift() {
     let mut scene = Scene::new("43", "ev-absent").await;
     scene.world.settings.poll_interval = POLL;
     let config = format!("event_exchange.vhost = {}", scene.world.vhost);
@@ -164,7 +164,7 @@ async fn without_the_exchange_polls_find_everything_and_it_is_said_what_is_missi
 }
 
 #[tokio::test]
-async fn nobody_listens_to_a_cluster_that_is_parked_or_gone() {
+async fn listener_disconnects_from_a_cluster_that_is_scaled_to_zero_or_deleted() {
     let scene = Scene::settled("43", "ev-parked", json!({})).await;
     scene.listens(&scene.listener, 1).await;
     scene.owner.patch(CLUSTER, json!({"spec": {"replicas": 0}})).await;
@@ -184,7 +184,7 @@ async fn nobody_listens_to_a_cluster_that_is_parked_or_gone() {
 }
 
 #[tokio::test]
-async fn another_user_of_the_cluster_takes_over_listening() {
+async fn listener_switches_to_the_clusters_new_user() {
     let mut scene = Scene::new("43", "ev-rotated").await;
     scene.world.settings.poll_interval = POLL;
     scene.cluster(json!({})).await;
@@ -205,7 +205,7 @@ async fn another_user_of_the_cluster_takes_over_listening() {
 }
 
 #[tokio::test]
-async fn events_are_read_over_tls_with_the_clusters_authority() {
+async fn events_are_read_over_tls_with_the_clusters_ca() {
     let mut scene = Scene::new("43", "ev-tls").await;
     let authority = Authority::new();
     let mut terminator = Terminator::new(&authority);

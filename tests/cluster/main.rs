@@ -1,9 +1,8 @@
 //! The controller against a real Kubernetes API server and real brokers.
 //!
-//! Each test has a namespace and a vhost of its own, an operator that runs inside the test and
-//! watches only that namespace, and a proxy before the management API that counts what is written
-//! and fails as it is told. Start the development cluster first: `hack/dev up`, then
-//! `eval "$(hack/dev env)"`.
+//! Each test has its own namespace and vhost, an in-process operator that watches only that namespace, and a proxy for
+//! the management API that records requests and injects failures. Start the development cluster first: `hack/dev up`,
+//! then `eval "$(hack/dev env)"`.
 
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 

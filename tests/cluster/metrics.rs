@@ -1,5 +1,4 @@
-//! What a scrape shows: the numbers of docs/reference/metrics.md, all of them, and nothing of a resource that
-//! is gone.
+//! A scrape has every metric of docs/reference/metrics.md, and no series of a deleted resource.
 
 use std::collections::BTreeSet;
 
@@ -13,10 +12,10 @@ use crate::support::proxy::Action;
 use crate::support::replays::DLQ;
 use crate::support::world::{SECRET, World};
 
-/// What a histogram and a counter add to their names.
+/// The suffixes of counter and histogram series.
 const SUFFIXES: [&str; 4] = ["_total", "_bucket", "_sum", "_count"];
 
-/// Numbers of the API server's calls are counted by the client, which is the test's own here.
+/// Metrics that the in-process operator lacks: it uses the test's Kubernetes client and no leader election.
 const COUNTED_ELSEWHERE: [&str; 2] = ["rest_client_requests_total", "leader_election_master_status"];
 
 impl World {
@@ -31,7 +30,7 @@ impl World {
             if text.lines().any(|line| line.starts_with(what)) {
                 return Ok(text);
             }
-            // Without values and in a fixed order: a counter that grows is no progress.
+            // The error is sorted and has no values, so that a growing counter does not count as progress.
             let series = text.lines().filter(|line| line.starts_with(family));
             let series: BTreeSet<_> =
                 series.filter_map(|line| line.rsplit_once(' ')).map(|one| one.0).collect();
@@ -41,7 +40,7 @@ impl World {
     }
 }
 
-/// The names of all families that a text holds, counters with `_total`.
+/// The metric families of a scrape, counters with `_total`.
 fn scraped(text: &str) -> BTreeSet<String> {
     let types = text.lines().filter_map(|line| line.strip_prefix("# TYPE "));
     let name = |line: &str| {
@@ -51,7 +50,7 @@ fn scraped(text: &str) -> BTreeSet<String> {
     types.map(name).collect()
 }
 
-/// The names in the first columns of the page, but for RabbitMQ's and those of rules.
+/// The metrics in the first columns of the page, except RabbitMQ's and those of recording rules.
 fn documented() -> BTreeSet<String> {
     let page =
         std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/metrics.md")).unwrap();
@@ -62,7 +61,7 @@ fn documented() -> BTreeSet<String> {
 }
 
 #[tokio::test]
-async fn each_number_of_the_documentation_is_there_until_its_resource_goes() {
+async fn documented_metrics_are_exported_until_their_resource_is_deleted() {
     let mut world = World::for_replays("metrics").await;
     world.settings.events.secrets = vec![(world.namespace.clone(), SECRET.to_owned())];
     world.settings.survey_interval = std::time::Duration::from_secs(1);
@@ -134,7 +133,7 @@ async fn with_recovery(world: &World) -> String {
     idle + &world.until_scraped("redrive_replay_automatic{").await
 }
 
-/// All numbers of the documentation, and none that is not there.
+/// Asserts that the scrape has all documented metrics and no others.
 fn shows_what_is_documented(text: &str) {
     let (found, documented) = (scraped(text), documented());
     let ours: BTreeSet<String> = found.iter().filter(|name| !name.starts_with("process_")).cloned().collect();
@@ -150,13 +149,13 @@ fn shows_what_is_documented(text: &str) {
         let family = SUFFIXES.iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(name);
         let is_known = [name.to_owned(), family.to_owned(), format!("{family}_total")];
         assert!(is_known.iter().any(|name| found.contains(name)), "{line}");
-        // Bodies and headers are nowhere.
+        // Metrics must not expose message ids or headers.
         assert!(!line.contains("message_id") && !line.contains("x-death"), "{line}");
     }
 }
 
 #[tokio::test]
-async fn a_broker_that_is_away_is_down_and_its_calls_are_counted() {
+async fn unreachable_broker_is_reported_as_down_and_its_requests_are_counted() {
     let mut world = World::new("metrics-down").await;
     world.start();
     world.create_ready("orders", json!({})).await;

@@ -1,5 +1,4 @@
-//! Queues that are recreated under their names: with stand-ins where no client is led elsewhere,
-//! with a person's consent where one is.
+//! Queue recreation under the same name, through a temporary queue. A change that affects clients needs approval.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -28,7 +27,7 @@ async fn settled(world: &World) {
         .await;
 }
 
-/// Allows what the status says is pending.
+/// Approves the pending plan with the annotation, and returns the plan's reason.
 async fn allow(world: &World) -> String {
     let pipeline = world.until_reason("orders", "Blocked").await;
     let pending = pipeline.status.unwrap().pending_plan.expect("a pending plan");
@@ -42,7 +41,7 @@ async fn put(world: &World, amqp: &Wire, queue: &str) {
     until_all_ready(world, amqp, queue).await;
 }
 
-/// Waits, since a busy broker may count none in a quorum queue for a moment.
+/// Polls, because a busy broker may briefly count no messages in a quorum queue.
 async fn until_all_ready(world: &World, amqp: &Wire, queue: &str) {
     eventually("the messages are there", async || {
         let ready = amqp.ready(queue).await;
@@ -51,14 +50,14 @@ async fn until_all_ready(world: &World, amqp: &Wire, queue: &str) {
     .await;
 }
 
-/// Each message is there, once.
+/// Asserts that the queue has each message exactly once, and empties it.
 async fn assert_all(amqp: &Wire, queue: &str) {
     let found = amqp.drain(queue).await;
     let ids: BTreeSet<String> = found.iter().map(id).collect();
     assert_eq!((found.len(), ids.len()), (MESSAGES, MESSAGES), "{queue}");
 }
 
-/// Nothing tells that a queue was another one before.
+/// Asserts that the recreation left no temporary queue, drift or pending plan.
 async fn assert_nothing_stands_in(world: &World) {
     let left: Vec<String> = world
         .broker
@@ -75,8 +74,8 @@ async fn assert_nothing_stands_in(world: &World) {
     assert!(status.pending_plan.is_none(), "{}", describe(&pipeline));
 }
 
-/// The pipeline with the conditions that were once written with this text, which others may have
-/// followed before anybody could look.
+/// The pipeline with the conditions of the first status write that contained `text`. They come from the proxy's record,
+/// because later writes may already have replaced them.
 async fn once_said(world: &World, text: &str) -> RetryPipeline {
     let written = world.proxy.writes().into_iter().filter(Request::is_status_write);
     let steps = written.flat_map(|write| serde_json::from_str::<Vec<Value>>(&write.body).unwrap());
@@ -93,7 +92,7 @@ fn type_of(queue: &Value) -> &str {
 }
 
 #[tokio::test]
-async fn a_dlq_of_another_type_keeps_its_name_and_its_messages() {
+async fn dlq_type_change_keeps_its_name_and_its_messages() {
     let mut world = World::new("anew").await;
     world.proxy_kubernetes().await;
     world.start();
@@ -117,7 +116,7 @@ async fn a_dlq_of_another_type_keeps_its_name_and_its_messages() {
 
 #[tokio::test]
 async fn a_pipeline_that_is_suspended_moves_no_messages() {
-    // More than are moved in the time that it takes to suspend the pipeline.
+    // Enough messages that the move is still running when the pipeline is suspended.
     let many = size("messages that move while their pipeline is suspended", 8_000, 60_000);
     let mut world = World::new("pause").await;
     world.start();
@@ -153,7 +152,7 @@ async fn a_pipeline_that_is_suspended_moves_no_messages() {
     eventually("all messages have moved, there and back", async || {
         let pipeline = world.get("orders").await;
         let is_done = verdict(&pipeline, "Reconciling") == "False Reconciled";
-        // The number shows progress, which the status does not. For a moment there is no queue.
+        // The message count shows progress, which the status does not. The queue is briefly missing.
         let found = declared(&connection, &endpoint, &world.vhost, "orders.queue.dlq").await.unwrap();
         if is_done { Ok(()) } else { Err(format!("{found:?}")) }
     })
@@ -164,7 +163,7 @@ async fn a_pipeline_that_is_suspended_moves_no_messages() {
 }
 
 #[tokio::test]
-async fn a_change_of_mode_waits_for_the_hash_of_its_plan_and_keeps_all_messages() {
+async fn mode_change_waits_for_approval_of_its_plan_and_keeps_all_messages() {
     let mut world = World::new("consent").await;
     world.start();
     world.create_ready("orders", json!({"retry": {"delays": ["1s", "2s"]}})).await;
@@ -174,7 +173,7 @@ async fn a_change_of_mode_waits_for_the_hash_of_its_plan_and_keeps_all_messages(
 
     world.edit("orders", json!({"retry": {"mode": "Application"}})).await;
     world.until_reason("orders", "Blocked").await;
-    // Whoever copies an annotation from elsewhere has consented to nothing.
+    // An annotation with another plan's hash approves nothing.
     let wrong = json!({"metadata": {"annotations": {"redrive.dev/allow-recreate": "0123456789abcdef"}}});
     let generation = world.patch("orders", wrong).await.metadata.generation;
     world.looked_at(2).await;
@@ -213,7 +212,7 @@ async fn a_change_of_mode_waits_for_the_hash_of_its_plan_and_keeps_all_messages(
 }
 
 #[tokio::test]
-async fn a_binding_of_somebody_else_is_named_and_nothing_is_recreated() {
+async fn unlisted_binding_is_reported_and_prevents_queue_recreation() {
     let mut world = World::new("strange").await;
     world.start();
     world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;
@@ -227,9 +226,9 @@ async fn a_binding_of_somebody_else_is_named_and_nothing_is_recreated() {
     world.leave().await;
 }
 
-/// Messages are published by the queue's name, which takes a right of its own.
+/// Messages are moved through the default exchange, which needs its own write permission.
 #[tokio::test]
-async fn what_the_user_may_not_publish_is_told_and_moves_once_it_may() {
+async fn move_without_write_permission_is_reported_and_resumes_once_granted() {
     let mut world = World::new("noright").await;
     world.start();
     world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;

@@ -12,8 +12,8 @@ use crate::support::world::verdict;
 /// The kill points, in thousandths of the messages.
 const KILLS: [usize; 3] = [25, 250, 600];
 
-/// Kills the operator once so many messages have arrived. That can't be missed: they stay until the
-/// queue that they come from is proven empty. Returns how many had arrived.
+/// Kills and restarts the operator once `queue` has this many messages, and returns the actual number. The moment can't
+/// be missed: the messages stay there until their original queue is proven empty.
 async fn kill_at(stage: &mut Stage, wire: &Wire, queue: &str, messages: usize) -> usize {
     let arrived = eventually(&format!("{messages} messages are in {queue}"), async || {
         let exists = stage.world.broker.exists("queues", &stage.world.vhost, queue).await;
@@ -27,7 +27,7 @@ async fn kill_at(stage: &mut Stage, wire: &Wire, queue: &str, messages: usize) -
 }
 
 #[tokio::test]
-async fn killed_while_messages_move_none_is_lost_and_a_window_doubled_at_the_most() {
+async fn kill_during_a_move_loses_nothing_and_duplicates_at_most_one_window() {
     let count = size("messages that move while the operator is killed", 8_000, 20_000);
     let mut stage = Stage::new("kill-moves").await;
     stage.world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;

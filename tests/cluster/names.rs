@@ -1,4 +1,4 @@
-//! Names: strange ones, long ones, and those that two pipelines want.
+//! Names with special characters, long names, and names that two pipelines claim.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use crate::support::proxy::Action;
 use crate::support::world::{World, describe, message, verdict};
 
 #[tokio::test]
-async fn strange_names_work_and_patterns_match_them_alone() {
+async fn names_with_special_characters_work_and_match_their_policies() {
     let mut world = World::new("names").await;
     world.start();
     let names = ["100%/a b", "a+b(c)[d]$^?*{2}\\|", "заказы-é", "%2F", "x?y#z&w=1"];
@@ -33,10 +33,10 @@ async fn strange_names_work_and_patterns_match_them_alone() {
 }
 
 #[tokio::test]
-async fn names_of_255_bytes_are_used_and_longer_ones_told_all_at_once() {
+async fn names_of_255_bytes_work_and_longer_ones_are_reported_with_other_errors() {
     let mut world = World::new("long").await;
     world.start();
-    // Alone, without anything derived from it but the DLQ, whose name is given.
+    // The longest work queue name that leaves room for the suffixes of its derived names.
     let queue = "q".repeat(255 - ".dlx.fallback.g9999.s63".len());
     let spec = json!({
         "source": {"queue": {"name": queue}, "exchange": {"name": "e".repeat(255)},
@@ -58,14 +58,14 @@ async fn names_of_255_bytes_are_used_and_longer_ones_told_all_at_once() {
 }
 
 #[tokio::test]
-async fn of_two_pipelines_on_one_queue_the_older_wins_and_the_other_touches_nothing() {
+async fn older_pipeline_wins_a_contested_queue_and_the_younger_changes_nothing() {
     let mut world = World::new("conflict").await;
     let queue = json!({"queue": {"name": "shared.queue"}});
     world.create(world.manifest("older", json!({"source": queue, "deletionPolicy": "Delete"}))).await;
     // Ages are compared in whole seconds.
     tokio::time::sleep(Duration::from_millis(1_100)).await;
     world.create(world.manifest("younger", json!({"source": queue, "deletionPolicy": "Delete"}))).await;
-    // Whoever has written first has the queue: so nobody can until both have claimed it.
+    // The first writer would own the queue, so writes fail until both pipelines have claimed it.
     world.proxy.rule(|request| if request.is_write() { Action::Cut } else { Action::Pass });
     world.start();
     let pipeline = world.until_reason("younger", "Conflict").await;
@@ -78,7 +78,7 @@ async fn of_two_pipelines_on_one_queue_the_older_wins_and_the_other_touches_noth
     world.until_gone("younger").await;
     assert_eq!(world.broker.contents(&world.vhost).await, contents);
 
-    // When the owner goes, the other one gets its turn.
+    // After the owner's deletion, the other pipeline gets the queue.
     world.create(world.manifest("younger", json!({"source": queue, "deletionPolicy": "Delete"}))).await;
     world.until_reason("younger", "Conflict").await;
     world.delete("older").await;

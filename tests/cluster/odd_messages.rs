@@ -48,7 +48,7 @@ async fn deeply_nested_headers_are_read_and_moved() {
 
 /// The broker's time for a delivery grows with the square of the depth. Among other tests it exceeds the AMQP timeout.
 mod alone {
-    /// Each level takes five bytes, so that these nearly fill a frame of 128 KiB.
+    /// Each level takes five bytes, so 26,000 levels nearly fill a frame of 128 KiB.
     #[rstest::rstest]
     #[tokio::test(flavor = "multi_thread")]
     async fn the_deepest_headers_are_read_and_moved(#[values("43", "40")] version: &str) {
@@ -58,7 +58,9 @@ mod alone {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn an_id_that_is_no_text_is_explained_and_stays(#[values("43", "40")] version: &str) {
+async fn message_id_that_is_not_utf8_fails_replay_and_inspect_with_an_explanation(
+    #[values("43", "40")] version: &str,
+) {
     const WHY: &str = "an id that is not UTF-8";
     let mut world = World::for_replays_on(version, "odd-binary").await;
     Run::without_pods(&mut world);

@@ -1,4 +1,4 @@
-//! The operator's roles are enough for its work, and what it says without one of them.
+//! The operator's RBAC roles are sufficient, and a missing role is reported.
 
 use std::time::Duration;
 
@@ -16,8 +16,8 @@ use crate::support::world::{SECRET, World, describe, message, verdict};
 use crate::support::{eventually, kubernetes};
 use crate::tenants::{granted, leave, shared};
 
-/// The roles of `admission/roles.yaml` by these names, with a change, bound to an account in this
-/// world, which the operator uses from now on.
+/// Runs the operator as a service account with copies of these roles of `admission/roles.yaml`, each modified by
+/// `change`.
 pub(crate) async fn account_with(world: &mut World, wanted: &[&str], change: impl Fn(&mut ClusterRole)) {
     let account = json!({"metadata": {"name": "redrive", "namespace": world.namespace}});
     let accounts = Api::<ServiceAccount>::namespaced(world.client.clone(), &world.namespace);
@@ -49,7 +49,7 @@ pub(crate) async fn account_with(world: &mut World, wanted: &[&str], change: imp
     world.operators_client = Some(client);
 }
 
-/// Waits until the API server works by these roles, which it does a moment later.
+/// Waits until the API server applies these roles, which takes a moment.
 async fn until_granted(client: &Client, roles: Vec<ClusterRole>) {
     let reviews = Api::<SelfSubjectAccessReview>::all(client.clone());
     for rule in roles.into_iter().flat_map(|role| role.rules.unwrap_or_default()) {
@@ -78,7 +78,7 @@ pub(crate) async fn forget_roles(world: &World, names: &[&str]) {
     }
 }
 
-/// What the API server has recorded of this account's calls about a resource.
+/// The verb and object name of each of the operator's requests for a resource, from the audit log.
 fn audited(world: &World, resource: &str) -> Vec<(String, String)> {
     let account = format!("system:serviceaccount:{}:redrive", world.namespace);
     let calls = audit_log().filter(|line| line.contains(&account)).filter_map(|line| {
@@ -91,12 +91,12 @@ fn audited(world: &World, resource: &str) -> Vec<(String, String)> {
 }
 
 #[tokio::test]
-async fn the_roles_are_enough_and_secrets_are_read_by_name_alone() {
+async fn roles_are_sufficient_and_secrets_are_read_only_by_name() {
     let mut world = World::new("tn-roles").await;
     let owner = shared(&world, granted(&world, "")).await;
     let roles = ["redrive-operator", "redrive-operator-clusters"];
     account_with(&mut world, &roles, |_| {}).await;
-    // What is noticed, the watch has shown.
+    // Without polls, only the watch can reveal a change.
     world.settings.poll_interval = Duration::from_secs(3_600);
     world.start();
     world.create(world.on_cluster(&owner, "orders", json!({"deletionPolicy": "Delete"}))).await;
@@ -106,7 +106,7 @@ async fn the_roles_are_enough_and_secrets_are_read_by_name_alone() {
     world.until_reason("orders", "ClusterScaledToZero").await;
     owner.patch(CLUSTER, json!({"spec": {"replicas": 1}})).await;
     world.ready("orders").await;
-    // By the Service too, which leads nowhere here.
+    // Without the annotation the operator reads the cluster's Service, which does not exist here.
     let service = json!({"metadata": {"annotations": {"redrive.dev/amqp-uri": null}}});
     owner.patch(CLUSTER, service).await;
     let told = world.until_reason("orders", "BrokerUnreachable").await;
@@ -128,7 +128,7 @@ async fn the_roles_are_enough_and_secrets_are_read_by_name_alone() {
 }
 
 #[tokio::test]
-async fn an_operator_without_the_role_for_clusters_says_which_one_it_lacks() {
+async fn missing_role_for_clusters_is_reported() {
     let mut world = World::new("tn-norole").await;
     let owner = world.owner_here().await;
     owner.create(CLUSTER, &world.broker, world.addresses()).await;
@@ -142,15 +142,15 @@ async fn an_operator_without_the_role_for_clusters_says_which_one_it_lacks() {
         })
         .await;
     assert_eq!(verdict(&told, "Stalled"), "False Progressing");
-    // Secrets of their own are none the worse for it.
+    // Pipelines with a `secretRef` are unaffected.
     world.create_ready("stock", json!({})).await;
     forget_roles(&world, &roles).await;
     world.leave().await;
 }
 
-/// Where the role is bound in the cluster's namespace alone, there is no watch.
+/// The operator can't watch clusters if the role is bound only in the cluster's namespace.
 #[tokio::test]
-async fn an_operator_that_may_not_watch_clusters_notices_changes_by_its_polls() {
+async fn operator_without_watch_permission_polls_clusters_for_changes() {
     let mut world = World::new("tn-nowatch").await;
     let owner = shared(&world, granted(&world, "orders.")).await;
     let roles = ["redrive-operator", "redrive-operator-clusters"];

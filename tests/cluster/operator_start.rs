@@ -13,7 +13,7 @@ async fn last_line(arguments: &[&str]) -> String {
 }
 
 #[tokio::test]
-async fn an_api_server_that_is_down_is_named() {
+async fn unreachable_api_server_is_reported_at_startup() {
     let kubeconfig = format!("{}/down-{}.kubeconfig", env!("CARGO_TARGET_TMPDIR"), std::process::id());
     let config = serde_json::json!({
         "apiVersion": "v1", "kind": "Config", "current-context": "down",
@@ -29,7 +29,7 @@ async fn an_api_server_that_is_down_is_named() {
 }
 
 #[tokio::test]
-async fn a_missing_permission_is_named() {
+async fn missing_permission_is_reported_at_startup() {
     let world = World::new("start").await;
     let line = last_line(&["--as", "stranger", "-n", &world.namespace, "--cluster-id", "a"]).await;
     let wanted = format!(

@@ -12,7 +12,7 @@ use crate::support::steadily;
 use crate::support::world::{World, message};
 
 #[tokio::test]
-async fn credentials_that_arrive_late_do_not_end_a_replay_that_has_no_plan() {
+async fn replay_waits_in_planning_for_valid_credentials() {
     let mut world = World::for_replays("late-plan").await;
     world.settings.replays.patience = Duration::from_secs(1);
     world.start();
@@ -45,7 +45,7 @@ async fn a_worker_that_starts_without_a_broker_pauses() {
     let world = World::with_dead_letters("no-broker", json!({}), 3).await;
     world.replay("r", json!({"suspend": true})).await;
     world.until_phase("r", "Paused").await;
-    // Pipelines don't ask for alarms, so that this one stays Ready.
+    // Only replays check the broker's alarms, so the pipeline stays Ready.
     world.proxy.rule(|request| if request.path.contains("alarms") { Action::Cut } else { Action::Pass });
     world.edit_replay("r", json!({"suspend": false})).await;
     until_it_waits(&world, "Paused", "can't be reached").await;
@@ -71,7 +71,7 @@ async fn until_all_have_moved(world: World) {
 }
 
 #[tokio::test]
-async fn a_deletion_that_finds_another_broker_says_how_to_end_its_wait() {
+async fn deletion_on_a_changed_broker_suggests_the_release_annotation() {
     let mut world = World::new("del-swapped").await;
     world.settings.release_after = Duration::from_secs(600);
     let other = Broker::of("40");

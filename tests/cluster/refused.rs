@@ -1,12 +1,12 @@
-//! Changes of a specification that can't be carried out yet: refused whole, and by their field.
-//! One case for each reason: `fast/topology_edits/refused.rs` has all edits.
+//! Spec edits that can't be applied yet are refused as a whole, and the status names the field. This module has one
+//! case for each reason: `fast/topology_edits/refused.rs` has all edits.
 
 use serde_json::{Value, json};
 
 use crate::support::eventually;
 use crate::support::world::{World, merge, message, verdict};
 
-/// Sends a message on its way, rejects it at the source, and says in which queue it ends up then.
+/// Publishes a message and rejects it in the work queue. Returns the queue in which it appears next.
 async fn way_of_a_rejected_message(world: &World) -> &'static str {
     let publish = json!({
         "properties": {"delivery_mode": 2}, "routing_key": "created", "payload": "x", "payload_encoding": "string",
@@ -34,11 +34,10 @@ async fn way_of_a_rejected_message(world: &World) -> &'static str {
     .await
 }
 
-/// Makes an edit that can't be carried out, together with more that could be, and checks that it is
-/// refused by the field's name, that nothing of it is written and that messages go on as before;
-/// then takes it back.
+/// Combines an edit that can't be applied with others that could be. Checks that the refusal names the field, that
+/// nothing is written and that message routing is unchanged. Then reverts the edit.
 ///
-/// What a person may allow has the reason `Blocked` and a pending plan.
+/// An edit that a user can approve has the reason `Blocked` and a pending plan.
 async fn check_refused(
     (name, reason): (&str, &str),
     before: Value,
@@ -98,7 +97,7 @@ async fn check_refused(
 }
 
 #[tokio::test]
-async fn numbers_in_arguments_can_not_change() {
+async fn change_of_a_queue_argument_is_blocked_until_approved() {
     let before = json!({"settings": {"arguments": {}}, "source": {"queue": {"maxLength": 500}}, "retry": {"delays": ["1s"]}});
     let (edit, back) =
         (json!({"source": {"queue": {"maxLength": 9}}}), json!({"source": {"queue": {"maxLength": 500}}}));
@@ -108,7 +107,7 @@ async fn numbers_in_arguments_can_not_change() {
 }
 
 #[tokio::test]
-async fn a_source_can_not_be_given_away() {
+async fn change_from_managed_to_external_work_queue_is_refused() {
     let (edit, back) =
         (json!({"source": {"ownership": "External"}}), json!({"source": {"ownership": "Managed"}}));
     let names = ["spec.source.ownership: from Managed to External", "queue orders.queue"];
@@ -117,7 +116,7 @@ async fn a_source_can_not_be_given_away() {
 }
 
 #[tokio::test]
-async fn drift_is_repaired_while_an_edit_waits() {
+async fn drift_is_repaired_while_an_edit_is_blocked() {
     let mut world = World::new("waiting").await;
     world.start();
     world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;

@@ -1,4 +1,4 @@
-//! What the releases have stored is taken over: pipelines with their status, and what they have on the broker.
+//! Upgrades: the operator takes over the pipelines, statuses and broker objects of released versions.
 
 use std::collections::BTreeMap;
 use std::mem::discriminant;
@@ -20,7 +20,7 @@ use crate::support::replays::{DLQ, SOURCE, moved};
 use crate::support::world::{World, describe};
 use crate::support::{eventually, kubernetes};
 
-/// What that version has written on a version of the broker, as text.
+/// A file that the release `commit` produced on this broker version.
 fn stored(commit: &str, version: &str, file: &str) -> String {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(commit);
     std::fs::read_to_string(folder.join(format!("rabbitmq-{version}")).join(file)).unwrap()
@@ -54,7 +54,7 @@ fn stored_pipelines(commit: &str, version: &str) -> Vec<Value> {
 /// Loads a release's definitions, and creates the pipelines with their status. Returns their names.
 async fn restore(world: &mut World, commit: &str, version: &str, pipelines: Vec<Value>) -> Vec<String> {
     let mut definitions = stored(commit, version, "definitions.json");
-    // The markers name the namespace and the UIDs, which are others here.
+    // The ownership markers contain the namespace and the UIDs, which differ in this test.
     definitions = definitions.replace(&format!("released-{version}"), &world.namespace);
     let mut created = BTreeMap::new();
     for mut item in pipelines {
@@ -91,7 +91,8 @@ const ADDED: &str = ".return.replay";
 /// The exchange for the errors that consumers report.
 const REPORTS: &str = ".dlx.failed";
 
-/// The rule for replayed messages, and the header by which its replacement is limited to one pipeline.
+/// The header of the routing rule for replayed messages. Its replacement also matches `SCOPE`, which limits it to one
+/// pipeline.
 const RULE: &str = "x-redrive-on-failure";
 const SCOPE: &str = "x-redrive-work-queue";
 
@@ -99,7 +100,7 @@ const SCOPE: &str = "x-redrive-work-queue";
 #[case::on_4_3("43")]
 #[case::differs_on_4_0("40")]
 #[tokio::test]
-async fn pipelines_of_a_release_are_taken_over_as_they_are(
+async fn pipelines_of_an_older_release_get_only_the_expected_additions(
     #[case] version: &str,
     #[values("b669898", "edcfc26")] commit: &str,
 ) {
@@ -118,7 +119,7 @@ async fn pipelines_of_a_release_are_taken_over_as_they_are(
         })
         .await;
     }
-    // Whatever else there was to write would be written by then.
+    // Any further write would have happened after two more reads.
     world.looked_at(2).await;
     for name in &names {
         world.ready(name).await;

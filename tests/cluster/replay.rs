@@ -1,4 +1,4 @@
-//! The life of a replay, from the plan to its end and after.
+//! The lifecycle of a replay: planning, running, completion and the record afterwards.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -25,15 +25,15 @@ async fn a_dry_run_ends_with_its_plan_and_moves_nothing() {
     assert_eq!(verdict_of(&replay, "Succeeded"), "True Completed");
     assert_eq!(verdict_of(&replay, "Stalled"), "False Completed");
     world.until_messages(&[(DLQ, 5), (SOURCE, 0)]).await;
-    // It changed nothing, so it may be asked again.
+    // A dry run is not recorded, so it may be repeated.
     assert_eq!(world.get("orders").await.status.unwrap().replays, []);
     world.leave().await;
 }
 
-/// T1: on 4.3 the count of deliveries comes along, so that a dead-letter queue with a limit would
-/// lose this message at the first look.
+/// T1: on 4.3 a dead letter keeps its delivery count, so a DLQ with a delivery limit would lose this message at the
+/// first read.
 #[tokio::test]
-async fn a_dry_run_leaves_what_died_of_its_deliveries() {
+async fn dry_run_keeps_a_message_that_exceeded_its_delivery_limit() {
     let world = World::with_dead_letters("rp-killed", json!({}), 0).await;
     world.broker.fill(&world.vhost, SOURCE, 1).await;
     let get = ["queues", &world.vhost, SOURCE, "get"];
@@ -48,7 +48,7 @@ async fn a_dry_run_leaves_what_died_of_its_deliveries() {
         Err(format!("{before} rejects"))
     })
     .await;
-    // The limit of the work queue covers the whole walk.
+    // The work queue's delivery limit covers all retries, so it is above the default of 20.
     assert!(rejects.into_inner() > 20);
     for name in ["first", "second", "third"] {
         world.replay(name, json!({"dryRun": true})).await;
@@ -61,7 +61,7 @@ async fn a_dry_run_leaves_what_died_of_its_deliveries() {
 }
 
 #[tokio::test]
-async fn a_replay_moves_what_it_selects_and_is_remembered() {
+async fn replay_moves_its_selection_and_is_recorded_in_the_pipeline() {
     let world = World::with_dead_letters("rp-life", json!({}), 12).await;
     world.replay("r", json!({"pace": {"messagesPerSecond": 100}})).await;
     let replay = world.until_phase("r", "Completed").await;
@@ -81,7 +81,7 @@ async fn a_replay_moves_what_it_selects_and_is_remembered() {
     let record = &remembered.status.unwrap().replays[0];
     assert_eq!((record.name.as_str(), record.result.as_str(), record.moved), ("r", "Completed", 12));
     assert!(!record.approved && record.spec_hash.len() == 64);
-    // Nothing holds it any more, and nothing writes to it.
+    // The finalizer is removed, and the replay is not written again.
     let done = world.until_replay("r", "is let go", |replay| replay.metadata.finalizers.is_none()).await;
     steadily("nothing is written after the end", Duration::from_secs(4), async || {
         let now = world.replays().get("r").await.unwrap().metadata.resource_version;
@@ -91,9 +91,9 @@ async fn a_replay_moves_what_it_selects_and_is_remembered() {
     world.leave().await;
 }
 
-/// From 4.3 on a consumer of a quorum queue brings its own timeout, which a classic queue refuses.
+/// From 4.3 on, the consumer of a quorum queue sets its own timeout, which a classic queue refuses.
 #[tokio::test]
-async fn a_classic_dead_letter_queue_is_read_as_well() {
+async fn replay_reads_a_classic_dlq() {
     let mut world = World::for_replays("rp-classic").await;
     world.start();
     world.create(world.manifest("orders", json!({"deadLetter": {"queueType": "classic"}}))).await;
@@ -106,7 +106,7 @@ async fn a_classic_dead_letter_queue_is_read_as_well() {
 }
 
 #[tokio::test]
-async fn a_replay_that_selects_nothing_is_over_for_good() {
+async fn replay_that_selects_nothing_completes_and_does_not_run_again() {
     let world = World::with_dead_letters("rp-empty", json!({}), 0).await;
     world.replay("r", json!({})).await;
     let replay = world.until_phase("r", "Completed").await;
@@ -126,7 +126,7 @@ async fn a_finished_replay_that_is_created_again_does_not_run_again() {
     let world = World::with_dead_letters("rp-again", json!({}), 2).await;
     world.replay("r", json!({"ttlAfterFinished": "1s"})).await;
     world.until_messages(&[(DLQ, 0), (SOURCE, 2)]).await;
-    // Its time is over, and somebody brings it back.
+    // The replay is deleted after its TTL, and then applied again.
     world.until_replay_is_gone("r").await;
     world.broker.fill(&world.vhost, DLQ, 3).await;
     world.replay("r", json!({"ttlAfterFinished": "1s"})).await;
@@ -143,7 +143,7 @@ async fn a_finished_replay_that_is_created_again_does_not_run_again() {
     world.leave().await;
 }
 
-/// A backup keeps annotations and drops every status, also that of the pipeline.
+/// A restored backup has the annotations but no status, not even the pipeline's.
 #[tokio::test]
 async fn a_finished_replay_that_is_restored_with_its_pipeline_does_not_run_again() {
     let world = World::with_dead_letters("rp-restored", json!({}), 2).await;
@@ -166,7 +166,7 @@ async fn a_finished_replay_that_is_restored_with_its_pipeline_does_not_run_again
     world.leave().await;
 }
 
-/// As a GitOps tool does it that applies all files of an application that was deleted.
+/// Imitates a GitOps tool that applies all files of a deleted application again.
 #[tokio::test]
 async fn a_finished_replay_is_remembered_when_its_pipeline_was_deleted() {
     let world = World::with_dead_letters("rp-forgot", json!({}), 2).await;
@@ -191,7 +191,7 @@ async fn a_finished_replay_is_remembered_when_its_pipeline_was_deleted() {
 }
 
 #[tokio::test]
-async fn replays_that_are_asked_for_at_once_have_names_of_their_own() {
+async fn concurrently_created_replays_get_distinct_names() {
     let world = World::with_dead_letters("rp-names", json!({}), 0).await;
     let command = || {
         let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_redrive"));
@@ -224,7 +224,7 @@ async fn a_second_replay_waits_for_the_first_and_names_it() {
     world.replay("second", json!({"pace": {"messagesPerSecond": 100}})).await;
     let second = world.until_phase("second", "Scheduled").await;
     assert!(text_of(&second, "Succeeded").contains("the replay first of the same pipeline"), "{second:?}");
-    // Its status need not change whenever another one ends.
+    // The third replay's message names no replay, so its status need not change whenever another replay ends.
     world.replay("third", json!({})).await;
     let is_behind = |replay: &DlqReplay| text_of(replay, "Succeeded").contains("until the earlier replays");
     world.until_replay("third", "waits behind the second", is_behind).await;
@@ -237,7 +237,7 @@ async fn a_second_replay_waits_for_the_first_and_names_it() {
 }
 
 #[tokio::test]
-async fn a_replay_waits_for_its_time() {
+async fn replay_waits_until_not_before() {
     let world = World::with_dead_letters("rp-time", json!({}), 3).await;
     world.replay("later", json!({"notBefore": "2100-01-01T00:00:00Z"})).await;
     let waiting = world.until_phase("later", "Scheduled").await;
@@ -253,14 +253,14 @@ async fn a_replay_waits_for_its_time() {
 }
 
 #[tokio::test]
-async fn a_replay_goes_on_where_a_stopped_operator_left_it() {
+async fn replay_resumes_after_an_operator_restart() {
     let mut world = World::with_dead_letters("rp-restart", json!({}), 60).await;
-    // It takes half a minute, and the operator stops in the middle.
+    // The replay takes 30 seconds, and the operator stops during it.
     world.replay("r", json!({"pace": {"messagesPerSecond": 2, "batch": 5}})).await;
     let before = world.until_replay("r", "has moved something", |replay| moved(replay) >= 5).await;
     world.stop().await;
     let fence = |replay: &redrive::api::DlqReplay| replay.status.clone().unwrap().progress.unwrap().fence;
-    // What comes meanwhile stands behind the fence.
+    // Messages that arrive meanwhile are beyond the fence.
     world.broker.fill(&world.vhost, DLQ, 4).await;
     world.start();
     world.edit_replay("r", json!({"pace": {"messagesPerSecond": 100}})).await;
@@ -269,7 +269,7 @@ async fn a_replay_goes_on_where_a_stopped_operator_left_it() {
     let summary = after.status.unwrap().summary.unwrap();
     assert_eq!((summary.replayed, summary.duplicates_possible), (60, 0), "{summary:?}");
     world.until_messages(&[(DLQ, 4), (SOURCE, 60)]).await;
-    // Ended is ended, however often the operator starts.
+    // A completed replay does not run again after another restart.
     world.stop().await;
     world.start();
     world.looked_at(3).await;

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::support::replays::{DLQ, SOURCE, text_of, verdict_of};
 use crate::support::world::{SECRET, World};
 
-/// A world whose operator has an audit stream in the same vhost, with so many dead letters.
+/// A world with an audit stream in the same vhost, and `messages` dead letters.
 async fn audited(purpose: &str, messages: usize) -> World {
     let mut world = World::for_replays(purpose).await;
     let stream = AuditStream { vhost: world.vhost.clone(), secret: SECRET.to_owned() };
@@ -32,7 +32,7 @@ async fn audited(purpose: &str, messages: usize) -> World {
     world
 }
 
-/// What `redrive audit` prints of a replay, after whether it succeeded; then its complaints.
+/// Runs `redrive audit` for a replay. Returns whether it succeeded, the records, and standard error.
 pub(crate) fn records(world: &World, name: &str) -> (bool, Vec<Value>, String) {
     let broker = &world.broker;
     let output = Command::new(env!("CARGO_BIN_EXE_redrive"))
@@ -80,7 +80,7 @@ async fn each_moved_message_has_a_record_without_body_and_foreign_headers() {
 }
 
 #[tokio::test]
-async fn without_a_stream_the_command_prints_the_records_of_the_status() {
+async fn audit_command_prints_the_status_records_without_a_stream() {
     let world = World::with_dead_letters("ra-status", json!({}), 3).await;
     world.replay("r", json!({})).await;
     world.until_phase("r", "Completed").await;
@@ -117,7 +117,7 @@ async fn with_broken_stream(purpose: &str, messages: usize) -> World {
 }
 
 #[tokio::test]
-async fn nothing_moves_while_a_required_stream_takes_no_records() {
+async fn replay_moves_nothing_while_a_required_audit_stream_is_unavailable() {
     let world = with_broken_stream("ra-away", 2).await;
     world.replay("r", json!({})).await;
     let held = world.until_phase("r", "Paused").await;
@@ -146,14 +146,14 @@ async fn messages_without_a_durable_record_are_counted_and_reported() {
     world.leave().await;
 }
 
-/// Other commands would find this Deployment too.
+/// Commands in concurrent tests would find this Deployment too.
 mod alone {
     use k8s_openapi::api::apps::v1::Deployment;
 
     use super::*;
 
     #[tokio::test]
-    async fn the_command_finds_the_stream_of_the_installed_operator() {
+    async fn audit_command_finds_the_stream_of_the_installed_operator() {
         let world = audited("ra-installed", 1).await;
         world.replay("r", json!({})).await;
         world.until_phase("r", "Completed").await;

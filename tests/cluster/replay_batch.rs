@@ -11,7 +11,7 @@ use crate::support::eventually;
 use crate::support::replays::phase_of;
 use crate::support::world::World;
 
-/// Pipelines with a team, and with dead letters.
+/// Creates pipelines from tuples of name, `team` label and number of dead letters.
 async fn with_pipelines(
     purpose: &str,
     pipelines: &[(&str, &str, usize)],

@@ -1,5 +1,5 @@
-//! The breaker on a real chain: messages that really died there, and a consumer that rejects
-//! whatever it gets.
+//! The replay guard's circuit breaker, with messages that the broker has dead-lettered and a consumer that rejects
+//! everything.
 
 use std::collections::BTreeSet;
 
@@ -15,17 +15,17 @@ use crate::support::{at_rest, eventually};
 
 const MESSAGES: usize = 300;
 
-/// How many messages a test of the guard moves.
+/// The number of test messages (canary) after a pause.
 const CANARY: usize = 5;
 
-/// Waits until all messages are dead, and says how often the consumer has rejected one.
+/// Waits until all messages are in the DLQ, and returns the consumer's number of rejections.
 async fn all_dead(wire: &Wire, consumer: &Failing) -> usize {
     eventually("all messages are ready in the dead-letter queue", async || match wire.ready(DLQ).await {
         MESSAGES => Ok(()),
         ready => Err(format!("{ready} are")),
     })
     .await;
-    // A message may be dead before the consumer has counted it.
+    // A message may reach the DLQ before the consumer has counted it.
     at_rest("rejected messages", || consumer.rejected()).await;
     consumer.rejected()
 }
@@ -34,8 +34,8 @@ fn moved_by(replay: &DlqReplay) -> usize {
     usize::try_from(moved(replay)).unwrap()
 }
 
-/// A replay at this pace moves at most a sample and a batch until it pauses, and at most a test
-/// more until it stops. Nothing walks the ladder again.
+/// Checks that a replay moves at most a sample and a batch before it pauses, and at most one canary more before it
+/// stops. Replayed messages skip the retry queues.
 async fn stops(version: &str, purpose: &str, rate: usize, batch: usize, sample: usize) {
     let mut world = World::for_replays_on(version, purpose).await;
     world.start();
@@ -58,7 +58,7 @@ async fn stops(version: &str, purpose: &str, rate: usize, batch: usize, sample: 
             phase_of(replay) == "Paused" && text_of(replay, "Succeeded").contains("came back")
         })
         .await;
-    // Counted where they failed: the status may be a moment behind.
+    // The consumer's count is used, because the status may lag.
     let paused = all_dead(&wire, &consumer).await - walked;
     println!("{version}: {paused} moved at {rate} a second, of a sample of {sample} and a batch of {batch}");
     assert!(paused <= sample + batch, "{paused} moved before it paused");
@@ -75,22 +75,22 @@ async fn stops(version: &str, purpose: &str, rate: usize, batch: usize, sample: 
 
 /// T18: the circuit breaker pauses the replay within a sample and a batch, and a failed canary test stops it.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_consumer_that_fails_everything_stops_it_within_a_sample_and_a_batch() {
+async fn failing_consumer_pauses_a_replay_within_a_sample_and_a_batch_and_stops_it() {
     stops("43", "rb-43", 5, 10, 50).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_consumer_that_fails_everything_stops_it_within_a_sample_and_a_batch_on_4_0() {
+async fn failing_consumer_pauses_a_replay_within_a_sample_and_a_batch_and_stops_it_on_4_0() {
     stops("40", "rb-40", 5, 10, 50).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn it_stops_a_replay_of_the_default_pace_as_well() {
+async fn failing_consumer_stops_a_replay_at_the_default_pace() {
     stops("43", "rb-default", 10, 50, 50).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn paused_replay_keeps_its_next_test_over_a_restart_tests_on_request_and_counts_its_returns() {
+async fn paused_replay_keeps_its_test_time_across_a_restart_and_tests_on_request() {
     let mut world = World::with_dead_letters("rb-test-now", json!({}), 0).await;
     let wire = Wire::open(&world).await;
     wire.publish("", DLQ, numbered(0..MESSAGES)).await;

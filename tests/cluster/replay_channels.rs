@@ -13,9 +13,10 @@ mod alone {
     use crate::support::tls_listener::evaluate;
     use crate::support::world::World;
 
-    /// A channel holds two windows of the messages that stay, so these would take over 20.
+    /// Each channel holds two windows of unselected messages, so this replay would otherwise need more than 20
+    /// channels.
     #[tokio::test]
-    async fn a_replay_that_passes_many_messages_keeps_to_the_channels_that_the_broker_allows() {
+    async fn replay_that_skips_many_messages_stays_within_the_channel_limit() {
         let world = World::with_dead_letters("channels", json!({}), 0).await;
         let mut rare = FieldTable::default();
         rare.insert("tenant".into(), AMQPValue::LongString("rare".into()));

@@ -1,4 +1,4 @@
-//! Who may let messages move, and how many.
+//! Approvals, and the budget for replays without approval.
 
 use serde_json::json;
 
@@ -6,7 +6,7 @@ use crate::support::replays::{DLQ, SOURCE, text_of, verdict_of};
 use crate::support::world::World;
 
 #[tokio::test]
-async fn a_replay_above_the_budget_waits_whole_for_a_second_person() {
+async fn replay_above_the_budget_moves_nothing_until_it_is_approved() {
     let policy = json!({"requireApproval": true, "messagesWithoutApproval": 3});
     let world = World::with_dead_letters("rc-wait", policy, 8).await;
     world.replay("r", json!({})).await;
@@ -20,7 +20,7 @@ async fn a_replay_above_the_budget_waits_whole_for_a_second_person() {
     assert_eq!(verdict_of(&waiting, "Stalled"), "False AwaitingApproval");
     assert!(waiting.status.unwrap().admission.is_none());
     world.until_messages(&[(DLQ, 8), (SOURCE, 0)]).await;
-    // Never more than was approved.
+    // The replay moves no more than the approved number.
     world.approve("r", 5).await;
     let replay = world
         .until_replay("r", "has ended", |replay| replay.status.as_ref().unwrap().summary.is_some())
@@ -37,7 +37,7 @@ async fn a_replay_above_the_budget_waits_whole_for_a_second_person() {
 }
 
 #[tokio::test]
-async fn a_pace_that_changes_before_the_approval_takes_another_plan() {
+async fn pace_change_before_the_approval_creates_a_new_plan() {
     let world = World::with_dead_letters("rc-pace", json!({"requireApproval": true}), 60).await;
     world.replay("r", json!({})).await;
     let first = world.until_phase("r", "AwaitingApproval").await.status.unwrap().plan.unwrap();
@@ -47,8 +47,7 @@ async fn a_pace_that_changes_before_the_approval_takes_another_plan() {
         plan.is_some_and(|plan| plan.hash != first.hash)
     };
     world.until_replay("r", "has another plan", other).await;
-    // Whoever approves the plan with the slower pace does not approve the faster one, even
-    // where both come at once.
+    // An approval of the slower plan does not cover a faster pace, even if both arrive in one update.
     let second = world.until_phase("r", "AwaitingApproval").await.status.unwrap().plan.unwrap();
     let approval = json!({"approvedBy": "b@example.com", "maxMessages": 60, "planHash": second.hash});
     world.edit_replay("r", json!({"approval": approval, "pace": {"messagesPerSecond": 95}})).await;
@@ -73,16 +72,16 @@ async fn the_budget_is_exact_over_all_replays_of_a_day() {
     world.until_replay("four", "is remembered", |replay| replay.metadata.finalizers.is_none()).await;
     ask("one", 1).await;
     world.until_phase("one", "AwaitingApproval").await;
-    // With another user it is no question of the budget, and takes nothing from it.
+    // An approved replay is not limited by the budget and does not use it.
     world.approve("five", 5).await;
-    // The replay of four has moved all but one of its messages.
+    // The replay `four` has already moved four of the five planned messages.
     world.until_phase("five", "CompletedWithFailures").await;
     world.until_messages(&[(DLQ, 19), (SOURCE, 11)]).await;
     world.leave().await;
 }
 
 #[tokio::test]
-async fn deleting_messages_always_takes_an_approval() {
+async fn discard_always_needs_an_approval() {
     let policy = json!({"allowedTargets": ["Discard"]});
     let world = World::with_dead_letters("rc-discard", policy, 3).await;
     world.replay("r", json!({"to": {"discard": {}}})).await;

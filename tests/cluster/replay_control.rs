@@ -1,4 +1,4 @@
-//! What people do to a replay while it runs, and what happens to its pipeline.
+//! Suspending, cancelling, editing and deleting a running replay, and changes to its pipeline.
 
 use std::time::{Duration, Instant};
 
@@ -9,7 +9,7 @@ use crate::support::replays::{DLQ, SOURCE, moved, phase_of, text_of, verdict_of}
 use crate::support::world::World;
 use crate::support::{eventually, steadily};
 
-/// A replay under way, at a message every ten seconds, so that it can't end before the test.
+/// A running replay that moves one message every ten seconds, so that it can't end before the test does.
 async fn slow(purpose: &str, policy: Value, messages: usize) -> World {
     let world = World::with_dead_letters(purpose, policy, messages).await;
     let pace = json!({"messagesPerSecond": 1, "batch": 1, "pauseBetweenBatches": "10s"});
@@ -18,14 +18,13 @@ async fn slow(purpose: &str, policy: Value, messages: usize) -> World {
     world
 }
 
-/// Everything is in one of the two queues, and nothing is held.
+/// Waits until the DLQ and the work queue match the replay's count, with no unacknowledged message.
 async fn all_there(world: &World, replay: &DlqReplay, messages: u64) {
     let moved = u64::try_from(moved(replay)).unwrap();
     world.until_messages(&[(DLQ, messages - moved), (SOURCE, moved)]).await;
 }
 
-/// Waits until all is in one of the two queues, as the replay says it: a confirmation may have been
-/// on its way when it paused.
+/// Waits until both queues match the replay's current count. A confirm may have been in flight when the replay paused.
 async fn settled(world: &World, messages: u64) -> DlqReplay {
     eventually("what is there is what it says", async || {
         let replay = world.replays().get("r").await.map_err(|error| error.to_string())?;
@@ -39,7 +38,7 @@ async fn settled(world: &World, messages: u64) -> DlqReplay {
 }
 
 #[tokio::test]
-async fn a_cancelled_replay_settles_and_never_goes_on() {
+async fn cancelled_replay_releases_its_messages_and_is_recorded() {
     let world = slow("ro-cancel", json!({}), 50).await;
     world.edit_replay("r", json!({"cancel": true})).await;
     let replay = world.until_phase("r", "Cancelled").await;
@@ -53,9 +52,9 @@ async fn a_cancelled_replay_settles_and_never_goes_on() {
 }
 
 #[tokio::test]
-async fn a_suspended_replay_holds_nothing_and_goes_on_from_the_same_fence() {
+async fn suspended_replay_holds_no_messages_and_resumes_with_the_same_fence() {
     let world = slow("ro-suspend", json!({}), 100).await;
-    // At this pace a message that still moves is noticed.
+    // At this pace the test would notice any message that still moves.
     let faster = json!({"messagesPerSecond": 50, "pauseBetweenBatches": null});
     world.edit_replay("r", json!({"suspend": true, "pace": faster})).await;
     let held = world.until_phase("r", "Paused").await;
@@ -76,7 +75,7 @@ async fn a_suspended_replay_holds_nothing_and_goes_on_from_the_same_fence() {
     let resumed = std::process::Command::new(env!("CARGO_BIN_EXE_redrive")).args(arguments).output().unwrap();
     assert!(resumed.status.success(), "{resumed:?}");
     let done = world.until_phase("r", "Completed").await;
-    // Only the command says who it was: no policies hold here.
+    // No admission policy is installed, so only the CLI records who made a change.
     let changes = done.status.as_ref().unwrap().changes.clone();
     let found: Vec<_> = changes
         .iter()
@@ -90,20 +89,20 @@ async fn a_suspended_replay_holds_nothing_and_goes_on_from_the_same_fence() {
 }
 
 #[tokio::test]
-async fn a_new_rate_counts_at_once() {
+async fn new_rate_applies_to_a_running_replay() {
     let world = slow("ro-rate", json!({}), 300).await;
     let edited = Instant::now();
     let faster = json!({"messagesPerSecond": 100, "batch": 50, "pauseBetweenBatches": null});
     world.edit_replay("r", json!({"pace": faster})).await;
     world.until_phase("r", "Completed").await;
-    // Five minutes at the rate of before, even without its pauses.
+    // The old rate would take five minutes, even without its pauses.
     assert!(edited.elapsed() < Duration::from_secs(240), "{:?}", edited.elapsed());
     world.until_messages(&[(DLQ, 0), (SOURCE, 300)]).await;
     world.leave().await;
 }
 
 #[tokio::test]
-async fn a_replay_that_is_deleted_settles_first_and_is_remembered() {
+async fn deleted_replay_releases_its_messages_and_is_recorded() {
     let world = slow("ro-delete", json!({}), 50).await;
     world.delete_replay("r").await;
     world.until_replay_is_gone("r").await;
@@ -118,13 +117,13 @@ async fn a_replay_that_is_deleted_settles_first_and_is_remembered() {
 }
 
 #[tokio::test]
-async fn a_replay_that_waits_is_deleted_at_once() {
+async fn replay_deleted_while_awaiting_approval_can_be_created_again() {
     let world = World::with_dead_letters("ro-wait", json!({"messagesWithoutApproval": 0}), 2).await;
     world.replay("r", json!({})).await;
     world.until_phase("r", "AwaitingApproval").await;
     world.delete_replay("r").await;
     world.until_replay_is_gone("r").await;
-    // It never ran, so it may be asked again.
+    // The replay never ran, so it may be created again.
     world.replay("r", json!({})).await;
     world.until_phase("r", "AwaitingApproval").await;
     world.edit_replay("r", json!({"cancel": true})).await;
@@ -133,7 +132,7 @@ async fn a_replay_that_waits_is_deleted_at_once() {
 }
 
 #[tokio::test]
-async fn a_pipeline_that_is_suspended_holds_its_replay_and_one_that_is_deleted_ends_it() {
+async fn replay_pauses_if_its_pipeline_is_suspended_and_stops_if_it_is_deleted() {
     let world = slow("ro-pipeline", json!({}), 50).await;
     world.edit("orders", json!({"suspend": true})).await;
     let held = world.until_phase("r", "Paused").await;
@@ -148,7 +147,7 @@ async fn a_pipeline_that_is_suspended_holds_its_replay_and_one_that_is_deleted_e
 }
 
 #[tokio::test]
-async fn a_pipeline_that_becomes_stricter_ends_what_it_no_longer_allows() {
+async fn replay_stops_if_the_pipeline_no_longer_allows_its_target() {
     let world = slow("ro-stricter", json!({}), 50).await;
     world.edit("orders", json!({"replayPolicy": {"allowedTargets": ["ParkingLot"]}})).await;
     let replay = world.until_phase("r", "Stopped").await;
@@ -174,7 +173,7 @@ async fn the_worker_owns_the_progress_and_nothing_else() {
     world.leave().await;
 }
 
-/// And nothing else that is edited is passed over meanwhile.
+/// Other edits, such as `suspend`, still apply meanwhile.
 #[tokio::test]
 async fn an_invalid_edit_pauses_a_replay_until_it_is_corrected() {
     let world = slow("ro-wrong", json!({}), 100).await;
@@ -214,15 +213,15 @@ async fn progress_is_written_at_most_once_a_second() {
         .filter(|write| write.to_kubernetes && write.path.contains("fieldManager=redrive-worker"));
     let times: Vec<_> = applies.map(|write| write.at).collect();
     assert!(times.len() > 3, "{times:?}");
-    // They are sent a second apart, except for the last checkpoint and the outcome.
+    // Writes are a second apart, except for the last checkpoint and the outcome.
     let seconds = (times[times.len() - 1] - times[0]).as_secs() as usize;
     assert!(times.len() <= seconds + 4, "{times:?}");
     world.leave().await;
 }
 
-/// As with leases of Vault: the old user is refused minutes before the Secret names the next one.
+/// Imitates a Vault lease: the broker refuses the old credentials minutes before the Secret has the new ones.
 #[tokio::test]
-async fn credentials_that_arrive_late_only_pause_it() {
+async fn late_credential_rotation_only_pauses_a_replay() {
     let world = slow("ro-late", json!({}), 50).await;
     rotate_password_late(&world, "policymaker").await;
     world.until_phase("r", "Completed").await;
@@ -263,7 +262,7 @@ async fn a_suspended_replay_blocks_neither_an_inspection_nor_another_replay() {
 }
 
 #[tokio::test]
-async fn a_limit_of_connections_is_named_and_waited_for() {
+async fn replay_pauses_at_a_connection_limit_and_reports_it() {
     let world = slow("ro-limit", json!({}), 20).await;
     let limit = ["vhost-limits", &world.vhost, "max-connections"];
     world.broker.put(&limit, json!({"value": 0})).await;

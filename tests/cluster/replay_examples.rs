@@ -1,6 +1,6 @@
-//! Each replay of `examples/` on dead letters that fit it, applied as it stands there: against the
-//! pipeline of `examples/orders.yaml`, whose consumer was broken and is repaired. Only the vhost,
-//! and the guardrails that an example's comment names, are added to the pipeline.
+//! Applies each replay of `examples/` unchanged, to matching dead letters. The pipeline is that of
+//! `examples/orders.yaml`, whose consumer is first broken and then repaired. Only the vhost, and the `replayPolicy`
+//! that an example's comment names, are added to the pipeline.
 
 use std::process::Command;
 
@@ -22,7 +22,7 @@ fn documents(name: &str) -> Vec<Value> {
     serde_yaml::Deserializer::from_str(&text).map(|document| Value::deserialize(document).unwrap()).collect()
 }
 
-/// The pipeline of the examples in a vhost of this test's own, Ready.
+/// A world with the Ready pipeline of `examples/orders.yaml`.
 async fn world(purpose: &str, policy: Value) -> World {
     let mut world = World::for_replays(purpose).await;
     world.start();
@@ -34,8 +34,8 @@ async fn world(purpose: &str, policy: Value) -> World {
     world
 }
 
-/// Has a broken application reject these messages until all are dead, and then repairs it.
-/// Others, so many, lie there already.
+/// Lets a broken application reject these messages into the DLQ, and then repairs it. The DLQ already holds `others`
+/// messages.
 async fn rejected(
     world: &World,
     others: u64,
@@ -56,7 +56,7 @@ async fn until_dead(world: &World, messages: u64) {
     world.until_messages(&[(DLQ, messages), (SOURCE, 0)]).await;
 }
 
-/// Applies the replays of an example, and says how they are called.
+/// Applies the replays of an example, and returns their names.
 async fn apply(world: &World, name: &str) -> Vec<String> {
     let mut names = Vec::new();
     for document in documents(name) {
@@ -67,11 +67,11 @@ async fn apply(world: &World, name: &str) -> Vec<String> {
     names
 }
 
-/// What the command prints; it has to succeed.
+/// Runs `redrive`, asserts success, and returns standard output.
 async fn redrive(world: &World, arguments: &[&str]) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
     command.args(arguments).args(["--namespace", &world.namespace]);
-    // The operator of this test goes on meanwhile.
+    // The test's operator must keep running meanwhile.
     let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
     assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
@@ -95,13 +95,13 @@ fn texts(ids: &[&str]) -> Vec<String> {
     ids.iter().map(|id| (*id).to_owned()).collect()
 }
 
-/// A moment so many days ago, as a publisher writes it.
+/// The Unix time `days` days ago, for the `timestamp` property.
 fn days_ago(days: i64) -> Value {
     (Timestamp::now() - SignedDuration::from_hours(24 * days)).as_second().into()
 }
 
 #[tokio::test]
-async fn the_dry_run_tells_what_died_since_yesterday_and_moves_nothing() {
+async fn dry_run_example_counts_the_last_days_dead_letters_and_moves_nothing() {
     let world = world("rx-dry", json!({})).await;
     world.bury("old-01", json!({"timestamp": days_ago(2)})).await;
     let _application = rejected(&world, 1, plain(ids("new", 5))).await;
@@ -119,7 +119,7 @@ async fn the_dry_run_tells_what_died_since_yesterday_and_moves_nothing() {
 }
 
 #[tokio::test]
-async fn ten_go_first_and_the_rest_once_somebody_resumes_it() {
+async fn canary_example_moves_ten_messages_and_the_rest_after_resume() {
     let world = world("rx-canary", json!({})).await;
     let letters = ids("m", 25);
     let application = rejected(&world, 0, plain(letters.clone())).await;
@@ -130,7 +130,7 @@ async fn ten_go_first_and_the_rest_once_somebody_resumes_it() {
     let mut wanted = first;
     wanted.sort();
     assert_eq!(application.took(10).await, wanted);
-    // The rest is planned, and stays until somebody has looked at the ten.
+    // The second replay is planned, and stays suspended until a user resumes it.
     let held = world.until_phase("orders-rest", "Paused").await;
     assert_eq!(text_of(&held, "Succeeded"), "spec.suspend is true; no messages were moved");
     assert!(held.status.unwrap().plan.is_some());
@@ -143,7 +143,7 @@ async fn ten_go_first_and_the_rest_once_somebody_resumes_it() {
 }
 
 #[tokio::test]
-async fn the_orders_of_one_tenant_go_and_all_others_stay() {
+async fn tenant_example_moves_only_the_matching_messages() {
     let world = world("rx-tenant", json!({})).await;
     let of = |tenant: &str, version: Value| json!({"x-tenant-id": tenant, "x-order-version": version});
     let letters = [
@@ -164,12 +164,12 @@ async fn the_orders_of_one_tenant_go_and_all_others_stay() {
 }
 
 #[tokio::test]
-async fn one_error_type_goes_to_quarantine() {
+async fn error_type_example_moves_one_error_type_to_quarantine() {
     let world = world("rx-error", json!({})).await;
     let with = |kind: &'static str| move |id| (id, json!({"x-error-type": kind}));
     let unreadable = ids("schema", 4).into_iter().map(with("SchemaError"));
     let letters = unreadable.chain(ids("timeout", 3).into_iter().map(with("TimeoutError")));
-    // Nobody consumes from a quarantine, and the example does not ask for it.
+    // A quarantine queue has no consumer, and the example requires none.
     drop(rejected(&world, 0, letters).await);
     let names = apply(&world, "replay-error-type").await;
     world.until_phase(&names[0], "Completed").await;
@@ -180,13 +180,13 @@ async fn one_error_type_goes_to_quarantine() {
 }
 
 #[tokio::test]
-async fn more_than_the_pipeline_lets_pass_waits_for_a_second_person() {
+async fn approval_example_waits_for_approval_above_the_budget() {
     let policy = json!({"requireApproval": true, "messagesWithoutApproval": 50});
     let world = world("rx-approval", policy).await;
-    // Dead for another reason: nobody took them in time.
+    // Not selected: this message expired instead of being rejected.
     world.publish("late-01", json!({"expiration": "1"})).await;
     until_dead(&world, 1).await;
-    // Dead for the right reason, but too long ago.
+    // Not selected: this message was rejected, but too long ago.
     let death = json!([{"queue": SOURCE, "reason": "rejected", "count": 1}]);
     let buried = json!({"timestamp": days_ago(3), "headers": {"x-death": death}});
     world.bury("old-01", buried).await;
@@ -208,7 +208,7 @@ async fn more_than_the_pipeline_lets_pass_waits_for_a_second_person() {
 }
 
 #[tokio::test]
-async fn a_ramp_begins_slowly_and_its_pace_may_change_meanwhile() {
+async fn ramp_example_starts_slowly_and_accepts_a_pace_change() {
     let world = world("rx-ramp", json!({})).await;
     let letters = ids("m", 40);
     let application = rejected(&world, 0, plain(letters.clone())).await;
@@ -216,8 +216,7 @@ async fn a_ramp_begins_slowly_and_its_pace_may_change_meanwhile() {
     let name = names[0].as_str();
     let slow = world.until_replay(name, "has moved five", |replay| moved(replay) >= 5).await;
     let progress = slow.status.unwrap().progress.unwrap();
-    // The full rate would move all 40 within two seconds. The first goes at once, and each second
-    // brings one more.
+    // The full rate would move all 40 within two seconds. The ramp moves one immediately, and one more each second.
     let at_least = SignedDuration::from_secs(progress.replayed - 2);
     let took = Timestamp::now().duration_since(progress.started.unwrap().0);
     assert!(took >= at_least, "{} in {took}", progress.replayed);
@@ -231,7 +230,7 @@ async fn a_ramp_begins_slowly_and_its_pace_may_change_meanwhile() {
 }
 
 #[tokio::test]
-async fn what_was_exported_by_its_ids_is_deleted_and_nothing_else() {
+async fn discard_example_deletes_only_the_listed_ids() {
     let policy = json!({"allowedTargets": ["WorkQueue", "Quarantine", "ParkingLot", "Discard"]});
     let world = world("rx-discard", policy).await;
     let test = ["load-test-0001", "load-test-0002", "load-test-0003"];
@@ -240,7 +239,7 @@ async fn what_was_exported_by_its_ids_is_deleted_and_nothing_else() {
     let exported = exported(&world).await;
     assert!(test.iter().all(|id| exported.iter().any(|one| one == id)), "{exported:?}");
     let names = apply(&world, "replay-discard").await;
-    // Deleting always takes another user, whatever the pipeline asks for.
+    // A discard always needs an approval, whatever the `replayPolicy`.
     world.until_phase(&names[0], "AwaitingApproval").await;
     world.until_messages(&[(DLQ, 5), (SOURCE, 0)]).await;
     redrive(&world, &["approve", &names[0], "--yes"]).await;
@@ -252,7 +251,7 @@ async fn what_was_exported_by_its_ids_is_deleted_and_nothing_else() {
     world.leave().await;
 }
 
-/// An example that no test here applies is one that nobody has tried.
+/// A replay example that no test in this file applies is untested.
 #[test]
 fn every_example_is_applied_here() {
     let here = include_str!("replay_examples.rs");

@@ -1,5 +1,4 @@
-//! What people ask for that can't be done, or not as they think: each ends in a sentence that
-//! says what to write or do instead, and nothing has moved.
+//! Invalid or risky replay requests. Each gets a message that names the fix, and no message moves.
 
 use kube::api::{Patch, PatchParams};
 use redrive::api::DlqReplay;
@@ -9,8 +8,7 @@ use crate::replay_refused::refused;
 use crate::support::replays::{DLQ, SOURCE, phase_of, text_of};
 use crate::support::world::{SECRET, World};
 
-/// Checks that a dry run ends with these findings, by check and severity, each with a text that
-/// holds all of this.
+/// Checks that a dry run completes with these findings, each given as check, severity and parts of its message.
 async fn found(world: &World, name: &str, spec: Value, wanted: &[(&str, &str, &[&str])]) -> DlqReplay {
     let mut spec = spec;
     spec["dryRun"] = json!(true);
@@ -34,7 +32,7 @@ async fn policy(world: &World, pattern: &str, apply_to: &str, definition: Value)
 }
 
 #[tokio::test]
-async fn a_secret_for_replays_that_is_missing_is_named_until_it_is_there() {
+async fn missing_replay_secret_is_reported_until_corrected() {
     let mut world = World::for_replays("ri-secret").await;
     world.start();
     world.create_ready("orders", json!({"replayPolicy": {"secretRef": {"name": "typo"}}})).await;
@@ -45,7 +43,7 @@ async fn a_secret_for_replays_that_is_missing_is_named_until_it_is_there() {
     world.edit("orders", json!({"replayPolicy": {"secretRef": {"name": SECRET}}})).await;
     let done = world.until_phase("r", "Completed").await;
 
-    // An edit that comes too late changes nothing, and nobody waits for it.
+    // An edit after completion changes only observedGeneration, so that no client waits for it.
     let edited = world.edit_replay("r", json!({"pace": {"messagesPerSecond": 5}})).await;
     assert!(edited.metadata.generation > done.metadata.generation);
     let seen = world
@@ -62,7 +60,7 @@ async fn a_secret_for_replays_that_is_missing_is_named_until_it_is_there() {
 }
 
 #[tokio::test]
-async fn a_pipeline_that_exists_nowhere_is_named() {
+async fn replay_of_a_missing_pipeline_is_refused() {
     let mut world = World::for_replays("ri-nowhere").await;
     world.start();
     world.replay("r", json!({"pipelineRef": {"name": "ordres"}})).await;
@@ -72,7 +70,7 @@ async fn a_pipeline_that_exists_nowhere_is_named() {
 }
 
 #[tokio::test]
-async fn expressions_that_can_not_be_evaluated_are_placed() {
+async fn invalid_expression_is_refused_with_its_cause() {
     let world = World::with_dead_letters("ri-expression", json!({}), 2).await;
     let cases: [(&str, &str, &[&str]); 4] = [
         ("syntax", "headers.tenant = 4", &["spec.select.expression", "not valid CEL", "line 1"]),
@@ -93,7 +91,7 @@ async fn expressions_that_can_not_be_evaluated_are_placed() {
 }
 
 #[tokio::test]
-async fn targets_that_lead_nowhere_are_refused() {
+async fn missing_or_unbound_target_is_refused() {
     let world =
         World::with_dead_letters("ri-nowhere-to", json!({"allowedTargets": ["Queue", "Exchange"]}), 2).await;
     let exchange = json!({"type": "topic", "durable": true});
@@ -121,7 +119,7 @@ async fn targets_that_lead_nowhere_are_refused() {
 }
 
 #[tokio::test]
-async fn targets_that_could_hide_a_loss_are_warned_of() {
+async fn plan_warns_about_targets_that_could_hide_a_loss() {
     let world =
         World::with_dead_letters("ri-hiding", json!({"allowedTargets": ["Queue", "Exchange"]}), 2).await;
     let hiding = json!({"type": "topic", "durable": true, "arguments": {"alternate-exchange": "amq.fanout"}});
@@ -149,7 +147,7 @@ async fn targets_that_could_hide_a_loss_are_warned_of() {
 }
 
 #[tokio::test]
-async fn an_empty_origin_queue_is_said_to_be_empty() {
+async fn empty_source_queue_is_reported_and_the_replay_completes() {
     let world = World::with_dead_letters("ri-empty", json!({}), 0).await;
     let empty = ["the queue \"orders.queue.dlq\" is empty", "nothing to move"];
     found(&world, "dry", json!({}), &[("OriginEmpty", "Info", &empty)]).await;
@@ -159,14 +157,14 @@ async fn an_empty_origin_queue_is_said_to_be_empty() {
     world.leave().await;
 }
 
-/// One that waited for its pipeline here would wait for ever, since nobody makes a new plan.
+/// The replay would otherwise wait for its pipeline forever, because it is not planned again.
 #[tokio::test]
-async fn a_danger_in_a_plan_ends_a_replay_also_while_its_pipeline_is_not_ready() {
+async fn plan_error_ends_a_replay_even_if_its_pipeline_is_not_ready() {
     let world = World::with_dead_letters("ri-early", json!({}), 1).await;
     world.replay("r", json!({"suspend": true})).await;
     world.until_phase("r", "Paused").await;
     world.edit("orders", json!({"suspend": true})).await;
-    // In the moment of a real danger either may come first, the plan or the pipeline's condition.
+    // The finding is injected: with a real error, the plan and the pipeline's condition would race.
     let finding = json!({"severity": "Error", "check": "OriginDeliveryLimit", "message": "reading destroys"});
     let plan = json!({"status": {"plan": {"findings": [finding]}}});
     world.replays().patch_status("r", &PatchParams::default(), &Patch::Merge(&plan)).await.unwrap();
@@ -177,7 +175,7 @@ async fn a_danger_in_a_plan_ends_a_replay_also_while_its_pipeline_is_not_ready()
 }
 
 #[tokio::test]
-async fn a_dead_letter_queue_that_reading_would_destroy_is_not_read() {
+async fn replay_refuses_a_dlq_whose_delivery_limit_would_delete_messages() {
     let world = World::with_dead_letters("ri-limit", json!({}), 1).await;
     policy(&world, "^orders\\.queue\\.dlq$", "queues", json!({"delivery-limit": 1})).await;
     // A replay that has seen the pipeline Ready would wait for it.

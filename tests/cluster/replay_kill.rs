@@ -1,5 +1,4 @@
-//! The worker's process is killed while messages move: once in a quiet moment, and again and
-//! again as fast as they can.
+//! The replay worker is killed while messages move: once at a slow pace, and repeatedly at full speed.
 
 use std::time::{Duration, Instant};
 
@@ -15,12 +14,12 @@ use crate::support::worker::Run;
 use crate::support::world::World;
 use crate::support::{PATIENCE, below, eventually};
 
-/// Messages in flight, and so the most that one kill may double.
+/// The number of messages in flight, and so the maximum number of duplicates for each kill.
 const WINDOW: usize = 500;
 
 const PURGED: &str = "may have been purged";
 
-/// A replay of so many messages with this pace, whose worker the test starts.
+/// A replay of `messages` messages at this pace, whose worker the test starts.
 async fn replay(version: &str, purpose: &str, messages: usize, pace: Value) -> (World, Wire, Run) {
     let mut world = World::for_replays_on(version, purpose).await;
     Run::without_pods(&mut world);
@@ -33,7 +32,7 @@ async fn replay(version: &str, purpose: &str, messages: usize, pace: Value) -> (
     (world, wire, run)
 }
 
-/// The last life goes to the end, and finds everything settled.
+/// Runs a last worker to completion, and waits until the DLQ is empty.
 async fn finish(world: &World, wire: &Wire, run: &mut Run) -> DlqReplay {
     let is_empty = wire.ready(DLQ).await == 0;
     run.start().succeeds().await;
@@ -50,8 +49,8 @@ async fn finish(world: &World, wire: &Wire, run: &mut Run) -> DlqReplay {
     replay
 }
 
-/// Nothing is lost, no more is doubled than is said, nothing moved without a record, and the
-/// numbers are as exact as they say.
+/// Asserts that no message is lost, duplicates are within `duplicatesPossible`, every moved message has an audit
+/// record, and the counts are within their stated bounds.
 fn check(copies: &Copies, run: &Run, replay: &DlqReplay, messages: usize, most: usize) {
     let progress = replay.status.as_ref().unwrap().progress.as_ref().unwrap();
     let possible = usize::try_from(progress.duplicates_possible).unwrap();
@@ -75,8 +74,8 @@ fn check(copies: &Copies, run: &Run, replay: &DlqReplay, messages: usize, most: 
     );
 }
 
-/// Starts a worker and kills it: every fourth at any moment of its first second, the others once
-/// some more messages have moved. Says whether it lived long enough for that.
+/// Starts a worker and kills it: every fourth worker at a random moment of its first second, the others after more
+/// messages have moved. Returns false if the worker finished first.
 async fn kill_one(run: &mut Run, wire: &Wire, number: usize, share: usize) -> bool {
     let before = wire.ready(SOURCE).await;
     let mut worker = run.start();
@@ -102,18 +101,18 @@ async fn kill_one(run: &mut Run, wire: &Wire, number: usize, share: usize) -> bo
         assert!(status.success(), "it ended, {status}: {}", worker.said());
         return false;
     }
-    // Not by `kill`, which fails where the worker ends by itself in this very moment.
+    // `Worker::kill` would panic if the worker has just exited.
     drop(worker);
     println!("killed with {} moved", wire.ready(SOURCE).await);
     true
 }
 
-/// Kills so often while so many messages move, and looks where all of them are.
+/// Kills up to `kills` workers during a replay of `messages` messages, and accounts for every message.
 async fn kills_lose_nothing(version: &str, purpose: &str, messages: usize, kills: usize) {
     let pace = json!({"messagesPerSecond": 100_000, "batch": 1_000, "window": WINDOW});
     let (world, wire, mut run) = replay(version, purpose, messages, pace).await;
     let mut killed = 0;
-    // A worker that nobody looked at for seconds may have moved all.
+    // If the test stalls for a few seconds, the worker may finish before it is killed.
     while killed < kills && kill_one(&mut run, &wire, killed, messages / (kills + 1)).await {
         killed += 1;
     }
@@ -148,7 +147,7 @@ async fn a_worker_that_is_killed_while_it_holds_messages_loses_none(#[values("43
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn messages_that_a_killed_worker_has_not_counted_are_found_when_they_come_back() {
+async fn returns_include_messages_that_a_killed_worker_had_not_counted() {
     let mut world = World::for_replays("rk-back").await;
     Run::without_pods(&mut world);
     world.start();
@@ -173,7 +172,7 @@ async fn messages_that_a_killed_worker_has_not_counted_are_found_when_they_come_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_purge_between_two_workers_is_no_success() {
+async fn purge_between_two_workers_completes_with_failures() {
     let pace = json!({"messagesPerSecond": 1, "batch": 100});
     let (world, wire, mut run) = replay("43", "rk-purge", 100, pace).await;
     kill_one(&mut run, &wire, 0, 1).await;
@@ -215,21 +214,21 @@ async fn a_worker_that_is_killed_fifty_times_loses_nothing() {
 }
 
 #[tokio::test]
-async fn a_replay_inside_an_operator_that_is_killed_twice_pauses() {
+async fn in_process_replay_pauses_after_two_operator_kills() {
     let world = World::for_replays("rk-operator").await;
     let start = || Process::start(&world, &std::env::var("KUBECONFIG").unwrap());
     let mut operator = start();
     world.create_ready("orders", json!({})).await;
     let wire = Wire::open(&world).await;
     wire.publish("", DLQ, numbered(0..500)).await;
-    // A kill between two batches leaves no message under way, and can't be told from a stop.
+    // A kill between two batches leaves no message in flight, so it can't be distinguished from a graceful stop.
     world.replay("r", json!({"pace": {"messagesPerSecond": 1, "batch": 200}})).await;
     let until_moving = async || {
         let before = wire.ready(SOURCE).await;
         let has_grown = async || (wire.ready(SOURCE).await > before + 1).then_some(());
         eventually("messages move", async || has_grown().await.ok_or_else(String::new)).await;
     };
-    // A stop is no kill.
+    // A graceful stop does not count as a kill.
     until_moving().await;
     assert!(operator.stop().await.success());
     operator = start();

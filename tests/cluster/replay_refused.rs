@@ -1,4 +1,4 @@
-//! Replays that must not begin, each with a sentence that says what to do.
+//! Replays that are refused before they start, each with a message that names the fix.
 
 use redrive::api::DlqReplay;
 use serde_json::json;
@@ -8,8 +8,7 @@ use crate::support::kubernetes;
 use crate::support::replays::{DLQ, SOURCE, text_of, verdict_of};
 use crate::support::world::World;
 
-/// Checks that a replay ends for this reason, that its message holds all of this, and that
-/// nothing has moved.
+/// Checks that a replay ends with this reason, that its message contains all `texts`, and that it never started.
 pub(crate) async fn refused(world: &World, name: &str, reason: &str, texts: &[&str]) -> DlqReplay {
     let replay = world.until_phase(name, reason).await;
     let text = text_of(&replay, "Succeeded");
@@ -28,7 +27,7 @@ pub(crate) async fn refused(world: &World, name: &str, reason: &str, texts: &[&s
 }
 
 #[tokio::test]
-async fn a_pipeline_of_that_name_elsewhere_does_not_count() {
+async fn replay_ignores_a_pipeline_in_another_namespace() {
     let mut world = World::for_replays("rp-unknown").await;
     let mut other = World::for_replays("rp-other").await;
     world.start();
@@ -43,7 +42,7 @@ async fn a_pipeline_of_that_name_elsewhere_does_not_count() {
 }
 
 #[tokio::test]
-async fn a_pipeline_that_comes_a_moment_later_is_waited_for() {
+async fn replay_waits_for_a_pipeline_that_is_created_shortly_after_it() {
     let mut world = World::for_replays("rp-later").await;
     world.settings.replays.patience = std::time::Duration::from_secs(3_600);
     world.start();
@@ -60,7 +59,7 @@ async fn a_pipeline_that_comes_a_moment_later_is_waited_for() {
 }
 
 #[tokio::test]
-async fn an_unverifiable_approval_does_not_count() {
+async fn replay_is_refused_if_its_approval_cannot_be_verified() {
     let mut world = World::for_replays("rp-verify").await;
     world.settings.replays.allow_unverified_approval = false;
     world.start();
@@ -73,14 +72,14 @@ async fn an_unverifiable_approval_does_not_count() {
     world.broker.fill(&world.vhost, DLQ, 2).await;
     world.replay("r", json!({})).await;
     refused(&world, "r", "ApprovalUnverifiable", &["the approver can't be verified"]).await;
-    // What needs none is not concerned.
+    // A replay that needs no approval is unaffected.
     world.replay("small", json!({"select": {"limit": 1}})).await;
     world.until_phase("small", "Completed").await;
     world.leave().await;
 }
 
 #[tokio::test]
-async fn an_origin_queue_that_is_gone_is_a_sentence() {
+async fn replay_of_a_deleted_dlq_fails_preflight() {
     let world = World::with_dead_letters("rp-gone", json!({}), 0).await;
     world.edit("orders", json!({"driftPolicy": "Report"})).await;
     world.ready("orders").await;
@@ -115,7 +114,7 @@ async fn a_selector_without_a_value_ends_the_replay_before_it_moves_anything() {
 }
 
 #[tokio::test]
-async fn messages_behind_the_scan_limit_make_it_no_success() {
+async fn replay_is_refused_if_its_selection_is_beyond_the_scan_limit() {
     let world = World::with_dead_letters("rr-scan", json!({}), 0).await;
     Wire::open(&world).await.publish("", DLQ, numbered(0..35)).await;
     world.replay("r", json!({"select": {"messageIds": ["34"], "scanLimit": 20}})).await;

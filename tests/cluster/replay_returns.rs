@@ -16,14 +16,14 @@ fn returned(replay: &DlqReplay) -> Option<i64> {
 }
 
 #[tokio::test]
-async fn a_replay_whose_messages_fail_again_is_no_success() {
+async fn replay_whose_messages_fail_again_ends_as_messages_returned() {
     let world = World::with_dead_letters("ro-back", json!({}), 20).await;
     let amqp = Wire::open(&world).await;
     let failing = amqp.fail(SOURCE).await;
     let guard = json!({"requireConsumers": true, "waitForReturns": "5s"});
     world.replay("r", json!({"select": {"limit": 8}, "guard": guard})).await;
     world.until_replay("r", "has moved all", |replay| moved(replay) == 8).await;
-    // Dead letters of others are not counted.
+    // Unrelated dead letters are not counted.
     amqp.publish("", DLQ, numbered(100..130)).await;
     let replay = world.until_phase("r", "MessagesReturned").await;
     assert_eq!(returned(&replay), Some(8));
@@ -35,7 +35,7 @@ async fn a_replay_whose_messages_fail_again_is_no_success() {
 }
 
 #[tokio::test]
-async fn a_replay_whose_messages_are_worked_off_says_that_none_came_back() {
+async fn replay_whose_messages_are_acknowledged_reports_no_returns() {
     let world = World::with_dead_letters("ro-gone", json!({}), 20).await;
     let amqp = Wire::open(&world).await;
     // With automatic acknowledgement no message could come back.
@@ -77,7 +77,7 @@ async fn messages_from_a_quarantine_that_fail_again_are_counted() {
 #[case::one_worker(false)]
 #[case::two_workers(true)]
 #[tokio::test]
-async fn dead_letters_from_just_before_a_replay_of_the_parking_lot_are_no_returns(
+async fn dead_letters_from_before_a_parking_lot_replay_are_not_counted_as_returns(
     #[case] is_restarted: bool,
 ) {
     let mut world = World::for_replays("ro-recent").await;
@@ -136,7 +136,7 @@ async fn waiting_for_returns(world: &World, wait: &str) {
 }
 
 #[tokio::test]
-async fn a_replay_that_is_cancelled_before_it_has_counted_returns_is_no_success() {
+async fn replay_cancelled_before_counting_returns_completes_with_failures() {
     let world = World::with_dead_letters("ro-cancel", json!({}), 0).await;
     let _working = Wire::open(&world).await.succeed(SOURCE).await;
     waiting_for_returns(&world, "5m").await;
@@ -146,7 +146,7 @@ async fn a_replay_that_is_cancelled_before_it_has_counted_returns_is_no_success(
 }
 
 #[tokio::test]
-async fn a_quarantine_that_reading_would_empty_is_not_searched_for_returns() {
+async fn quarantine_with_a_delivery_limit_is_not_searched_for_returns() {
     let mut world = with_quarantine("ro-unsafe").await;
     world.broker.fill(&world.vhost, QUARANTINE, 2).await;
     let _working = Wire::open(&world).await.succeed(SOURCE).await;
@@ -165,7 +165,7 @@ async fn a_quarantine_that_reading_would_empty_is_not_searched_for_returns() {
 }
 
 #[tokio::test]
-async fn a_replay_waits_for_consumers_that_fail_later_than_its_wait() {
+async fn replay_waits_for_busy_consumers_beyond_wait_for_returns() {
     let world = World::with_dead_letters("ro-slow", json!({}), 3).await;
     let amqp = Wire::open(&world).await;
     let busy = amqp.keep(SOURCE).await;

@@ -12,7 +12,7 @@ const RETURN: &str = "orders.queue.return.replay";
 
 const KEYS: [&str; 3] = ["orders.cancelled", "orders.created", "orders.eu.created"];
 
-/// Takes all messages of a queue out of it, and tells their routing keys.
+/// Gets `expected` messages with this `ackmode`, and returns their routing keys, sorted.
 async fn take_keys(world: &World, queue: &str, expected: usize, ackmode: &str) -> Vec<String> {
     let mut keys = Vec::new();
     let get = json!({"count": 10, "ackmode": ackmode, "encoding": "auto"});
@@ -42,15 +42,15 @@ async fn fail_orders(world: &World) {
     .await;
 }
 
-/// The operator repairs it, or only reports it, and the queue takes messages all the same.
+/// The operator only reports the drift here, so the replay must fall back to the default exchange.
 #[rstest]
 #[case::deleted("deleted")]
 #[case::unbound("unbound")]
 #[tokio::test]
-async fn a_replay_goes_on_when_its_exchange_is_gone(#[case] how: &str) {
+async fn replay_continues_if_its_exchange_is_deleted_or_unbound(#[case] how: &str) {
     let world = World::with_dead_letters(&format!("rp-{how}"), json!({}), 30).await;
     world.edit("orders", json!({"driftPolicy": "Report"})).await;
-    // Through the routing, so that they have a key of their own.
+    // Replaces the dead letters with messages that have an original routing key.
     world.broker.purge(&world.vhost, DLQ).await;
     let exchange = world.broker.names("exchanges", &world.vhost).await;
     assert!(exchange.contains(&RETURN.to_owned()), "{exchange:?}");

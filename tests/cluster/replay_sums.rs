@@ -9,7 +9,7 @@ use crate::support::world::World;
 
 const LETTERS: u8 = 50;
 
-/// A slow replay that has moved a message. It holds few others, which a purge does not take.
+/// A slow replay that has moved a message. Its window is small, because a purge skips unacknowledged messages.
 async fn under_way(purpose: &str) -> World {
     let world = World::with_dead_letters(purpose, json!({}), LETTERS.into()).await;
     let pace = json!({"messagesPerSecond": 1, "batch": 1, "pauseBetweenBatches": "10s", "window": 1});
@@ -33,7 +33,7 @@ async fn until_queues_agree(world: &World, summary: &ReplaySummary) {
 }
 
 #[tokio::test]
-async fn messages_above_the_limit_have_stayed() {
+async fn messages_above_the_limit_are_counted_as_stayed() {
     let world = World::with_dead_letters("rs-limit", json!({}), LETTERS.into()).await;
     world.replay("r", json!({"select": {"limit": 3}, "pace": {"window": 1, "batch": 1}})).await;
     let summary = summary(&world, "Completed").await;
@@ -43,7 +43,7 @@ async fn messages_above_the_limit_have_stayed() {
 }
 
 #[tokio::test]
-async fn a_queue_that_is_purged_during_a_replay_makes_it_no_success() {
+async fn purge_during_a_replay_completes_with_failures() {
     let world = under_way("rs-purge").await;
     world.broker.purge(&world.vhost, DLQ).await;
     world.edit_replay("r", json!({"pace": {"messagesPerSecond": 50, "pauseBetweenBatches": null}})).await;
@@ -59,7 +59,7 @@ async fn planned_and_suspended(purpose: &str) -> World {
 }
 
 #[tokio::test]
-async fn a_queue_that_is_purged_between_plan_and_start_makes_the_replay_no_success() {
+async fn purge_between_plan_and_start_completes_with_failures() {
     let world = planned_and_suspended("rs-before").await;
     world.broker.purge(&world.vhost, DLQ).await;
     world.until_messages(&[(DLQ, 0)]).await;
@@ -69,7 +69,7 @@ async fn a_queue_that_is_purged_between_plan_and_start_makes_the_replay_no_succe
 }
 
 #[tokio::test]
-async fn messages_that_another_replay_has_moved_since_the_plan_are_no_longer_in_the_queue() {
+async fn messages_moved_by_another_replay_are_reported_as_no_longer_in_the_queue() {
     let world = planned_and_suspended("rs-others").await;
     world.replay("ten", json!({"select": {"limit": 10}})).await;
     world.until_phase("ten", "Completed").await;
@@ -106,7 +106,7 @@ async fn newer_dead_letters_with_a_higher_priority_do_not_displace_older_ones() 
 
 #[rstest::rstest]
 #[tokio::test]
-async fn a_cancelled_replay_tells_messages_that_stayed_from_purged_ones(
+async fn cancelled_replay_distinguishes_remaining_from_purged_messages(
     #[values(false, true)] is_purged: bool,
 ) {
     let world = under_way("rs-cancel").await;
@@ -123,7 +123,7 @@ async fn a_cancelled_replay_tells_messages_that_stayed_from_purged_ones(
 }
 
 #[tokio::test]
-async fn a_replay_that_is_cancelled_while_no_worker_runs_counts_its_queue() {
+async fn replay_cancelled_without_a_worker_counts_the_remaining_messages() {
     let mut world = under_way("rs-absent").await;
     world.stop().await;
     world.broker.purge(&world.vhost, DLQ).await;
@@ -134,7 +134,7 @@ async fn a_replay_that_is_cancelled_while_no_worker_runs_counts_its_queue() {
 }
 
 #[tokio::test]
-async fn the_messages_of_a_deleted_queue_have_disappeared() {
+async fn messages_of_a_deleted_dlq_are_counted_as_disappeared() {
     let world = under_way("rs-deleted").await;
     world.edit("orders", json!({"driftPolicy": "Report"})).await;
     world.ready("orders").await;

@@ -1,4 +1,4 @@
-//! More members than the broker has nodes.
+//! Quorum queues whose `groupSize` exceeds the number of broker nodes.
 
 use rstest::rstest;
 use serde_json::json;
@@ -6,11 +6,11 @@ use serde_json::json;
 use crate::support::eventually;
 use crate::support::world::{World, verdict};
 
-/// QQ-06: the broker keeps the wish as an argument and starts what it can. That is no difference,
-/// so nothing is written again, by this operator or the next.
+/// QQ-06: the broker keeps the requested size as an argument and starts one member per node. That is not drift, so the
+/// queue is not declared again, even after an operator restart.
 #[rstest]
 #[tokio::test]
-async fn more_members_than_nodes_are_declared_once_and_left_alone(#[values("43", "40")] version: &str) {
+async fn group_size_above_the_node_count_is_not_drift(#[values("43", "40")] version: &str) {
     let mut world = World::on(version, "replicas").await;
     world.start();
     let spec = json!({

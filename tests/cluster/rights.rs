@@ -1,4 +1,4 @@
-//! Rights that leave out one of the names that a pipeline derives.
+//! Broker permissions that exclude one of a pipeline's derived names.
 
 use reqwest::StatusCode;
 use serde_json::json;
@@ -12,7 +12,7 @@ fn all_but(name: &str) -> String {
     format!("^(?!{}$)", name.replace('.', "\\."))
 }
 
-/// A world whose operator works as a user of its own, with these rights.
+/// A world whose operator's broker user has these permissions.
 async fn world_with(purpose: &str, configure: &str, write: &str, read: &str) -> World {
     let mut world = World::new(purpose).await;
     let user = world.namespace.clone();
@@ -31,8 +31,8 @@ async fn leave(world: World) {
     world.leave().await;
 }
 
-/// VHO-06: which write failed is told, nothing flows into what is not whole, and it goes on by
-/// itself once the right is there.
+/// VHO-06: the status names the failed write, the incomplete pipeline is not bound to its exchange, and it recovers
+/// automatically once the permission is granted.
 async fn check_told(purpose: &str, (configure, write, read): (&str, &str, &str), told: &str) {
     let world = world_with(purpose, configure, write, read).await;
     world.create(world.manifest("orders", json!({"retry": {"delays": ["1s"]}}))).await;
@@ -47,32 +47,32 @@ async fn check_told(purpose: &str, (configure, write, read): (&str, &str, &str),
 }
 
 #[tokio::test]
-async fn a_queue_that_may_not_be_configured_is_told() {
+async fn missing_configure_permission_on_a_queue_is_reported() {
     let dlq = all_but("orders.queue.dlq");
     check_told("configure", (&dlq, ALL, ALL), "declare queue \"orders.queue.dlq\"").await;
 }
 
 #[tokio::test]
-async fn a_dead_letter_exchange_that_may_not_be_written_to_is_told() {
+async fn missing_write_permission_on_the_dead_letter_exchange_is_reported() {
     let head = all_but("orders.queue.dlx");
     check_told("writedlx", (ALL, &head, ALL), "-> exchange orders.queue.dlx ").await;
 }
 
 #[tokio::test]
-async fn an_exchange_whose_alternate_may_not_be_written_to_is_told() {
+async fn missing_write_permission_on_an_alternate_exchange_is_reported() {
     let guard = all_but("orders.queue.dlx.guard");
     check_told("writealt", (ALL, &guard, ALL), "declare exchange \"orders.queue.dlx.ladder\"").await;
 }
 
 #[tokio::test]
-async fn a_binding_whose_exchange_may_not_be_read_is_told() {
+async fn missing_read_permission_on_a_bindings_exchange_is_reported() {
     let exchange = all_but("orders.exchange");
     check_told("readex", (ALL, ALL, &exchange), "binding orders.exchange -> queue orders.queue").await;
 }
 
-/// Why there is no asking before the first write.
+/// This is why the operator can't check its permissions before the first write.
 #[tokio::test]
-async fn only_an_administrator_may_read_rights() {
+async fn policymaker_cannot_read_its_own_permissions() {
     let world = world_with("readrights", ALL, ALL, ALL).await;
     let (user, vhost) = (&world.namespace, &world.vhost);
     for path in [format!("permissions/{vhost}/{user}"), format!("users/{user}/permissions")] {

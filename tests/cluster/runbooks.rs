@@ -82,7 +82,7 @@ fn tools() -> PathBuf {
     let _ = std::fs::remove_dir_all(&folder);
     std::fs::create_dir_all(&folder).unwrap();
     symlink(env!("CARGO_BIN_EXE_redrive"), folder.join("redrive")).unwrap();
-    // On the broker's own machine, as the pages say.
+    // The runbooks run `rabbitmqctl` on the broker's machine.
     let ctl = folder.join("rabbitmqctl");
     std::fs::write(&ctl, format!("#!/bin/sh\nexec '{}' broker ctl 43 \"$@\"\n", variable("REDRIVE_DEV")))
         .unwrap();
@@ -162,7 +162,7 @@ async fn every_command_works() {
     for (part, ..) in RESULTS {
         assert!(commands.iter().any(|(command, _)| command.contains(part)), "no runbook has {part}");
     }
-    // Most start an Erlang VM, and one affects the queues of other tests.
+    // Most `rabbitmqctl` commands start an Erlang VM, and one affects the queues of other tests.
     if !full("the runbooks' rabbitmqctl commands") {
         commands.retain(|(command, _)| !command.starts_with("rabbitmqctl"));
     }

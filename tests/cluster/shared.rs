@@ -31,7 +31,7 @@ async fn declare(world: &World) {
     connection.close(200, "done".into()).await.unwrap();
 }
 
-/// A message that fails three times comes back twice and ends in the dead-letter queue.
+/// Asserts that a message that fails three times is retried twice and then reaches the DLQ.
 async fn assert_retries(world: &World) {
     world.broker.fill(&world.vhost, QUEUE, 1).await;
     let get = ["queues", world.vhost.as_str(), QUEUE, "get"];
@@ -47,7 +47,7 @@ async fn assert_retries(world: &World) {
 }
 
 async fn both_declare(version: &str) {
-    // The application comes first: its queue is used as it is, and outlives the pipeline.
+    // The application declares first: its queue is adopted unchanged, and outlives the pipeline.
     let mut world = World::on(version, &format!("shared{version}")).await;
     declare(&world).await;
     world.start();
@@ -60,7 +60,7 @@ async fn both_declare(version: &str) {
     assert_eq!(world.broker.names("queues", &world.vhost).await, [QUEUE]);
     assert_eq!(world.broker.names("policies", &world.vhost).await, [""; 0]);
 
-    // The operator comes first: the application declares what is there.
+    // The operator declares first: the application's declaration matches the existing queue.
     world.broker.delete(&["queues", &world.vhost, QUEUE]).await;
     world.create_ready("orders", shared(json!({"deletionPolicy": "Delete"}))).await;
     declare(&world).await;
@@ -84,7 +84,7 @@ async fn application_and_operator_declare_the_queue_in_any_order_on_4_0() {
 #[tokio::test]
 async fn advice_for_an_existing_classic_queue_leads_to_ready_and_keeps_its_messages() {
     let mut world = World::for_replays("shared-classic").await;
-    // A vhost's default type is classic unless somebody has changed it.
+    // A vhost's default queue type is classic unless it was changed.
     world.broker.put(&["queues", &world.vhost, QUEUE], json!({"durable": true})).await;
     world.start();
     world.broker.fill(&world.vhost, QUEUE, 3).await;
@@ -104,9 +104,9 @@ async fn advice_for_an_existing_classic_queue_leads_to_ready_and_keeps_its_messa
     world.leave().await;
 }
 
-/// Only the broker's events tell of it here: no poll comes.
+/// The scene never polls, so only broker events reveal the new policy.
 #[tokio::test]
-async fn a_policy_that_would_hide_ours_is_outranked_as_soon_as_it_comes() {
+async fn shadowing_policy_is_merged_and_outranked_without_a_poll() {
     let scene = Scene::settled("43", "shared-policy", shared(json!({}))).await;
     let world = &scene.world;
     let hiding = json!({
@@ -130,7 +130,7 @@ async fn a_policy_that_would_hide_ours_is_outranked_as_soon_as_it_comes() {
 }
 
 #[tokio::test]
-async fn what_the_application_declared_first_is_used_and_declared_again_as_it_was() {
+async fn shared_queue_is_adopted_and_recreated_with_the_applications_arguments() {
     let mut world = World::new("shared-first").await;
     let queue = json!({"durable": true, "arguments": {"x-max-priority": 10, "x-queue-type": "classic"}});
     world.broker.put(&["queues", &world.vhost, QUEUE], queue.clone()).await;

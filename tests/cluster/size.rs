@@ -1,14 +1,14 @@
-//! How much of a resource the largest pipelines take.
+//! The status size of the largest pipelines.
 
 use serde_json::{Value, json};
 
 use crate::support::world::{World, message, verdict};
 
-/// The most that a status may take, in bytes of JSON. Here nothing drains and nothing is wrong;
-/// `update_status/size.rs` shows the same for the middle of a change with the longest messages.
+/// The maximum size of a status, in bytes of JSON. These tests cover a Ready pipeline; `update_status/size.rs` covers
+/// the middle of a change, with the longest messages.
 const MOST: usize = 64 << 10;
 
-/// A name of this many bytes that begins like this.
+/// Pads `start` to this many bytes.
 fn long(start: &str, bytes: usize) -> String {
     format!("{start}{}", "n".repeat(bytes - start.len()))
 }
@@ -17,7 +17,7 @@ fn delays() -> Vec<String> {
     (1..=32).map(|seconds| format!("{seconds}s")).collect()
 }
 
-/// As much of everything as the API server takes, with names of this length.
+/// A spec with the maximum numbers of delays, bindings and categories, and names of this length.
 fn most_of_all(length: usize, retry: &Value) -> Value {
     let exchange = long("e", length);
     let binding =
@@ -36,7 +36,7 @@ fn most_of_all(length: usize, retry: &Value) -> Value {
     })
 }
 
-/// The size of each part of a pipeline's status once it is Ready; with longer names it is refused.
+/// Checks the status size of the Ready pipeline, and that names of twice the length are refused.
 async fn check_size(purpose: &str, length: usize, retry: Value) {
     let mut world = World::new(purpose).await;
     world.start();
@@ -62,11 +62,11 @@ async fn check_size(purpose: &str, length: usize, retry: Value) {
 }
 
 #[tokio::test]
-async fn the_largest_ladder_of_a_broker_keeps_its_status_small() {
+async fn largest_broker_mode_pipeline_stays_within_the_status_limit() {
     check_size("sizebroker", 55, json!({})).await;
 }
 
 #[tokio::test]
-async fn the_largest_ladder_of_an_application_keeps_its_status_small() {
+async fn largest_application_mode_pipeline_stays_within_the_status_limit() {
     check_size("sizeapp", 30, json!({"mode": "Application"})).await;
 }

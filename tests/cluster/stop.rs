@@ -1,4 +1,4 @@
-//! The operator's own end, and an API server that goes away under it.
+//! Operator shutdown, and an API server outage.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::support::tcp::Tunnel;
 use crate::support::world::{World, describe, inventory};
 
 #[tokio::test]
-async fn a_stop_finishes_what_is_under_way() {
+async fn shutdown_finishes_the_writes_in_progress() {
     let mut world = World::new("stop").await;
     world.proxy.rule(|request| {
         if request.is_write() { Action::Delay(Duration::from_millis(50)) } else { Action::Pass }
@@ -31,7 +31,7 @@ async fn a_stop_finishes_what_is_under_way() {
 }
 
 #[tokio::test]
-async fn a_stop_does_not_wait_for_a_broker_that_never_answers() {
+async fn shutdown_does_not_wait_for_an_unresponsive_broker() {
     let mut world = World::new("stopsilent").await;
     world.proxy.rule(|request| if request.is_write() { Action::Silence } else { Action::Pass });
     world.start();
@@ -45,7 +45,7 @@ async fn a_stop_does_not_wait_for_a_broker_that_never_answers() {
 }
 
 #[tokio::test]
-async fn an_idle_operator_has_nothing_to_interrupt() {
+async fn shutdown_of_an_idle_operator_is_complete() {
     let mut world = World::new("stopidle").await;
     world.start();
     world.create_ready("orders", json!({})).await;
@@ -54,7 +54,7 @@ async fn an_idle_operator_has_nothing_to_interrupt() {
 }
 
 #[tokio::test]
-async fn an_api_server_that_goes_away_is_found_again() {
+async fn operator_catches_up_after_an_api_server_outage() {
     let mut world = World::new("apiserver").await;
     let mut config = kubernetes::config().await;
     let (host, port) = (config.cluster_url.host().unwrap(), config.cluster_url.port_u16().unwrap_or(443));
@@ -64,7 +64,7 @@ async fn an_api_server_that_goes_away_is_found_again() {
     world.start();
     world.create_ready("orders", json!({"deletionPolicy": "Delete"})).await;
     tunnel.close();
-    // Two changes that the operator can't see, one on either side.
+    // Two changes during the outage: one on the API server and one on the broker.
     world.edit("orders", json!({"source": {"deliveryLimit": 3}})).await;
     world.broker.delete(&["queues", &world.vhost, "orders.queue.dlq"]).await;
     tunnel.refused(3).await;

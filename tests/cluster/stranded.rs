@@ -1,5 +1,5 @@
-//! No message is left in a queue that nothing empties and that no status lists, whatever happens to the
-//! pipeline while its queues change.
+//! Whatever happens to a pipeline while its queues change, no message is stranded in a queue that is neither drained
+//! nor listed in the status.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::support::eventually;
 use crate::support::replays::moved;
 use crate::support::world::{SHORT_PROOF, World, describe, is_ready, message, verdict};
 
-/// So many that a move takes longer than to delete a pipeline and create it again.
+/// Enough messages that a move takes longer than deleting and recreating the pipeline.
 const MESSAGES: usize = 3_000;
 
 async fn pipeline_with_messages(purpose: &str, spec: Value, queue: &str) -> (World, Wire) {
@@ -45,7 +45,7 @@ async fn assert_complete(world: &World, amqp: &Wire, queue: &str) {
     assert!(!queues.iter().any(|name| name.contains(".moving")), "{queues:?}");
 }
 
-/// Begins to recreate the work queue, and returns once its messages are on their way.
+/// Starts recreating the work queue, and returns once its temporary queue exists.
 async fn recreate_work_queue(world: &World) {
     world.edit("orders", json!({"settings": {"arguments": {}}})).await;
     let pipeline = world.until_reason("orders", "Blocked").await;
@@ -93,7 +93,7 @@ async fn the_queue_of_a_removed_category_is_listed_until_it_is_empty() {
     let (world, amqp) = pipeline_with_messages("category", spec, queue).await;
     world.edit("orders", json!({"deadLetter": {"quarantine": null}})).await;
     let messages = i64::try_from(MESSAGES).unwrap();
-    // The broker's statistics count a little later than its queues.
+    // The broker's statistics lag behind its queues.
     let is_listed = |pipeline: &RetryPipeline| {
         let queues = pipeline.status.iter().flat_map(|status| &status.queues);
         verdict(pipeline, "Ready") == "False QueueNotEmpty"
@@ -104,7 +104,7 @@ async fn the_queue_of_a_removed_category_is_listed_until_it_is_empty() {
         assert!(message(&pipeline, "Ready").contains(queue), "{}", describe(&pipeline));
     };
     check("lists the queue").await;
-    // Without its ownership marker it is not forgotten.
+    // The queue stays listed even without its ownership marker.
     world.broker.delete(&["exchanges", &world.vhost, "redrive.owner"]).await;
     world.until_event("orders", "exchange redrive.owner is missing").await;
     check("still lists the queue").await;
@@ -115,7 +115,7 @@ async fn the_queue_of_a_removed_category_is_listed_until_it_is_empty() {
 }
 
 #[tokio::test]
-async fn a_removed_queue_is_replayed_where_it_is_and_so_is_the_dead_letter_queue() {
+async fn removed_parking_lot_and_dlq_can_be_replayed_while_the_pipeline_is_not_ready() {
     let mut world = World::for_replays("leftover").await;
     (world.settings.proof_interval, world.settings.poll_interval) = (SHORT_PROOF, Duration::from_secs(1));
     world.start();
@@ -139,7 +139,7 @@ async fn a_removed_queue_is_replayed_where_it_is_and_so_is_the_dead_letter_queue
 }
 
 #[tokio::test]
-async fn the_messages_of_an_adopted_dead_letter_queue_follow_its_name() {
+async fn messages_of_an_adopted_dlq_move_when_the_dlq_is_renamed() {
     let mut world = World::new("adopted").await;
     let arguments = json!({"x-queue-type": "quorum", "x-overflow": "reject-publish", "x-delivery-limit": -1});
     let body = json!({"durable": true, "arguments": arguments});

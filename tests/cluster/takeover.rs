@@ -1,5 +1,5 @@
-//! Pipelines that move to another name or cluster with all their queues, and operators that would write
-//! against each other.
+//! Pipelines that move to another name or Kubernetes cluster with their queues, and two operators that claim the same
+//! objects.
 
 use redrive::api::RetryPipelineStatus;
 use reqwest::Method;
@@ -28,7 +28,7 @@ async fn mark_as(world: &World, uid: &str) {
 }
 
 #[tokio::test]
-async fn a_pipeline_whose_objects_another_cluster_has_taken_over_writes_and_deletes_nothing() {
+async fn pipeline_taken_over_by_another_cluster_writes_and_deletes_nothing() {
     let mut world = World::new("twin").await;
     world.start();
     world
@@ -51,9 +51,9 @@ async fn a_pipeline_whose_objects_another_cluster_has_taken_over_writes_and_dele
 }
 
 #[tokio::test]
-async fn a_renamed_pipeline_adopts_what_the_deleted_one_had() {
+async fn renamed_pipeline_adopts_the_objects_of_its_deleted_predecessor() {
     let mut world = World::new("renamed").await;
-    // With several namespaces, of which the other one is unknown.
+    // The operator watches a second namespace, which does not exist.
     world.settings.namespaces = vec![world.namespace.clone(), "redrive-nowhere".to_owned()];
     world.start();
     let spec = json!({"source": {
@@ -61,7 +61,7 @@ async fn a_renamed_pipeline_adopts_what_the_deleted_one_had() {
         "exchange": {"name": "orders.exchange"},
         "bindings": [{"exchange": "orders.exchange", "routingKey": "created"}],
     }});
-    // Without markers, which have another UID, and with the same names of policies.
+    // Ignores the ownership markers and the pipeline's name in policy names, which both change.
     let contents = async || {
         let mut lines = world.broker.contents(&world.vhost).await;
         lines.retain(|line| !line.contains(OWNER));
@@ -83,14 +83,14 @@ async fn a_renamed_pipeline_adopts_what_the_deleted_one_had() {
 }
 
 #[tokio::test]
-async fn a_pipeline_moves_to_another_cluster_by_one_annotation() {
+async fn take_over_annotation_moves_a_pipeline_to_another_cluster() {
     let mut world = World::new("moves").await;
     world.settings.cluster_id = Some("old-cluster".to_owned());
     world.start();
     world.create_ready("orders", json!({})).await;
     world.broker.fill(&world.vhost, "orders.queue.dlq", 3).await;
     world.stop().await;
-    // As the new cluster sees it: nothing is recorded there.
+    // The pipeline is recreated, because the new cluster has no status for it.
     world.settings.cluster_id = Some("new-cluster".to_owned());
     world.start();
     world.delete("orders").await;
@@ -111,7 +111,7 @@ async fn a_pipeline_moves_to_another_cluster_by_one_annotation() {
 }
 
 #[tokio::test]
-async fn the_annotation_takes_the_objects_once() {
+async fn take_over_annotation_applies_once_each_time_it_is_set() {
     let mut world = World::new("once").await;
     world.settings.cluster_id = Some("twin".to_owned());
     world.start();
@@ -139,7 +139,7 @@ async fn the_annotation_takes_the_objects_once() {
 }
 
 #[tokio::test]
-async fn a_replay_that_comes_to_a_new_cluster_with_its_pipeline_waits_for_an_approval() {
+async fn replay_applied_with_its_pipeline_to_a_new_cluster_needs_an_approval() {
     let world = World::with_dead_letters("from-git", json!({}), 3).await;
     // As in a new cluster, only replays of other pipelines are recorded.
     world.create_ready("bills", json!({})).await;
@@ -161,7 +161,7 @@ async fn a_replay_that_comes_to_a_new_cluster_with_its_pipeline_waits_for_an_app
 }
 
 #[tokio::test]
-async fn a_replay_that_comes_with_a_renamed_pipeline_waits_for_an_approval() {
+async fn replay_applied_with_a_renamed_pipeline_needs_an_approval() {
     let world = World::with_dead_letters("new-name", json!({}), 3).await;
     world.replay("r", json!({"select": {"limit": 1}, "ttlAfterFinished": "1s"})).await;
     world.until_replay_is_gone("r").await;

@@ -1,4 +1,4 @@
-//! Namespaces that share a cluster's user reach nothing but what its owner grants them.
+//! Namespaces that share a RabbitmqCluster's user can access only what the cluster's owner grants them.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::support::world::{World, describe, merge, message, verdict};
 const ALLOWED: &str = "rabbitmq.com/topology-allowed-namespaces";
 const GRANTS: &str = "redrive.dev/grants";
 
-/// A cluster in another namespace, with these annotations beside its addresses.
+/// A cluster in another namespace, with these annotations in addition to its addresses.
 pub(crate) async fn shared(world: &World, annotations: Value) -> Owner {
     let owner = world.owner().await;
     let mut all = world.addresses();
@@ -22,7 +22,7 @@ pub(crate) async fn shared(world: &World, annotations: Value) -> Owner {
     owner
 }
 
-/// What lets the test's namespace use names on its vhost that begin so; all with nothing.
+/// Annotations that grant the test's namespace these name prefixes in its vhost. An empty string grants all names.
 pub(crate) fn granted(world: &World, prefixes: &str) -> Value {
     let prefixes = if prefixes.is_empty() { String::new() } else { format!(":{prefixes}") };
     json!({ALLOWED: world.namespace, GRANTS: format!("{}={}{prefixes}", world.namespace, world.vhost)})
@@ -33,9 +33,10 @@ pub(crate) async fn leave(world: World, owner: Owner) {
     world.leave().await;
 }
 
-/// T-21: absent, another, listed with a blank, `*`; then withdrawn and deleted.
+/// T-21. The annotation is absent, names another namespace, lists this one with and without spaces, or is `*`. The
+/// pipeline is deleted after the permission is withdrawn.
 #[tokio::test]
-async fn another_namespace_takes_the_word_of_the_clusters_owner() {
+async fn cluster_in_another_namespace_must_allow_the_pipelines_namespace() {
     let mut world = World::new("tn-list").await;
     let owner = shared(&world, json!({GRANTS: format!("{}={}", world.namespace, world.vhost)})).await;
     world.start();
@@ -57,7 +58,7 @@ async fn another_namespace_takes_the_word_of_the_clusters_owner() {
         owner.annotate(CLUSTER, json!({ALLOWED: null})).await;
         world.until_reason("orders", "NamespaceNotAllowed").await;
     }
-    // What was made with the owner's leave goes without it.
+    // Objects that were created with permission are still deleted after it is withdrawn.
     world.delete("orders").await;
     world.until_gone("orders").await;
     nothing_is_left(&world).await;
@@ -65,7 +66,7 @@ async fn another_namespace_takes_the_word_of_the_clusters_owner() {
 }
 
 #[tokio::test]
-async fn a_grant_that_is_withdrawn_stops_everything_and_one_that_returns_goes_on() {
+async fn withdrawn_grant_stops_all_writes_until_it_is_restored() {
     let mut world = World::new("tn-withdrawn").await;
     let owner = shared(&world, granted(&world, "orders.")).await;
     world.start();
@@ -82,7 +83,7 @@ async fn a_grant_that_is_withdrawn_stops_everything_and_one_that_returns_goes_on
     world.broker.delete(&["queues", &world.vhost, "orders.queue.retry.0"]).await;
     world.writes_nothing("without a grant nothing is repaired", Duration::from_secs(4)).await;
 
-    // One malformed entry grants nothing, and nobody learns what it says.
+    // One malformed entry invalidates all grants, and the status does not quote it.
     let malformed = format!("rival=/hidden:; {remedy}");
     owner.annotate(CLUSTER, json!({GRANTS: malformed})).await;
     let told = world
@@ -93,14 +94,14 @@ async fn a_grant_that_is_withdrawn_stops_everything_and_one_that_returns_goes_on
     assert!(!message(&told, "Ready").contains("hidden"), "{}", describe(&told));
     assert!(world.proxy.writes().is_empty());
 
-    // What the sentence said is enough.
+    // The grant that the message suggested is sufficient.
     owner.annotate(CLUSTER, json!({GRANTS: remedy})).await;
     world.ready("orders").await;
     assert!(world.broker.exists("queues", &world.vhost, "orders.queue.retry.0").await);
     leave(world, owner).await;
 }
 
-/// What belongs to another tenant of the same vhost.
+/// Declares another tenant's objects in the same vhost, and returns the vhost's contents.
 async fn rivals(world: &World) -> Vec<String> {
     let vhost = &world.vhost;
     let quorum = json!({"durable": true, "arguments": {"x-queue-type": "quorum"}});
@@ -114,7 +115,7 @@ async fn rivals(world: &World) -> Vec<String> {
     world.broker.contents(vhost).await
 }
 
-/// Every field by which a pipeline could name what belongs to somebody else.
+/// Covers every field with which a pipeline could name another tenant's object.
 #[tokio::test]
 async fn no_field_of_a_pipeline_reaches_another_tenants_names() {
     let mut world = World::new("tn-fields").await;
@@ -155,7 +156,7 @@ async fn no_field_of_a_pipeline_reaches_another_tenants_names() {
     ];
     for (name, spec, _) in &attempts {
         let mut manifest = world.on_cluster(&owner, name, json!({}));
-        // Whatever is not tried stays within the grant.
+        // All other fields stay within the grant.
         manifest["spec"]["source"] = json!({
             "queue": {"name": format!("orders.{name}")},
             "exchange": {"name": format!("orders.{name}.exchange"), "type": "topic"},
@@ -178,9 +179,9 @@ async fn no_field_of_a_pipeline_reaches_another_tenants_names() {
     leave(world, owner).await;
 }
 
-/// An edit is looked at as a whole: nothing of it is done, and a deletion takes what was ours.
+/// The edit is refused as a whole, and a later deletion removes only the pipeline's own objects.
 #[tokio::test]
-async fn an_edit_that_reaches_out_changes_nothing_and_a_deletion_takes_ours_alone() {
+async fn edit_outside_the_grant_writes_nothing() {
     let mut world = World::new("tn-edit").await;
     let owner = shared(&world, granted(&world, "orders.")).await;
     let before = rivals(&world).await;
@@ -197,7 +198,7 @@ async fn an_edit_that_reaches_out_changes_nothing_and_a_deletion_takes_ours_alon
     assert!(message(&refused, "Ready").contains("exchange \"bills.exchange\""), "{}", describe(&refused));
     assert!(world.proxy.writes().is_empty(), "{:#?}", world.proxy.writes());
 
-    // Its queues hold something: the bindings are put back, and no others.
+    // The DLQ is not empty, so the deletion keeps the applied bindings and adds none from the refused edit.
     world.broker.fill(&world.vhost, DLQ, 1).await;
     world.delete("orders").await;
     world.until_reason_of_deletion("QueueNotEmpty").await;
@@ -212,7 +213,7 @@ async fn an_edit_that_reaches_out_changes_nothing_and_a_deletion_takes_ours_alon
 }
 
 #[tokio::test]
-async fn with_cluster_wide_rights_the_list_of_namespaces_decides_alone() {
+async fn cluster_wide_rights_need_only_the_allowed_namespaces_annotation() {
     let mut world = World::new("tn-wide").await;
     world.settings.cluster_wide_rights = true;
     let owner = shared(&world, json!({ALLOWED: world.namespace})).await;
@@ -268,9 +269,9 @@ async fn a_replay_works_with_the_clusters_user_and_within_the_grant() {
     leave(world, owner).await;
 }
 
-/// The header names an exchange of another tenant, which anybody who publishes may write.
+/// Any publisher can set the origin headers, so they may name another tenant's exchange.
 #[tokio::test]
-async fn a_forged_origin_leads_to_no_other_tenant() {
+async fn forged_origin_headers_cannot_target_another_tenant() {
     let (world, owner) = with_replays("tn-origin", 0).await;
     rivals(&world).await;
     for exchange in ["bills.exchange", "amq.topic", ""] {
@@ -293,7 +294,7 @@ async fn a_forged_origin_leads_to_no_other_tenant() {
 }
 
 #[tokio::test]
-async fn a_replay_stops_once_its_rights_are_withdrawn() {
+async fn replay_stops_once_its_namespaces_grant_is_withdrawn() {
     let (world, owner) = with_replays("tn-stop", 200).await;
     let slowly = json!({"messagesPerSecond": 1, "batch": 1});
     world.replay("r", json!({"pace": slowly})).await;
@@ -311,7 +312,7 @@ async fn a_replay_stops_once_the_grant_of_its_target_is_withdrawn() {
     let (world, owner) = with_replays("tn-target", 200).await;
     let vhost = &world.vhost;
     owner.annotate(CLUSTER, granted(&world, "orders.+spare.")).await;
-    // The operator has seen it once a pipeline of that name is well, with the queue of that name.
+    // A Ready pipeline `spare` shows that the operator has seen the new grant. It also declares the target queue.
     world.create(world.on_cluster(&owner, "spare", json!({}))).await;
     world.ready("spare").await;
     let slowly = json!({"messagesPerSecond": 1, "batch": 1});
@@ -326,7 +327,7 @@ async fn a_replay_stops_once_the_grant_of_its_target_is_withdrawn() {
         "{}",
         text_of(&ended, "Succeeded")
     );
-    // All is there once, and the rest where it was.
+    // Each message is either in the target or still in the DLQ.
     eventually("nothing is lost", async || {
         let count = async |queue: &str| world.broker.totals(vhost, queue).await["messages"].as_u64();
         let (left, there) = (count(DLQ).await, count("spare.queue").await);

@@ -1,4 +1,4 @@
-//! A broker behind TLS whose authority changes while the operator runs.
+//! A broker behind TLS whose CA changes while the operator runs.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::support::tls::Terminator;
 use crate::support::tls_listener::{Listener, Protocol, Shows};
 use crate::support::world::{World, describe, message, verdict};
 
-/// A world whose operator reaches the broker by TLS alone.
+/// A world whose operator reaches the broker only over TLS.
 struct Secured {
     world: World,
     terminator: Terminator,
@@ -32,7 +32,7 @@ impl Secured {
         secured
     }
 
-    /// Writes these authorities to the Secret.
+    /// Writes these CA certificates to the Secret.
     async fn trust(&self, pem: &str) {
         let mut secret = self.world.secret();
         let keys = [("uri", &self.uri), ("amqpUri", &self.amqp_uri)];
@@ -49,7 +49,7 @@ impl Secured {
 }
 
 #[tokio::test]
-async fn a_new_authority_is_trusted_once_it_is_in_the_secret() {
+async fn new_ca_is_trusted_once_it_is_in_the_secret() {
     let (first, second) = (Authority::new(), Authority::new());
     let mut secured = Secured::new("authority", &first).await;
     secured.world.start();
@@ -65,7 +65,7 @@ async fn a_new_authority_is_trusted_once_it_is_in_the_secret() {
     let pipeline = secured.world.ready("orders").await;
     assert!(pipeline.status.unwrap().drift.is_none(), "nothing was changed on the broker");
 
-    // AMQP, which proves the queues empty, trusts it as well.
+    // The deletion proves the queues empty over AMQP, which must trust the new CA too.
     secured.world.delete("orders").await;
     secured.world.until_gone("orders").await;
     nothing_is_left(&secured.world).await;
@@ -73,14 +73,14 @@ async fn a_new_authority_is_trusted_once_it_is_in_the_secret() {
 }
 
 #[tokio::test]
-async fn a_secret_that_is_newer_than_what_is_remembered_costs_no_failure() {
+async fn stale_cached_ca_is_reloaded_without_a_reported_failure() {
     let (first, second) = (Authority::new(), Authority::new());
     let mut secured = Secured::new("newer", &first).await;
     // No poll reads the Secret meanwhile.
     secured.world.settings.poll_interval = Duration::from_secs(3_600);
     secured.world.start();
     secured.world.create_ready("orders", json!({})).await;
-    // The counts of its new queues are read a moment later.
+    // The operator reads the counts of the new queues shortly after Ready.
     at_rest("looks at the vhost", || secured.world.looks()).await;
     secured.trust(&second.pem()).await;
     secured.terminator.replace(&second);
@@ -91,14 +91,14 @@ async fn a_secret_that_is_newer_than_what_is_remembered_costs_no_failure() {
 }
 
 #[tokio::test]
-async fn with_both_authorities_in_the_secret_no_connection_fails() {
+async fn rotation_with_both_cas_in_the_secret_causes_no_failure() {
     let (first, second) = (Authority::new(), Authority::new());
     let mut secured = Secured::new("both", &first).await;
     secured.trust(&[first.pem(), second.pem()].concat()).await;
     secured.world.start();
     secured.world.create_ready("orders", json!({})).await;
     secured.terminator.replace(&second);
-    // Something that only a new connection can put right.
+    // Repairing this drift needs a new connection.
     secured.world.broker.delete(&["queues", &secured.world.vhost, "orders.queue.dlq"]).await;
     secured.world.until_event("orders", "queue orders.queue.dlq is missing").await;
     secured.world.ready("orders").await;
@@ -106,15 +106,14 @@ async fn with_both_authorities_in_the_secret_no_connection_fails() {
     secured.world.leave().await;
 }
 
-/// The broker's own TLS, which wants a certificate of its clients.
+/// The broker's own TLS listeners, which require client certificates.
 struct Listeners {
     management: Listener,
     amqp: Listener,
 }
 
 impl Listeners {
-    /// Those of a broker whose certificate and clients are of this authority, on the ports of
-    /// others that are gone if there are any.
+    /// Starts listeners that use this CA for the server and its clients. `ports` reuses the ports of stopped listeners.
     fn start(world: &World, series: &'static str, authority: &Authority, ports: Option<(u16, u16)>) -> Self {
         let identity = authority.sign("localhost");
         let shows = Shows { identity: &identity, clients: Some(authority) };
@@ -132,7 +131,7 @@ impl Listeners {
         }
     }
 
-    /// What the Secret must say, with a certificate that the authority signed.
+    /// Writes the Secret for these listeners, with a client certificate from this CA.
     async fn trusted(&self, world: &World, authority: &Authority, password: &str) {
         let mut secret = world.secret();
         let (certificate, key) = authority.sign("redrive");
@@ -149,7 +148,7 @@ impl Listeners {
     }
 }
 
-/// Authority, certificates and password change, and nothing restarts.
+/// Rotates the CA, the certificates and the password without restarting the operator.
 async fn follows_a_rotation(series: &'static str, purpose: &str) {
     let mut world = World::for_replays_on(series, purpose).await;
     let (first, second) = (Authority::new(), Authority::new());
@@ -182,11 +181,11 @@ async fn follows_a_rotation(series: &'static str, purpose: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_broker_that_wants_certificates_is_followed_through_a_rotation() {
+async fn operator_follows_a_rotation_of_mutual_tls_and_password() {
     follows_a_rotation("43", "rotation").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_broker_that_wants_certificates_is_followed_through_a_rotation_on_4_0() {
+async fn operator_follows_a_rotation_of_mutual_tls_and_password_on_4_0() {
     follows_a_rotation("40", "rotation-40").await;
 }

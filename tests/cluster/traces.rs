@@ -22,7 +22,7 @@ use crate::kill::Process;
 use crate::support::world::{PASSWORD, World};
 use crate::support::{eventually, variable};
 
-/// What was received, each body as it came.
+/// The raw request bodies that the collector has received.
 type Bodies = Arc<Mutex<Vec<Bytes>>>;
 
 struct Collector {
@@ -56,7 +56,7 @@ impl Collector {
     }
 }
 
-/// Whether this is the writing of the status of `orders`.
+/// Whether the span is a status write of `orders`.
 fn writes_status(span: &Span) -> bool {
     span.name == "patch_status"
         && text(&span.attributes, "http.url").contains("/retrypipelines/orders/status")
@@ -66,7 +66,7 @@ fn names(spans: &[Span]) -> BTreeSet<&str> {
     spans.iter().map(|span| span.name.as_str()).collect()
 }
 
-/// An attribute as text; empty where there is none.
+/// An attribute as a string, or an empty string if it is missing.
 fn text(attributes: &[KeyValue], key: &str) -> String {
     let value = attributes.iter().find(|attribute| attribute.key == key);
     match value.and_then(|attribute| attribute.value.as_ref()?.value.as_ref()) {
@@ -76,9 +76,8 @@ fn text(attributes: &[KeyValue], key: &str) -> String {
     }
 }
 
-/// Through the whole of its life.
 #[tokio::test]
-async fn a_reconciliation_can_be_followed_to_the_calls_that_it_made() {
+async fn trace_links_a_reconciliation_to_its_broker_requests() {
     let world = World::new("traces").await;
     let collector = Collector::start().await;
     let arguments = ["--otlp-endpoint", &collector.url];
@@ -86,7 +85,7 @@ async fn a_reconciliation_can_be_followed_to_the_calls_that_it_made() {
     let mut process = Process::start_with(&world, &variable("KUBECONFIG"), &arguments, &variables);
     world.create(world.manifest("orders", json!({}))).await;
     world.ready("orders").await;
-    // Only what is left then is sent at the end, for which there is not much time.
+    // Waits for the regular export, because the flush at shutdown has a short timeout.
     eventually("the status that says so is in a trace, and who asked for a look", async || {
         let spans = collector.spans();
         let links = || spans.iter().flat_map(|look| &look.links);
@@ -131,12 +130,12 @@ async fn a_reconciliation_can_be_followed_to_the_calls_that_it_made() {
     world.leave().await;
 }
 
-/// One that is not there, and one that takes all and never answers.
+/// A collector that refuses connections, and one that accepts them but never responds.
 #[rstest]
 #[case::dead(false)]
 #[case::silent(true)]
 #[tokio::test]
-async fn a_collector_that_fails_costs_nothing_but_its_spans(#[case] listens: bool) {
+async fn failing_collector_blocks_neither_reconciliation_nor_shutdown(#[case] listens: bool) {
     let world = World::new("traces-fail").await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -147,7 +146,7 @@ async fn a_collector_that_fails_costs_nothing_but_its_spans(#[case] listens: boo
     world.ready("orders").await;
     let told = Instant::now();
     assert!(process.stop().await.success());
-    // A pod has 30 seconds, of which the operator itself may take 20.
+    // A pod's grace period is 30 seconds, of which the operator's own shutdown may take 20.
     assert!(told.elapsed() < Duration::from_secs(18), "it took {:?}", told.elapsed());
     if let Some(silent) = silent {
         let called = tokio::time::timeout(Duration::from_secs(1), silent.accept()).await;

@@ -36,11 +36,11 @@ async fn until_bound(world: &World, exchange: &str, queue: &str) {
     .await;
 }
 
-/// One of the exchanges is gone too, so that the broker refuses its binding.
+/// One of the exchanges is deleted too, so the broker refuses its binding.
 #[tokio::test]
-async fn one_that_can_not_be_restored_is_reported_and_blocks_nothing() {
+async fn unrestorable_binding_is_reported_and_blocks_nothing() {
     let world = bound("unlisted").await;
-    // The queue goes first: a poll that finds only the exchange missing forgets its binding.
+    // The queue is deleted first: a poll that finds only the exchange missing drops the binding from the status.
     world.proxy.hold_writes();
     world.broker.delete(&["queues", &world.vhost, "orders.queue"]).await;
     world.broker.delete(&["exchanges", &world.vhost, "audit"]).await;
@@ -53,11 +53,11 @@ async fn one_that_can_not_be_restored_is_reported_and_blocks_nothing() {
 }
 
 #[tokio::test]
-async fn an_application_that_declares_the_queue_again_gets_those_of_others_back() {
+async fn redeclared_queue_gets_its_unlisted_bindings_back() {
     let world = bound("unlisted-again").await;
     let found = world.broker.get(&["queues", &world.vhost, "orders.queue"]).await;
     let body: Value = json!({"durable": true, "arguments": found["arguments"]});
-    // Redrive learns of it only afterwards.
+    // The queue is redeclared before Redrive notices the deletion.
     world.broker.delete(&["queues", &world.vhost, "orders.queue"]).await;
     world.broker.put(&["queues", &world.vhost, "orders.queue"], body).await;
     for exchange in ["billing", "audit"] {
@@ -68,7 +68,7 @@ async fn an_application_that_declares_the_queue_again_gets_those_of_others_back(
 }
 
 #[tokio::test]
-async fn they_are_remembered_while_another_queue_blocks_the_repair() {
+async fn unlisted_bindings_stay_recorded_while_a_mismatched_queue_blocks_the_repair() {
     let world = bound("unlisted-blocked").await;
     let queue = ["queues", &world.vhost, "orders.queue"];
     // Redrive must not see that the queue is missing.
@@ -87,7 +87,7 @@ async fn they_are_remembered_while_another_queue_blocks_the_repair() {
 
 /// The broker removes the bindings of a deleted queue one by one, so a list can still have the ownership marker.
 #[tokio::test]
-async fn a_list_from_the_middle_of_a_deletion_makes_redrive_forget_none() {
+async fn incomplete_binding_list_keeps_recorded_bindings() {
     let world = bound("unlisted-torn").await;
     let answer_with = |bindings: &[Value], times: usize| {
         let answer =
@@ -117,7 +117,7 @@ async fn a_list_from_the_middle_of_a_deletion_makes_redrive_forget_none() {
 }
 
 #[tokio::test]
-async fn an_error_queue_gets_the_binding_back_by_which_its_client_fills_it() {
+async fn recreated_error_queue_gets_its_clients_binding_back() {
     let mut world = World::new("unlisted-dlq").await;
     for queue in ["jobs", "jobs_error"] {
         world.broker.put(&["queues", &world.vhost, queue], json!({"durable": true})).await;
@@ -141,7 +141,7 @@ async fn an_error_queue_gets_the_binding_back_by_which_its_client_fills_it() {
 }
 
 #[tokio::test]
-async fn those_that_a_restarted_operator_does_not_know_are_named_until_they_are_back() {
+async fn bindings_lost_while_the_operator_is_down_are_reported_until_restored() {
     let mut world = bound("unlisted-restart").await;
     world.stop().await;
     world.broker.delete(&["queues", &world.vhost, "orders.queue"]).await;

@@ -1,4 +1,4 @@
-//! A tour of each version of RabbitMQ that the other tests don't use, and the upgrade from 3.13 to 4.
+//! End-to-end checks on each RabbitMQ version that the other tests don't use, and the upgrade from 3.13 to 4.
 
 use rstest::rstest;
 use serde_json::{Value, json};
@@ -53,7 +53,7 @@ async fn assert_exported(world: &World, dlq: &str) {
     assert_eq!(command(world, &["export", "--queue", dlq]).await.lines().count(), MESSAGES);
 }
 
-/// Replays some dead letters by hand, and lets recovery replay the others.
+/// Replays some dead letters manually, and lets recovery replay the others.
 async fn replay_and_recover(world: &World, wire: &Wire, pipeline: &str, source: &str) {
     world.replay(pipeline, json!({"pipelineRef": {"name": pipeline}, "select": {"limit": 5}})).await;
     assert_eq!(moved(&world.until_phase(pipeline, "Completed").await), 5);
@@ -61,7 +61,7 @@ async fn replay_and_recover(world: &World, wire: &Wire, pipeline: &str, source: 
     wire.collect(&[source], MESSAGES).await;
 }
 
-/// An application's own queues of one type, which is also the work queue's name.
+/// Inspects, imports, replays and recovers an application's queues of type `kind`, which is also the work queue's name.
 async fn tour_external(world: &World, kind: &str, mut dlq_arguments: Value) {
     let (wire, dlq) = (Wire::open(world).await, format!("{kind}.dead"));
     dlq_arguments["x-queue-type"] = kind.into();
@@ -124,7 +124,7 @@ async fn dead_letters_are_read_replayed_and_recovered(#[case] version: &str, #[c
 #[tokio::test]
 async fn a_managed_pipeline_waits_for_the_feature_flag_on_3_13() {
     let mut world = World::on("313", "flag").await;
-    // A broker can't disable a flag again.
+    // The response is faked, because a feature flag can't be disabled again.
     let flags = r#"[{"name": "message_containers_deaths_v2", "state": "disabled"}]"#;
     world.proxy.rule(move |request| match request.path.contains("/feature-flags") {
         true => Action::Answer(200, "Content-Type: application/json", flags),

@@ -1,8 +1,8 @@
-//! Two people, the operator and its roles, with the admission policies of the whole cluster.
+//! Two users, the operator and its roles, with the admission policies installed cluster-wide.
 //!
-//! They judge every replay in it, also those of other tests, so nothing else may use the cluster
-//! meanwhile: `cargo test --test alone approvals::`. It has to be that of `hack/dev`, which makes the
-//! users. What the policies refuse in detail is in `tests/cluster/admission`.
+//! The policies apply to every replay, including those of other tests, so nothing else may use the cluster meanwhile:
+//! `cargo test --test alone approvals::`. The cluster must be that of `hack/dev`, which creates the users.
+//! `tests/cluster/admission` tests the policies in detail.
 
 mod people;
 mod policies;
@@ -14,8 +14,7 @@ use crate::support::world::World;
 use people::{APPROVER, Person, REQUESTER};
 use policies::Policies;
 
-/// A world whose operator has no more rights than the roles of `admission/` give it, and asks for
-/// another user for everything.
+/// A world whose operator has only the roles of `admission/`, and whose pipeline requires an approval for every replay.
 async fn world() -> World {
     let mut world = World::for_replays("approvals").await;
     world.settings.replays.allow_unverified_approval = false;
@@ -28,7 +27,7 @@ async fn world() -> World {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_one_person_asks_for_another_one_approves_and_the_operator_carries_out() {
+async fn replay_runs_only_after_a_verified_approval_by_a_second_user() {
     let roles = Policies::roles_alone();
     let world = world().await;
     let requester = Person::new(&world, REQUESTER, &["redrive-requester", "redrive-approver"]).await;
@@ -38,7 +37,7 @@ async fn what_one_person_asks_for_another_one_approves_and_the_operator_carries_
         requester.redrive(&["replay", "orders", "--name", name, "--without-consumers", "-j", text, "--wait"])
     };
 
-    // Where nothing makes sure who approves, nobody can.
+    // Without the policies an approver can't be verified, so the replay is refused.
     let asked = ask("before");
     assert_eq!(asked.code, 6, "{asked:?}");
     let refused = world.until_phase("before", "ApprovalUnverifiable").await;
@@ -47,7 +46,7 @@ async fn what_one_person_asks_for_another_one_approves_and_the_operator_carries_
     let policies = Policies::install(&world.client, roles).await;
     let asked = ask("after");
     assert_eq!(asked.code, 5, "{asked:?}");
-    // Without a terminal the last phase is a result, and said once.
+    // Without a terminal, the last phase is printed once, on standard output.
     let said = |text: &str| text.matches("AwaitingApproval").count();
     assert_eq!((said(&asked.errors), said(&asked.output)), (0, 1), "{asked:?}");
     let command = format!("`redrive approve after -n {}`", world.namespace);
@@ -56,7 +55,7 @@ async fn what_one_person_asks_for_another_one_approves_and_the_operator_carries_
     assert_eq!(waiting.spec.requested_by.as_deref(), Some(REQUESTER));
     assert_eq!(verdict_of(&waiting, "Approved"), "False AwaitingApproval");
 
-    // The same person can't, by our command or past it, in whichever name.
+    // The requester can't approve, either with the CLI or with a patch, under any name.
     let own = requester.redrive(&["approve", "after", "--yes"]);
     assert!(own.code == 1 && own.errors.contains("requested this replay and can't approve it"), "{own:?}");
     let hash = waiting.status.unwrap().plan.unwrap().hash;
@@ -75,7 +74,7 @@ async fn what_one_person_asks_for_another_one_approves_and_the_operator_carries_
     assert_eq!(done.spec.approval.as_ref().unwrap().approved_by, APPROVER);
     assert_eq!(verdict_of(&done, "Approved"), "True Approved");
     world.until_messages(&[(DLQ, 2), (SOURCE, 6)]).await;
-    // The operator's own updates pass: the record, and its finalizer, which goes last.
+    // The policies admit the operator's own updates: the record, and then the removal of the finalizer.
     world.until_replay("after", "is let go", |replay| replay.metadata.finalizers.is_none()).await;
     let pipeline = world.get("orders").await;
     let records = pipeline.status.unwrap().replays;

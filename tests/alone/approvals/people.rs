@@ -1,4 +1,4 @@
-//! Who takes part: people with client certificates, and the operator's service account.
+//! Users with client certificates, and the operator's service account.
 
 use std::process::Command;
 
@@ -18,14 +18,14 @@ pub(crate) const APPROVER: &str = "approver@example.com";
 
 const RBAC: &str = "rbac.authorization.k8s.io";
 
-/// Somebody with a certificate.
+/// A user with a client certificate.
 pub(crate) struct Person {
     namespace: String,
     client: Client,
     kubeconfig: String,
 }
 
-/// What a command came to.
+/// A command's exit code and output.
 #[derive(Debug)]
 pub(crate) struct Said {
     pub(crate) code: i32,
@@ -34,7 +34,7 @@ pub(crate) struct Said {
 }
 
 impl Person {
-    /// A person who holds these roles in the world's namespace.
+    /// A user with these roles in the world's namespace.
     pub(crate) async fn new(world: &World, name: &str, roles: &[&str]) -> Self {
         let (client, kubeconfig) = kubernetes::client_of(name).await;
         let kubeconfig = kubeconfig.expect("a cluster of hack/dev, which makes users");
@@ -47,7 +47,7 @@ impl Person {
         person
     }
 
-    /// Runs our command as this person.
+    /// Runs `redrive` as this user.
     pub(crate) fn redrive(&self, arguments: &[&str]) -> Said {
         let output = Command::new(env!("CARGO_BIN_EXE_redrive"))
             .args(arguments)
@@ -58,7 +58,7 @@ impl Person {
         Said { code: output.status.code().unwrap(), errors: text(output.stderr), output: text(output.stdout) }
     }
 
-    /// Approves in a name, without our command.
+    /// Patches an approval with `name` as `approvedBy`, without the CLI.
     pub(crate) async fn set_approval(&self, replay: &str, name: &str, hash: &str) -> Result<(), String> {
         let approval = json!({"approvedBy": name, "maxMessages": 6, "planHash": hash});
         let patch = Patch::Merge(json!({"spec": {"approval": approval}}));
@@ -87,7 +87,7 @@ pub(crate) async fn operator(world: &World) -> Client {
     client
 }
 
-/// Takes the operator's rights in the whole cluster away again.
+/// Deletes the operator's ClusterRoleBinding.
 pub(crate) async fn dismiss_operator(world: &World) {
     let bindings = Api::<ClusterRoleBinding>::all(world.client.clone());
     bindings.delete(&world.namespace, &DeleteParams::default()).await.unwrap();
@@ -103,7 +103,7 @@ async fn bind(world: &World, name: &str, role: &str, subject: &Value) {
     bindings.create(&PostParams::default(), &serde_json::from_value(binding).unwrap()).await.unwrap();
 }
 
-/// The API server learns of a binding a moment later.
+/// Waits until a role binding is in effect, which takes a moment.
 async fn until_may(client: &Client, namespace: &str, resource: &str, verb: &str) {
     let (resource, subresource) = resource.split_once('/').unwrap_or((resource, ""));
     let attributes = json!({

@@ -7,20 +7,20 @@ use redrive::controller::dlq_replay::verifiability::verify;
 
 use crate::support::{eventually, kubectl};
 
-/// What is installed; gone when the test ends, however that is.
+/// Deletes the installed roles and policies on drop.
 pub(crate) struct Policies(());
 
 impl Policies {
     /// The roles, without the policies.
     pub(crate) fn roles_alone() -> Self {
         let policies = Self(());
-        // What a test that was killed left behind.
+        // Removes the leftovers of a killed test.
         remove();
         kubectl::say(&["apply", "-f", "admission/roles.yaml"]);
         policies
     }
 
-    /// All that this version of Kubernetes knows; comes back once what is created from then on is judged by it.
+    /// Installs all policies that this Kubernetes version supports, and waits until they are enforced.
     pub(crate) async fn install(client: &Client, roles: Self) -> Self {
         for_all("apply");
         eventually("the policies are in effect", async || {
@@ -43,7 +43,8 @@ fn remove() {
     for_all("delete");
 }
 
-/// Runs `apply` or `delete` for `admission/`, without the file whose kind Kubernetes has from 1.36 on only.
+/// Runs `apply` or `delete` for `admission/`. Skips the mutating policy unless the API server supports it (1.36 or
+/// later).
 fn for_all(command: &str) {
     let knows_all = kubectl::knows_mutating_policies();
     let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/admission")).unwrap();

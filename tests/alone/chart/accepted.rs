@@ -1,4 +1,4 @@
-//! The API server takes all that the chart renders.
+//! The API server accepts everything that the chart renders.
 
 use serde_json::{Value, json};
 
@@ -6,18 +6,18 @@ use crate::chart::{Namespace, turn};
 use crate::support::helm::{CHART, Helm, name_of, objects, value_files};
 use crate::support::kubectl;
 
-/// Kinds of other operators that the chart or an example makes objects of.
+/// The CRDs of other operators that the chart or an example uses.
 const ELSEWHERE: [&str; 3] = [
     "monitoring.coreos.com_prometheusrules.yaml",
     "monitoring.coreos.com_servicemonitors.yaml",
     "keda.sh_scaledobjects.yaml",
 ];
 
-/// What a dry run takes without a warning.
+/// The kubectl arguments of a strict server-side dry run.
 const JUDGE: [&str; 5] =
     ["apply", "--server-side", "--force-conflicts", "--dry-run=server", "--validate=strict"];
 
-/// Definitions of those operators, which go with the test.
+/// Installs those CRDs, and deletes them on drop.
 struct Definitions(Vec<String>);
 
 impl Definitions {
@@ -38,12 +38,12 @@ impl Definitions {
 impl Drop for Definitions {
     fn drop(&mut self) {
         let files = self.0.iter().map(String::as_str);
-        // A failure that is under way says more than one of this.
+        // Errors are ignored, so that they don't hide the test's own panic.
         kubectl::run(&["delete"].into_iter().chain(files).collect::<Vec<_>>(), "");
     }
 }
 
-/// Judged by a dry run, all in one namespace, since others need not exist.
+/// A dry run with all objects in one namespace, because the other namespaces need not exist.
 #[test]
 fn every_file_of_values_is_accepted() {
     let _turn = turn();
@@ -63,7 +63,7 @@ fn every_file_of_values_is_accepted() {
                 object["apiVersion"] = json!(format!("admissionregistration.k8s.io/{version}"));
             }
             let metadata = object["metadata"].as_object_mut().unwrap();
-            // What has no namespace is the cluster's, but for objects of one's own.
+            // Objects without a namespace are cluster-scoped, except for user-supplied ConfigMaps.
             if metadata.contains_key("namespace") || object["kind"] == "ConfigMap" {
                 object["metadata"]["namespace"] = json!(namespace.0);
             }
@@ -75,7 +75,7 @@ fn every_file_of_values_is_accepted() {
             wrong.push(format!("{name}: {told}"));
         }
         let accepted = String::from_utf8_lossy(&output.stdout).lines().count();
-        // A namespace's list has some names twice, as one of several namespaces.
+        // Counts lines instead of names: objects for several namespaces share a name once they are in one namespace.
         assert_eq!(
             accepted,
             rendered.len(),
@@ -87,7 +87,7 @@ fn every_file_of_values_is_accepted() {
 }
 
 #[test]
-fn the_example_for_keda_is_one_that_its_operator_takes() {
+fn keda_example_is_valid_for_the_scaledobject_crd() {
     let _turn = turn();
     let _elsewhere = Definitions::install();
     let judge = |file: &str| kubectl::complaint(&[&JUDGE[..], &["--filename", file]].concat(), "");
@@ -96,7 +96,7 @@ fn the_example_for_keda_is_one_that_its_operator_takes() {
 
 /// The pod of the strictest values, and that of the defaults.
 #[test]
-fn a_restricted_namespace_takes_the_pod() {
+fn restricted_namespace_admits_the_pod() {
     let _turn = turn();
     let namespace = Namespace::new("restricted");
     let level = "pod-security.kubernetes.io/enforce=restricted";
@@ -113,7 +113,7 @@ fn a_restricted_namespace_takes_the_pod() {
         let told = kubectl::complaint(&arguments, &pod(file).to_string());
         assert!(told.is_empty(), "{file}: {told}");
     }
-    // And the namespace does judge.
+    // Confirms that the namespace enforces its Pod Security level.
     let told = kubectl::complaint(&arguments, &pod("host-network").to_string());
     assert!(told.contains("violates PodSecurity"), "{told}");
 }

@@ -1,4 +1,4 @@
-//! A release from its installation to its end.
+//! A Helm release from installation to uninstallation.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,10 +16,10 @@ use crate::support::kubectl;
 const DEFINITIONS: [&str; 3] =
     ["retrypipelines.redrive.dev", "dlqreplays.redrive.dev", "causenotesets.redrive.dev"];
 
-/// A column of the definition of pipelines that an earlier version of the chart lacked.
+/// A printer column of the RetryPipeline CRD that the simulated earlier chart lacks.
 const COLUMN: &str = "Drifted";
 
-/// A copy of the chart as an earlier version could have been.
+/// A copy of the chart that simulates an earlier version.
 struct Earlier(PathBuf);
 
 impl Earlier {
@@ -34,7 +34,7 @@ impl Earlier {
             serde_yaml::from_str(&fs::read_to_string(&definition).unwrap()).unwrap();
         let columns = object["spec"]["versions"][0]["additionalPrinterColumns"].as_array_mut().unwrap();
         columns.retain(|column| column["name"] != COLUMN);
-        // The chart looks for the specification in the text, as it is in the generated files.
+        // The chart finds `spec` by its text, so the layout must match the generated files.
         let text = format!(
             "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata:\n  name: {}\nspec:\n  {}\n",
             DEFINITIONS[0],
@@ -63,7 +63,7 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
-/// A release that goes with the test, also where it fails.
+/// A release that is uninstalled on drop, even if the test fails.
 struct Release {
     helm: Helm,
     namespace: Namespace,
@@ -94,8 +94,8 @@ fn columns() -> Vec<String> {
     columns.iter().map(|column| column["name"].as_str().unwrap().to_owned()).collect()
 }
 
-/// Waits until the API server says this, or nothing where it shall be empty, about a replay in
-/// somebody else's name. It needs a moment for a policy that is new.
+/// Waits until a dry run of a replay with a forged requester prints `told` on standard error, or nothing if `told` is
+/// empty. A new policy takes effect after a short delay.
 fn until_forged_replay_is(told: &str, namespace: &str) {
     let replay = json!({
         "apiVersion": "redrive.dev/v1alpha1", "kind": "DlqReplay",
@@ -114,7 +114,7 @@ fn until_forged_replay_is(told: &str, namespace: &str) {
 }
 
 #[test]
-fn a_release_goes_through_its_life_and_leaves_definitions_and_pipelines_behind() {
+fn release_upgrades_rolls_back_and_keeps_crds_and_pipelines_on_uninstall() {
     let _turn = turn();
     let earlier = Earlier::new();
     let earlier = earlier.0.to_str().unwrap();
@@ -123,7 +123,7 @@ fn a_release_goes_through_its_life_and_leaves_definitions_and_pipelines_behind()
     }
 }
 
-/// Also to a user who has rights only in the operator's namespace.
+/// Asserts that `redrive version` works for a user with permissions only in the operator's namespace.
 fn assert_version_is_shown(namespace: &str) {
     kubectl::say(&["-n", namespace, "create", "role", "see", "--verb=list", "--resource=deployments"]);
     kubectl::say(&["-n", namespace, "create", "rolebinding", "see", "--role=see", "--user=viewer"]);
@@ -140,7 +140,7 @@ fn assert_version_is_shown(namespace: &str) {
 }
 
 fn live(helm: Helm, earlier: &str) {
-    // As whoever used the plain manifests before has them.
+    // Simulates an earlier installation from the plain manifests.
     kubectl::say(&["apply", "--server-side", "--force-conflicts", "--filename=crds/"]);
     for definition in DEFINITIONS {
         kubectl::say(&["wait", "--for=condition=Established", "--timeout=240s", "crd", definition]);
@@ -152,7 +152,7 @@ fn live(helm: Helm, earlier: &str) {
 
     let take_over: &[&str] = match helm {
         Helm::Three => &["--take-ownership"],
-        // It applies on the server, where others may be known as owners of a field.
+        // Helm 4 uses server-side apply, which conflicts with other field managers.
         Helm::Four => &["--take-ownership", "--force-conflicts"],
     };
     let install = ["install", "redrive", earlier, "--set=replicas=0"];
@@ -195,7 +195,7 @@ fn live(helm: Helm, earlier: &str) {
         "the pipeline is gone"
     );
 
-    // The same release finds what it left behind.
+    // A reinstallation adopts the CRDs that were kept.
     release.run(&["install", "redrive", CHART, "--set=replicas=0"]);
     kubectl::say(&["delete", "retrypipeline", "orders", "--namespace", namespace]);
 }

@@ -1,8 +1,8 @@
-//! The Helm chart on a real cluster, without its pods: installed, upgraded, rolled back and
-//! uninstalled by both Helms.
+//! The Helm chart on a real cluster, without its pods: installed, upgraded, rolled back and uninstalled with Helm 3 and
+//! 4.
 //!
-//! Definitions and admission policies are those of the whole cluster, so nothing else may use it
-//! meanwhile: `cargo test --test alone chart::`.
+//! CRDs and admission policies are cluster-wide, so nothing else may use the cluster meanwhile:
+//! `cargo test --test alone chart::`.
 
 mod accepted;
 use crate::support::kubectl;
@@ -12,7 +12,7 @@ mod older;
 use std::fs::File;
 use std::time::Duration;
 
-/// How long the API server may take to follow a change.
+/// How long the API server may take to apply a change.
 const PATIENCE: Duration = Duration::from_secs(240);
 
 /// One test at a time, across processes: each creates cluster-wide objects.
@@ -22,7 +22,7 @@ fn turn() -> File {
     lock
 }
 
-/// A namespace that goes with the test.
+/// A namespace that is deleted on drop.
 struct Namespace(String);
 
 impl Namespace {

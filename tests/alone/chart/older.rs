@@ -1,4 +1,4 @@
-//! An operator beside the definitions of an earlier version, which would drop what they don't know.
+//! An operator with the CRDs of an earlier version, which would prune the fields that they don't know.
 
 use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
@@ -15,7 +15,7 @@ const DEFINITION: &str = "crds/redrive.dev_retrypipelines.yaml";
 /// A field that an earlier version could have lacked.
 const FIELD: &str = "drift";
 
-/// The definition of pipelines without the field, until this is dropped.
+/// Installs the RetryPipeline CRD without the field, and restores it on drop.
 struct Earlier;
 
 impl Earlier {
@@ -34,12 +34,12 @@ impl Earlier {
 
 impl Drop for Earlier {
     fn drop(&mut self) {
-        // A failure that is under way says more than one of this.
+        // Errors are ignored, so that they don't hide the test's own panic.
         kubectl::run(&["replace", "--filename", DEFINITION], "");
     }
 }
 
-/// Whether the API server tells clients of the field.
+/// Whether the API server's OpenAPI document has the field.
 fn is_published() -> bool {
     let document = kubectl::say(&["get", "--raw", "/openapi/v3/apis/redrive.dev/v1alpha1"]);
     let document: Value = serde_json::from_str(&document).unwrap();
@@ -55,7 +55,7 @@ fn until(what: &str, mut holds: impl FnMut() -> bool) {
     }
 }
 
-/// An operator that watches one namespace; it goes with the test.
+/// An operator that watches one namespace. It is killed on drop.
 struct Operator {
     process: Child,
     health: String,
@@ -73,7 +73,7 @@ impl Operator {
         Self { process, health }
     }
 
-    /// What a readiness probe is answered, such as 503; nothing while nobody listens.
+    /// The HTTP status of the readiness probe, or `000` while the port is closed.
     fn readiness(&self) -> String {
         let address = format!("http://{}/readyz", self.health);
         let asked = Command::new("curl")
@@ -82,7 +82,7 @@ impl Operator {
         String::from_utf8(asked.unwrap().stdout).unwrap()
     }
 
-    /// Whether it ends well by itself, and what it says.
+    /// Waits for the exit. Returns whether the operator succeeded, and its standard error.
     fn end(mut self) -> (bool, String) {
         until("the operator ends", || self.process.try_wait().unwrap().is_some());
         let said = std::io::read_to_string(self.process.stderr.take().unwrap()).unwrap();
@@ -98,7 +98,7 @@ impl Drop for Operator {
 }
 
 #[test]
-fn an_operator_beside_older_definitions_waits_for_those_of_its_version_and_then_refuses() {
+fn operator_waits_for_current_crds_and_exits_if_they_stay_outdated() {
     let _turn = turn();
     let namespace = Namespace::new("older");
     let earlier = Earlier::install();

@@ -1,8 +1,7 @@
-//! The whole product as people run it: the built image, installed by helm, on the real node.
+//! End-to-end tests: the built image, installed by Helm, on a real node.
 //!
-//! It installs the definitions and admission policies of the chart for the whole cluster, so nothing
-//! else may use that meanwhile: `cargo test --test alone e2e::`. It has to be that of `hack/dev`, whose node
-//! takes the image.
+//! They install the chart's CRDs and admission policies cluster-wide, so nothing else may use the cluster meanwhile:
+//! `cargo test --test alone e2e::`. The cluster must be that of `hack/dev`, whose node receives the image.
 
 mod node;
 mod platform;
@@ -38,7 +37,7 @@ fn turn() -> File {
     lock
 }
 
-/// So slow that anything can happen to it on the way.
+/// A pace so slow that a test can disrupt the replay while it runs.
 fn slowly() -> Value {
     json!({"pace": {"messagesPerSecond": 2, "batch": 2}})
 }
@@ -60,7 +59,7 @@ fn pod_of(world: &World, component: &str) -> Option<String> {
     pods.split_whitespace().next().map(str::to_owned)
 }
 
-/// Pods with their phases, and nothing that changes by itself, such as their age.
+/// The pods and their phases, without columns that keep changing, such as the age.
 fn pods(namespace: &str) -> String {
     let columns = "custom-columns=NAME:.metadata.name,PHASE:.status.phase";
     kubectl::say(&["get", "pods", "-n", namespace, "-o", columns])
@@ -80,8 +79,7 @@ async fn in_queue(world: &World) -> usize {
     Wire::open(world).await.ready(SOURCE).await
 }
 
-/// Begins a slow replay of new dead letters, and waits until it has moved some; says how many were
-/// moved before it.
+/// Starts a slow replay of new dead letters, and waits until it has moved some. Returns the work queue's earlier depth.
 async fn begin_replay(world: &World, name: &str) -> usize {
     let before = in_queue(world).await;
     world.broker.fill(&world.vhost, DLQ, MESSAGES).await;
@@ -99,7 +97,7 @@ async fn begin_replay(world: &World, name: &str) -> usize {
     before
 }
 
-/// Lets a replay move all, none of them lost; says how many may be there twice.
+/// Lets a replay complete, and asserts that no message is lost. Returns `duplicatesPossible`.
 async fn end_replay(world: &World, name: &str, before: usize) -> i64 {
     world.edit_replay(name, json!({"pace": {"messagesPerSecond": 50}})).await;
     let ended = world.until_phase(name, "Completed").await;
@@ -111,7 +109,7 @@ async fn end_replay(world: &World, name: &str, before: usize) -> i64 {
     summary.duplicates_possible
 }
 
-/// A replay is a pod with its own account, whose records kubectl shows.
+/// Checks that a replay runs in a pod with its own service account, and that `kubectl logs` shows its audit records.
 async fn first_replay(world: &World) {
     let before = begin_replay(world, "first").await;
     let worker = next_pod(world, "replay-worker", None).await;
@@ -145,7 +143,7 @@ fn logs_are_json_without_secrets(world: &World) {
     assert!(log.contains("the operator is running") && !log.contains(support::world::PASSWORD));
 }
 
-/// Nobody cleans up any more.
+/// Removes all finalizers, because no operator is left to do it.
 fn let_go(world: &World) {
     let unfinished = json!({"metadata": {"finalizers": null}}).to_string();
     for resource in ["retrypipelines", "dlqreplays"] {
@@ -157,7 +155,7 @@ fn let_go(world: &World) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_chart_runs_the_operator_through_all_that_happens_to_a_pod() {
+async fn replays_survive_an_upgrade_a_kill_and_a_drain_of_the_installed_operator() {
     let _turn = turn();
     let image = node::image();
     let world = World::new("e2e").await;
@@ -172,14 +170,14 @@ async fn the_chart_runs_the_operator_through_all_that_happens_to_a_pod() {
 
     first_replay(&world).await;
 
-    // Another version of the pod comes while a replay runs.
+    // A Helm upgrade replaces the operator's pod during a replay.
     let before = begin_replay(&world, "upgraded").await;
     release.upgrade("podAnnotations.changed=yes");
     let upgraded = next_pod(&world, "controller", Some(&operator)).await;
     release.is_available().await;
     end_replay(&world, "upgraded", before).await;
 
-    // The pod is killed, and its work goes on.
+    // The operator's pod is killed during a replay.
     let before = begin_replay(&world, "killed").await;
     kubectl::say(&["delete", "pod", &upgraded, "-n", &world.namespace, "--grace-period=0", "--force"]);
     let after = next_pod(&world, "controller", Some(&upgraded)).await;
@@ -187,7 +185,7 @@ async fn the_chart_runs_the_operator_through_all_that_happens_to_a_pod() {
     world.ready("orders").await;
     end_replay(&world, "killed", before).await;
 
-    // The node is drained under operator and worker, and comes back.
+    // The node of the operator and the worker is drained, and then uncordoned.
     let before = begin_replay(&world, "drained").await;
     let drained = Drained::now(&world.namespace);
     assert_eq!(pod_of(&world, "controller"), None);
@@ -198,7 +196,7 @@ async fn the_chart_runs_the_operator_through_all_that_happens_to_a_pod() {
 
     logs_are_json_without_secrets(&world);
 
-    // What people have made stays.
+    // Uninstalling keeps the users' resources.
     release.uninstall();
     assert!(is_ready(&world.get("orders").await));
     let_go(&world);

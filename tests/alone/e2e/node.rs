@@ -15,7 +15,7 @@ fn run(command: &mut Command) {
     assert!(output.status.success(), "{command:?}: {}{}", text(&output.stdout), text(&output.stderr));
 }
 
-/// What an image may weigh, compressed as it is pulled.
+/// The maximum size of the compressed image.
 const MOST_BYTES: u64 = 25_000_000;
 
 /// The image as it is on the node.
@@ -72,7 +72,7 @@ fn released() -> Image {
     Image { tag: format!("{version}-amd64") }
 }
 
-/// What an image says of itself: who runs it and how, and what is in it.
+/// Checks the image's platform, user, entrypoint and labels, and its SBOM.
 fn check(layout: &str, bill: &str) {
     let read = |path: &str| serde_json::from_str::<Value>(&std::fs::read_to_string(path).unwrap()).unwrap();
     let blob = |digest: &Value| format!("{layout}/blobs/{}", digest.as_str().unwrap().replace(':', "/"));
@@ -83,7 +83,7 @@ fn check(layout: &str, bill: &str) {
         let is_it = |one: &&Value| one["annotations"]["org.opencontainers.image.ref.name"] == name;
         read(&blob(&manifests.clone().find(is_it).unwrap()["digest"]))
     };
-    // Under the version's name an index of all architectures.
+    // The version's tag is an index of all architectures.
     assert_eq!(named(version)["manifests"][0]["platform"], json!({"os": "linux", "architecture": "amd64"}));
     let image = read(&blob(&named(&format!("{version}-amd64"))["config"]["digest"]));
     assert_eq!((&image["os"], &image["architecture"]), (&json!("linux"), &json!("amd64")));
@@ -98,7 +98,7 @@ fn check(layout: &str, bill: &str) {
     assert!(parts.len() > 100 && parts.iter().any(|part| part["name"] == "lapin"), "{} parts", parts.len());
 }
 
-/// The node without pods; it takes some again when this is dropped.
+/// A drained node. It is uncordoned on drop.
 pub(crate) struct Drained(String);
 
 impl Drained {

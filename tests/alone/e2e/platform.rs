@@ -65,7 +65,7 @@ fn check(world: &World) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_check_finds_what_keeps_a_worker_from_starting_and_the_pod_template_fixes_it() {
+async fn check_reports_why_a_worker_cannot_start_until_the_pod_template_fixes_it() {
     let _turn = turn();
     let image = node::image();
     let world = World::new("e2e-platform").await;

@@ -1,5 +1,4 @@
-//! The program in the image: for its machine, without any library, and with the list of what is
-//! built in.
+//! The release binary: built for its architecture, statically linked, and with an embedded dependency list.
 
 use std::process::Command;
 
@@ -7,11 +6,11 @@ use rstest::rstest;
 
 use crate::support::full::full;
 
-/// By the machine's number in the program's header.
+/// `machine` is the `e_machine` value of the ELF header.
 #[rstest]
 #[case("amd64", 0x3e)]
 #[case("arm64", 0xb7)]
-fn the_program_needs_no_library_and_names_what_is_built_in(#[case] arch: &str, #[case] machine: u8) {
+fn release_binary_is_static_and_embeds_its_dependency_list(#[case] arch: &str, #[case] machine: u8) {
     let is_asked_for = arch == "amd64" && std::env::var_os("REDRIVE_TEST_RELEASE").is_some();
     if !is_asked_for && !full(&format!("the released program for {arch}")) {
         return;

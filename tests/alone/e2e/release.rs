@@ -1,4 +1,4 @@
-//! The chart as a release of helm.
+//! A Helm release of the chart.
 
 use std::net::TcpListener;
 use std::sync::atomic::{AtomicU16, Ordering};
@@ -27,8 +27,7 @@ pub(crate) struct Release {
 }
 
 impl Release {
-    /// Installs the chart as it is, but for these values; its pods use the node's network, and ports
-    /// that are free there.
+    /// Installs the chart with these extra values. Its pods use the host network, on free ports.
     pub(crate) fn install(world: &World, image: &Image, more: &[String]) -> Self {
         Self::install_chart(world, CHART, image, more)
     }
@@ -41,7 +40,7 @@ impl Release {
     pub(crate) fn install_from(world: &World, source: &[&str], more: &[String]) -> Self {
         let release = Self { namespace: world.namespace.clone(), metrics: free_port(), health: free_port() };
         let values = [
-            // Both would want the same ports.
+            // Two replicas would conflict on the host ports.
             "replicas=1".to_owned(),
             "hostNetwork=true".to_owned(),
             "replays.hostNetwork=true".to_owned(),
@@ -52,7 +51,7 @@ impl Release {
             "pollInterval=5s".to_owned(),
         ];
         let values = [&values[..], more].concat().join(",");
-        // The definitions are there already, from other tests.
+        // Other tests have already installed the CRDs.
         let install = ["install", NAME, "--take-ownership", "--force-conflicts", "--set", &values];
         release.helm(&[&install[..], source].concat());
         release
@@ -62,17 +61,17 @@ impl Release {
         Helm::Four.say(&[arguments, &["--namespace", &self.namespace]].concat());
     }
 
-    /// Where the operator serves.
+    /// The operator's metrics and health ports.
     pub(crate) fn ports(&self) -> [u16; 2] {
         [self.metrics, self.health]
     }
 
-    /// What was installed.
+    /// The release's rendered manifest.
     pub(crate) fn manifest(&self) -> String {
         Helm::Four.say(&["get", "manifest", NAME, "--namespace", &self.namespace])
     }
 
-    /// Changes one value while everything runs.
+    /// Runs `helm upgrade` with this `--set` argument.
     pub(crate) fn upgrade(&self, value: &str) {
         self.helm(&["upgrade", NAME, CHART, "--reuse-values", "--set", value]);
     }
@@ -92,7 +91,7 @@ impl Release {
         .await;
     }
 
-    /// Reads the metrics as a Prometheus would.
+    /// Scrapes the metrics until they contain all `names`.
     pub(crate) async fn serves_metrics(&self, names: &[&str]) -> String {
         let client = reqwest::Client::builder().no_proxy().timeout(Duration::from_secs(5)).build().unwrap();
         let address = format!("http://127.0.0.1:{}/metrics", self.metrics);
@@ -107,7 +106,7 @@ impl Release {
 }
 
 impl Drop for Release {
-    /// What a failure leaves behind would judge the replays of other tests.
+    /// After a failure, leftover admission policies would apply to the replays of other tests.
     fn drop(&mut self) {
         if std::thread::panicking() {
             Helm::Four.run(&["uninstall", NAME, "--namespace", &self.namespace]);

@@ -1,6 +1,5 @@
-//! The strictest release: a namespace of the level restricted, rights in one namespace, and network
-//! policies. The node does not enforce the latter, so they are held against the connections that are
-//! really made.
+//! The strictest release: the Pod Security level `restricted`, permissions in one namespace, and network policies. The
+//! node does not enforce network policies, so the test compares them with the observed connections.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,14 +17,14 @@ use crate::support::kubectl;
 use crate::support::replays::{DLQ, SOURCE};
 use crate::support::world::World;
 
-/// Looks at the connections of operators and workers until it is asked for them.
+/// Samples the connections of operators and workers until [`Watch::end`].
 struct Watch {
     stop: Arc<AtomicBool>,
     thread: JoinHandle<BTreeSet<u16>>,
 }
 
 impl Watch {
-    /// `own` are the ports that the operator itself serves at.
+    /// `own` are the operator's listening ports.
     fn begin(own: [u16; 2], namespace: &str) -> Self {
         let namespace = namespace.to_owned();
         let stop = Arc::new(AtomicBool::new(false));
@@ -52,7 +51,7 @@ impl Watch {
     }
 }
 
-/// Whether it is an operator or worker in this namespace: those of the test before may still end.
+/// Whether the process is an operator or worker of this namespace. The previous test's processes may still be exiting.
 fn is_of(process: &Process, namespace: &str) -> bool {
     let (Ok(line), Ok(environment)) = (process.cmdline(), process.environ()) else { return false };
     let is_there = line.iter().any(|argument| argument.contains(namespace))
@@ -60,7 +59,7 @@ fn is_of(process: &Process, namespace: &str) -> bool {
     line.first().is_some_and(|program| program == "/redrive") && is_there
 }
 
-/// The ports to which a process has connections; one that has ended meanwhile has none.
+/// The remote ports of a process's outgoing connections. A process that has exited has none.
 fn peers(process: &Process, own: [u16; 2]) -> Vec<u16> {
     let (Ok(sockets), Ok(open)) = (process.tcp(), process.fd()) else { return Vec::new() };
     let inode = |target| match target {
@@ -74,7 +73,7 @@ fn peers(process: &Process, own: [u16; 2]) -> Vec<u16> {
     made.map(|socket| socket.remote_address.port()).collect()
 }
 
-/// The ports that the policies of this name let through.
+/// The TCP egress ports that this NetworkPolicy allows.
 fn permitted(policy: &str, namespace: &str) -> BTreeSet<u16> {
     let policy = kubectl::get(&["networkpolicy", policy, "-n", namespace]);
     let rules = policy["spec"]["egress"].as_array().unwrap();
@@ -102,7 +101,7 @@ async fn the_strictest_release_works_with_the_connections_that_its_policies_perm
         "people.create=false".to_owned(),
         "admission.mode=Off".to_owned(),
         "crds.enabled=false".to_owned(),
-        // Which such a namespace refuses.
+        // A restricted namespace refuses the host network.
         "hostNetwork=false".to_owned(),
         "replays.hostNetwork=false".to_owned(),
         "bindAddress=0.0.0.0".to_owned(),
@@ -119,7 +118,7 @@ async fn the_strictest_release_works_with_the_connections_that_its_policies_perm
     world.create(world.manifest("orders", json!({}))).await;
     world.ready("orders").await;
     world.broker.fill(&world.vhost, DLQ, 10).await;
-    // So that the watch sees the worker's connections.
+    // The replay is slow, so that the sampling sees the worker's connections.
     world.replay("all", crate::e2e::slowly()).await;
     world.until_phase("all", "Completed").await;
     world.until_messages(&[(DLQ, 0), (SOURCE, 10)]).await;
@@ -129,7 +128,7 @@ async fn the_strictest_release_works_with_the_connections_that_its_policies_perm
     assert_eq!(permitted, self::permitted("redrive-replay-worker", &world.namespace));
     let forbidden: Vec<_> = seen.difference(&permitted).collect();
     assert!(forbidden.is_empty(), "connections to {forbidden:?}, and only {permitted:?} are permitted");
-    // Names were not asked for: all addresses are numbers here.
+    // The DNS ports are unused, because all addresses here are IP addresses.
     let unused: Vec<_> = permitted.difference(&seen).filter(|port| ![53, 5353].contains(*port)).collect();
     assert!(unused.is_empty(), "nobody went to {unused:?}: {seen:?}");
     release.uninstall();

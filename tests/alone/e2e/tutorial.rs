@@ -116,7 +116,7 @@ fn blocks() -> Vec<(&'static str, &'static str)> {
 }
 
 #[test]
-fn output_matches_only_if_more_than_times_and_omissions_agree() {
+fn output_comparison_ignores_only_times_and_omissions() {
     let shown = "21:06:03 Moved  5\n…\nTook  1s\n";
     assert!(matches(shown, "08:00:00 Moved 5\nLeft 0\nTook   1m3s\n"));
     assert!(!matches(shown, "08:00:00 Moved 4\nLeft 0\nTook   1s\n"));
@@ -124,7 +124,7 @@ fn output_matches_only_if_more_than_times_and_omissions_agree() {
 }
 
 #[tokio::test]
-async fn the_commands_of_the_tutorial_print_what_it_shows() {
+async fn tutorial_commands_print_the_documented_output() {
     let _turn = turn();
     let mut shell = Shell::start(&node::image());
     shell.run(CLUSTER).unwrap_or_else(|error| panic!("{error}"));

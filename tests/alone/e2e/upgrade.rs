@@ -40,7 +40,7 @@ async fn begin_recovery(world: &World) -> JoinHandle<()> {
     consumer
 }
 
-/// Waits until automatic replays have moved at least so many messages, and returns their number.
+/// Waits until automatic replays have moved at least `least` messages, and returns their number.
 async fn until_recovered(world: &World, least: usize) -> usize {
     let automatic = ListParams::default().labels("redrive.dev/recovery-of=payments");
     eventually("automatic replays move messages", async || {

@@ -1,4 +1,4 @@
-//! An API server that is killed and comes back.
+//! An API server that is killed and restarted.
 
 use serde_json::json;
 
@@ -6,7 +6,7 @@ use crate::outages::parts::{Part, alone, check_whole, in_the_middle_of_an_apply}
 use crate::support::world::World;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_api_server_that_is_killed_while_pipelines_are_applied_is_found_again() {
+async fn operator_recovers_from_an_api_server_kill_during_a_declaration() {
     let _alone = alone();
     let mut world = World::new("apikill").await;
     let names = in_the_middle_of_an_apply(&mut world).await;
@@ -20,7 +20,7 @@ async fn an_api_server_that_is_killed_while_pipelines_are_applied_is_found_again
     server.start();
     check_whole(&world, &names).await;
 
-    // And with nothing to do but to keep it so.
+    // A second kill, while all pipelines are Ready.
     server.kill();
     world.broker.delete(&["queues", &world.vhost, "orders-3.queue.dlq"]).await;
     server.start();
@@ -28,7 +28,7 @@ async fn an_api_server_that_is_killed_while_pipelines_are_applied_is_found_again
     world.ready("orders-3").await;
     assert!(world.broker.exists("queues", &world.vhost, "orders-3.queue.dlq").await);
 
-    // What happens from now on is seen.
+    // The watches work again.
     world.edit("orders-4", json!({"retry": {"delays": ["1s", "2s", "3s"]}})).await;
     world.ready("orders-4").await;
     world.delete("orders-5").await;

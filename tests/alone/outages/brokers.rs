@@ -1,4 +1,4 @@
-//! A broker that stops and comes back.
+//! A broker that is stopped and restarted.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use crate::outages::parts::{Part, alone, check_whole, in_the_middle_of_an_apply}
 use crate::support::world::{World, verdict};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_broker_that_stops_while_pipelines_are_applied_is_gone_on_with() {
+async fn declaration_resumes_after_a_broker_restart() {
     let _alone = alone();
     let mut world = World::new("brokerstop").await;
     let names = in_the_middle_of_an_apply(&mut world).await;
@@ -25,11 +25,11 @@ async fn a_broker_that_stops_while_pipelines_are_applied_is_gone_on_with() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_broker_that_is_down_when_the_operator_starts_is_waited_for() {
+async fn operator_waits_for_a_broker_that_is_down_at_startup() {
     let _alone = alone();
     let mut world = World::on("40", "brokerkill").await;
     world.settings.release_after = Duration::from_secs(600);
-    // Straight to the broker, whose own port is closed then.
+    // The Secret names the broker instead of the proxy, so that the operator gets a refused connection.
     let mut secret = world.secret();
     secret.insert("uri", format!("http://{}", world.broker.address));
     world.write_secret(&secret).await;
@@ -61,10 +61,10 @@ async fn a_broker_that_is_down_when_the_operator_starts_is_waited_for() {
     world.leave().await;
 }
 
-/// Whatever a deletion was to do: it is waited for as long as the operator is told, then let go, and
-/// what stays is told and works on when the broker is back.
+/// A deletion waits at most `release_after`, and then removes the finalizer. The orphaned objects are reported, and are
+/// unchanged when the broker is back.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pipelines_that_are_deleted_while_their_broker_is_down_are_let_go() {
+async fn deletion_during_a_broker_outage_orphans_the_objects() {
     let _alone = alone();
     let mut world = World::on("40", "brokergone").await;
     world.settings.release_after = Duration::from_secs(6);
@@ -90,9 +90,9 @@ async fn pipelines_that_are_deleted_while_their_broker_is_down_are_let_go() {
         assert!(event.contains(&format!("queue {name}.queue")), "{event}");
     }
     broker.start();
-    // Time for a deletion that was not let go. And a queue that goes in the moment in which it gets its
-    // leader takes the worker of its dead letters with it, and a few of these their supervisor (4.0.5):
-    // the node then takes no queue any more that dead-letters at least once, until it is started again.
+    // The sleep gives a deletion that wrongly continues time to show. It also avoids a bug of 4.0.5: deleting a queue
+    // just as it gets its leader crashes its dead-letter worker, and a few such crashes stop the workers' supervisor.
+    // The node then refuses queues with at-least-once dead-lettering until it is restarted.
     tokio::time::sleep(Duration::from_secs(10)).await;
     let after = world.broker.contents(&world.vhost).await;
     let gone: Vec<_> = before.iter().filter(|line| !after.contains(line)).collect();

@@ -1,4 +1,4 @@
-//! The kind RabbitmqCluster itself: absent, installed while the operator runs, and taken away.
+//! The RabbitmqCluster CRD: absent, installed while the operator runs, and deleted.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::support::PATIENCE;
 use crate::support::clusters::{CLUSTER, definition, install_definition};
 use crate::support::world::{World, message, verdict};
 
-/// Takes the kind away, and with it every cluster.
+/// Deletes the CRD, and with it every RabbitmqCluster.
 async fn remove_definition(world: &World) {
     let api = Api::<CustomResourceDefinition>::all(world.client.clone());
     let name = definition().name_any();
@@ -25,7 +25,7 @@ async fn remove_definition(world: &World) {
 }
 
 #[tokio::test]
-async fn the_operator_runs_without_the_kind_and_begins_by_itself_when_it_comes() {
+async fn operator_follows_the_installation_and_deletion_of_the_rabbitmqcluster_crd() {
     let _alone = alone();
     let mut world = World::new("nokind").await;
     // No poll comes within the test.
@@ -42,20 +42,20 @@ async fn the_operator_runs_without_the_kind_and_begins_by_itself_when_it_comes()
     install_definition(&world.client).await;
     owner.create(CLUSTER, &world.broker, world.addresses()).await;
     world.ready("orders").await;
-    // The watch has begun as well: nothing else would notice this.
+    // The watch has started too: nothing else would reveal this change.
     owner.patch(CLUSTER, json!({"spec": {"replicas": 0}})).await;
     world.until_reason("orders", "ClusterScaledToZero").await;
     owner.patch(CLUSTER, json!({"spec": {"replicas": 1}})).await;
     world.ready("orders").await;
 
-    // With the kind all clusters go, and no finalizer waits for what can't come back.
+    // Deleting the CRD deletes all clusters, and no pipeline's finalizer waits for them.
     remove_definition(&world).await;
     let gone = world.until_reason("orders", "ClusterNotFound").await;
     assert_eq!(verdict(&gone, "Ready"), "False ClusterNotFound");
     world.delete("orders").await;
     world.until_gone("orders").await;
 
-    // And again.
+    // A second installation is detected too.
     install_definition(&world.client).await;
     owner.create(CLUSTER, &world.broker, world.addresses()).await;
     world.create(manifest).await;

@@ -1,4 +1,4 @@
-//! The plugin that tells of changes: disabled while it is in use, and enabled again.
+//! The plugin `rabbitmq_event_exchange` is disabled while in use, and enabled again.
 
 use redrive::api::{DetectionMode, RetryPipeline};
 use rstest::rstest;
@@ -9,7 +9,7 @@ use crate::support::clusters::CLUSTER;
 use crate::support::variable;
 use crate::support::world::World;
 
-/// Does what `rabbitmq-plugins` does with the plugin: changes the file, and has the node follow it.
+/// Imitates `rabbitmq-plugins`: edits the enabled-plugins file, and makes the node apply it.
 struct Plugin(&'static str);
 
 impl Plugin {
@@ -47,7 +47,9 @@ fn mode(pipeline: &RetryPipeline) -> Option<DetectionMode> {
 #[case::on_4_3("43")]
 #[case::on_4_0("40")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_plugin_that_is_disabled_is_noticed_and_found_when_it_comes_back(#[case] version: &'static str) {
+async fn operator_polls_while_the_event_plugin_is_disabled_and_listens_again_afterwards(
+    #[case] version: &'static str,
+) {
     let _alone = alone();
     let mut world = World::on(version, "plugin").await;
     let owner = world.owner_here().await;

@@ -1,8 +1,7 @@
-//! Three operators on one cluster: one works, the next takes over, and never do two write.
+//! Leader election among three operators: a standby takes over, and two operators never write at the same time.
 //!
-//! Each is the command itself, with a user of its own at the API server, whose audit log tells who
-//! wrote what, and with a way of its own to the broker: in the mount namespace of each, the broker's
-//! name leads to another proxy, which records.
+//! Each operator is a subprocess with its own Kubernetes user, so the audit log attributes each write. Each also has
+//! its own mount namespace, in which the broker's host name resolves to a separate recording proxy.
 
 use std::net::TcpListener;
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -19,19 +18,19 @@ use crate::support::proxy::Proxy;
 use crate::support::world::World;
 use crate::support::{eventually, kubernetes, log};
 
-/// A leader that has died has a successor within this time.
+/// The lease duration: a standby replaces a dead leader within this time.
 const LEASE: Duration = Duration::from_secs(15);
 
-/// Of the clock that measures this.
+/// The resolution of the clock that measures a failover.
 const TICK: Duration = Duration::from_millis(100);
 
-/// What stands for the broker's name.
+/// The host name that resolves to each operator's own proxy.
 const BROKER: &str = "broker.redrive.test";
 
-/// Pipelines that are edited all the time.
+/// The number of pipelines that are edited continuously.
 const PIPELINES: usize = 4;
 
-/// One place for an operator: who it is at the API server, and its way to the broker.
+/// One operator replica, with its Kubernetes user and its proxy for the broker.
 struct Place {
     user: String,
     kubeconfig: String,
@@ -81,7 +80,7 @@ impl Place {
         self.process = Some(child.expect("unshare of util-linux, and root"));
     }
 
-    /// What it says of itself; nothing where it does not answer.
+    /// The body of `/readyz`, or an empty string if the operator does not respond.
     async fn says(&self) -> String {
         let client = reqwest::Client::builder().no_proxy().timeout(Duration::from_secs(1)).build().unwrap();
         let Ok(answer) = client.get(format!("http://{}/readyz", self.health)).send().await else {
@@ -95,7 +94,7 @@ impl Place {
         assert!(Command::new("kill").args([signal, &process]).status().unwrap().success());
     }
 
-    /// Waits until it has ended by itself.
+    /// Waits until the process exits.
     async fn ended(&mut self) -> ExitStatus {
         let mut process = self.process.take().unwrap();
         let ended = tokio::task::spawn_blocking(move || process.wait().unwrap());
@@ -114,7 +113,7 @@ impl Drop for Place {
 
 struct Three {
     places: Vec<Place>,
-    /// Which of them led, in this order.
+    /// The indexes of the leaders, in order.
     terms: Vec<usize>,
 }
 
@@ -123,8 +122,8 @@ impl Three {
         *self.terms.last().unwrap()
     }
 
-    /// Waits for the next leader, and returns how long that took by a clock that stands still while
-    /// the machine pauses.
+    /// Waits for the next leader. Returns the time taken, measured in ticks so that a stall of the machine does not
+    /// count.
     async fn next(&mut self, but: Option<usize>) -> Duration {
         let (mut ticks, places) = (0_u32, &self.places);
         let clock = async {
@@ -149,7 +148,7 @@ impl Three {
         ticks * TICK
     }
 
-    /// Waits until the one that leads writes on the broker.
+    /// Waits until the leader writes to the broker.
     async fn writes(&self) {
         let proxy = &self.places[self.leader()].proxy;
         let before = proxy.writes().len();
@@ -159,7 +158,7 @@ impl Three {
         .await;
     }
 
-    /// All others are ready to take over, and idle.
+    /// Waits until all other operators are standbys.
     async fn others_follow(&self) {
         for (number, place) in self.places.iter().enumerate().filter(|(number, _)| *number != self.leader()) {
             eventually(&format!("{number} follows"), async || match place.says().await.as_str() {
@@ -170,7 +169,7 @@ impl Three {
         }
     }
 
-    /// Who wrote on the broker, in this order, each once for all that it wrote without another.
+    /// The operators that wrote to the broker, in order, with consecutive writes of one operator merged.
     fn writers_on_the_broker(&self) -> Vec<usize> {
         let of = |(number, place): (usize, &Place)| {
             let writes = place.proxy.writes();
@@ -179,7 +178,7 @@ impl Three {
         in_order(self.places.iter().enumerate().flat_map(of).collect())
     }
 
-    /// The same at the API server, but for the Lease.
+    /// Like [`Self::writers_on_the_broker`], for the API server and without writes to the Lease.
     fn writers_at_the_api_server(&self) -> Vec<usize> {
         let writes = log::audit_log().filter_map(|line| {
             let number = self.places.iter().position(|place| line.contains(&place.user))?;
@@ -202,7 +201,7 @@ fn in_order<T: Ord>(mut writes: Vec<(T, usize)>) -> Vec<usize> {
     writers
 }
 
-/// Edits pipelines until it is dropped, so that whoever leads has always something to write.
+/// Edits pipelines until the future is dropped, so that the leader always has something to write.
 async fn edit(world: &World, editing: &Mutex<()>) {
     for turn in 1.. {
         let _editing = editing.lock().await;
@@ -214,7 +213,7 @@ async fn edit(world: &World, editing: &Mutex<()>) {
     }
 }
 
-/// Everything that can end a leader, one after the other.
+/// Ends successive leaders with SIGKILL, SIGSTOP and SIGTERM.
 async fn through_it_all(three: &mut Three, world: &World, editing: &Mutex<()>) {
     three.writes().await;
     kill(three, world).await;
@@ -227,7 +226,7 @@ async fn through_it_all(three: &mut Three, world: &World, editing: &Mutex<()>) {
     three.writes().await;
 }
 
-/// Dead at once: nobody gives the Lease back.
+/// After SIGKILL the Lease is not released and must expire.
 async fn kill(three: &mut Three, world: &World) {
     let killed = three.leader();
     three.places[killed].signal("-KILL");
@@ -240,8 +239,8 @@ async fn kill(three: &mut Three, world: &World) {
     three.others_follow().await;
 }
 
-/// Stopped while edits arrive, and continued once another works. It is idle at the signal: no Lease can hold back a write
-/// that has already passed the check of the term.
+/// Suspends the leader with SIGSTOP while edits arrive, and continues it once another operator leads. The leader is
+/// idle at the signal, because no Lease can stop a write that has already passed the leadership check.
 async fn stop(three: &mut Three, world: &World, editing: &Mutex<()>) {
     let (stopped, without_edits) = (three.leader(), editing.lock().await);
     for number in 0..PIPELINES {
@@ -263,7 +262,7 @@ async fn stop(three: &mut Three, world: &World, editing: &Mutex<()>) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn of_three_operators_only_the_leader_writes() {
+async fn only_the_leader_of_three_operators_writes() {
     let _alone = alone();
     let world = World::new("leaders").await;
     let port = TcpListener::bind("127.0.0.10:0").unwrap().local_addr().unwrap().port();

@@ -1,9 +1,8 @@
-//! Real parts that really stop: the API server, a broker, nodes of a RabbitMQ cluster.
+//! Real outages of the API server, a broker, and nodes of a RabbitMQ cluster.
 //!
-//! Proxies fail as a test tells them to; a part that stops and starts again has its own ways to
-//! do so. Whatever else uses these parts fails meanwhile, so the tests here wait for one another,
-//! and nothing else may run beside them: `cargo test --test alone outages::`. `hack/dev` must have started
-//! the parts.
+//! A proxy injects only the failures that a test selects, while a real restart has its own. Every other user of these
+//! services fails meanwhile, so these tests run one at a time and nothing else may run in parallel:
+//! `cargo test --test alone outages::`. `hack/dev` must have started the services.
 
 mod api_server;
 mod brokers;

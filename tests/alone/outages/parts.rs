@@ -1,4 +1,4 @@
-//! The parts, as `hack/dev` stops and starts them.
+//! Stops and starts the API server and the brokers through `hack/dev`.
 
 use std::fs::File;
 use std::process::Command;
@@ -9,7 +9,7 @@ use crate::support::proxy::Action;
 use crate::support::variable;
 use crate::support::world::{World, describe, inventory};
 
-/// Held by the one test, across processes, that may stop parts of this cluster.
+/// A lock across processes. Only the test that holds it may stop services of this cluster.
 pub(crate) fn alone() -> File {
     let path = format!("{}/outages-{}.lock", env!("CARGO_TARGET_TMPDIR"), variable("REDRIVE_DEV_NAME"));
     let lock = File::create(path).unwrap();
@@ -17,7 +17,7 @@ pub(crate) fn alone() -> File {
     lock
 }
 
-/// Calls `hack/dev` for the cluster of a name, and says what it printed.
+/// Runs `hack/dev` for the named cluster, and returns its standard output.
 pub(crate) fn development(name: &str, arguments: &[&str]) -> String {
     let output = Command::new(variable("REDRIVE_DEV"))
         .args(arguments)
@@ -29,7 +29,7 @@ pub(crate) fn development(name: &str, arguments: &[&str]) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// A part that may be down; it is up again when the test ends, however that is.
+/// A service that a test stops. It is restarted on drop if the test panics.
 pub(crate) struct Part(&'static [&'static str]);
 
 impl Part {
@@ -43,17 +43,17 @@ impl Part {
         development(&variable("REDRIVE_DEV_NAME"), &arguments);
     }
 
-    /// Without a warning, as a machine that fails.
+    /// Kills the service, as a machine failure would.
     pub(crate) fn kill(&self) {
         self.order("kill");
     }
 
-    /// With time to close everything.
+    /// Stops the service gracefully.
     pub(crate) fn stop(&self) {
         self.order("stop");
     }
 
-    /// Starts it, and waits until it answers.
+    /// Starts the service, and waits until it responds.
     pub(crate) fn start(&self) {
         self.order("start");
     }
@@ -70,8 +70,8 @@ impl Drop for Part {
 /// How many pipelines are applied together.
 const TOGETHER: usize = 12;
 
-/// Has the operator apply some pipelines, and comes back in the middle of it, with further writes
-/// held until they are released.
+/// Creates several pipelines, and returns in the middle of their declaration. The proxy holds further writes until they
+/// are released.
 pub(crate) async fn in_the_middle_of_an_apply(world: &mut World) -> Vec<String> {
     let slowly = std::time::Duration::from_millis(50);
     world.proxy.rule(move |request| if request.is_write() { Action::Delay(slowly) } else { Action::Pass });
@@ -85,7 +85,7 @@ pub(crate) async fn in_the_middle_of_an_apply(world: &mut World) -> Vec<String> 
     names
 }
 
-/// Checks that all became Ready, as if nothing had been in the way.
+/// Checks that all pipelines become Ready, without a trace of the outage.
 pub(crate) async fn check_whole(world: &World, names: &[String]) {
     for name in names {
         let pipeline = world.ready(name).await;

@@ -1,7 +1,7 @@
-//! Queues of a real cluster that lose the nodes that they are on, for good.
+//! Queues that lose their nodes in a real RabbitMQ cluster.
 //!
-//! The broker leaves such a queue out of the list that has the counts, and says zero of it where
-//! it is asked for alone. It is neither lost nor empty.
+//! The broker omits such a queue from the list that has the counts, and reports zero messages when the queue is read
+//! individually. The queue is neither lost nor empty.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::support::steadily;
 use crate::support::world::{World, describe, inventory, message, verdict};
 use crate::trio::Trio;
 
-/// The source and its tiers are on all nodes, the DLQ on the third one alone.
+/// The work queue and the retry queue are on all nodes, and the DLQ only on the third.
 fn lonely(policy: &str) -> serde_json::Value {
     json!({
         "source": {"queue": {"groupSize": 3}},
@@ -34,8 +34,8 @@ async fn until_it_waits_for_nodes(world: &World) {
     assert!(!verdict(&pipeline, "Stalled").starts_with("True"), "{}", describe(&pipeline));
 }
 
-/// What the operator must do with a queue that is down: nothing, and say so. `proof` is for how
-/// many seconds the deletion must not go on after nodes have started again.
+/// Checks that the operator reports a queue that is down and writes nothing. `proof` is the number of seconds for which
+/// the deletion must stay blocked after a node has restarted.
 async fn check_left_alone(version: &str, proof: u64) {
     let _alone = alone();
     let trio = Trio::start("outage", version).await;
@@ -49,7 +49,7 @@ async fn check_left_alone(version: &str, proof: u64) {
     world.broker.fill(&world.vhost, "orders.queue.dlq", 3).await;
     let recorded = inventory(&world.get("orders").await, "Created");
 
-    // From now on through the first node, which belongs to the same cluster.
+    // The test and the operator use the first node from here on.
     world.proxy.lead_to(&nodes[0].address);
     world.broker = nodes[0].clone();
     world.write_secret(&world.secret()).await;
@@ -65,17 +65,17 @@ async fn check_left_alone(version: &str, proof: u64) {
     assert_eq!(inventory(&pipeline, "Created"), recorded);
     assert_eq!(pipeline.status.as_ref().unwrap().drift, None, "it is not lost: {}", describe(&pipeline));
 
-    // Nobody knows what it holds, so it does not count as empty; and no deletion hangs in silence.
+    // The DLQ's count is unknown, so it is not treated as empty. The deletion reports why it waits.
     world.delete("orders").await;
     let pipeline = world.until_reason_of_deletion("QueueNotEmpty").await;
     let text = message(&pipeline, "Ready");
     assert!(text.contains("orders.queue.dlq can't be proven empty"), "{}", describe(&pipeline));
     assert_eq!(verdict(&pipeline, "Reconciling"), "True QueueNotEmpty");
-    // Where the user said so, it goes with what it may hold.
+    // With deletionPolicy Delete, the deletion finishes although the DLQ may hold messages.
     world.delete("carts").await;
     world.until_gone("carts").await;
 
-    // Without a majority of the whole cluster every call still ends. 4.0 pauses its last node.
+    // Requests still end when the cluster has lost its majority. RabbitMQ 4.0 pauses its last node.
     trio.kill(2).await;
     world
         .until("orders", "tells what is out of reach", |pipeline| {
@@ -84,7 +84,7 @@ async fn check_left_alone(version: &str, proof: u64) {
         })
         .await;
     trio.start_again(2).await;
-    // Nodes that have started without the third one may not even show that the DLQ is ours.
+    // Nodes that started without the third one may not even list the DLQ's ownership marker.
     steadily("it waits for the DLQ", Duration::from_secs(proof), async || {
         let found = world.pipelines().get("orders").await.map_err(|error| error.to_string())?;
         let stage = found.status.as_ref().and_then(|status| status.cleanup.as_ref());
@@ -95,7 +95,7 @@ async fn check_left_alone(version: &str, proof: u64) {
     })
     .await;
 
-    // It was not for good: what it held is still there.
+    // The third node returns, and the DLQ still has its messages.
     trio.start_again(3).await;
     world
         .until("orders", "tells the messages", |pipeline| {
@@ -113,7 +113,7 @@ async fn a_queue_that_has_lost_its_nodes_is_neither_lost_nor_empty() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_queue_that_has_lost_its_nodes_is_neither_lost_nor_empty_on_4_0() {
     if full("a cluster of 4.0 that loses nodes") {
-        // Longer than two looks take that would prove all other queues empty.
+        // Longer than the two reads that would prove all other queues empty.
         check_left_alone("40", 30).await;
     }
 }

@@ -1,4 +1,4 @@
-//! The work queue is recreated while a node with a copy of it is down.
+//! The work queue is recreated while a node with one of its replicas is down.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::support::steadily;
 use crate::support::world::{World, message};
 use crate::trio::Trio;
 
-/// Otherwise RabbitMQ may take a consumer that subscribes again meanwhile, and never serve it.
+/// Otherwise RabbitMQ may accept a consumer that resubscribes meanwhile, and never deliver to it.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_work_queue_is_deleted_only_when_all_its_nodes_are_up() {
     let _alone = alone();

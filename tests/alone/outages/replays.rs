@@ -1,7 +1,7 @@
-//! Nodes of a broker's cluster are killed while a replay runs at full speed.
+//! Nodes of a RabbitMQ cluster are killed while a replay runs at full speed.
 //!
-//! Its connections lead to all nodes in turn, as over a Service. So a node that dies may take the
-//! reading one along, or the publishing one, or none; and it may lead the queues, or not.
+//! The replay connects to the nodes round-robin, as through a Service. A killed node may therefore hold the consuming
+//! connection, the publishing connection or neither, and may or may not be the queues' leader.
 
 use redrive::api::ReplayProgress;
 use serde_json::{Value, json};
@@ -16,21 +16,21 @@ use crate::support::world::World;
 use crate::support::{below, eventually};
 use crate::trio::Trio;
 
-/// Messages in flight, and so the most that one kill may double.
+/// The number of messages in flight, and so the maximum number of duplicates for each kill.
 const WINDOW: usize = 500;
 
-/// Per second: more than any broker can.
+/// Messages per second: more than any broker achieves.
 const AT_FULL_SPEED: usize = 100_000;
 
-/// Per second: as good as nothing, while a node starts.
+/// Messages per second while a node restarts.
 const SLOWLY: usize = 20;
 
-/// A node dies once at most so many more messages have moved.
+/// The upper bound of the random number of messages that move before each kill.
 const SHARE: usize = 500;
 
 /// A world on three nodes.
 struct Stage {
-    // Goes before its brokers.
+    // Must be dropped before its brokers.
     world: World,
     _tunnel: Tunnel,
     nodes: Vec<Broker>,
@@ -61,7 +61,7 @@ impl Stage {
         Self { world, _tunnel: tunnel, nodes, trio }
     }
 
-    /// Leads the operator's HTTP calls, and the test, to a node that lives on while this one dies.
+    /// Points the operator's HTTP requests and the test to a node other than `victim`.
     fn away_from(&mut self, victim: usize) {
         let other = &self.nodes[victim % self.nodes.len()];
         self.world.proxy.lead_to(&other.address);
@@ -73,7 +73,7 @@ impl Stage {
         replay.status.and_then(|status| status.progress).unwrap_or_default()
     }
 
-    /// Kills a node in the midst of it, starts it again, and comes back when messages move again.
+    /// Kills a node during the replay, restarts it, and waits until messages move again.
     async fn kill(&mut self, victim: usize) {
         self.world.edit_replay("r", pace(AT_FULL_SPEED)).await;
         self.away_from(victim);
@@ -85,11 +85,11 @@ impl Stage {
         })
         .await;
         self.trio.kill(victim).await;
-        // Enough must be left for the next one.
+        // Slows down, so that enough messages are left for the next kill.
         self.world.edit_replay("r", pace(SLOWLY)).await;
         let replay = self.world.replays().get("r").await.unwrap();
         assert_eq!(phase_of(&replay), "Running", "it has not ended: {replay:?}");
-        // The lock of the reading connection lives on until the node is back that it led to.
+        // The consuming connection's lock persists until its node is back.
         self.trio.start_again(victim).await;
         let before = self.progress().await;
         println!(
@@ -143,16 +143,16 @@ async fn kills_lose_nothing(version: &str, purpose: &str, messages: usize, victi
 
 /// T27: no message is lost if a broker node is killed during a replay.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_is_killed_under_a_replay_loses_nothing() {
-    // The queues were declared through it, so that it leads them.
+async fn replay_loses_nothing_if_a_node_is_killed() {
+    // The queues were declared through node 1, so it is their leader.
     kills_lose_nothing("43", "node", size("messages of a replay whose node is killed", 8_000, 20_000), &[1])
         .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn ten_nodes_that_are_killed_under_a_replay_lose_nothing() {
+async fn replay_loses_nothing_across_ten_node_kills() {
     if full("nodes of a cluster killed ten times under a replay") {
-        // Each in its turn, so that those that the connections lead to are among them.
+        // Kills the nodes in turn, so that those with the replay's connections are included.
         let first = below(3);
         let victims: Vec<usize> = (first..first + 10).map(|number| 1 + number % 3).collect();
         kills_lose_nothing("43", "nodes", 50_000, &victims).await;
@@ -160,7 +160,7 @@ async fn ten_nodes_that_are_killed_under_a_replay_lose_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nodes_of_4_0_that_are_killed_under_a_replay_lose_nothing() {
+async fn replay_loses_nothing_if_each_node_of_4_0_is_killed() {
     if full("each node of a cluster of 4.0 killed once under a replay") {
         kills_lose_nothing("40", "nodes40", 20_000, &[1, 2, 3]).await;
     }

@@ -1,4 +1,4 @@
-//! Who asked, who approved: tried with several people.
+//! Admission policies for the requester and the approver of a replay, tested with several users.
 
 use serde_json::{Value, json};
 
@@ -18,7 +18,7 @@ fn approval() -> Value {
     json!({"approvedBy": APPROVER, "maxMessages": 500, "planHash": "abc"})
 }
 
-/// One who may ask, and one who may approve and ask.
+/// A requester, and an approver who may also request.
 async fn two(place: &Place) -> (Person, Person) {
     (
         place.person(REQUESTER, &["redrive-requester"]).await,
@@ -27,7 +27,7 @@ async fn two(place: &Place) -> (Person, Person) {
 }
 
 #[tokio::test]
-async fn the_requester_is_the_one_who_creates() {
+async fn requested_by_must_be_the_creating_user() {
     let place = Place::new("asks").await;
     let (requester, _) = two(&place).await;
     refused(
@@ -50,7 +50,7 @@ async fn the_requester_is_the_one_who_creates() {
 }
 
 #[tokio::test]
-async fn where_the_cluster_does_not_stamp_the_requester_people_write_it() {
+async fn requested_by_is_required_without_the_mutating_policy() {
     let place = Place::without("unstamped", "Mutating").await;
     let (requester, _) = two(&place).await;
     refused(
@@ -62,7 +62,7 @@ async fn where_the_cluster_does_not_stamp_the_requester_people_write_it() {
 }
 
 #[tokio::test]
-async fn who_changes_a_replay_is_written_down_and_nobody_else() {
+async fn changed_by_annotation_names_only_the_user_who_made_the_change() {
     for (purpose, stamps) in [("changes", true), ("unchanged", false)] {
         let place =
             if stamps { Place::new(purpose).await } else { Place::without(purpose, "Mutating").await };
@@ -80,7 +80,7 @@ async fn who_changes_a_replay_is_written_down_and_nobody_else() {
         };
         let sentence =
             "the annotation redrive.dev/changed-by names another user or another change: leave it out";
-        // Afterwards, for the change that somebody else has made, or before the next one.
+        // Generation 2 is another user's change, and generation 3 does not exist yet.
         for generation in [2, 3] {
             refused(requester.edit("orders", named(generation, "other", json!({}))).await, sentence);
         }
@@ -97,7 +97,7 @@ async fn who_changes_a_replay_is_written_down_and_nobody_else() {
 }
 
 #[tokio::test]
-async fn an_approval_is_given_by_a_second_person_who_may() {
+async fn approval_needs_a_second_user_with_the_approver_role() {
     let place = Place::new("approves").await;
     let (requester, approver) = two(&place).await;
     let other = place.person("other@example.com", &["redrive-requester"]).await;
@@ -121,7 +121,7 @@ async fn an_approval_is_given_by_a_second_person_who_may() {
         ),
     );
     approver.approve("orders").await.unwrap();
-    // One who may approve what others ask for, still not what they asked for themselves.
+    // An approver can't approve their own request.
     approver.create(&replay("own", json!({"requestedBy": APPROVER}))).await.unwrap();
     refused(
         approver.approve("own").await,
@@ -131,7 +131,7 @@ async fn an_approval_is_given_by_a_second_person_who_may() {
 }
 
 #[tokio::test]
-async fn an_approval_is_frozen_for_everybody() {
+async fn approval_is_immutable_for_every_user() {
     let place = Place::new("frozen").await;
     let (requester, approver) = two(&place).await;
     requester.create(&replay("orders", json!({}))).await.unwrap();
@@ -147,7 +147,7 @@ async fn an_approval_is_frozen_for_everybody() {
         ] {
             refused(person.try_edit("orders", json!({"spec": {"approval": change}})).await, FROZEN);
         }
-        // The same again is no change, and the rest may still be touched.
+        // An identical approval is no change, and the other fields stay editable.
         for change in [json!({"approval": approval()}), json!({"suspend": true}), json!({"cancel": true})] {
             person.try_edit("orders", json!({"spec": change})).await.unwrap();
         }
@@ -166,13 +166,13 @@ async fn a_replay_from_before_the_policies_without_a_requester_is_never_approved
         approver.approve("orders").await,
         "this replay has no requester: create a new DlqReplay, with spec.requestedBy",
     );
-    // Which is no reason not to end it.
+    // The replay can still be cancelled.
     requester.edit("orders", json!({"spec": {"cancel": true}})).await.unwrap();
     place.leave().await;
 }
 
 #[tokio::test]
-async fn what_gitops_creates_a_person_approves() {
+async fn replay_created_by_a_gitops_account_can_be_approved_by_a_user() {
     let place = Place::new("gitops").await;
     let (_, approver) = two(&place).await;
     let gitops = place.account("gitops", &["redrive-requester"]).await;
@@ -183,13 +183,13 @@ async fn what_gitops_creates_a_person_approves() {
     place.leave().await;
 }
 
-/// What `kubectl apply` of one manifest leads to, again and again, while another person approves.
+/// Another user approves between two runs of `kubectl apply`.
 #[tokio::test]
-async fn a_manifest_is_applied_again_and_again() {
+async fn repeated_kubectl_apply_keeps_requester_and_approval() {
     let place = Place::new("applies").await;
     let (requester, approver) = two(&place).await;
     if requester.kubeconfig.is_none() {
-        // kubectl has no certificates for a cluster that isn't ours.
+        // kubectl has client certificates only on the development cluster.
         return place.leave().await;
     }
     for (name, way) in [("client", "--server-side=false"), ("server", "--server-side=true")] {
@@ -211,10 +211,10 @@ async fn a_manifest_is_applied_again_and_again() {
     place.leave().await;
 }
 
-/// The schema has some of these rules as well, and speaks first. The policies stand without it: a
-/// definition of another version must not open what they close.
+/// The CRD's schema duplicates some of these rules and is checked first. The policies must not depend on it, because
+/// another version of the CRD may lack the rules.
 #[tokio::test]
-async fn the_policies_hold_where_the_schema_has_no_rules() {
+async fn policies_apply_without_the_crds_validation_rules() {
     let place = Place::without_rules("ruleless").await;
     let (requester, approver) = two(&place).await;
     place.allow_copies().await;
@@ -254,9 +254,9 @@ async fn the_policies_hold_where_the_schema_has_no_rules() {
     place.leave().await;
 }
 
-/// Other tests use kubectl on the same cluster meanwhile, and name the kinds without their group.
+/// Concurrent tests use kubectl on the same cluster and name the kinds without their group.
 #[tokio::test]
-async fn kubectl_does_not_take_the_copy_of_a_definition_for_the_original() {
+async fn kubectl_resolves_kinds_to_the_original_crd_while_a_copy_exists() {
     let place = Place::without_rules("copied").await;
     let cache = format!("{}/{}-discovery", env!("CARGO_TARGET_TMPDIR"), place.namespace);
     let options = ["--cache-dir", &cache, "--namespace", &place.namespace];
@@ -273,9 +273,9 @@ fn is_missing(complaint: String) -> bool {
     complaint.contains("not found")
 }
 
-/// Rules cost the API server time, of which it grants only so much.
+/// The API server limits the cost of CEL rules.
 #[tokio::test]
-async fn the_largest_replay_is_not_too_costly_to_judge() {
+async fn largest_replay_stays_within_the_cel_cost_budget() {
     let place = Place::new("largest").await;
     let (requester, approver) = two(&place).await;
     let texts = |count: usize| (0..count).map(|number| format!("{number:0>255}")).collect::<Vec<_>>();

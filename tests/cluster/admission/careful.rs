@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::admission::people::{APPROVER, REQUESTER};
 use crate::admission::place::{Place, replay};
 
-/// What was approved, a change, and what is said against it; nothing where it is allowed.
+/// A description, the approved spec, a change, and the expected refusal (`None` if the change is allowed).
 type Row<Text = String> = (&'static str, Value, Value, Option<Text>);
 
 fn owned(rows: Vec<Row<&str>>) -> Vec<Row> {
@@ -14,7 +14,7 @@ fn owned(rows: Vec<Row<&str>>) -> Vec<Row> {
     rows.into_iter().map(own).collect()
 }
 
-/// Numbers: lower or equal. The default counts where a field is left out.
+/// Numeric fields may not increase. An omitted field counts as its default.
 fn numbers() -> Vec<Row> {
     let fields = [
         ("pace.messagesPerSecond", 10),
@@ -105,7 +105,7 @@ fn after(text: &str) -> Value {
     at("guard.canary.after", json!(text))
 }
 
-/// Spans: longer or equal, by value and not by spelling.
+/// Durations may not decrease. They are compared by value, not by spelling.
 fn spans() -> Vec<Row> {
     const PAUSE: &str = "spec.pace.pauseBetweenBatches may be 10s at least";
     const AFTER: &str = "spec.guard.canary.after may be 5m at least";
@@ -187,7 +187,7 @@ fn refusal(complaint: &str) -> String {
 #[case("spans", spans())]
 #[case("others", others())]
 #[tokio::test]
-async fn every_field_may_only_be_tightened(#[case] purpose: &str, #[case] rows: Vec<Row>) {
+async fn approved_replay_may_only_become_more_restrictive(#[case] purpose: &str, #[case] rows: Vec<Row>) {
     let place = Place::new(purpose).await;
     let requester = place.person(REQUESTER, &["redrive-requester"]).await;
     let approver = place.person(APPROVER, &["redrive-approver"]).await;
@@ -211,7 +211,7 @@ async fn every_field_may_only_be_tightened(#[case] purpose: &str, #[case] rows: 
 }
 
 #[tokio::test]
-async fn before_the_approval_everything_is_open_and_the_approval_brings_nothing_along() {
+async fn pace_can_be_raised_before_the_approval_but_not_with_it() {
     let place = Place::new("open").await;
     let requester = place.person(REQUESTER, &["redrive-requester"]).await;
     let approver = place.person(APPROVER, &["redrive-approver"]).await;

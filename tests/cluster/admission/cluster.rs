@@ -1,4 +1,4 @@
-//! The API server under test, and what it complains about.
+//! The API server under test and its validation errors.
 
 use std::sync::LazyLock;
 
@@ -17,14 +17,14 @@ use crate::support::kubernetes;
 
 static DEFINITIONS: LazyLock<Vec<CustomResourceDefinition>> = LazyLock::new(crds::all);
 
-/// A cluster with our definitions, and a namespace of this test's own in it.
+/// A cluster with Redrive's CRDs, and this test's namespace.
 pub(crate) struct Cluster {
     pub(crate) client: Client,
     pub(crate) namespace: String,
 }
 
 impl Cluster {
-    /// Fails, never skips, where no cluster is named.
+    /// Panics instead of skipping if no cluster is configured.
     pub(crate) async fn connect(purpose: &str) -> Self {
         let client = kubernetes::client().await;
         kubernetes::with_definitions(&client).await;
@@ -35,7 +35,7 @@ impl Cluster {
         Self { client, namespace }
     }
 
-    /// The objects of the same kind in this test's namespace.
+    /// The API for this object's kind in the test's namespace.
     fn api(&self, object: &Value) -> Api<DynamicObject> {
         let kind = object["kind"].as_str().unwrap();
         let definition = DEFINITIONS.iter().find(|crd| crd.spec.names.kind == kind).unwrap();
@@ -45,15 +45,15 @@ impl Cluster {
         Api::namespaced_with(self.client.clone(), &self.namespace, &resource)
     }
 
-    /// What the API server complains about when this object is created, only to try.
+    /// The validation errors of a dry-run creation.
     pub(crate) async fn complaints_on_create(&self, object: &Value) -> Vec<String> {
         let parsed = serde_json::from_value(object.clone()).unwrap();
         let result = self.api(object).create(&dry_run(), &parsed).await;
         result.map_or_else(|error| complaints(&error), |_| Vec::new())
     }
 
-    /// What the API server complains about when this object is created and then takes these
-    /// updates; only the last may be refused.
+    /// Creates the object and applies the updates. Returns the validation errors of the last update; the earlier
+    /// updates must succeed.
     pub(crate) async fn complaints_on_update(&self, object: &Value, updates: &[Value]) -> Vec<String> {
         let api = self.api(object);
         let name = object["metadata"]["name"].as_str().unwrap();
@@ -85,7 +85,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Removes the namespace with all that is in it.
+    /// Deletes the namespace.
     pub(crate) async fn leave(self) {
         kubernetes::delete_namespace(&self.client, &self.namespace).await;
     }
@@ -95,14 +95,14 @@ fn dry_run() -> PostParams {
     PostParams { dry_run: true, ..PostParams::default() }
 }
 
-/// Each complaint as `field: message`, without the value that the server repeats.
+/// Each validation error as `field: message`, without the value that the server repeats.
 pub(crate) fn complaints(error: &kube::Error) -> Vec<String> {
     let kube::Error::Api(status) = error else {
         return vec![error.to_string()];
     };
     let causes = status.details.iter().flat_map(|details| &details.causes);
     let mut found: Vec<String> = causes
-        // This one only says that the others came first.
+        // This entry only reports that other errors stopped the validation.
         .filter(|cause| !cause.message.contains("some validation rules were not checked"))
         .map(|cause| format!("{}: {}", cause.field, without_value(&cause.message)))
         .collect();
@@ -114,7 +114,7 @@ pub(crate) fn complaints(error: &kube::Error) -> Vec<String> {
     found
 }
 
-/// `Invalid value: "amq.x": names that …` without what stands before the sentence.
+/// Strips the prefix from a message such as `Invalid value: "amq.x": names that …`.
 fn without_value(message: &str) -> &str {
     let Some(rest) = message.strip_prefix("Invalid value: ") else {
         return message;

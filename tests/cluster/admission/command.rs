@@ -1,5 +1,4 @@
-//! `redrive replay`, `approve` and `cancel` as several people run them, each with a kubeconfig of
-//! their own.
+//! `redrive replay`, `approve` and `cancel`, run by several users with separate kubeconfigs.
 
 use std::process::{Child, Command, Output, Stdio};
 
@@ -13,7 +12,7 @@ use crate::admission::place::{Place, pipeline, until};
 
 const WHY: &str = "fix for ORD-1123 deployed in 4.2.1";
 
-/// How a command ended, and what it said: standard output, then standard error.
+/// A command's exit code, standard output and standard error.
 type Ended = (i32, String, String);
 
 fn start(person: &Person, arguments: &[&str]) -> Child {
@@ -37,7 +36,7 @@ fn run(person: &Person, arguments: &[&str]) -> Ended {
     ended(start(person, arguments))
 }
 
-/// It failed with this sentence and nothing else.
+/// Asserts exit code 1 and exactly this error message.
 fn refused(found: Ended, wanted: &str) {
     assert_eq!((found.0, found.2.as_str()), (1, format!("error: {wanted}\n").as_str()), "{}", found.1);
 }
@@ -69,19 +68,19 @@ fn finished(result: &str) -> Value {
     })
 }
 
-/// The requester, the approver and the operator of a pipeline; nothing without kubeconfigs.
+/// The requester, the approver and the operator of a pipeline. `None` if users have no kubeconfigs.
 async fn people(place: &Place) -> Option<(Person, Person, Person)> {
     let namespaced = json!({"metadata": {"namespace": place.namespace}});
     place.apply(&merged(&pipeline("orders", &json!({})), &namespaced)).await;
     let requester = place.person(REQUESTER, &["redrive-requester"]).await;
     let approver = place.person(APPROVER, &["redrive-approver"]).await;
-    // A cluster that isn't ours gives nobody a certificate.
+    // Only the development cluster issues client certificates.
     requester.kubeconfig.as_ref()?;
     Some((requester, approver, place.account("redrive", &["redrive-operator"]).await))
 }
 
 #[tokio::test]
-async fn one_asks_and_another_one_approves() {
+async fn approve_command_needs_a_plan_and_a_second_user() {
     let place = Place::new("command-approve").await;
     let Some((requester, approver, operator)) = people(&place).await else { return place.leave().await };
     let other = place.person("other@example.com", &["redrive-requester"]).await;
@@ -135,7 +134,7 @@ async fn one_asks_and_another_one_approves() {
 }
 
 #[tokio::test]
-async fn waiting_ends_with_what_became_of_the_replay() {
+async fn wait_and_watch_exit_with_the_replays_result() {
     let place = Place::new("command-wait").await;
     let Some((requester, approver, operator)) = people(&place).await else { return place.leave().await };
     let waiting = start(&requester, &["replay", "orders", "--name", "a", "--wait", "--justification", WHY]);
@@ -182,7 +181,7 @@ async fn waiting_ends_with_what_became_of_the_replay() {
 }
 
 #[tokio::test]
-async fn a_replay_is_held_goes_on_and_is_cancelled() {
+async fn suspend_resume_and_cancel_commands_update_the_spec() {
     let place = Place::new("command-steer").await;
     let Some((requester, _, operator)) = people(&place).await else { return place.leave().await };
     run(&requester, &["replay", "orders", "--name", "a", "--justification", WHY]);
@@ -203,7 +202,7 @@ async fn a_replay_is_held_goes_on_and_is_cancelled() {
 }
 
 #[tokio::test]
-async fn the_api_servers_sentence_is_all_that_is_said() {
+async fn refused_request_prints_only_the_error_message() {
     let place = Place::new("command-refused").await;
     let Some((requester, ..)) = people(&place).await else { return place.leave().await };
     let viewer = place.person("viewer@example.com", &["redrive-viewer"]).await;

@@ -71,7 +71,7 @@ fn printed(flags: &[String]) -> Option<Value> {
 }
 
 #[tokio::test]
-async fn every_replay_of_the_table_is_judged_alike_as_flags() {
+async fn manifest_cases_are_validated_alike_as_flags() {
     let cluster = Cluster::connect("flags").await;
     let mut cases = cases();
     cases.retain(|case| case.base == "replay" && case.updates.is_empty());

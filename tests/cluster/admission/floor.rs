@@ -1,4 +1,4 @@
-//! No pipeline has weaker replay guardrails than its namespace's floor, unless a guard wants it.
+//! A pipeline's `replayPolicy` can't be weaker than its namespace's floor, except for users with the verb `guard`.
 
 use redrive::api::annotations::REPLAY_FLOOR;
 use serde_json::{Value, json};
@@ -11,7 +11,7 @@ const GUARD: &str = "guard@example.com";
 const FULL: &str = "requireApproval=true,messagesWithoutApproval=50,maxRate=200,\
                     allowedTargets=WorkQueue|Quarantine,allowBody=false,audit=Required";
 
-/// Guardrails, and what the editor of pipelines is told to do; nothing where they are enough.
+/// A `replayPolicy`, and the fix that the refusal names (`None` if the policy meets the floor).
 type Row = (Value, Option<&'static str>);
 
 fn weaker(namespace: &str, todo: &str) -> String {
@@ -28,7 +28,7 @@ fn unreadable(namespace: &str) -> String {
     )
 }
 
-/// An editor and a guard of pipelines, in a namespace that has this floor from its first moment.
+/// A pipeline editor and a pipeline guard in a new namespace with this floor.
 async fn under_floor(place: &Place, number: usize, floor: &str) -> (Person, Person) {
     let namespace = format!("{}-{number}", place.namespace);
     place.add_namespace(&namespace, &json!({REPLAY_FLOOR: floor})).await;
@@ -38,7 +38,7 @@ async fn under_floor(place: &Place, number: usize, floor: &str) -> (Person, Pers
     )
 }
 
-/// Guardrails under a floor that has all entries.
+/// Cases for a floor that has all entries.
 fn under_all_entries() -> Vec<Row> {
     let strict = json!({"requireApproval": true, "allowedTargets": ["WorkQueue"], "audit": "Required"});
     vec![
@@ -63,7 +63,7 @@ fn under_all_entries() -> Vec<Row> {
     ]
 }
 
-/// Floors in all shapes, each with guardrails that are enough and such that are not.
+/// Floors of every form, each with policies that meet it and policies that don't.
 fn floors() -> Vec<(&'static str, Vec<Row>)> {
     vec![
         (FULL, under_all_entries()),
@@ -91,7 +91,7 @@ fn floors() -> Vec<(&'static str, Vec<Row>)> {
                 (json!({"maxRate": 100}), Some("set maxRate to 99 at most")),
             ],
         ),
-        // Blanks, another order, and entries that ask for nothing.
+        // Whitespace, another order, and entries that restrict nothing.
         (
             " maxRate=100 , requireApproval=false,allowBody=true , audit=BestEffort",
             vec![
@@ -118,7 +118,7 @@ fn floors() -> Vec<(&'static str, Vec<Row>)> {
 }
 
 #[tokio::test]
-async fn guardrails_below_the_floor_are_refused_and_told_all_at_once() {
+async fn policy_below_the_floor_is_refused_with_all_violations() {
     let place = Place::new("floors").await;
     let mut wrong = Vec::new();
     for (number, (floor, rows)) in floors().into_iter().enumerate() {
@@ -138,7 +138,7 @@ async fn guardrails_below_the_floor_are_refused_and_told_all_at_once() {
 }
 
 #[tokio::test]
-async fn a_floor_that_can_not_be_read_counts_as_the_strictest() {
+async fn malformed_floor_refuses_every_policy_except_for_a_guard() {
     let place = Place::new("unreadable").await;
     let strictest = json!({
         "requireApproval": true, "messagesWithoutApproval": 0, "maxRate": 1, "allowedTargets": [],
@@ -178,7 +178,7 @@ async fn a_floor_that_can_not_be_read_counts_as_the_strictest() {
 }
 
 #[tokio::test]
-async fn a_pipeline_changed_or_recreated_weaker_takes_a_guard() {
+async fn weakening_a_policy_by_edit_or_recreation_needs_the_verb_guard() {
     let place = Place::new("recreated").await;
     let (editor, guard) = under_floor(&place, 0, "requireApproval=true").await;
     let refusal = weaker(&format!("{}-0", place.namespace), "set requireApproval to true");
@@ -194,7 +194,7 @@ async fn a_pipeline_changed_or_recreated_weaker_takes_a_guard() {
     }
     editor.create(&strong).await.unwrap();
 
-    // What a guard weakened, an editor may go on with, strengthen, and then not weaken again.
+    // After a guard has weakened the policy, an editor may edit other fields. A new policy must meet the floor.
     guard.edit_pipeline("orders", json!({"spec": {"replayPolicy": null}})).await.unwrap();
     editor.edit_pipeline("orders", json!({"spec": {"retry": {"delays": ["1s"]}}})).await.unwrap();
     let other = json!({"spec": {"replayPolicy": {"maxRate": 5}}});
@@ -207,7 +207,7 @@ async fn a_pipeline_changed_or_recreated_weaker_takes_a_guard() {
 }
 
 #[tokio::test]
-async fn a_namespace_without_a_floor_has_the_clusters_or_none() {
+async fn namespace_without_a_floor_uses_the_cluster_floor_if_set() {
     let place = Place::new("nofloor").await;
     let editor = place.person(EDITOR, &["redrive-pipeline-editor"]).await;
     let anything = json!({"allowBody": true, "maxRate": 100_000, "allowedTargets": ["Discard"]});

@@ -1,5 +1,4 @@
-//! What the API server accepts and refuses, and with which words.
-//! `tests/support/manifests.rs` explains the table.
+//! Validation by the API server, including its error messages. `tests/support/manifests.rs` explains the table.
 
 mod approval;
 mod careful;
@@ -28,7 +27,7 @@ fn verdict(case: &Case, found: &[String]) -> Option<String> {
 }
 
 #[tokio::test]
-async fn the_api_server_judges_every_manifest_as_the_table_says() {
+async fn api_server_validates_every_creation_as_the_table_expects() {
     let cluster = Cluster::connect("creates").await;
     let mut wrong = Vec::new();
     for case in cases().iter().filter(|case| case.updates.is_empty()) {
@@ -40,7 +39,7 @@ async fn the_api_server_judges_every_manifest_as_the_table_says() {
 }
 
 #[tokio::test]
-async fn the_api_server_judges_every_change_as_the_table_says() {
+async fn api_server_validates_every_update_as_the_table_expects() {
     let cluster = Cluster::connect("updates").await;
     let mut wrong = Vec::new();
     for case in &cases() {
@@ -58,10 +57,10 @@ async fn the_api_server_judges_every_change_as_the_table_says() {
 async fn the_api_server_accepts_every_example() {
     let cluster = Cluster::connect("examples").await;
     let mut wrong = Vec::new();
-    // And what `redrive replay --print` makes of flags.
+    // The golden files hold the output of `redrive replay --print`.
     for path in [yaml_files("examples"), yaml_files("tests/golden/cli")].concat() {
         for mut object in documents::<Value>(&path) {
-            // It is tried in a namespace of its own.
+            // The dry run uses the test's namespace.
             object["metadata"].as_object_mut().unwrap().remove("namespace");
             if object["apiVersion"] == "redrive.dev/v1alpha1" {
                 let found = cluster.complaints_on_create(&object).await;
@@ -75,9 +74,9 @@ async fn the_api_server_accepts_every_example() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// Needs no cluster: a rule that no case breaks may be broken itself.
+/// Needs no cluster. A rule that no case violates is untested.
 #[test]
-fn every_rule_is_broken_by_some_case() {
+fn every_validation_rule_is_violated_by_some_case() {
     fn messages(schema: &Value, found: &mut Vec<String>) {
         let rules = schema["x-kubernetes-validations"].as_array();
         for rule in rules.into_iter().flatten() {

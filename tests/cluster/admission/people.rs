@@ -1,4 +1,4 @@
-//! People and service accounts who send requests, and the answers that they get.
+//! Users and service accounts that send requests to the API server.
 
 use std::process::Command;
 
@@ -14,7 +14,7 @@ use crate::admission::{base, cluster, merged, place::any};
 pub(crate) const REQUESTER: &str = "requester@example.com";
 pub(crate) const APPROVER: &str = "approver@example.com";
 
-/// Somebody who sends requests.
+/// A user or a service account.
 pub(crate) struct Person {
     pub(crate) name: String,
     pub(crate) client: Client,
@@ -25,12 +25,12 @@ pub(crate) struct Person {
 }
 
 impl Person {
-    /// Objects of the kind of this one.
+    /// The API for this object's kind.
     fn api(&self, object: &Value) -> Api<DynamicObject> {
         any(&self.client, &self.placed(object))
     }
 
-    /// The object as it is where this person is.
+    /// The object with this user's API group and namespace.
     fn placed(&self, object: &Value) -> Value {
         let place = json!({
             "apiVersion": format!("{}/v1alpha1", self.group), "metadata": {"namespace": self.namespace},
@@ -42,12 +42,12 @@ impl Person {
         self.api(&base("replay"))
     }
 
-    /// Creates an object; the sentence with which it is refused.
+    /// Creates an object. The error is the refusal message.
     pub(crate) async fn create(&self, object: &Value) -> Result<Value, String> {
         self.send_create(object, &PostParams::default()).await
     }
 
-    /// The same, only to try.
+    /// Like [`Self::create`], as a dry run.
     pub(crate) async fn try_create(&self, object: &Value) -> Result<Value, String> {
         self.send_create(object, &PostParams { dry_run: true, ..PostParams::default() }).await
     }
@@ -62,7 +62,7 @@ impl Person {
         answer(self.replays().patch(name, &PatchParams::default(), &Patch::Merge(patch)).await)
     }
 
-    /// The same, only to try.
+    /// Like [`Self::edit`], as a dry run.
     pub(crate) async fn try_edit(&self, name: &str, patch: Value) -> Result<Value, String> {
         let params = PatchParams { dry_run: true, ..PatchParams::default() };
         answer(self.replays().patch(name, &params, &Patch::Merge(patch)).await)
@@ -89,23 +89,22 @@ impl Person {
         answer(api.patch(name, &PatchParams::default(), &Patch::Merge(patch)).await)
     }
 
-    /// Deletes a pipeline.
     pub(crate) async fn delete_pipeline(&self, name: &str) {
         self.api(&base("pipeline")).delete(name, &Default::default()).await.unwrap();
     }
 
-    /// Consents to a replay in the person's own name.
+    /// Approves a replay in the user's own name.
     pub(crate) async fn approve(&self, name: &str) -> Result<Value, String> {
         self.approve_as(name, &self.name).await
     }
 
-    /// Consents to a replay in somebody's name.
+    /// Approves a replay with `approver` as `approvedBy`.
     pub(crate) async fn approve_as(&self, name: &str, approver: &str) -> Result<Value, String> {
         let approval = json!({"approvedBy": approver, "maxMessages": 500, "planHash": "abc"});
         self.edit(name, json!({"spec": {"approval": approval}})).await
     }
 
-    /// Runs kubectl as this person, with this manifest on its standard input.
+    /// Runs kubectl as this user, with this manifest as `--filename`.
     pub(crate) fn kubectl(&self, arguments: &[&str], manifest: &Value) -> String {
         let file = std::env::temp_dir().join(format!("{}-{}.json", self.namespace, self.name));
         std::fs::write(&file, manifest.to_string()).unwrap();
@@ -123,7 +122,7 @@ impl Person {
         String::from_utf8(text).unwrap().trim().to_owned()
     }
 
-    /// Whether the person holds this right here.
+    /// Whether RBAC allows the user this verb in the user's namespace.
     pub(crate) async fn may(&self, verb: &str, resource: &str) -> bool {
         let (resource, subresource) = resource.split_once('/').unwrap_or((resource, ""));
         let attributes = json!({
@@ -137,7 +136,7 @@ impl Person {
     }
 }
 
-/// The object, or the sentence with which the request was refused.
+/// The object, or the refusal message.
 fn answer(result: Result<DynamicObject, kube::Error>) -> Result<Value, String> {
     result.map(|object| serde_json::to_value(object).unwrap()).map_err(|error| {
         let text = error.to_string();

@@ -1,8 +1,7 @@
-//! A namespace in which our policies hold, and people and service accounts who try their luck.
+//! A namespace in which Redrive's admission policies apply, with users and service accounts to test them.
 //!
-//! Policies hold in the whole cluster, but other tests create replays in other people's names.
-//! So each test installs copies under names of its own that look at its own namespaces only;
-//! all else in them is as in `admission/`.
+//! Policies are cluster-wide, but other tests create replays in other users' names. So each test installs renamed
+//! copies that match only its own namespaces. The copies are otherwise identical to `admission/`.
 
 use k8s_openapi::api::core::v1::{Namespace, ServiceAccount};
 use kube::{
@@ -30,10 +29,10 @@ const MANIFESTS: [&str; 7] = [
 ];
 const ROLES: &str = include_str!("../../../admission/roles.yaml");
 
-/// By this label of a namespace the copies know where they hold.
+/// The namespace label that the copied policies select.
 const LABEL: &str = "redrive.dev/test-policies";
 
-/// Each role with something that it allows and that none of the lesser ones does.
+/// Each role with a permission that no lesser role has.
 const ROLE_MARKS: [(&str, &str, &str); 7] = [
     ("redrive-viewer", "list", "dlqreplays"),
     ("redrive-requester", "create", "dlqreplays"),
@@ -44,11 +43,11 @@ const ROLE_MARKS: [(&str, &str, &str); 7] = [
     ("redrive-operator", "patch", "retrypipelines/status"),
 ];
 
-/// A place where policies hold.
+/// A namespace with its own copies of the admission policies.
 pub(crate) struct Place {
     pub(crate) admin: Client,
     pub(crate) namespace: String,
-    /// The API group of our resources; a copy of them where it isn't ours.
+    /// The API group of Redrive's resources, or of the test's copy of the CRDs.
     group: String,
     manifests: Vec<Value>,
 }
@@ -69,14 +68,14 @@ impl Place {
         place
     }
 
-    /// A namespace in which all policies hold.
+    /// A namespace in which all policies apply.
     pub(crate) async fn new(purpose: &str) -> Self {
         let place = Self::bare(purpose).await;
         place.install().await;
         place
     }
 
-    /// The same, with something of the manifests replaced, which must be in them.
+    /// Like [`Self::new`], with `from` replaced by `to` in the manifests. `from` must occur in them.
     pub(crate) async fn with(purpose: &str, from: &str, to: &str) -> Self {
         let mut place = Self::bare(purpose).await;
         let before = serde_json::to_string(&place.manifests).unwrap();
@@ -86,7 +85,7 @@ impl Place {
         place
     }
 
-    /// The same for a copy of our resources, whose schema has no rules of its own.
+    /// Like [`Self::new`], for a copy of the CRDs without validation rules.
     pub(crate) async fn without_rules(purpose: &str) -> Self {
         let mut place = Self::bare(purpose).await;
         // Of two groups with the same kind, kubectl takes the first in alphabetical order.
@@ -100,7 +99,7 @@ impl Place {
         place
     }
 
-    /// The same, without the policies of one kind.
+    /// Like [`Self::new`], without the manifests whose kind starts with `kind`.
     pub(crate) async fn without(purpose: &str, kind: &str) -> Self {
         let mut place = Self::bare(purpose).await;
         place.manifests.retain(|manifest| !manifest["kind"].as_str().unwrap().starts_with(kind));
@@ -113,9 +112,9 @@ impl Place {
         self.manifests.iter().map(|manifest| manifest.to_string()).collect()
     }
 
-    /// Installs the policies, and waits until they hold.
+    /// Installs the policies and waits until they are enforced.
     ///
-    /// The API server learns of the policies of a kind in their order. Once the last of each kind holds, all do.
+    /// The API server loads the policies of a kind in order, so it is enough to probe the last one of each kind.
     pub(crate) async fn install(&self) {
         let is_probed = |manifest: &&Value| {
             let name = manifest["metadata"]["name"].as_str().unwrap();
@@ -140,7 +139,7 @@ impl Place {
             .await;
     }
 
-    /// A further namespace in which the policies hold.
+    /// Creates another namespace in which the policies apply.
     pub(crate) async fn add_namespace(&self, name: &str, annotations: &Value) {
         let labels = json!({LABEL: self.namespace});
         let object = json!({"metadata": {"name": name, "labels": labels, "annotations": annotations}});
@@ -148,12 +147,12 @@ impl Place {
         namespaces.create(&PostParams::default(), &serde_json::from_value(object).unwrap()).await.unwrap();
     }
 
-    /// A user with a client certificate, who holds these roles here.
+    /// A user with a client certificate and these roles in the test's namespace.
     pub(crate) async fn person(&self, name: &str, roles: &[&str]) -> Person {
         self.person_in(&self.namespace, name, roles).await
     }
 
-    /// The same in another namespace.
+    /// Like [`Self::person`], in another namespace.
     pub(crate) async fn person_in(&self, namespace: &str, name: &str, roles: &[&str]) -> Person {
         let (client, kubeconfig) = client_of(name).await;
         let subject = json!({"kind": "User", "name": name, "apiGroup": "rbac.authorization.k8s.io"});
@@ -168,7 +167,7 @@ impl Place {
         person
     }
 
-    /// A service account of this namespace, who holds these roles in it.
+    /// A service account with these roles in the test's namespace.
     pub(crate) async fn account(&self, name: &str, roles: &[&str]) -> Person {
         let accounts = Api::<ServiceAccount>::namespaced(self.admin.clone(), &self.namespace);
         let object = serde_json::from_value(json!({"metadata": {"name": name}})).unwrap();
@@ -200,7 +199,7 @@ impl Place {
         }
     }
 
-    /// Rights on the copy of our resources, which no role of ours names.
+    /// Grants access to the copied CRDs, which Redrive's roles don't cover.
     pub(crate) async fn allow_copies(&self) {
         let verbs = ["get", "create", "update", "patch"];
         self.apply(&json!({
@@ -218,7 +217,7 @@ impl Place {
         .await;
     }
 
-    /// Applies one object, whatever it is.
+    /// Applies an object of any kind.
     pub(crate) async fn apply(&self, object: &Value) {
         let params = PatchParams::apply("redrive-tests").force();
         let name = object["metadata"]["name"].as_str().unwrap();
@@ -236,13 +235,12 @@ impl Place {
         self.manifests.iter().find(is_it).unwrap().clone()
     }
 
-    /// Deletes an object.
     pub(crate) async fn delete(&self, object: &Value) {
         let name = object["metadata"]["name"].as_str().unwrap();
         any(&self.admin, object).delete(name, &Default::default()).await.unwrap();
     }
 
-    /// Removes the policies, and the namespaces with all that is in them.
+    /// Deletes the policies and the namespaces.
     pub(crate) async fn leave(self) {
         for manifest in self.manifests.iter().rev() {
             let name = manifest["metadata"]["name"].as_str().unwrap();
@@ -265,7 +263,7 @@ pub(crate) fn replay(name: &str, spec: Value) -> Value {
     merged(&base("replay"), &json!({"metadata": {"name": name}, "spec": spec}))
 }
 
-/// A pipeline with these guardrails.
+/// A pipeline with this `replayPolicy`.
 pub(crate) fn pipeline(name: &str, policy: &Value) -> Value {
     let change = json!({"metadata": {"name": name}, "spec": {"replayPolicy": policy}});
     merged(&base("pipeline"), &change)
@@ -276,7 +274,7 @@ pub(crate) async fn until<F: Future<Output = bool>>(what: &str, mut look: impl F
     eventually(what, async || if look().await { Ok(()) } else { Err(String::new()) }).await;
 }
 
-/// The manifests, under names of this namespace, and for nothing but namespaces with its label.
+/// The manifests, renamed for this namespace and restricted to namespaces with its label.
 pub(crate) fn documents(texts: &[&str], namespace: &str) -> Vec<Value> {
     let documents = texts.iter().flat_map(|text| serde_yaml::Deserializer::from_str(text));
     let mut documents: Vec<Value> = documents.map(|text| Value::deserialize(text).unwrap()).collect();
@@ -309,7 +307,7 @@ async fn as_served(admin: &Client, manifests: &mut [Value]) {
     }
 }
 
-/// The API of an object, by what it says of itself.
+/// The API for an object's `apiVersion`, `kind` and namespace.
 pub(crate) fn any(client: &Client, object: &Value) -> Api<DynamicObject> {
     let (version, kind) = (object["apiVersion"].as_str().unwrap(), object["kind"].as_str().unwrap());
     let (group, version) = version.split_once('/').unwrap();

@@ -1,4 +1,4 @@
-//! Where replays need approval, only a guard switches recovery on or loosens it.
+//! If replays need approval, enabling or loosening recovery needs the verb `guard`.
 
 use redrive::api::annotations::REPLAY_FLOOR;
 use serde_json::{Value, json};
@@ -18,7 +18,7 @@ fn is_accepted(answer: Result<Value, String>) -> bool {
 }
 
 #[tokio::test]
-async fn switching_it_on_needs_the_verb_guard_where_replays_need_approval() {
+async fn enabling_recovery_needs_the_verb_guard_if_replays_need_approval() {
     let place = Place::new("rule-on").await;
     let rows = [
         (None, json!({}), true),
@@ -54,7 +54,7 @@ async fn switching_it_on_needs_the_verb_guard_where_replays_need_approval() {
 }
 
 #[tokio::test]
-async fn an_editor_may_only_tighten_the_rule() {
+async fn editor_may_only_tighten_the_recovery_rule() {
     let place = Place::new("rule-edit").await;
     let editor = place.person("editor@example.com", &["redrive-pipeline-editor"]).await;
     let guard = place.person("guard@example.com", &["redrive-pipeline-guard"]).await;

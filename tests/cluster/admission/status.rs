@@ -1,4 +1,4 @@
-//! A status comes back from the API server as it was written, and shows in the printed columns.
+//! A status round-trips through the API server and appears in the printer columns.
 
 use http::Request;
 use k8s_openapi::ByteString;
@@ -59,7 +59,7 @@ fn pipeline_status() -> RetryPipelineStatus {
         "cleanup": {"stage": "Draining", "since": NOW},
     });
     let mut status: RetryPipelineStatus = serde_json::from_value(status).unwrap();
-    // The most that it may hold: 1,000 hashes of 8 bytes.
+    // The maximum size: 1,000 hashes of 8 bytes.
     status.earlier_replays = Some(ByteString(vec![7; 8_000]));
     status
 }
@@ -128,7 +128,7 @@ async fn a_status_is_stored_as_it_was_written() {
     );
 }
 
-/// What `kubectl get` shows of each object, without the age and what only stands in the wide form.
+/// The rows of `kubectl get`, without the age and the columns of `-o wide`.
 async fn printed(cluster: &Cluster) -> Vec<String> {
     let mut rows = Vec::new();
     for (plural, columns) in [("retrypipelines", 6), ("dlqreplays", 8)] {

@@ -1,4 +1,4 @@
-//! Whether the operator sees that approvals are checked, on a real API server.
+//! How the operator verifies that the admission policies are enforced, on a real API server.
 
 use redrive::controller::dlq_replay::verifiability::{Verifiability, policies, verify, verify_against};
 use serde_json::json;
@@ -21,7 +21,7 @@ fn unverified(findings: &str) -> String {
 }
 
 #[tokio::test]
-async fn policies_count_only_while_all_of_them_are_enforced() {
+async fn approvals_are_verified_only_while_all_policies_are_enforced() {
     let place = Place::new("verified").await;
     let Verifiability::Verified { since: Some(since) } = verdict(&place).await else {
         panic!("all is installed: {}", verdict(&place).await);
@@ -46,7 +46,7 @@ async fn policies_count_only_while_all_of_them_are_enforced() {
     let expected = unverified(&format!("the policy {name} has no binding of that name"));
     assert_eq!(verdict(&place).await.to_string(), expected);
 
-    // Recreated: what happened in between can't be believed.
+    // A recreated binding moves `since` forward: approvals from the gap can't be trusted.
     until("a second passes", || async {
         place.apply(&binding).await;
         let now = verdict(&place).await;
@@ -72,9 +72,9 @@ async fn policies_count_only_while_all_of_them_are_enforced() {
     place.leave().await;
 }
 
-/// The operator's role allows to read our policies by name, and no others.
+/// The role allows reading Redrive's policies by name, and no others.
 #[tokio::test]
-async fn the_operators_role_is_enough_to_find_out() {
+async fn operator_role_is_enough_to_verify_the_policies() {
     let place = Place::new("finds-out").await;
     let operator = place.account("redrive", &["redrive-operator"]).await;
     let unreadable =

@@ -38,7 +38,7 @@ fn forbidden(user: &str, verb: &str, resource: &str, place: &Place) -> Option<St
 }
 
 #[tokio::test]
-async fn people_write_no_status() {
+async fn users_cannot_write_a_replays_status() {
     let place = Place::new("status-people").await;
     let requester = place.person(REQUESTER, &["redrive-requester"]).await;
     let approver = place.person(APPROVER, &["redrive-requester", "redrive-approver"]).await;
@@ -56,7 +56,7 @@ async fn people_write_no_status() {
 }
 
 #[tokio::test]
-async fn a_worker_writes_how_far_it_has_come_and_nothing_else() {
+async fn worker_may_write_only_status_progress() {
     let place = Place::new("status-worker").await;
     let requester = place.person(REQUESTER, &["redrive-requester"]).await;
     let operator = place.account("redrive", &["redrive-operator"]).await;
@@ -89,7 +89,7 @@ async fn a_worker_writes_how_far_it_has_come_and_nothing_else() {
 }
 
 #[tokio::test]
-async fn a_worker_with_too_many_rights_is_held_to_progress_all_the_same() {
+async fn worker_with_extra_roles_cannot_edit_or_approve_a_replay() {
     let place = Place::new("status-rights").await;
     let requester = place.person(REQUESTER, &["redrive-requester"]).await;
     let roles = ["redrive-replay-worker", "redrive-operator", "redrive-approver"];
@@ -106,7 +106,7 @@ async fn a_worker_with_too_many_rights_is_held_to_progress_all_the_same() {
 }
 
 #[tokio::test]
-async fn the_operator_goes_on_with_replays_that_it_may_not_approve() {
+async fn operator_may_write_finalizers_and_status_but_not_approve() {
     let place = Place::new("operator").await;
     let requester = place.person(REQUESTER, &["redrive-requester"]).await;
     let approver = place.person(APPROVER, &["redrive-approver"]).await;
@@ -121,7 +121,7 @@ async fn the_operator_goes_on_with_replays_that_it_may_not_approve() {
     assert_eq!(written["status"], status);
     operator.edit("orders", json!({"metadata": {"finalizers": null}})).await.unwrap();
 
-    // It requests automatic replays only in its own name, and approves none.
+    // The operator requests automatic replays only in its own name, and approves none.
     let found = operator.create(&replay("other", json!({"requestedBy": REQUESTER}))).await.unwrap_err();
     assert!(found.contains("requestedBy") && found.contains(&operator.name), "{found}");
     requester.create(&replay("second", json!({}))).await.unwrap();

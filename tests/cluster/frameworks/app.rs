@@ -16,7 +16,7 @@ use crate::support::world::{PASSWORD, World};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Release {
     Broken,
-    /// Broken, and started again whenever it ends.
+    /// Broken, and restarted whenever it exits.
     Restarting,
     Repaired,
 }
@@ -24,11 +24,11 @@ pub(super) enum Release {
 /// What an application has printed, each line with its time.
 type Output = Arc<Mutex<Vec<(Instant, String)>>>;
 
-/// A running application; it ends with the test at the latest.
+/// A running application. It is killed on drop.
 pub(super) struct App {
     run: PathBuf,
     name: String,
-    /// Its source, as it runs.
+    /// The working directory, with the generated source.
     directory: PathBuf,
     environment: BTreeMap<&'static str, String>,
     child: Child,
@@ -36,7 +36,7 @@ pub(super) struct App {
 }
 
 impl App {
-    /// Runs it as the world's broker user, which is not the user that publishes the test's messages.
+    /// Runs the application as the world's broker user, which is not the user that publishes the test's messages.
     pub(super) fn start(world: &World, source: &Source, release: Release) -> Self {
         let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(&world.namespace);
         source.write(&directory);
@@ -71,7 +71,7 @@ impl App {
         Self { run, name: name.to_owned(), directory, environment, child, output }
     }
 
-    /// Has the framework's own publisher send the messages.
+    /// Publishes the messages with the framework's own publisher.
     pub(super) fn publish(&self) {
         let output =
             command(&self.run, &self.name, &self.directory, &self.environment).arg("publish").output();
@@ -84,7 +84,7 @@ impl App {
         self.times().into_iter().map(|(name, times)| (name, times.len())).collect()
     }
 
-    /// How long each message that fails had to wait for its next deliveries.
+    /// The intervals between the deliveries of each failing message.
     pub(super) fn pauses(&self) -> Vec<Vec<Duration>> {
         let times = self.times().into_iter().filter(|(name, _)| name.starts_with("bad"));
         times.map(|(_, times)| times.windows(2).map(|pair| pair[1] - pair[0]).collect()).collect()
@@ -100,20 +100,20 @@ impl App {
         times
     }
 
-    /// The end of its output.
+    /// The last 20 lines of output.
     pub(super) fn said(&self) -> String {
         let output = self.output.lock().unwrap();
         let last = output.iter().rev().take(20).rev();
         last.map(|(_, line)| line.as_str()).collect::<Vec<_>>().join("\n")
     }
 
-    /// Ends it as Kubernetes does.
+    /// Sends SIGTERM, as Kubernetes does, and waits for the exit.
     pub(super) fn stop(mut self) {
         self.signal("-TERM");
         self.child.wait().unwrap();
     }
 
-    /// Signals the process and all that it has started.
+    /// Signals the whole process group.
     fn signal(&self, signal: &str) {
         let group = format!("-{}", self.child.id());
         let _ = Command::new("kill").args([signal, "--", &group]).stderr(Stdio::null()).status();
@@ -142,7 +142,7 @@ fn command(
     command
 }
 
-/// The same, started again whenever it ends, as Kubernetes does.
+/// Wraps a command in a loop that restarts it whenever it exits, as Kubernetes does.
 fn restarting(command: &Command) -> Command {
     let mut again = Command::new("bash");
     again.args(["-c", "while true; do \"$@\"; sleep 1; done", "-"]).arg(command.get_program());

@@ -1,5 +1,5 @@
-//! Applications on popular client frameworks, as their quickstarts have them, on a pipeline's work
-//! queue: 20 messages, of which the handler always fails on 5.
+//! The quickstart applications of popular client frameworks, on a pipeline's work queue. Each gets 20 messages, and its
+//! handler always fails on 5 of them.
 //!
 //! The vhosts keep RabbitMQ's default queue type, classic.
 
@@ -85,7 +85,7 @@ async fn until_declared(world: &World, app: &App, queue: &str) {
     .await;
 }
 
-/// Waits until each message that fails was delivered so often and is in the DLQ, and no other message is left.
+/// Waits until each failing message was delivered `attempts` times and is in the DLQ, and the work queue is empty.
 async fn until_dead_lettered(world: &World, app: &App, attempts: usize) {
     eventually_within(FIRST_START, "the application consumes", async || {
         if app.deliveries().is_empty() { Err(app.said()) } else { Ok(()) }
@@ -122,7 +122,7 @@ fn names() -> impl Iterator<Item = String> {
     (0..20).map(|number| format!("{}-{number:02}", if number % 4 == 1 { "bad" } else { "ok" }))
 }
 
-/// How often each message must have been delivered.
+/// The expected number of deliveries of each message.
 fn deliveries(of_bad: usize) -> BTreeMap<String, usize> {
     let times = |name: &String| if name.starts_with("bad") { of_bad } else { 1 };
     names().map(|name| (name.clone(), times(&name))).filter(|(_, times)| *times > 0).collect()
@@ -171,15 +171,15 @@ macro_rules! for_each_framework {
     };
 }
 
-for_each_framework!(with_our_lines_nothing_is_lost, check_shared_queue);
+for_each_framework!(printed_code_retries_dead_letters_and_replays_without_loss, check_shared_queue);
 for_each_framework!(a_managed_queue_is_consumed_without_a_declaration, check_managed_queue);
 for_each_framework!(a_classic_queue_with_special_characters_is_declared, check_classic_queue);
-for_each_framework!(a_copy_that_finds_no_exchange_loses_nothing, check_missing_exchange);
-for_each_framework!(a_message_of_another_user_is_copied, check_foreign_properties);
+for_each_framework!(missing_report_exchange_loses_no_message, check_missing_exchange);
+for_each_framework!(message_with_a_foreign_user_id_is_copied, check_foreign_properties);
 for_each_framework!(code_without_the_cause_keeps_the_retries, check_rejecting_code);
 
-/// The application comes first and declares its queue; with our lines all goes well, also a replay
-/// once it is repaired.
+/// The application starts first and declares its queue. With the printed code, messages are retried, dead-lettered, and
+/// replayed after the fix.
 async fn check_shared_queue(name: &'static str) {
     let mut world = world(name).await;
     let source = Source::with_printed_code(name, &shared_queue());
@@ -191,7 +191,7 @@ async fn check_shared_queue(name: &'static str) {
     publish(&world, &broken, name).await;
     until_dead_lettered(&world, &broken, 3).await;
     for pauses in broken.pauses() {
-        // Its output may be read late.
+        // The bounds are loose because the application's output may be read late.
         assert!(pauses[0] > Duration::from_millis(500) && pauses[1] > Duration::from_millis(1_500));
     }
     broken.stop();
@@ -210,7 +210,7 @@ async fn check_shared_queue(name: &'static str) {
     world.until_messages(&[(DLQ, 0), (QUEUE, 0)]).await;
     repaired.stop();
 
-    // This time the operator declares the queue, and the application finds it there.
+    // This time the operator declares the queue before the application starts.
     world.broker.delete(&["queues", &world.vhost, QUEUE]).await;
     eventually("the queue is there again", async || {
         let is_there = world.broker.exists("queues", &world.vhost, QUEUE).await;
@@ -280,27 +280,27 @@ async fn check_classic_queue(name: &'static str) {
     world.leave().await;
 }
 
-/// What becomes of a message that fails if only the declaration of the quickstart is changed.
+/// What happens to a failing message if the quickstart uses only the printed declaration.
 #[derive(Clone, Copy)]
 enum Without {
     /// The operator reports the mistake with this reason.
     Reported(&'static str),
-    /// It is acknowledged all the same.
+    /// The message is acknowledged despite the failure.
     Lost,
-    /// It is retried, as it must be.
+    /// The message is retried correctly.
     Retried,
-    /// The application runs on without a consumer.
+    /// The application keeps running without a consumer.
     Stopped,
-    /// It ends the process at each delivery, and blocks the messages behind it.
+    /// The message crashes the process at each delivery and blocks the messages behind it.
     Blocking,
-    /// It waits in the framework's own delay queue.
+    /// The message waits in the framework's own delay queue.
     RetriedByFramework,
-    /// It is retried by the framework as well, each time as another message.
+    /// The framework also retries the message, each time as a new copy.
     Multiplied,
 }
 
 impl Without {
-    /// As it stands in the table of `docs/reference/frameworks.md`.
+    /// The wording in the table of `docs/reference/frameworks.md`.
     fn documented(self) -> String {
         match self {
             Self::Reported(reason) => format!("`{reason}`"),
@@ -313,7 +313,7 @@ impl Without {
         }
     }
 
-    /// Whether it is so; else what is known instead.
+    /// Checks for this outcome. The error describes the observed state.
     async fn is_seen(self, world: &World, app: &App) -> Result<(), String> {
         let pipeline = world.get("orders").await;
         let reported = condition(&pipeline, "ConsumersHealthy")["reason"].clone();
@@ -354,8 +354,8 @@ async fn until_statistics_are_read(world: &World) {
     .await;
 }
 
-/// The pipeline comes first. The quickstart has the printed declaration and its own handling of errors, and what
-/// is wrong with it is reported where the broker can show it.
+/// The pipeline exists first. The quickstart has the printed declaration but its own error handling, and the operator
+/// reports the mistakes that are visible on the broker.
 #[rstest]
 #[case::aio_pika("aio-pika", Without::Reported("Crashing"))]
 #[ignore = "make frameworks"]
@@ -390,7 +390,10 @@ async fn until_statistics_are_read(world: &World) {
 #[ignore = "make frameworks"]
 #[case::lapin("lapin", Without::Reported("Crashing"))]
 #[tokio::test]
-async fn without_our_lines_the_mistake_is_reported(#[case] name: &'static str, #[case] expected: Without) {
+async fn quickstart_with_its_own_error_handling_behaves_as_documented(
+    #[case] name: &'static str,
+    #[case] expected: Without,
+) {
     let mut world = world(&format!("{name}-wrong")).await;
     world.start();
     pipeline(&world).await;

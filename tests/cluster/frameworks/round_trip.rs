@@ -176,7 +176,7 @@ async fn replay(world: &World, name: &str, pipeline: &str, cause: &str, setup: S
 fn assert_returns(result: &str, wanted: &str, setup: Setup) {
     let wanted = match wanted {
         _ if setup.polls => "whether some came back is unknown: the target has no consumer",
-        // Such a consumer publishes its failures itself.
+        // A consumer without a dead-letter exchange publishes its failed messages itself.
         "none came back" if result.contains("has no dead-letter exchange") => "no failure was seen",
         wanted => wanted,
     };

@@ -1,4 +1,5 @@
-//! What `redrive import` advises is done, step by step, while messages come and consumers fail them. None may be lost.
+//! Follows the advice of `redrive import` step by step, while messages are published and rejected. No message may be
+//! lost.
 
 mod repairs;
 
@@ -13,10 +14,10 @@ use crate::support::world::{World, is_ready, message};
 
 const QUEUE: &str = "orders.queue";
 const DLQ: &str = "orders.queue.dlq";
-/// The queue for dead letters that was there before.
+/// The application's existing dead-letter queue.
 const FAILED: &str = "failed";
 
-/// What `redrive import` advises, in its report or above a manifest, in one line.
+/// The output of `redrive import`, manifest comments and report, joined into one line.
 async fn advice(world: &World) -> String {
     let broker = format!("http://{}@{}", world.broker.user, world.proxy.address);
     let arguments = ["import", "--vhost", &world.vhost, "--broker", &broker];
@@ -25,7 +26,7 @@ async fn advice(world: &World) -> String {
     format!("{manifests} {report}").replace("\n#", "").split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// A work queue, an exchange for its dead letters, and a queue behind that.
+/// Declares a work queue, a dead-letter exchange, and a queue bound to that exchange.
 async fn application(world: &World, queue: &str, arguments: Value) {
     let (broker, vhost) = (&world.broker, world.vhost.as_str());
     for (exchange, kind) in [("shop", "topic"), ("failures", "fanout")] {
@@ -50,7 +51,7 @@ async fn create_external(world: &World) {
     world.create(world.manifest("orders", json!({"source": source, "retry": {"delays": ["500ms"]}}))).await;
 }
 
-/// Publishes messages until the work is done, and says how many.
+/// Publishes messages until `work` completes, and returns their number.
 async fn publishing_during(world: &World, work: impl Future<Output = ()>) -> usize {
     let (wire, is_done) = (Wire::open(world).await, AtomicBool::new(false));
     let publisher = async {
@@ -72,7 +73,7 @@ async fn publishing_during(world: &World, work: impl Future<Output = ()>) -> usi
 #[case::through_an_exchange(json!({"x-queue-type": "quorum", "x-dead-letter-exchange": "failures"}))]
 #[case::to_a_shared_queue(json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": FAILED}))]
 #[tokio::test]
-async fn a_new_work_queue_takes_over_from_one_that_dead_letters_by_its_arguments(#[case] arguments: Value) {
+async fn new_work_queue_replaces_one_with_dead_letter_arguments_without_loss(#[case] arguments: Value) {
     let mut world = World::new("advice-anew").await;
     declare(&world, "another", arguments.clone()).await;
     application(&world, "old", arguments).await;
@@ -103,7 +104,7 @@ async fn a_new_work_queue_takes_over_from_one_that_dead_letters_by_its_arguments
 }
 
 #[tokio::test]
-async fn a_new_work_queue_takes_over_from_a_loop_in_which_messages_wait() {
+async fn new_work_queue_replaces_a_retry_loop_without_loss() {
     let mut world = World::new("advice-loop").await;
     let to = |queue: &str| json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": queue});
     application(&world, "old", to("old.wait")).await;
@@ -131,7 +132,7 @@ async fn a_new_work_queue_takes_over_from_a_loop_in_which_messages_wait() {
 }
 
 #[tokio::test]
-async fn a_pipeline_takes_over_from_a_policy() {
+async fn pipeline_replaces_a_dead_letter_policy_without_loss() {
     let mut world = World::new("advice-policy").await;
     application(&world, QUEUE, json!({"x-queue-type": "quorum"})).await;
     let policy = |pattern: &str| {
@@ -143,7 +144,7 @@ async fn a_pipeline_takes_over_from_a_policy() {
     let vhost = world.vhost.clone();
     let path = ["policies", vhost.as_str(), "team"];
     world.broker.put(&path, policy("^orders")).await;
-    // Its messages would be deleted if the advice took its policy away.
+    // The messages in `wait` would be lost if the advice removed that queue's policy.
     declare(&world, "wait", json!({})).await;
     let back =
         json!({"message-ttl": 5_000, "dead-letter-exchange": "shop", "dead-letter-routing-key": "created"});

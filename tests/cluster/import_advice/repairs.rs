@@ -11,7 +11,7 @@ use crate::support::world::World;
 
 const RETRIES: &str = "orders.queue.retry.1";
 
-/// Messages that wait in a queue when the work begins. Their numbers are above those of all others.
+/// The ids of the messages that are already queued when the migration starts. They are above all other ids.
 const WAITING: std::ops::Range<usize> = 1_000_000..1_000_020;
 
 fn dead_letters_to(queue: &str) -> Value {
@@ -46,7 +46,7 @@ async fn delete_once_empty(world: &World, wire: &Wire, queue: &str) {
     world.broker.delete(&["queues", &world.vhost, queue]).await;
 }
 
-/// Imports the vhost, of which nothing may be left over, and applies its one pipeline.
+/// Imports the vhost, asserts that the import describes every object, and applies its only pipeline.
 async fn import_again(world: &World) {
     let (manifests, report, _) = run_import(world, &["--work-queue", QUEUE]).await;
     assert!(!report.contains("Not described"), "{report}");

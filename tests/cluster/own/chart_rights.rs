@@ -1,5 +1,5 @@
-//! The rights that the chart gives, against all that the operator and its workers ask the API
-//! server for: nothing is refused, and nothing is given in vain.
+//! Compares the chart's RBAC rules with the requests of the operator and its workers: no request is refused, and no
+//! permission is unused.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +22,7 @@ use crate::support::world::World;
 
 const WORKER: &str = "redrive-replay-worker";
 
-/// Rights that no call in the log shows, and why they are needed.
+/// Permissions that this test does not exercise, and why they are needed.
 const UNSEEN: &[(&str, &str)] = &[
     ("/configmaps/redrive-finished-replays update", "from the second replay on"),
     ("/pods/* list", "asked for where a worker doesn't start"),
@@ -48,8 +48,7 @@ const UNSEEN: &[(&str, &str)] = &[
 const RECOVERY: &str = "asked for by automatic replays";
 const LEASES: &str = "one operator of several leads, and workers of earlier versions lock their queue";
 
-/// The accounts and rights of a release in this world's namespace, which the operator uses from
-/// now on.
+/// Applies the chart's service accounts and RBAC objects in this world's namespace, and returns them.
 fn install(world: &World, values: &[String]) -> Vec<Value> {
     let namespace = &world.namespace;
     let (name, place) = (format!("--set=fullnameOverride={namespace}"), format!("--namespace={namespace}"));
@@ -62,8 +61,7 @@ fn install(world: &World, values: &[String]) -> Vec<Value> {
     rendered
 }
 
-/// Waits until the API server works by each of these rights: it learns of roles and bindings one by
-/// one, a moment later.
+/// Waits until each permission is in effect. The API server loads roles and bindings one by one, with a delay.
 async fn until_granted(world: &World, rendered: &[Value]) {
     let reviews = Api::<SubjectAccessReview>::all(world.client.clone());
     let granted = granted(rendered);
@@ -93,10 +91,10 @@ fn list(objects: &[Value]) -> String {
     json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string()
 }
 
-/// A call as a right: its namespace, and `group/resource/name verb`.
+/// A request in the form of a permission: its namespace, and `group/resource/name verb`.
 type Call = (String, String);
 
-/// What an account has asked for, and what of it was refused.
+/// A service account's allowed and refused requests, from the audit log.
 fn calls(world: &World, account: &str) -> (BTreeSet<Call>, BTreeSet<String>) {
     let user = format!("system:serviceaccount:{}:{account}", world.namespace);
     let (mut made, mut refused) = (BTreeSet::new(), BTreeSet::new());
@@ -120,7 +118,7 @@ fn calls(world: &World, account: &str) -> (BTreeSet<Call>, BTreeSet<String>) {
     (made, refused)
 }
 
-/// Whether a call uses a right that holds in a namespace, or in all where it is empty.
+/// Whether a request uses a permission granted in `namespace`. An empty namespace means cluster-wide.
 fn uses((called_in, call): &Call, namespace: &str, right: &str) -> bool {
     let split = |text: &str| -> (String, String, String) {
         let (object, verb) = text.rsplit_once(' ').unwrap();
@@ -140,7 +138,7 @@ fn unused(rights: &Rights, namespace: &str, calls: &BTreeSet<Call>) -> Vec<Strin
     rights.iter().filter(is_seen).filter(is_known).cloned().collect()
 }
 
-/// A replay in pods, which is deleted when its time is over.
+/// Runs a replay in a pod, and waits until it is deleted after its `ttlAfterFinished`.
 async fn replay_in_a_pod(world: &World) {
     world.broker.fill(&world.vhost, DLQ, 40).await;
     let spec = json!({"pace": {"messagesPerSecond": 5, "batch": 5}, "ttlAfterFinished": "1s"});
@@ -158,7 +156,7 @@ async fn replay_in_process(world: &mut World) {
     world.until_phase("in-process", "Completed").await;
 }
 
-/// One that asks for an approval has the policies looked at, which aren't there.
+/// A replay that needs approval makes the operator read the admission policies, which are not installed.
 async fn ask_for_approval(world: &World) {
     let policy = json!({"requireApproval": true, "messagesWithoutApproval": 0});
     world.edit("orders", json!({"replayPolicy": policy})).await;
@@ -168,7 +166,7 @@ async fn ask_for_approval(world: &World) {
     world.until_phase("asked", "ApprovalUnverifiable").await;
 }
 
-/// A pipeline on a cluster whose addresses stand in its Service at first.
+/// A pipeline on a cluster. Its AMQP annotation is missing at first, so that the operator reads the Service.
 async fn use_a_cluster(world: &World, owner: &Owner) {
     let mut annotations = world.addresses();
     annotations["rabbitmq.com/topology-allowed-namespaces"] = json!(world.namespace);
@@ -181,8 +179,8 @@ async fn use_a_cluster(world: &World, owner: &Owner) {
     world.ready("carts").await;
 }
 
-/// Does all that an operator does, with the rights that the chart gives with these values.
-/// Returns what is wrong with them.
+/// Exercises the operator with the RBAC rules that the chart renders for these values. Returns the refused requests and
+/// the unused permissions.
 async fn work_with(mut world: World, owner: Owner, values: &[String]) -> Vec<String> {
     make_image();
     let rendered = install(&world, values);
@@ -227,14 +225,14 @@ async fn work_with(mut world: World, owner: Owner, values: &[String]) -> Vec<Str
 }
 
 #[tokio::test]
-async fn every_right_is_used_and_none_is_missing() {
+async fn chart_permissions_are_all_used_and_sufficient() {
     let world = World::for_replays("chart-rights").await;
     let owner = world.owner().await;
     assert_eq!(work_with(world, owner, &[]).await, Vec::<String>::new());
 }
 
 #[tokio::test]
-async fn with_a_list_of_namespaces_as_well() {
+async fn chart_permissions_are_all_used_and_sufficient_with_watch_namespaces() {
     let world = World::for_replays("chart-scoped").await;
     let owner = world.owner().await;
     let values = [
@@ -242,7 +240,7 @@ async fn with_a_list_of_namespaces_as_well() {
         format!("--set=rabbitmqClusters.namespaces={{{}}}", owner.namespace),
         "--set=rbac.readPolicies=true".to_owned(),
     ];
-    // Whether it may watch clusters beside its pipelines, it finds out by asking.
+    // This refusal is expected: the operator probes whether it may watch clusters in its pipelines' namespace.
     let asked = "the operator may not: rabbitmq.com/rabbitmqclusters/* list";
     assert_eq!(work_with(world, owner, &values).await, [asked]);
 }

@@ -1,4 +1,4 @@
-//! What needs users, policies or the node of a cluster that `hack/dev` has started.
+//! Tests that need the users, policies or node of a cluster that `hack/dev` has started.
 
 mod chart_rights;
 mod cut_deletion;

@@ -8,7 +8,7 @@ use crate::support::world::World;
 
 /// The pod shares the network of the node, on which the broker listens.
 #[tokio::test]
-async fn the_ports_of_a_service_are_forwarded_for_a_user_who_may() {
+async fn cli_forwards_a_services_ports_if_the_user_has_permission() {
     let mut world = World::new("forward").await;
     world.start();
     world.create_ready("orders", json!({})).await;

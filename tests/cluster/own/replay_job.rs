@@ -23,10 +23,10 @@ use crate::support::{eventually, variable};
 
 pub(crate) const IMAGE: &str = "localhost/redrive:dev";
 
-/// The broker's password in this test, which stands in no other text.
+/// The broker password in this test. It occurs nowhere else, so a leak is detectable.
 const PASSWORD: &str = "geheim-7f3a91";
 
-/// The command of this build as an image on the node.
+/// Builds an image of the binary under test on the node, once for each test process.
 pub(crate) fn make_image() {
     static MADE: OnceLock<()> = OnceLock::new();
     MADE.get_or_init(|| {
@@ -54,7 +54,7 @@ where
         .unwrap();
 }
 
-/// A worker's account, with no more rights than it needs; none of them on Secrets.
+/// Creates the worker's service account with minimal permissions, and none on Secrets.
 async fn make_account(world: &World) {
     let name = json!({"name": "redrive-replay-worker"});
     create::<ServiceAccount>(world, json!({"metadata": name})).await;
@@ -72,7 +72,7 @@ async fn make_account(world: &World) {
     create::<RoleBinding>(world, binding).await;
 }
 
-/// The pod that works at present.
+/// Waits for a running pod other than `not`.
 async fn running_pod(world: &World, not: Option<&str>) -> Pod {
     let pods: Api<Pod> = Api::namespaced(world.client.clone(), &world.namespace);
     eventually("a pod runs", async || {
@@ -88,7 +88,7 @@ async fn running_pod(world: &World, not: Option<&str>) -> Pod {
     .await
 }
 
-/// Nothing that is secret is in a pod's description, and it runs with no rights on the node.
+/// Asserts that the pod spec contains no password and has a restricted security context.
 fn check_pod(pod: &Pod) {
     let spec = serde_json::to_value(&pod.spec).unwrap();
     assert!(!spec.to_string().contains(PASSWORD), "{spec}");
@@ -109,7 +109,7 @@ fn set_node_label(label: &str, is_present: bool) {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// A worker that can do its work only in a pod, with a durable trail that it can't do without.
+/// A world whose workers run in pods, and whose pipeline requires the audit stream.
 async fn with_pods(purpose: &str) -> World {
     with_pods_of(purpose, "").await
 }
@@ -131,7 +131,7 @@ async fn with_pods_of(purpose: &str, template: &str) -> World {
     world
 }
 
-/// What was made for a run goes with it.
+/// Waits until the Job, pods and Secret of every replay run are deleted.
 pub(crate) async fn until_nothing_is_left(world: &World) {
     let jobs: Api<Job> = Api::namespaced(world.client.clone(), &world.namespace);
     let pods: Api<Pod> = Api::namespaced(world.client.clone(), &world.namespace);
@@ -174,11 +174,11 @@ async fn worker_in_a_pod_edits_and_a_replay_of_the_parking_lot_leaves_the_origin
     world.leave().await;
 }
 
-/// At two a second they take longer than anything that happens to their worker.
+/// At two messages a second, the replay outlasts the disruption of its worker.
 const LETTERS: u64 = 200;
 
 #[tokio::test]
-async fn a_worker_in_a_pod_whose_node_is_drained_is_followed_by_one_that_goes_on() {
+async fn replay_continues_in_a_new_pod_after_a_node_drain() {
     let label = format!("drained-{}", std::process::id());
     set_node_label(&label, true);
     let mut world = with_pods_of("rj-pod", &format!("spec: {{nodeSelector: {{{label}: open}}}}")).await;
@@ -190,7 +190,7 @@ async fn a_worker_in_a_pod_whose_node_is_drained_is_followed_by_one_that_goes_on
     let first = running_pod(&world, None).await;
     check_pod(&first);
     world.until_replay("r", "has moved something", |replay| moved(replay) >= 8).await;
-    // As `kubectl drain` does it: nothing new comes to the node, and what is there has to go.
+    // Imitates `kubectl drain`: the node accepts no new worker pod, and the running pod is evicted.
     set_node_label(&label, false);
     let pods: Api<Pod> = Api::namespaced(world.client.clone(), &world.namespace);
     pods.evict(&first.name_any(), &EvictParams::default()).await.unwrap();
@@ -204,7 +204,7 @@ async fn a_worker_in_a_pod_whose_node_is_drained_is_followed_by_one_that_goes_on
         if seen.len() == 1 && seen.iter().all(waits) { Ok(()) } else { Err(format!("{seen:?}")) }
     })
     .await;
-    // Meanwhile nothing is held, and nothing is lost.
+    // Meanwhile no message is held or lost.
     let held = world
         .until_replay("r", "says why its worker doesn't start", |replay| {
             text_of(replay, "Succeeded").contains("the worker can't start: 0/1 nodes are available")
@@ -226,13 +226,13 @@ async fn a_worker_in_a_pod_whose_node_is_drained_is_followed_by_one_that_goes_on
     );
     world.until_messages(&[(DLQ, 0), (SOURCE, LETTERS)]).await;
     assert_eq!(world.emptied(SOURCE).await, letters);
-    // Both workers wrote into the trail, each message once.
+    // The two workers together wrote one audit record for each message.
     let (success, records, errors) = records(&world, "r");
     let mut recorded: Vec<_> = records.iter().map(|record| record["messageId"].as_str().unwrap()).collect();
     recorded.sort_unstable();
     assert!(success && recorded == letters, "{errors} {recorded:?}");
     until_nothing_is_left(&world).await;
-    // Whatever restarts, it does not.
+    // An operator restart does not restart a completed replay.
     world.stop().await;
     world.start();
     world.looked_at(2).await;
@@ -257,7 +257,7 @@ async fn a_worker_in_a_pod_waits_for_credentials_that_arrive_late() {
     world.leave().await;
 }
 
-/// As the kubelet does before it kills a pod on a node that is short of memory.
+/// Sets DisruptionTarget, as the kubelet does before it kills a pod under memory pressure.
 async fn mark_as_evicted(world: &World) {
     let pods: Api<Pod> = Api::namespaced(world.client.clone(), &world.namespace);
     let condition = json!({"type": "DisruptionTarget", "status": "True", "reason": "TerminationByKubelet"});
@@ -289,7 +289,7 @@ async fn killed_twice(world: World, by_eviction: bool) -> World {
 }
 
 #[tokio::test]
-async fn a_replay_that_is_cancelled_after_two_evictions_counts_what_stayed() {
+async fn replay_cancelled_after_two_evictions_counts_the_remaining_messages() {
     let world = killed_twice(with_pods("rj-killcancel").await, true).await;
     world.edit_replay("r", json!({"cancel": true})).await;
     let summary = world.until_phase("r", "Cancelled").await.status.unwrap().summary.unwrap();
@@ -299,7 +299,7 @@ async fn a_replay_that_is_cancelled_after_two_evictions_counts_what_stayed() {
 
 /// The sidecar is an ordinary container, as Istio injects it before 1.27.
 #[tokio::test]
-async fn a_worker_that_dies_beside_a_sidecar_is_replaced_and_can_be_cancelled() {
+async fn killed_worker_with_a_sidecar_is_replaced_and_can_be_cancelled() {
     let template = "spec: {containers: [{name: proxy, image: 'localhost/pause:dev'}]}";
     let world = killed_twice(with_pods_of("rj-sidecar", template).await, false).await;
     world.edit_replay("r", json!({"cancel": true})).await;
@@ -318,9 +318,9 @@ async fn a_replay_whose_worker_is_killed_twice_pauses_until_it_is_edited() {
     world.leave().await;
 }
 
-/// As with `redrive controller` on a laptop: the account is in the manifests, which nobody has applied.
+/// This happens with `redrive controller` on a laptop, if the manifests with the service account were not applied.
 #[tokio::test]
-async fn a_worker_without_its_account_says_so() {
+async fn missing_worker_service_account_is_reported() {
     let mut world = World::for_replays("rj-account").await;
     world.settings.replays.worker_mode = WorkerMode::Job;
     world.start();
@@ -336,9 +336,9 @@ async fn a_worker_without_its_account_says_so() {
     world.leave().await;
 }
 
-/// With credentials that nothing in the pipeline's namespace holds.
+/// The credentials exist only in the cluster's namespace, not in the pipeline's.
 #[tokio::test]
-async fn a_worker_in_a_pod_comes_as_the_user_of_a_cluster() {
+async fn worker_in_a_pod_uses_the_clusters_credentials() {
     make_image();
     let mut world = World::for_replays("rj-cluster").await;
     make_account(&world).await;

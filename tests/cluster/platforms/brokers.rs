@@ -62,7 +62,7 @@ async fn a_retry_queue_that_a_foreign_limit_has_filled_loses_no_message() {
 }
 
 #[tokio::test]
-async fn a_slow_broker_is_polled_less_often_and_status_and_metric_say_so() {
+async fn slow_broker_is_polled_less_often_which_status_and_metric_report() {
     let mut world = World::new("budget").await;
     world.settings.broker_time_percent = 20;
     world.start();

@@ -1,4 +1,4 @@
-//! Other ways to the API server: a SOCKS5 proxy, an OIDC provider, and a connection that dies within a response.
+//! Other ways to reach the API server: a SOCKS5 proxy, an OIDC provider, and a connection that fails during a response.
 
 use std::sync::{Arc, OnceLock};
 
@@ -81,7 +81,7 @@ async fn an_expired_oidc_token_is_refreshed() {
 }
 
 #[tokio::test]
-async fn a_response_that_stops_in_the_middle_ends_the_call() {
+async fn incomplete_api_server_response_times_out() {
     let world = World::new("half").await;
     let server = Fake::http(|_, _| Answer::Half(json!({"kind": "DlqReplay", "metadata": {}}).to_string()));
     let cluster = json!({"server": format!("http://{}", server.address)});

@@ -14,10 +14,10 @@ fn decode(request: &Request) -> Action {
     Action::Rewrite(request.path.replace("%2F", "/").replace("//", "/"))
 }
 
-/// With the slash lost, the lists of `/` are those of all vhosts, and `/NAME` is the vhost `NAME`.
+/// Without the slash, a request for `/` lists all vhosts, and one for `/NAME` addresses the vhost `NAME`.
 #[rstest]
 #[tokio::test]
-async fn a_command_does_not_take_another_vhost_for_its_own(#[values("43", "40")] version: &str) {
+async fn apply_detects_a_decoding_proxy_and_writes_nothing(#[values("43", "40")] version: &str) {
     let world = World::on(version, "slash").await;
     let secret = world.secret();
     let password = [("REDRIVE_BROKER_PASSWORD", secret["password"].as_str())];

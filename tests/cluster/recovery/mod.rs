@@ -55,7 +55,7 @@ impl World {
 
 #[rstest]
 #[tokio::test]
-async fn an_outage_ends_without_a_person_although_the_operator_is_killed_in_each_state(
+async fn outage_is_recovered_automatically_despite_an_operator_kill_in_each_state(
     #[values("43", "40")] version: &str,
 ) {
     let world = World::for_replays_on(version, "rc-drill").await;
@@ -132,7 +132,7 @@ async fn default_rule_recovers_a_polling_consumer_and_repeats_failed_tests_witho
 }
 
 #[tokio::test]
-async fn a_user_overrules_recovery_and_no_message_is_lost() {
+async fn edits_and_manual_replays_override_recovery_without_losing_messages() {
     let world = World::for_replays("rc-user").await;
     let start = || Process::start(&world, &std::env::var("KUBECONFIG").unwrap());
     let mut operator = start();
@@ -197,7 +197,7 @@ async fn poison_moves_to_quarantine_without_approval_budget_or_records() {
     world.leave().await;
 }
 
-/// An application's work queue and classic DLQ with so many messages.
+/// An External pipeline on an application's work queue and classic DLQ, with `messages` dead letters.
 async fn external(world: &World, messages: usize, policy: Value) {
     let route = json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": DLQ});
     world.broker.put(&["queues", &world.vhost, DLQ], json!({"durable": true})).await;
@@ -213,7 +213,7 @@ async fn external(world: &World, messages: usize, policy: Value) {
 }
 
 #[tokio::test]
-async fn an_external_queue_is_recovered_and_then_left_alone() {
+async fn recovery_replays_an_external_dlq_once_and_then_idles() {
     let mut world = World::for_replays("rc-external").await;
     world.start();
     external(&world, 60, Value::Null).await;
@@ -256,7 +256,7 @@ async fn nothing_moves_without_approval_if_the_rule_is_unprotected_or_the_replay
 }
 
 #[tokio::test]
-async fn the_breaker_can_only_report_and_can_be_forced_open() {
+async fn breaker_in_report_mode_only_reports_and_force_open_pauses_retries() {
     let mut world = World::for_replays("rc-modes").await;
     world.start();
     let mode = |mode: &str| json!({"recovery": {"circuitBreaker": {"mode": mode}}});

@@ -92,7 +92,7 @@ impl Service {
         .await
     }
 
-    /// Waits until so many new messages have failed, and returns how often the first of them has by then.
+    /// Waits until `messages` new messages have failed. Returns how often the first of them has failed by then.
     pub(super) async fn attempts_of_next(&self, messages: usize) -> usize {
         let first = self.state.lock().unwrap().published;
         let attempts = |number: usize| {

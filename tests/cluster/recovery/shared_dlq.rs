@@ -7,7 +7,7 @@ use crate::support::amqp::{Wire, numbered};
 use crate::support::replays::{DLQ, moved};
 use crate::support::world::World;
 
-/// A pipeline on an application's work queue, with so many messages in the shared DLQ.
+/// A pipeline on an application's work queue, with `messages` dead letters in the shared DLQ.
 async fn add_pipeline(world: &World, wire: &Wire, name: &str, messages: usize) {
     let queue = format!("{name}.queue");
     let route = json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": DLQ});

@@ -10,7 +10,7 @@ use crate::support::replays::{DLQ, SOURCE};
 pub(super) const ERRORS: [&str; 2] = ["LoadTest", "PaymentTimeout"];
 /// The consumer accepts every replayed message of this tenant. Recovery selects no other tenant.
 pub(super) const HEALTHY_TENANT: &str = "acme";
-/// The limit of the selectors by age. Messages pass it between a plan and its run.
+/// The age threshold of the selectors. Messages cross it between a plan and its run.
 pub(super) const AGE_SECONDS: i64 = 6;
 /// Every run applies these to a replay with `adaptivePace`.
 pub(super) const INTERRUPTIONS: [Disturbance; 2] = [Disturbance::Kill, Disturbance::Pause];

@@ -1,4 +1,4 @@
-//! The expected place of every message, and what each replay may move and has moved. It uses neither Redrive's
+//! The expected queue of every message, and what each replay may move and has moved. The ledger uses neither Redrive's
 //! selection nor its fingerprints. All lists are multisets, because messages can be identical.
 
 use std::collections::BTreeMap;
@@ -212,7 +212,7 @@ impl Account {
         if is_cancelled { Ok(()) } else { self.check_result(summary, now) }
     }
 
-    /// Moved messages that the worker after a kill may take for an identical message in the queue.
+    /// The number of moved messages that a worker after a kill may confuse with an identical message in the queue.
     fn interchangeable(&self, now: &Contents) -> i64 {
         if self.was_killed { count(&intersection(&self.moved, now.of(self.operation.queue()))) } else { 0 }
     }

@@ -63,7 +63,7 @@ impl fmt::Debug for Letter {
     }
 }
 
-/// Where the messages are.
+/// The messages in the DLQ, in the parking lot and at the consumer.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Contents {
     pub(super) dead_letters: Vec<Letter>,

@@ -120,7 +120,7 @@ impl<'a> Scenario<'a> {
         let step = self.choices.pick_unused(&WEIGHTS.map(|(step, weight)| vec![step; weight]).concat());
         let step = match step {
             Step::Continue | Step::CancelWaiting if self.waiting.is_empty() => Step::Plan,
-            // Its next turn can be dozens of steps away.
+            // The next `CancelWaiting` could otherwise be dozens of steps away.
             Step::Continue if self.missing.iter().eq(["CancelWaiting"]) => Step::CancelWaiting,
             step => step,
         };
@@ -246,7 +246,7 @@ impl<'a> Scenario<'a> {
         if let Some(limit) = account.limit {
             select["limit"] = json!(limit);
         }
-        // Slow enough for a disturbance to meet a running worker.
+        // The rate is low enough that a disturbance hits a running worker.
         let rate = (self.ledger.contents.of(account.operation.queue()).len() / 4).clamp(4, 100);
         let mut spec = json!({
             "select": select,
@@ -349,7 +349,7 @@ impl<'a> Scenario<'a> {
             let chosen =
                 required.get(index).copied().unwrap_or_else(|| self.choices.pick_unused(Disturbance::ALL));
             let disturbance = match chosen {
-                // A paused discard keeps its turn, and any other replay would cancel an automatic replay.
+                // A paused discard blocks later replays, and any other replay would cancel a paused automatic replay.
                 Disturbance::Pause if is_discard || object.is_automatic() => Disturbance::Kill,
                 disturbance => disturbance,
             };

@@ -1,4 +1,4 @@
-//! Messages of a world's vhost as an application sees them.
+//! An AMQP client that publishes and consumes in a test's vhost.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use tokio::time::timeout;
 use super::eventually;
 use super::world::World;
 
-/// Messages that are sent before the first confirm is waited for.
+/// The number of messages that are published before their confirms are awaited.
 const AT_ONCE: usize = 1_000;
 
 /// A connection to a vhost.
@@ -32,14 +32,14 @@ pub(crate) struct Wire {
     channel: Channel,
 }
 
-/// A consumer that rejects whatever it gets, until it is stopped or the test ends.
+/// A consumer that rejects every message until it is stopped or the test ends.
 pub(crate) struct Failing {
     rejected: Arc<AtomicUsize>,
     connection: Connection,
 }
 
 impl Failing {
-    /// Messages that it has rejected.
+    /// The number of messages rejected so far.
     pub(crate) fn rejected(&self) -> usize {
         self.rejected.load(Ordering::SeqCst)
     }
@@ -64,7 +64,7 @@ impl Wire {
         self.connection.close(200, "done".into()).await.unwrap();
     }
 
-    /// Publishes messages, all of which must find a queue.
+    /// Publishes messages and asserts that each is routed and confirmed.
     pub(crate) async fn publish(&self, exchange: &str, key: &str, messages: Vec<BasicProperties>) {
         self.publish_with_body(exchange, key, messages, &[b'x'; 1_024]).await;
     }
@@ -87,7 +87,7 @@ impl Wire {
         }
     }
 
-    /// Binds what is bound already so many times more, as applications do when they start.
+    /// Redeclares an existing binding `times` times, as applications do when they start.
     pub(crate) async fn bind_again(&self, exchange: &str, queue: &str, key: &str, times: usize) {
         for _ in 0..times {
             let options = QueueBindOptions::default();
@@ -102,13 +102,13 @@ impl Wire {
         }
     }
 
-    /// Messages that are ready at this moment.
+    /// The current number of ready messages.
     pub(crate) async fn ready(&self, queue: &str) -> usize {
         let count = amqp::ready_count(&self.connection, &self.endpoint, &self.vhost, queue).await;
         usize::try_from(count.unwrap().unwrap()).unwrap()
     }
 
-    /// Takes away what is ready.
+    /// Consumes and returns all ready messages.
     pub(crate) async fn drain(&self, queue: &str) -> Vec<Delivery> {
         let count = self.ready(queue).await;
         let channel = self.connection.create_channel().await.unwrap();
@@ -121,7 +121,7 @@ impl Wire {
         taken.into_iter().map(|delivery| delivery.unwrap()).collect()
     }
 
-    /// Takes messages of some queues, into which more may still come, until so many different ones were there.
+    /// Consumes from the queues until `messages` distinct message ids have arrived.
     pub(crate) async fn collect(&self, queues: &[&str], messages: usize) {
         let channel = self.connection.create_channel().await.unwrap();
         let mut deliveries = SelectAll::new();
@@ -142,7 +142,7 @@ impl Wire {
         .await;
     }
 
-    /// Takes away what is ready, and counts it by the messages' numbers.
+    /// Consumes all ready messages and groups the copies by message id.
     pub(crate) async fn copies(&self, queue: &str) -> Copies {
         let mut copies: BTreeMap<String, Vec<Option<String>>> = BTreeMap::new();
         for delivery in self.drain(queue).await {
@@ -151,12 +151,12 @@ impl Wire {
         Copies(copies)
     }
 
-    /// Consumes over a connection of its own, and handles whatever it gets, until that is closed.
+    /// Starts an auto-ack consumer on a new connection. It runs until that connection is closed.
     pub(crate) async fn succeed(&self, queue: &str) -> Connection {
         self.consume(queue, true).await
     }
 
-    /// The same, but leaves all messages unacknowledged.
+    /// Like [`Self::succeed`], but leaves all messages unacknowledged.
     pub(crate) async fn keep(&self, queue: &str) -> Connection {
         self.consume(queue, false).await
     }
@@ -174,18 +174,18 @@ impl Wire {
         connection
     }
 
-    /// A consumer that leaves it to the test to settle its messages.
+    /// Starts a consumer whose messages the test must acknowledge or reject.
     pub(crate) async fn deliveries(&self, queue: &str) -> lapin::Consumer {
         let options = BasicConsumeOptions::default();
         self.channel.basic_consume(queue.into(), "".into(), options, FieldTable::default()).await.unwrap()
     }
 
-    /// Polls with `basic.get`, and leaves it to the test to settle the message.
+    /// Polls with `basic.get`. The test must acknowledge or reject the message.
     pub(crate) async fn poll(&self, queue: &str) -> lapin::Result<Option<Delivery>> {
         Ok(self.channel.basic_get(queue.into(), Default::default()).await?.map(|message| message.delivery))
     }
 
-    /// Consumes over a connection of its own, and fails.
+    /// Starts a consumer on a new connection that rejects every message without requeueing.
     pub(crate) async fn fail(&self, queue: &str) -> Failing {
         let connection = connect(&self.endpoint, &self.vhost).await;
         let channel = connection.create_channel().await.unwrap();
@@ -208,26 +208,26 @@ impl Wire {
     }
 }
 
-/// The replay ids of all copies of each message, by its number.
+/// The replay ids of all copies of each message, by message id.
 pub(crate) struct Copies(BTreeMap<String, Vec<Option<String>>>);
 
 impl Copies {
-    /// The messages that are there.
+    /// The distinct message ids.
     pub(crate) fn ids(&self) -> BTreeSet<String> {
         self.0.keys().cloned().collect()
     }
 
-    /// Those of so many that are not.
+    /// The ids in `0..messages` that are missing.
     pub(crate) fn lost(&self, messages: usize) -> Vec<usize> {
         (0..messages).filter(|number| !self.0.contains_key(&number.to_string())).collect()
     }
 
-    /// Copies that are too many.
+    /// The number of duplicates.
     pub(crate) fn doubled(&self) -> usize {
         self.0.values().map(|copies| copies.len() - 1).sum()
     }
 
-    /// Each has a replay id, and all copies of a message have the same.
+    /// Asserts that all copies of a message have the same replay id, and that none lacks it.
     pub(crate) fn assert_alike(&self) {
         for (message, copies) in &self.0 {
             let alike = copies.iter().all(|id| id.is_some() && *id == copies[0]);
@@ -236,7 +236,7 @@ impl Copies {
     }
 }
 
-/// Where a world's broker is, for its administrator.
+/// The endpoint of the world's broker, with the administrator's credentials.
 pub(crate) fn endpoint(world: &World) -> Endpoint {
     let broker = &world.broker;
     let uri = format!("http://{}", broker.address);
@@ -262,7 +262,7 @@ pub(crate) fn numbered(numbers: std::ops::Range<usize>) -> Vec<BasicProperties> 
     numbers.map(one).collect()
 }
 
-/// The same, of dead letters that are newer than every replay.
+/// Like [`numbered`], with an `x-death` time later than the start of any replay.
 pub(crate) fn died_later(numbers: std::ops::Range<usize>) -> Vec<BasicProperties> {
     let (mut death, mut headers) = (FieldTable::default(), FieldTable::default());
     death.insert("time".into(), AMQPValue::Timestamp(u32::MAX.into()));
@@ -270,12 +270,11 @@ pub(crate) fn died_later(numbers: std::ops::Range<usize>) -> Vec<BasicProperties
     numbered(numbers).into_iter().map(|properties| properties.with_headers(headers.clone())).collect()
 }
 
-/// The id of a message.
 pub(crate) fn id(delivery: &Delivery) -> String {
     delivery.properties.message_id().as_ref().map(ToString::to_string).unwrap_or_default()
 }
 
-/// A header's text.
+/// A header's value as a string.
 pub(crate) fn header(delivery: &Delivery, name: &str) -> Option<String> {
     match delivery.properties.headers().as_ref()?.inner().get(name)? {
         AMQPValue::LongString(text) => Some(text.to_string()),

@@ -15,7 +15,7 @@ use super::eventually;
 use super::replays::{DLQ, SOURCE};
 use super::world::World;
 
-/// It rejects whatever it gets until it is repaired, and takes everything from then on.
+/// A consumer that rejects every message until it is repaired, and then acknowledges every message.
 pub(crate) struct Application {
     is_repaired: Arc<AtomicBool>,
     taken: Arc<Mutex<Vec<String>>>,
@@ -23,7 +23,7 @@ pub(crate) struct Application {
 }
 
 impl Application {
-    /// Consumes from now on, broken.
+    /// Starts the consumer in its broken state.
     pub(crate) async fn start(world: &World) -> Self {
         let broker = &world.broker;
         let address = broker.amqp.strip_prefix("amqp://").unwrap();
@@ -38,7 +38,7 @@ impl Application {
         let taken: Arc<Mutex<Vec<String>>> = Arc::default();
         let (works, record) = (Arc::clone(&is_repaired), Arc::clone(&taken));
         let task = tokio::spawn(async move {
-            // It lives as long as its consumer.
+            // The connection must live as long as its consumer.
             let _connection = connection;
             while let Some(Ok(delivery)) = deliveries.next().await {
                 let id = delivery.properties.message_id().as_ref().map(ToString::to_string);
@@ -53,13 +53,12 @@ impl Application {
         Self { is_repaired, taken, task }
     }
 
-    /// The fix is deployed.
+    /// Simulates the deployment of a fix.
     pub(crate) fn repair(&self) {
         self.is_repaired.store(true, Ordering::Relaxed);
     }
 
-    /// Waits until it has taken so many messages, and says which, sorted; one that came twice
-    /// stands there twice.
+    /// Waits for at least `messages` deliveries after the repair. Returns their ids, sorted, including duplicates.
     pub(crate) async fn took(&self, messages: usize) -> Vec<String> {
         eventually(&format!("{messages} messages are taken"), async || {
             let mut taken = self.taken.lock().unwrap().clone();
@@ -82,7 +81,7 @@ impl World {
         self.send("orders.exchange", "orders.created", id, properties).await;
     }
 
-    /// Puts a message with this id straight into the dead-letter queue.
+    /// Publishes a message with this id directly to the dead-letter queue.
     pub(crate) async fn bury(&self, id: &str, properties: Value) {
         self.send("amq.default", DLQ, id, properties).await;
     }
@@ -97,8 +96,8 @@ impl World {
         assert_eq!(answer["routed"], true, "{id}");
     }
 
-    /// Takes all that lies in a queue, and says which messages: sorted, as a quorum queue's order
-    /// after a read of this kind is nobody's promise.
+    /// Empties a queue and returns the message ids. They are sorted because a quorum queue guarantees no order after
+    /// this kind of read.
     pub(crate) async fn emptied(&self, queue: &str) -> Vec<String> {
         let get = json!({"count": 10_000, "ackmode": "ack_requeue_false", "encoding": "auto"});
         let found = self.broker.post(&["queues", &self.vhost, queue, "get"], get).await;
@@ -109,7 +108,7 @@ impl World {
     }
 }
 
-/// `PREFIX-01` to so many.
+/// The ids from `PREFIX-01` up to `count`.
 pub(crate) fn ids(prefix: &str, count: usize) -> BTreeSet<String> {
     (1..=count).map(|number| format!("{prefix}-{number:02}")).collect()
 }

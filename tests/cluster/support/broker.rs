@@ -1,4 +1,4 @@
-//! A broker as an administrator sees it, past the proxy: what people do by hand.
+//! Administrator access to a broker for manual changes. It does not go through the test's proxy.
 
 use std::collections::BTreeMap;
 
@@ -41,12 +41,12 @@ impl Broker {
         }
     }
 
-    /// The same broker as somebody else.
+    /// The same broker with another user's credentials.
     pub(crate) fn as_user(&self, user: &str, password: &str) -> Self {
         Self { user: user.to_owned(), password: password.to_owned(), ..self.clone() }
     }
 
-    /// One call; names are encoded, the answer is null where there is none.
+    /// Sends one request with percent-encoded path segments. An empty response body is returned as null.
     pub(crate) async fn call(&self, method: Method, path: &[&str], body: Value) -> (StatusCode, Value) {
         self.call_with(method, path, "?disable_stats=true", body).await
     }
@@ -92,7 +92,7 @@ impl Broker {
         assert!(status.is_success(), "DELETE {path:?}: {status} {answer}");
     }
 
-    /// Makes a vhost that the administrator may use.
+    /// Creates a vhost and grants the administrator all permissions in it.
     pub(crate) async fn create_vhost(&self, vhost: &str) {
         self.put(&["vhosts", vhost], json!({})).await;
         self.grant(vhost, &self.user, ".*").await;
@@ -126,7 +126,7 @@ impl Broker {
         self.call(Method::GET, &[kind, vhost, name], Value::Null).await.0.is_success()
     }
 
-    /// Everything in a vhost that a pipeline may have made, as text, in a fixed order; counts left out.
+    /// The queues, exchanges, bindings and policies of a vhost as sorted lines, without message counts.
     pub(crate) async fn contents(&self, vhost: &str) -> Vec<String> {
         let mut lines = Vec::new();
         for queue in self.get(&["queues", vhost]).await.as_array().unwrap() {
@@ -170,13 +170,13 @@ impl Broker {
         texts
     }
 
-    /// Binds by hand.
+    /// Adds a binding. `kind` is `q` for a queue or `e` for an exchange.
     pub(crate) async fn bind(&self, vhost: &str, exchange: &str, kind: &str, to: &str, key: &str) {
         let body = json!({"routing_key": key, "arguments": {}});
         self.post(&["bindings", vhost, "e", exchange, kind, to], body).await;
     }
 
-    /// Removes all bindings between two ends by hand.
+    /// Deletes all bindings from an exchange to one destination.
     pub(crate) async fn unbind(&self, vhost: &str, exchange: &str, kind: &str, to: &str) {
         for row in self.get(&["bindings", vhost, "e", exchange, kind, to]).await.as_array().unwrap() {
             let key = row["properties_key"].as_str().unwrap();
@@ -184,7 +184,7 @@ impl Broker {
         }
     }
 
-    /// Puts messages straight into a queue.
+    /// Publishes messages directly to a queue.
     pub(crate) async fn fill(&self, vhost: &str, queue: &str, messages: usize) {
         for number in 0..messages {
             let body = json!({
@@ -196,10 +196,10 @@ impl Broker {
         }
     }
 
-    /// Waits until the policy whose name ends so applies to a queue, and returns what it sets there.
+    /// Waits until a policy whose name ends with `name` applies to a queue. Returns the effective definition.
     pub(crate) async fn effective_policy(&self, vhost: &str, queue: &str, name: &str) -> Value {
         eventually(&format!("{queue} has the policy {name}"), async || {
-            // Without statistics 4.0 leaves the policy out.
+            // RabbitMQ 4.0 omits the policy if statistics are disabled.
             let (_, found) = self.call_with(Method::GET, &["queues", vhost, queue], "", Value::Null).await;
             let applies = found["policy"].as_str().is_some_and(|policy| policy.ends_with(name));
             if applies { Ok(found["effective_policy_definition"].clone()) } else { Err(found.to_string()) }
@@ -207,12 +207,11 @@ impl Broker {
         .await
     }
 
-    /// A queue with its counts, which the broker brings up to date every few seconds.
+    /// A queue with its message counts, which the broker updates every few seconds.
     pub(crate) async fn totals(&self, vhost: &str, queue: &str) -> Value {
         self.call_with(Method::GET, &["queues", vhost, queue], "", Value::Null).await.1
     }
 
-    /// Takes all messages out of a queue.
     pub(crate) async fn purge(&self, vhost: &str, queue: &str) {
         self.delete(&["queues", vhost, queue, "contents"]).await;
     }

@@ -3,10 +3,10 @@
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 
-/// A process that is killed with the test.
+/// A child process that is killed on drop.
 pub(crate) struct Started {
     pub(crate) child: Child,
-    /// The last word of its first line.
+    /// The last word of the first line on its standard output.
     pub(crate) word: String,
 }
 

@@ -1,5 +1,5 @@
-//! RabbitmqClusters as the cluster operator leaves them. That operator does not run here: what it
-//! writes is written by the tests, and the nodes are the development cluster's brokers.
+//! RabbitmqCluster fixtures. The cluster operator does not run here: the tests write its objects, and the development
+//! cluster's brokers serve as the nodes.
 
 use k8s_openapi::api::core::v1::{Namespace, Secret};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
@@ -22,13 +22,13 @@ fn resource() -> ApiResource {
     ApiResource::from_gvk_with_plural(&kind, "rabbitmqclusters")
 }
 
-/// The cluster operator's own definition.
+/// The cluster operator's RabbitmqCluster CRD.
 pub(crate) fn definition() -> CustomResourceDefinition {
     let path = format!("{}/rabbitmq.com_rabbitmqclusters.yaml", variable("REDRIVE_DEFINITIONS"));
     serde_yaml::from_str(&std::fs::read_to_string(path).unwrap()).unwrap()
 }
 
-/// Installs it, and waits until the API server works by it.
+/// Installs the CRD and waits until the API server serves it.
 pub(crate) async fn install_definition(client: &Client) {
     apply_definition(client, &definition()).await;
     let clusters = Api::<DynamicObject>::all_with(client.clone(), &resource());
@@ -38,14 +38,14 @@ pub(crate) async fn install_definition(client: &Client) {
     .await;
 }
 
-/// A namespace with RabbitmqClusters, and whoever owns them.
+/// The owner of a namespace with RabbitmqClusters.
 pub(crate) struct Owner {
     client: Client,
     pub(crate) namespace: String,
 }
 
 impl World {
-    /// An owner in a namespace of its own, once for each test.
+    /// An owner in a new namespace. Call it at most once for each world.
     pub(crate) async fn owner(&self) -> Owner {
         let namespace = format!("{}-mq", self.namespace);
         let object = serde_json::from_value(json!({"metadata": {"name": namespace}})).unwrap();
@@ -64,12 +64,12 @@ impl World {
         Owner { client: self.client.clone(), namespace: namespace.to_owned() }
     }
 
-    /// Annotations that lead to this world's broker, by its proxy.
+    /// Annotations that point to this world's broker, through its proxy.
     pub(crate) fn addresses(&self) -> Value {
         addresses(&self.proxy.address, &self.broker)
     }
 
-    /// A pipeline on a cluster.
+    /// The manifest of a pipeline with a `clusterRef`.
     pub(crate) fn on_cluster(&self, owner: &Owner, name: &str, spec: Value) -> Value {
         let mut manifest = self.manifest(name, spec);
         manifest["spec"]["broker"] = json!({"clusterRef": {"name": CLUSTER, "namespace": owner.namespace}});
@@ -77,7 +77,7 @@ impl World {
     }
 }
 
-/// Annotations that lead to a broker, by an address of its management API.
+/// Annotations that point to a broker. `management` is the address of its management API.
 pub(crate) fn addresses(management: &str, broker: &Broker) -> Value {
     json!({
         "rabbitmq.com/operator-connection-uri": format!("http://{management}"),
@@ -94,13 +94,13 @@ impl Owner {
         Api::namespaced(self.client.clone(), &self.namespace)
     }
 
-    /// Makes a cluster with the user of a broker, as its operator leaves it.
+    /// Creates a RabbitmqCluster and its default-user Secret, as the cluster operator would.
     pub(crate) async fn create(&self, name: &str, broker: &Broker, annotations: Value) -> DynamicObject {
         self.write_user(&format!("{name}-default-user"), &broker.user, &broker.password).await;
         self.create_with(name, annotations, json!({}), json!({})).await
     }
 
-    /// Makes a cluster with more of a specification and a status merged in.
+    /// Creates a RabbitmqCluster with `spec` and `status` merged into the defaults.
     pub(crate) async fn create_with(
         &self,
         name: &str,
@@ -171,7 +171,7 @@ impl Owner {
         self.clusters().delete(name, &DeleteParams::default()).await.unwrap();
     }
 
-    /// Deletes a cluster that may be gone with its namespace.
+    /// Ignores errors: the cluster may have been deleted with its namespace.
     pub(crate) async fn delete_if_there(&self, name: &str) {
         let _ = self.clusters().delete(name, &DeleteParams::default()).await;
     }

@@ -1,5 +1,5 @@
-//! What operators of this process log: to the terminal for whoever looks for something, or all of it to
-//! a file in which nothing secret may be found afterwards.
+//! Logging for operators under test: to the terminal for debugging, or in full to a file that is checked for secrets
+//! afterwards.
 
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead, BufReader};
@@ -12,10 +12,10 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer as _, Registry, fmt};
 
-/// As much as an operator can be made to log, but for what it keeps away at every level.
+/// The most verbose filter. `is_loggable` still applies at every level.
 const ALL: &str = "debug,redrive=trace,hyper=info,h2=info,rustls=info";
 
-/// Where operators that are processes of their own log to: the same file.
+/// The log destination of operator subprocesses: the file that in-process operators also use.
 pub(crate) fn of_processes() -> Stdio {
     let path = std::env::var_os("REDRIVE_TEST_LOG_FILE");
     path.map_or_else(Stdio::null, |path| {
@@ -35,8 +35,7 @@ pub(super) fn begin() {
     }
 }
 
-/// The lines of the API server's audit log. The server renames a full log and begins another, so the last
-/// full one is read as well.
+/// The lines of the API server's audit log, including the last rotated file.
 pub(crate) fn audit_log() -> impl Iterator<Item = String> {
     let current = PathBuf::from(super::variable("REDRIVE_AUDIT_LOG"));
     let files = std::fs::read_dir(current.parent().unwrap()).unwrap().map(|entry| entry.unwrap().path());

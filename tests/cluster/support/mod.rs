@@ -1,4 +1,4 @@
-//! What every test stands on.
+//! Fixtures and helpers that all cluster tests share.
 
 pub(crate) mod amqp;
 pub(crate) mod application;
@@ -56,15 +56,15 @@ pub(crate) fn variable(name: &str) -> String {
     })
 }
 
-/// A number below this one that nobody foresees.
+/// A random number in `0..end`.
 pub(crate) fn below(end: usize) -> usize {
-    // Each RandomState has keys of its own, which is all the chance that this needs.
+    // Each RandomState has its own keys, which is random enough here.
     let draw = RandomState::new().hash_one(0) % u64::try_from(end).unwrap();
     usize::try_from(draw).unwrap()
 }
 
-/// Waits until a count stays as it is for a while. Looked at in steps, so that a pause of the whole
-/// process is not taken for rest: whatever was due meanwhile comes between two steps.
+/// Waits until a count stops changing. It counts polls instead of elapsed time, so that a stall of the whole process is
+/// not mistaken for idleness.
 pub(crate) async fn at_rest(what: &str, count: impl Fn() -> usize) {
     const STEPS: usize = 25;
     let started = Instant::now();
@@ -78,7 +78,7 @@ pub(crate) async fn at_rest(what: &str, count: impl Fn() -> usize) {
     }
 }
 
-/// Looks for a while and fails as soon as something is not as it must stay.
+/// Polls for the given duration and panics on the first error.
 pub(crate) async fn steadily<F>(what: &str, during: Duration, mut look: impl FnMut() -> F)
 where
     F: Future<Output = Result<(), String>>,

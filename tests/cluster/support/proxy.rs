@@ -1,5 +1,5 @@
-//! A reverse proxy before a management API, and before an API server where a test wants it: it
-//! records every request, and answers or fails as a test tells it to.
+//! A reverse proxy for a management API and, optionally, an API server. It records every request and injects the
+//! responses and failures that a test selects.
 
 use std::cell::Cell;
 use std::sync::{Arc, Mutex};
@@ -15,20 +15,20 @@ use tokio::task::AbortHandle;
 
 use super::{at_rest, interrupt};
 
-/// A request as it came.
+/// A recorded request.
 #[derive(Clone, Debug)]
 pub(crate) struct Request {
     pub(crate) method: Method,
     /// Percent-encoded, with the query.
     pub(crate) path: String,
-    /// Whether it is for the API server, and not for the broker.
+    /// True for the API server, false for the broker.
     pub(crate) to_kubernetes: bool,
     pub(crate) body: String,
-    /// When it came.
+    /// The time of arrival.
     pub(crate) at: Instant,
-    /// How many writes came before this one, whomever they were for.
+    /// The number of earlier writes, to the broker and the API server together.
     pub(crate) writes_before: usize,
-    /// The status of the answer, once there is one.
+    /// The HTTP status, once there is a response.
     pub(crate) answer: Option<u16>,
 }
 
@@ -44,30 +44,30 @@ impl Request {
     }
 }
 
-/// What happens to a request.
+/// How the proxy handles a request.
 #[derive(Clone, Debug)]
 pub(crate) enum Action {
-    /// It is answered.
+    /// Forwards the request.
     Pass,
-    /// It is passed on with this path.
+    /// Forwards the request with this path.
     Rewrite(String),
-    /// It is answered, later.
+    /// Forwards the request after this delay.
     Delay(Duration),
-    /// Nobody ever answers.
+    /// Never responds.
     Silence,
-    /// The connection breaks before anybody has seen the request.
+    /// Closes the connection without forwarding the request.
     Cut,
-    /// What is asked is done, and the connection breaks before the answer.
+    /// Forwards the request, and closes the connection instead of responding.
     CutAnswer,
-    /// Both connections break so long after the broker has got the request.
+    /// Closes both connections this long after sending the request to the broker.
     CutDuring(Duration),
-    /// Somebody else answers: status, further header, body.
+    /// Responds without forwarding: status, extra header, body.
     Answer(u16, &'static str, &'static str),
 }
 
 type Rule = Box<dyn FnMut(&Request) -> Action + Send>;
 
-/// Where requests are passed on to.
+/// The server that requests are forwarded to.
 struct Upstream {
     /// Scheme and address.
     base: Mutex<String>,
@@ -83,9 +83,9 @@ struct Shared {
     arrived: Notify,
 }
 
-/// The proxy; it ends with the test.
+/// The proxy. It stops accepting connections on drop.
 pub(crate) struct Proxy {
-    /// Where it takes requests for the broker.
+    /// The listen address for requests to the broker.
     pub(crate) address: String,
     broker: Arc<Upstream>,
     shared: Arc<Shared>,
@@ -99,12 +99,12 @@ impl Drop for Proxy {
 }
 
 impl Proxy {
-    /// Starts before a broker, `host:port` of its management API.
+    /// Starts a proxy for the management API at `upstream` (`host:port`).
     pub(crate) async fn start(upstream: &str) -> Self {
         Self::at(ANYWHERE, upstream).await
     }
 
-    /// The same, at an address of the caller's choice.
+    /// Like [`Self::start`], listening on `address`.
     pub(crate) async fn at(address: &str, upstream: &str) -> Self {
         let broker = Arc::new(Upstream {
             base: Mutex::new(format!("http://{upstream}")),
@@ -122,8 +122,8 @@ impl Proxy {
         Self { address, broker, shared, accepting: vec![accepting] }
     }
 
-    /// Stands before an API server as well, with the rights of this configuration, under the same
-    /// rule and in the same record; says where it takes those requests, in plain HTTP.
+    /// Also proxies an API server, with the credentials of `config` and the same rule and request record. Returns the
+    /// plain HTTP listen address.
     pub(crate) async fn before_kubernetes(&mut self, config: &kube::Config) -> String {
         let tls = config.rustls_client_config().unwrap();
         let upstream = Upstream {
@@ -136,7 +136,7 @@ impl Proxy {
         address
     }
 
-    /// Decides over every request from now on.
+    /// Sets the rule that selects the action for each later request.
     pub(crate) fn rule(&self, rule: impl FnMut(&Request) -> Action + Send + 'static) {
         *self.shared.rule.lock().unwrap() = Box::new(rule);
     }
@@ -155,12 +155,12 @@ impl Proxy {
         });
     }
 
-    /// All is well again.
+    /// Forwards all requests again.
     pub(crate) fn heal(&self) {
         self.rule(|_| Action::Pass);
     }
 
-    /// Another broker answers from now on.
+    /// Forwards later requests to another broker.
     pub(crate) fn lead_to(&self, upstream: &str) {
         *self.broker.base.lock().unwrap() = format!("http://{upstream}");
     }
@@ -170,12 +170,12 @@ impl Proxy {
         *self.shared.holding.lock().unwrap() = true;
     }
 
-    /// Waits until a write has come, held or not.
+    /// Waits until a write has arrived, held or not.
     pub(crate) async fn write_arrived(&self) {
         self.writes_arrived(1).await;
     }
 
-    /// Waits until this many writes have come, held or not.
+    /// Waits until `count` writes have arrived, held or not.
     pub(crate) async fn writes_arrived(&self, count: usize) {
         loop {
             let next = self.shared.arrived.notified();
@@ -201,7 +201,7 @@ impl Proxy {
         self.seen().into_iter().filter(Request::is_write).collect()
     }
 
-    /// Waits until the operator sends no more requests to the broker, and each is answered.
+    /// Waits until the operator stops sending requests and the broker has answered all of its requests.
     pub(crate) async fn is_quiet(&self) {
         let unanswered = Cell::new(0);
         at_rest("requests to the broker", || {
@@ -214,7 +214,7 @@ impl Proxy {
         .await;
     }
 
-    /// Forgets what it has seen.
+    /// Clears the recorded requests.
     pub(crate) fn forget(&self) {
         self.shared.seen.lock().unwrap().clear();
     }
@@ -237,7 +237,7 @@ async fn listen(address: &str, upstream: Arc<Upstream>, shared: Arc<Shared>) -> 
     (address, accepting.abort_handle())
 }
 
-/// What was read of a request.
+/// A raw HTTP request.
 struct Incoming {
     head: String,
     body: Vec<u8>,
@@ -247,7 +247,7 @@ async fn serve(mut stream: TcpStream, upstream: &Upstream, shared: &Shared) -> s
     let mut buffer = Vec::new();
     while let Some(incoming) = read_request(&mut stream, &mut buffer).await? {
         let (mut request, place, action) = {
-            // One at a time, so that a rule may count.
+            // The lock serializes requests, so that a rule can count them.
             let mut seen = shared.seen.lock().unwrap();
             let request = parse(&incoming, upstream, &seen);
             seen.push(request.clone());
@@ -269,7 +269,7 @@ async fn serve(mut stream: TcpStream, upstream: &Upstream, shared: &Shared) -> s
             Action::Pass => {}
             Action::Rewrite(path) => request.path = path,
             Action::Delay(time) => tokio::time::sleep(time).await,
-            // Until the client has had enough.
+            // Waits until the client disconnects.
             Action::Silence => return drain(&mut stream).await,
             Action::Cut => return Ok(()),
             Action::CutDuring(time) => {
@@ -300,7 +300,7 @@ async fn serve(mut stream: TcpStream, upstream: &Upstream, shared: &Shared) -> s
     Ok(())
 }
 
-/// Reads until the other side is gone.
+/// Reads until the peer closes the connection.
 async fn drain(stream: &mut TcpStream) -> std::io::Result<()> {
     let mut nothing = [0; 1024];
     while stream.read(&mut nothing).await? > 0 {}
@@ -343,7 +343,7 @@ fn parse(incoming: &Incoming, upstream: &Upstream, seen: &[Request]) -> Request 
     Request { method, path, to_kubernetes: upstream.is_kubernetes, body, at, writes_before, answer: None }
 }
 
-/// The answer, or `None` where there is nobody to give one.
+/// The upstream's response, or `None` if the request fails.
 async fn forward(upstream: &Upstream, request: &Request, incoming: Incoming) -> Option<Response> {
     let url = format!("{}{}", upstream.base.lock().unwrap(), request.path);
     let mut headers = HeaderMap::new();
@@ -356,7 +356,7 @@ async fn forward(upstream: &Upstream, request: &Request, incoming: Incoming) -> 
     sent.send().await.ok()
 }
 
-/// Hands an answer on piece by piece as it comes: a watch has no end.
+/// Streams a response chunk by chunk, because a watch never ends.
 async fn pass_on(mut answer: Response, stream: &mut TcpStream) -> std::io::Result<()> {
     let kind = answer.headers().get("content-type").and_then(|value| value.to_str().ok());
     let kind = kind.unwrap_or("application/json").to_owned();
@@ -369,7 +369,7 @@ async fn pass_on(mut answer: Response, stream: &mut TcpStream) -> std::io::Resul
         return Ok(());
     }
     loop {
-        // A watch ends when its client has gone, which only shows in the reading.
+        // A watch ends when its client disconnects, which only a read detects.
         let mut nothing = [0; 1];
         let chunk = tokio::select! {
             chunk = answer.chunk() => chunk.map_err(std::io::Error::other)?,

@@ -1,4 +1,4 @@
-//! Replays in a test's own world.
+//! Helpers that create and await replays in a test's world.
 
 use kube::Api;
 use kube::api::{DeleteParams, Patch, PatchParams};
@@ -14,21 +14,21 @@ use super::{eventually, kubernetes};
 /// The dead-letter queue of the pipeline `orders`.
 pub(crate) const DLQ: &str = "orders.queue.dlq";
 
-/// Its work queue.
+/// The work queue of the pipeline `orders`.
 pub(crate) const SOURCE: &str = "orders.queue";
 
 impl World {
-    /// A world whose operator runs replays by itself, and believes approvals.
+    /// A world whose operator runs replays in-process and accepts unverified approvals.
     pub(crate) async fn for_replays(purpose: &str) -> Self {
         Self::for_replays_on("43", purpose).await
     }
 
-    /// Such a world on a version of the broker.
+    /// Like [`Self::for_replays`], on this broker version.
     pub(crate) async fn for_replays_on(version: &str, purpose: &str) -> Self {
         Self::for_replays_at(Broker::of(version), purpose).await
     }
 
-    /// Such a world on this broker.
+    /// Like [`Self::for_replays`], on this broker.
     pub(crate) async fn for_replays_at(broker: Broker, purpose: &str) -> Self {
         let mut world = Self::at(broker, purpose).await;
         if !full("replays with an operator that polls every two seconds") {
@@ -45,8 +45,8 @@ impl World {
         world
     }
 
-    /// Such a world with a running operator, the pipeline `orders` with this policy, and so many
-    /// dead letters.
+    /// A replay world with a running operator, the pipeline `orders` with this `replayPolicy`, and `messages` dead
+    /// letters.
     pub(crate) async fn with_dead_letters(purpose: &str, policy: Value, messages: usize) -> Self {
         let mut world = Self::for_replays(purpose).await;
         world.start();
@@ -59,7 +59,7 @@ impl World {
         Api::namespaced(self.client.clone(), &self.namespace)
     }
 
-    /// Asks for a replay of `orders`; nobody consumes in these tests.
+    /// Creates a replay of `orders`. It requires no consumers unless `spec` overrides that.
     pub(crate) async fn replay(&self, name: &str, spec: Value) -> DlqReplay {
         let mut object = json!({
             "apiVersion": "redrive.dev/v1alpha1",
@@ -80,7 +80,7 @@ impl World {
         self.replays().patch(name, &PatchParams::default().validation_strict(), &patch).await.unwrap()
     }
 
-    /// Approves the plan that stands in the status.
+    /// Approves the plan in the replay's status.
     pub(crate) async fn approve(&self, name: &str, max_messages: i64) -> DlqReplay {
         let replay = self.replays().get(name).await.unwrap();
         let hash = replay.status.and_then(|status| status.plan).expect("a plan").hash;
@@ -93,7 +93,7 @@ impl World {
         self.replays().delete(name, &DeleteParams::default()).await.unwrap();
     }
 
-    /// Waits until a replay is as the test wants it.
+    /// Waits until a replay satisfies the predicate.
     pub(crate) async fn until_replay(
         &self,
         name: &str,
@@ -108,7 +108,7 @@ impl World {
         .await
     }
 
-    /// Waits until a replay is in this phase, and fails at once if it has ended in another one.
+    /// Waits until a replay is in this phase. Panics immediately if it has ended in another phase.
     pub(crate) async fn until_phase(&self, name: &str, phase: &str) -> DlqReplay {
         self.until_replay(name, phase, |replay| {
             let (found, ended) =
@@ -134,7 +134,7 @@ impl World {
         .await;
     }
 
-    /// Waits until so many messages lie in two queues, none of them unacknowledged.
+    /// Waits until each queue has the given number of messages, none of them unacknowledged.
     pub(crate) async fn until_messages(&self, wanted: &[(&str, u64)]) {
         eventually(&format!("{wanted:?}"), async || {
             let mut found = Vec::new();

@@ -1,4 +1,4 @@
-//! A broker that tells of changes, and somebody who makes them.
+//! A fixture for tests of broker events: a RabbitmqCluster, and a user who changes the topology manually.
 
 use std::time::Duration;
 
@@ -11,14 +11,13 @@ use super::clusters::{CLUSTER, Owner};
 use super::eventually;
 use super::world::{World, is_ready};
 
-/// A poll that never comes within a test: what is found then, the broker has told.
+/// A poll interval longer than any test, so that only broker events can reveal a change.
 const NEVER: Duration = Duration::from_secs(3_600);
 
 /// The password of all users here.
 pub(crate) use super::world::PASSWORD;
 
-/// A world whose broker is reached as a RabbitmqCluster, with a user of its own for that, and
-/// somebody who changes things by hand.
+/// A world that reaches its broker as a RabbitmqCluster with a dedicated user. `alice` makes the manual changes.
 pub(crate) struct Scene {
     pub(crate) world: World,
     pub(crate) owner: Owner,
@@ -40,20 +39,20 @@ impl Scene {
         Self { alice: scene.world.broker.as_user(&alice, PASSWORD), ..scene }
     }
 
-    /// Makes a user that may do everything in this world, and read the broker's events.
+    /// Creates an administrator with all permissions in the test's vhost and in `/`, where broker events are published.
     pub(crate) async fn admit(&self, user: &str) {
         self.world.broker.create_user(user, PASSWORD, "administrator").await;
         self.world.broker.grant(&self.world.vhost, user, ".*").await;
         self.world.broker.grant("/", user, ".*").await;
     }
 
-    /// The cluster, as a part of its specification changes it.
+    /// Creates the RabbitmqCluster with `spec` merged into the defaults.
     pub(crate) async fn cluster(&self, spec: Value) {
         self.owner.write_user("rmq-default-user", &self.listener, PASSWORD).await;
         self.owner.create_with(CLUSTER, self.world.addresses(), spec, json!({})).await;
     }
 
-    /// A settled pipeline of which the broker tells.
+    /// A scene with the pipeline `orders`, which is Ready, idle and receiving broker events.
     pub(crate) async fn settled(version: &str, purpose: &str, spec: Value) -> Self {
         let mut scene = Self::new(version, purpose).await;
         scene.cluster(json!({})).await;
@@ -64,7 +63,7 @@ impl Scene {
         scene
     }
 
-    /// Waits until a pipeline is Ready, and says that the broker tells of changes.
+    /// Waits until a pipeline is Ready and reports drift detection by broker events.
     pub(crate) async fn hears(&self, name: &str) -> RetryPipeline {
         self.world
             .until(name, "hears of changes", |pipeline| {
@@ -73,7 +72,7 @@ impl Scene {
             .await
     }
 
-    /// Waits until a pipeline says why the broker does not tell.
+    /// Waits until a pipeline reports drift detection by polling, with a reason that contains `why`.
     pub(crate) async fn is_deaf(&self, name: &str, why: &str) -> RetryPipeline {
         self.world
             .until(name, why, |pipeline| {
@@ -84,7 +83,7 @@ impl Scene {
             .await
     }
 
-    /// Looks at the whole vhost so far.
+    /// The number of full reads of the vhost so far.
     pub(crate) fn looks(&self) -> usize {
         self.world.looks()
     }
@@ -94,7 +93,7 @@ impl Scene {
         self.world.proxy.is_quiet().await;
     }
 
-    /// Waits for a finding that reads so, told with who did it and put right.
+    /// Waits for a drift event that contains `text`, names `alice` as the cause and ends with `ending`.
     pub(crate) async fn finds(&self, text: &str, ending: &str) {
         let by = format!("; by the user {}{ending}", self.alice.user);
         let said = async || {
@@ -108,22 +107,22 @@ impl Scene {
         assert_eq!(last.by.as_ref(), Some(&self.alice.user), "{last:?}");
     }
 
-    /// As [`Self::finds`], of something that is repaired.
+    /// Like [`Self::finds`], for repaired drift. Also waits for Ready.
     pub(crate) async fn repairs(&self, text: &str) {
         self.finds(text, "; repaired").await;
         self.world.ready("orders").await;
     }
 
-    /// The connections that read events as a user.
+    /// The names of the connections over which a user reads broker events.
     pub(crate) async fn connections(&self, user: &str) -> Vec<String> {
         let all = self.world.broker.get(&["connections"]).await;
         let all = all.as_array().unwrap().iter();
-        // Nothing else leads there; of names 4.0 tells nothing.
+        // Only the event listener connects to `/`. RabbitMQ 4.0 does not report the client's connection name.
         let theirs = all.filter(|connection| connection["user"] == user && connection["vhost"] == "/");
         theirs.map(|connection| connection["name"].as_str().unwrap().to_owned()).collect()
     }
 
-    /// Waits until a user reads events over so many connections; the broker's list is late.
+    /// Waits until a user has this many event connections. The broker's connection list lags.
     pub(crate) async fn listens(&self, user: &str, connections: usize) {
         eventually(&format!("{user} listens {connections} times"), async || {
             let found = self.connections(user).await;
@@ -141,7 +140,7 @@ impl Scene {
         }
     }
 
-    /// Closes the connection that reads events, as an administrator does it.
+    /// Closes the event connection through the management API.
     pub(crate) async fn cut(&self) {
         self.listens(&self.listener, 1).await;
         for name in self.connections(&self.listener).await {
@@ -150,7 +149,7 @@ impl Scene {
     }
 }
 
-/// How drift is noticed, and what is missing where the broker does not tell.
+/// The drift detection mode, and the reason if broker events are unavailable.
 pub(crate) fn detection(pipeline: &RetryPipeline) -> Option<(DetectionMode, Option<String>)> {
     let detection = pipeline.status.as_ref()?.drift_detection.clone()?;
     Some((detection.mode, detection.why))

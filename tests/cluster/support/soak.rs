@@ -31,23 +31,23 @@ use super::{eventually, eventually_within};
 
 const SOURCE: &str = "orders.queue";
 
-/// How long the broker may hold a dead letter whose way was damaged, until it tries again.
+/// How long the broker may hold a dead letter whose routing was damaged before it tries again.
 const HELD: Duration = Duration::from_secs(450);
 
 /// How long the publisher and the consumer wait before they connect again.
 const RECONNECT_AFTER: Duration = Duration::from_millis(200);
 
-/// One in so many messages always fails.
+/// Every message whose number is a multiple of this is always rejected.
 const FAILING: usize = 5;
 
-/// How far a run goes.
+/// The seed and length of a run.
 pub(crate) struct Extent {
     seed: u64,
     steps: usize,
 }
 
 impl Extent {
-    /// As `make soak` says, or else this seed and so many steps.
+    /// The values that `make soak` sets in the environment, with the arguments as defaults.
     pub(crate) fn of_this_run(seed: u64, steps: usize) -> Self {
         let variable = |name: &str| std::env::var(name).ok().map(|value| value.parse().expect(name));
         Self {
@@ -67,15 +67,15 @@ enum Step {
     /// Deletes one of the exchanges between the queues.
     DeleteExchange(usize),
     DeletePolicy(usize),
-    /// The management API can't be reached for so many milliseconds.
+    /// The management API is unreachable for this many milliseconds.
     CutManagement(u64),
     /// Cuts every `.0`-th of the operator's next writes while the broker carries it out; `.1` selects the moments.
     CutWrites(usize, usize),
-    /// Whatever else can fail where the test runs, such as a node.
+    /// A failure that the calling test injects, such as the loss of a node.
     Fail(usize),
 }
 
-/// Edits that need a consent get it.
+/// Spec patches for [`Step::Edit`]. [`consent`] approves any queue recreation that they need.
 fn edits() -> Vec<Value> {
     let poison = json!([{"category": "poison", "reasons": ["delivery_limit"]}]);
     vec![
@@ -111,14 +111,14 @@ fn steps(extent: &Extent) -> Vec<(Step, Duration)> {
     prop::collection::vec((step, pause), extent.steps).new_tree(&mut runner).unwrap().current()
 }
 
-/// What became of each message, by its number.
+/// The numbers of the confirmed and of the handled messages.
 #[derive(Default)]
 struct Record {
     confirmed: Mutex<BTreeSet<usize>>,
     handled: Mutex<BTreeSet<usize>>,
 }
 
-/// The publisher and the consumer. They connect again whenever something ends their connection.
+/// The publisher and the consumer. Both reconnect after losing their connection.
 struct Traffic {
     endpoint: Endpoint,
     vhost: String,
@@ -146,7 +146,7 @@ impl Traffic {
                     Ok(Confirmation::Ack(None)) => {
                         self.record.confirmed.lock().unwrap().insert(next - 1);
                     }
-                    // It was returned or refused, and the publisher knows.
+                    // A returned or nacked message does not count as confirmed.
                     Ok(_) => {}
                     Err(_) => break,
                 }
@@ -207,7 +207,7 @@ async fn publish(channel: &Channel, number: usize) -> lapin::Result<Confirmation
     channel.basic_publish("orders.exchange".into(), "created".into(), options, b"x", properties).await?.await
 }
 
-/// Consents to whatever waits for a consent, until the test ends.
+/// Approves every pending queue recreation until the task is aborted.
 async fn consent(pipelines: Api<RetryPipeline>) {
     loop {
         tokio::time::sleep(Duration::from_millis(500)).await;
@@ -224,8 +224,8 @@ async fn take(world: &mut World, step: Step) {
         Step::Edit(number) => drop(world.edit("orders", edits()[number].clone()).await),
         Step::DeleteAndCreate => {
             let spec = world.get("orders").await.spec;
-            // Without ownership markers and without a status, nothing says whose the queues are: the new pipeline
-            // would report a conflict until it may adopt them.
+            // Without ownership markers and without a status, the queues have no known owner: the new pipeline would
+            // report a conflict until it may adopt them.
             eventually("the ownership markers exist", async || {
                 let bindings = world.broker.bindings(&world.vhost).await;
                 let mut objects = world.broker.names("queues", &world.vhost).await;
@@ -290,7 +290,7 @@ async fn delete_one(world: &World, kind: &str, names: &[String], number: usize) 
     }
 }
 
-/// Runs so many steps, with `fail` for what only the test itself can do, and checks every message.
+/// Runs the steps and then accounts for every confirmed message. `fail` injects test-specific failures.
 pub(crate) async fn soak(world: &mut World, extent: Extent, mut fail: impl AsyncFnMut(&mut World, usize)) {
     println!("seed {}, {} steps", extent.seed, extent.steps);
     let spec = json!({"retry": {"delays": ["1s", "2s"]}, "deadLetter": null, "settings": null});

@@ -1,11 +1,11 @@
-//! A tunnel to a server that can be closed, as if the server were gone; or to several in turn, as a
-//! Service leads to those of its pods that live.
+//! A TCP tunnel that can be closed to simulate an outage. With several servers it connects round-robin to the live
+//! ones, like a Service.
 
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 
-/// The tunnel; it ends with the test.
+/// The tunnel. It stops accepting connections on drop.
 pub(crate) struct Tunnel {
     pub(crate) address: String,
     open: watch::Sender<bool>,
@@ -20,7 +20,7 @@ impl Drop for Tunnel {
 }
 
 impl Tunnel {
-    /// Leads to these servers, each `host:port`.
+    /// Forwards to these servers, each `host:port`.
     pub(crate) async fn start(mut servers: Vec<String>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
@@ -39,12 +39,12 @@ impl Tunnel {
         Self { address, open, refused, accepting: accepting.abort_handle() }
     }
 
-    /// Breaks all connections, and each new one.
+    /// Closes all connections and refuses new ones.
     pub(crate) fn close(&self) {
         self.open.send_replace(false);
     }
 
-    /// Waits until so many connections were tried in vain, all in all.
+    /// Waits until the tunnel has refused `count` connections in total.
     pub(crate) async fn refused(&self, count: usize) {
         let _ = self.refused.clone().wait_for(|refused| *refused >= count).await.unwrap();
     }
@@ -62,7 +62,7 @@ async fn carry(mut near: TcpStream, servers: Vec<String>, mut open: watch::Recei
     }
 }
 
-/// The first that takes a connection.
+/// Connects to the first server that accepts.
 async fn connect(servers: Vec<String>) -> Option<TcpStream> {
     for server in servers {
         if let Ok(stream) = TcpStream::connect(server).await {

@@ -10,7 +10,7 @@ use tokio_rustls::TlsAcceptor;
 
 use super::authority::{Authority, server_config};
 
-/// The listeners; they end with the test.
+/// The TLS listeners. They stop on drop.
 pub(crate) struct Terminator {
     config: watch::Sender<Arc<ServerConfig>>,
     accepting: Vec<AbortHandle>,
@@ -23,12 +23,12 @@ impl Drop for Terminator {
 }
 
 impl Terminator {
-    /// With a certificate for `localhost` of this authority.
+    /// Uses a certificate for `localhost` that this CA has signed.
     pub(crate) fn new(authority: &Authority) -> Self {
         Self { config: watch::Sender::new(certified(authority)), accepting: Vec::new() }
     }
 
-    /// A listener that leads to `host:port`; its own port on `localhost`.
+    /// Adds a listener that forwards to `upstream` (`host:port`). Returns its port on `localhost`.
     pub(crate) async fn listen(&mut self, upstream: &str) -> u16 {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
@@ -42,7 +42,7 @@ impl Terminator {
         port
     }
 
-    /// Gets a certificate of this authority, and breaks all connections, as a restart does.
+    /// Switches to a certificate of this CA and closes all connections, as a restart does.
     pub(crate) fn replace(&self, authority: &Authority) {
         self.config.send_replace(certified(authority));
     }

@@ -1,5 +1,5 @@
-//! A worker's process, started as its Job says, by the test in the place of a node: so that it can
-//! be killed at any moment, and its output outlives it.
+//! Runs a replay worker as a subprocess with the arguments of its Job, so that a test can kill it at any moment and
+//! read its output afterwards.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -25,7 +25,7 @@ pub(crate) fn binary() -> PathBuf {
     std::env::var_os("REDRIVE_TEST_BINARY").map_or(env!("CARGO_BIN_EXE_redrive").into(), PathBuf::from)
 }
 
-/// A run whose Job no node takes up.
+/// A replay run whose Job never gets a pod.
 pub(crate) struct Run {
     arguments: Vec<String>,
     directory: PathBuf,
@@ -33,14 +33,14 @@ pub(crate) struct Run {
 }
 
 impl Run {
-    /// Has the operator of a world make Jobs, and no controller make pods of them.
+    /// Configures the operator to create Jobs whose pods can't be created.
     pub(crate) fn without_pods(world: &mut World) {
         world.settings.replays.worker_mode = WorkerMode::Job;
-        // Nobody made this account, so no pod is ever made.
+        // This service account does not exist, so no pod is created.
         world.settings.replays.service_account = "nobody".to_owned();
     }
 
-    /// Waits for the Job, and lays out its Secret as a node would.
+    /// Waits for the Job and writes its Secret to files, as the kubelet would.
     pub(crate) async fn of(world: &World, replay: &DlqReplay) -> Self {
         let name = format!("redrive-replay-{}", replay.uid().unwrap());
         let jobs: Api<Job> = Api::namespaced(world.client.clone(), &world.namespace);
@@ -65,7 +65,7 @@ impl Run {
         Self { arguments, directory, lives: 0 }
     }
 
-    /// Begins another life.
+    /// Starts a new worker process.
     pub(crate) fn start(&mut self) -> Worker {
         self.lives += 1;
         let path = |kind: &str| self.directory.join(format!("{kind}-{}", self.lives));
@@ -79,7 +79,7 @@ impl Run {
         Worker { child, log: path("log") }
     }
 
-    /// The ids of all messages that any life has recorded.
+    /// The message ids in the audit records of all workers so far.
     pub(crate) fn recorded(&self) -> BTreeSet<String> {
         self.records().iter().map(|record| record["messageId"].as_str().unwrap().to_owned()).collect()
     }
@@ -89,7 +89,7 @@ impl Run {
         let mut records = Vec::new();
         for life in 1..=self.lives {
             let text = fs::read_to_string(self.directory.join(format!("records-{life}"))).unwrap();
-            // Whoever is killed while it writes leaves half a line.
+            // A worker that is killed during a write leaves a partial line.
             records.extend(text.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()));
         }
         records
@@ -104,19 +104,19 @@ impl Drop for Run {
     }
 }
 
-/// One life of the worker; it ends with the test at the latest.
+/// One worker process. It is killed on drop.
 pub(crate) struct Worker {
     child: Child,
     log: PathBuf,
 }
 
 impl Worker {
-    /// How it has ended, if it has.
+    /// The exit status, if the process has exited.
     pub(crate) fn ended(&mut self) -> Option<ExitStatus> {
         self.child.try_wait().unwrap()
     }
 
-    /// Waits until it ends by itself, with success.
+    /// Waits until the process exits, and asserts success.
     pub(crate) async fn succeeds(&mut self) {
         let started = std::time::Instant::now();
         let status = loop {
@@ -134,7 +134,7 @@ impl Worker {
         fs::read_to_string(&self.log).unwrap_or_default()
     }
 
-    /// SIGKILL: it can't settle anything.
+    /// Sends SIGKILL, so the worker can't clean up.
     pub(crate) fn kill(mut self) {
         assert_eq!(self.ended(), None, "it lives until it is killed: {}", self.said());
         self.child.kill().unwrap();

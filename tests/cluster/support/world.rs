@@ -1,4 +1,4 @@
-//! One test's own world: a namespace, a vhost, a proxy before the broker, and an operator.
+//! The isolated environment of one test: a namespace, a vhost, a proxy for the broker, and an operator.
 
 mod status;
 
@@ -26,8 +26,7 @@ pub(crate) use status::{condition, describe, inventory, is_ready, message, verdi
 /// The Secret that all manifests of these tests name, as the examples do.
 pub(crate) const SECRET: &str = "rabbit-connection";
 
-/// The password of the operator's user on the broker.
-/// The word in it stands in no other text, so that no output of any test may hold it (`hack/leaks`).
+/// The password of the operator's broker user. It contains a marker that `hack/leaks` must not find in any test output.
 pub(crate) const PASSWORD: &str = "pass-9c2e41";
 
 /// The poll interval of the operator under test.
@@ -45,7 +44,7 @@ struct Operator {
     task: JoinHandle<Result<ShutdownResult, controller::ControllerError>>,
 }
 
-/// What a test has for itself.
+/// The resources of one test.
 pub(crate) struct World {
     pub(crate) client: Client,
     pub(crate) namespace: String,
@@ -53,9 +52,9 @@ pub(crate) struct World {
     pub(crate) vhost: String,
     pub(crate) proxy: Proxy,
     pub(crate) settings: OperatorSettings,
-    /// The numbers of the operator that runs.
+    /// The metrics of the running operator.
     pub(crate) metrics: Metrics,
-    /// How the operator reaches the API server, if not as the test does.
+    /// The operator's Kubernetes client, if it differs from the test's.
     pub(crate) operators_client: Option<Client>,
     operator: Option<Operator>,
 }
@@ -66,7 +65,7 @@ impl World {
         Self::on("43", purpose).await
     }
 
-    /// A world on a version of the broker, and on its own.
+    /// A world on this broker version.
     pub(crate) async fn on(version: &str, purpose: &str) -> Self {
         Self::at(Broker::of(version), purpose).await
     }
@@ -108,7 +107,7 @@ impl World {
         world
     }
 
-    /// What the connection Secret says: the broker behind the proxy, and the operator's user there.
+    /// The connection Secret's data: the proxied broker and the operator's user.
     pub(crate) fn secret(&self) -> BTreeMap<&'static str, String> {
         BTreeMap::from([
             ("uri", format!("http://{}", self.proxy.address)),
@@ -128,7 +127,7 @@ impl World {
         });
         let secret: Secret = serde_json::from_value(secret).unwrap();
         let params = PostParams::default();
-        // In place, as a rotation does it: there is no moment without a Secret.
+        // The Secret is replaced in place, as in a rotation, so it is never missing.
         if self.secrets().get_opt(name).await.unwrap().is_some() {
             self.secrets().replace(name, &params, &secret).await.unwrap();
         } else {
@@ -136,13 +135,13 @@ impl World {
         }
     }
 
-    /// Gives the operator a user on a broker, with no more rights than it needs in its vhost.
+    /// Creates the operator's broker user, with the minimum tag and permissions for its vhost.
     pub(crate) async fn let_in(&self, broker: &Broker) {
         broker.create_user(&self.namespace, PASSWORD, "policymaker").await;
         broker.grant(&self.vhost, &self.namespace, ".*").await;
     }
 
-    /// Has the operator come with this password, these tags and rights; says what the Secret holds then.
+    /// Sets the password, tags and configure permission of the operator's user. Returns the updated Secret's data.
     pub(crate) async fn as_user(
         &self,
         password: &str,
@@ -170,7 +169,7 @@ impl World {
         Api::namespaced(self.client.clone(), &self.namespace)
     }
 
-    /// A pipeline on this world's broker and vhost, with more of a specification merged in.
+    /// The manifest of a pipeline on this world's broker and vhost, with `spec` merged in.
     pub(crate) fn manifest(&self, name: &str, spec: Value) -> Value {
         let mut object = json!({
             "apiVersion": "redrive.dev/v1alpha1",
@@ -222,7 +221,7 @@ impl World {
         self.pipelines().delete(name, &DeleteParams::default()).await.unwrap();
     }
 
-    /// Waits until a pipeline is as the test wants it.
+    /// Waits until a pipeline satisfies the predicate.
     pub(crate) async fn until(
         &self,
         name: &str,
@@ -241,7 +240,7 @@ impl World {
         self.until(name, "is ready", is_ready).await
     }
 
-    /// Waits until Ready has this status and reason, for the current generation.
+    /// Waits until Ready has this reason for the current generation.
     pub(crate) async fn until_reason(&self, name: &str, reason: &str) -> RetryPipeline {
         self.until(name, reason, |pipeline| {
             let ready = condition(pipeline, "Ready");
@@ -250,7 +249,8 @@ impl World {
         .await
     }
 
-    /// Waits until the deletion of `orders` says this; the generation moves with a deletion.
+    /// Waits until `orders` is terminating and Ready is False with this reason. The generation is not compared, because
+    /// a deletion increments it.
     pub(crate) async fn until_reason_of_deletion(&self, reason: &str) -> RetryPipeline {
         let wanted = format!("False {reason}");
         self.until("orders", reason, |pipeline| {
@@ -296,13 +296,13 @@ impl World {
         assert!(!events.iter().any(|event| event.contains(text)), "{events:#?}");
     }
 
-    /// Waits until the status counts so many queues, which of a new one it does a moment later.
+    /// Waits until the status lists this many queues. A new queue is listed after a short delay.
     pub(crate) async fn until_counted(&self, name: &str, queues: usize) {
         let knows_all = |pipeline: &RetryPipeline| pipeline.status.as_ref().unwrap().queues.len() == queues;
         self.until(name, "knows all counts", knows_all).await;
     }
 
-    /// Looks at the whole vhost so far; those for consumers and deliveries are a part of one.
+    /// The number of full reads of the vhost so far, without the extra requests for consumers and message statistics.
     pub(crate) fn looks(&self) -> usize {
         let list = format!("/queues/{}?", self.vhost);
         let is_part = |path: &str| path.contains("columns=name,consumers") || path.contains("message_stats");
@@ -310,7 +310,7 @@ impl World {
         self.proxy.seen().iter().filter(|request| is_look(&request.path)).count()
     }
 
-    /// Waits until the operator has looked at the whole vhost so many times more.
+    /// Waits for `times` more full reads of the vhost.
     pub(crate) async fn looked_at(&self, times: usize) {
         let before = self.looks();
         eventually(&format!("{times} looks at the vhost"), async || {
@@ -320,7 +320,7 @@ impl World {
         .await;
     }
 
-    /// Fails if anything was written, or is within this time.
+    /// Fails if the proxy has recorded a write, or records one within `during`.
     pub(crate) async fn writes_nothing(&self, why: &str, during: Duration) {
         steadily(why, during, async || {
             let writes = self.proxy.writes();
@@ -329,7 +329,7 @@ impl World {
         .await;
     }
 
-    /// Leads the operator's calls to the API server through the proxy too.
+    /// Routes the operator's API server requests through the proxy too.
     pub(crate) async fn proxy_kubernetes(&mut self) {
         let address = self.proxy.before_kubernetes(&kubernetes::config().await).await;
         let config = kube::Config::new(format!("http://{address}").parse().unwrap());
@@ -378,7 +378,7 @@ impl World {
     }
 }
 
-/// Merges as RFC 7386 says, but without removing anything.
+/// Merges like RFC 7386, except that null is stored instead of removing the key.
 pub(crate) fn merge(base: &mut Value, patch: Value) {
     match (base, patch) {
         (Value::Object(base), Value::Object(patch)) => {

@@ -1,4 +1,4 @@
-//! What a pipeline's status says, in the form that tests compare.
+//! Accessors for a pipeline's status, in the forms that tests compare.
 
 use redrive::api::{InventoryEntry, RetryPipeline};
 use serde_json::Value;

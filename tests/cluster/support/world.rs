@@ -32,7 +32,7 @@ pub(crate) const PASSWORD: &str = "pass-9c2e41";
 /// The poll interval of the operator under test.
 pub(crate) const POLL: Duration = Duration::from_secs(2);
 
-/// The poll interval for tests that wait for no poll: many operators run at a time, and each poll is about ten requests.
+/// The poll interval for tests that wait for no poll. Many operators run in parallel, and a poll is about ten requests.
 pub(crate) const SLOW_POLL: Duration = Duration::from_secs(10);
 
 /// `OperatorSettings::proof_interval` for tests in which no message is in flight.

@@ -1,5 +1,4 @@
-//! AMQP connections under the same rules as HTTP, and the one question that
-//! only AMQP answers exactly: how many messages are ready.
+//! AMQP connections, with the same address checks and TLS settings as HTTP, and exact counts of ready messages.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -43,18 +42,15 @@ pub(super) mod code {
 /// RabbitMQ's own limit.
 pub const SMALL_FRAME: u32 = 8 << 10;
 
-/// The same for messages whose headers list the arguments of an object.
+/// The largest frame of the connection for broker events, whose headers list the arguments of an object.
 pub(super) const EVENT_FRAME: u32 = 32 << 10;
 
-/// Connects to a vhost, each address checked by `guard`, TLS with the same
-/// roots and client certificate as HTTP. `name` is what the broker shows of
-/// the connection. There is no automatic reconnect.
+/// Connects to a vhost, each address checked by `guard`, TLS with the same roots and client certificate as HTTP. `name`
+/// is the connection name that the broker shows. There is no automatic reconnect.
 ///
 /// # Errors
-/// [`BrokerError::Unauthorized`], [`BrokerError::VhostNotFound`],
-/// [`BrokerError::QuotaExceeded`] at a connection limit (VHO-05), and every
-/// error of a connection. The TCP and TLS connection may take 5 seconds, AMQP's
-/// own opening 30.
+/// [`BrokerError::Unauthorized`], [`BrokerError::VhostNotFound`], [`BrokerError::QuotaExceeded`] at a connection limit
+/// (VHO-05), and connection errors. The TCP and TLS connection may take 5 seconds, the AMQP handshake 30.
 pub async fn connect(
     endpoint: &Endpoint,
     guard: &AddressGuard,
@@ -64,8 +60,8 @@ pub async fn connect(
     connect_with(endpoint, guard, vhost, name, AMQPQueryString::default(), None).await
 }
 
-/// As [`connect`], with frames of at most this size: the connection takes little memory, and ends with a message
-/// whose properties are larger.
+/// As [`connect`], with frames of at most this size: the connection takes little memory, but closes if it receives a
+/// message with larger properties.
 ///
 /// # Errors
 /// As [`connect`].
@@ -142,18 +138,18 @@ pub(crate) async fn open_channel(connection: &Connection) -> lapin::Result<Chann
 pub struct PassiveDeclaration {
     /// Messages that are ready.
     pub ready: u32,
-    /// Its consumers.
+    /// The number of consumers.
     pub consumers: u32,
 }
 
-/// Declares each queue passively, one after the other; `None` for a queue that does not exist.
+/// Declares each queue passively, in sequence; `None` for a queue that does not exist.
 ///
-/// It sees neither unacknowledged messages nor dead letters that wait for their next queue
-/// (API-05), so it proves nothing alone. One channel serves all; a queue that is missing or
-/// refused closes it, and the next opens another.
+/// The count omits unacknowledged messages and dead letters that wait for their target queue (API-05), so it can't
+/// prove that a queue is empty. The queues share one channel, which is reopened after a missing or refused queue has
+/// closed it.
 ///
-/// The error of a queue is [`BrokerError::Forbidden`] where the user may not see it,
-/// [`BrokerError::Refused`] while it is down, or one of a connection; each may take 30 seconds.
+/// A queue's error is [`BrokerError::Forbidden`] if the user lacks permission, [`BrokerError::Refused`] while the queue
+/// is down, or a connection error. Each declaration may take 30 seconds.
 pub async fn declared_all(
     connection: &Connection,
     endpoint: &Endpoint,
@@ -174,17 +170,17 @@ pub async fn declared_all(
     answers
 }
 
-/// Closes a connection; a broker that doesn't answer has lost it anyway.
+/// Closes a connection, and waits at most [`CLOSING`] for the broker's reply.
 pub(crate) async fn close(connection: &Connection) {
     if let Ok(Err(error)) = timeout(CLOSING, connection.close(200, "done".into())).await {
         tracing::debug!(%error, "the connection was closed already");
     }
 }
 
-/// As [`declared_all`], of one queue.
+/// As [`declared_all`], for one queue.
 ///
 /// # Errors
-/// As there.
+/// As [`declared_all`].
 pub async fn declared(
     connection: &Connection,
     endpoint: &Endpoint,
@@ -195,7 +191,7 @@ pub async fn declared(
     answers.pop().map_or(Ok(None), |(_, answer)| answer)
 }
 
-/// A passive declaration over an open channel, which it closes where there is no such queue.
+/// Declares a queue passively. The broker closes the channel if the queue does not exist.
 pub(crate) async fn declare_passively(
     channel: &Channel,
     queue: ShortString,
@@ -205,7 +201,8 @@ pub(crate) async fn declare_passively(
     Ok(PassiveDeclaration { ready: found.message_count(), consumers: found.consumer_count() })
 }
 
-/// The same, repeated while the answer may only mean that the queue's leader is slow. Limit its time.
+/// Declares a queue passively, and retries while zero counts may only mean that its leader is slow. The caller must set
+/// a timeout.
 pub(crate) async fn count(channel: &Channel, queue: ShortString) -> lapin::Result<PassiveDeclaration> {
     loop {
         let asked = Instant::now();
@@ -229,8 +226,7 @@ pub async fn ready_count(
     Ok(declared(connection, endpoint, vhost, queue).await?.map(|declared| declared.ready))
 }
 
-/// One queue's answer over the channel, which is opened where there is none and forgotten
-/// where it may have been closed.
+/// Declares one queue passively. Opens `channel` if it is `None`, and resets it to `None` if it may have been closed.
 async fn declared_over(
     channel: &mut Option<Channel>,
     connection: &Connection,
@@ -265,7 +261,7 @@ async fn declared_over(
     }
 }
 
-/// A classic queue whose node is down has the same code and another text (`rabbit_amqqueue:absent/2`).
+/// Checks the reply text too: a classic queue whose node is down also answers 404 (`rabbit_amqqueue:absent/2`).
 pub(super) fn is_missing_queue(error: &lapin::Error) -> bool {
     reply(error)
         .is_some_and(|(code, text)| code == code::NOT_FOUND && text.starts_with("NOT_FOUND - no queue"))
@@ -310,7 +306,7 @@ fn build_connector(endpoint: &Endpoint) -> std::io::Result<RustlsConnector> {
     let certificates =
         |pem: &[u8]| CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>().map_err(invalid);
     let config = match &endpoint.ca {
-        // Only these: the default configuration trusts no authority.
+        // Trusts only these CAs: the default configuration has no roots.
         Some(ca) => RustlsConnectorConfig::default().with_parsable_certificates(certificates(ca)?),
         None => RustlsConnectorConfig::new_with_native_certs()?,
     };
@@ -327,7 +323,7 @@ pub(super) fn late(endpoint: &Endpoint) -> BrokerError {
     BrokerError::Timeout { address: endpoint.amqp.to_string(), action: None, source: None }
 }
 
-/// The broker's reply code and sentence, where there is one.
+/// The broker's reply code and reply text, if this is a protocol error.
 pub(super) fn reply(error: &lapin::Error) -> Option<(u16, String)> {
     match error.kind() {
         ErrorKind::ProtocolError(error) => Some((error.get_id(), bounded(error.get_message().as_str()))),
@@ -347,7 +343,7 @@ pub(super) fn is_unreadable(error: &lapin::Error) -> bool {
         || reply(error).is_some_and(|(_, text)| text.starts_with("frame too large"))
 }
 
-/// Sorts lapin's errors into the same classes as those of HTTP.
+/// Maps lapin's errors to the same variants as HTTP errors.
 pub(super) fn classify_error(
     endpoint: &Endpoint,
     vhost: &str,

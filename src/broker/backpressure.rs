@@ -40,12 +40,12 @@ impl Backpressure {
         Runtime::new(RuntimeParts::new(Tokio::current(), reactor))
     }
 
-    /// Lets a connected socket obey this backpressure.
+    /// Applies this backpressure to a connected socket.
     pub(super) fn limit(&self, socket: impl ByteStream + 'static) -> BackpressureSocket {
         BackpressureSocket { socket: Box::new(socket), backpressure: self.clone() }
     }
 
-    /// Allows [`READ_AHEAD`] bytes from here on. The consumer is woken when they are read, as a message may be larger.
+    /// Allows another [`READ_AHEAD`] bytes. Wakes the consumer when they are used up, because a message may be larger.
     pub(super) fn allow_more(&self, consumer: &Waker) {
         self.replace(Some(ReadAllowance { bytes: READ_AHEAD, consumer: consumer.clone(), socket: None }));
     }

@@ -1,7 +1,6 @@
-//! From a Secret's keys to the place and the credentials of a broker.
+//! Parses a Secret's keys into the addresses and credentials of a broker.
 //!
-//! Pure: nothing is resolved or connected here. What can be wrong in a Secret
-//! is found here, before a connection attempt turns it into a riddle.
+//! No I/O. A mistake in a Secret is reported here, before it causes an obscure connection error.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,8 +10,8 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use sha2::{Digest, Sha256};
 
-/// Why a Secret does not describe a broker. Each sentence names the key and
-/// the value to write; none repeats a value that could be secret.
+/// Why a Secret does not describe a broker. Each message names the key and the value to write; none repeats a value
+/// that could be secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EndpointError {
     /// A required key is missing or empty.
@@ -50,7 +49,7 @@ pub struct Credentials {
     pub password: String,
 }
 
-/// The user name that stands for a token. The colon excludes it as the name of a user with a password.
+/// The placeholder user name for a token. It contains a colon, which the name of a user with a password can't.
 pub(super) const TOKEN_USER: &str = "oauth2:token";
 
 impl Credentials {
@@ -117,7 +116,7 @@ pub struct EndpointParts<'a> {
     pub username: &'a str,
     /// The password.
     pub password: &'a str,
-    /// The only authorities to trust, PEM; without them the system's.
+    /// The only CAs to trust, PEM; `None` uses the system's.
     pub ca: Option<&'a [u8]>,
     /// The client's certificate chain, PEM.
     pub certificate: Option<&'a [u8]>,
@@ -133,16 +132,16 @@ pub struct EndpointParts<'a> {
 pub struct Endpoint {
     /// The management API's listener.
     pub management: BrokerAddress,
-    /// What precedes `/api` in paths (API-15): empty, or `/` and more, without
-    /// a slash at the end, percent-encoded as it was written.
+    /// The prefix before `/api` in paths (API-15). Empty, or with a leading and no trailing slash. It keeps the
+    /// percent-encoding of the URI.
     pub path_prefix: String,
     /// The AMQP listener.
     pub amqp: BrokerAddress,
-    /// User and password, the same for both.
+    /// The credentials for both HTTP and AMQP.
     pub credentials: Credentials,
-    /// The only authorities to trust, PEM; `None`: the system's.
+    /// The only CAs to trust, PEM; `None` uses the system's.
     pub ca: Option<Vec<u8>>,
-    /// The client's identity in TLS.
+    /// The client certificate for TLS.
     pub identity: Option<ClientCertificate>,
 }
 
@@ -158,7 +157,7 @@ impl Endpoint {
     /// as absent when empty. Other keys are ignored.
     ///
     /// # Errors
-    /// The first thing that is wrong, see [`Endpoint::new`].
+    /// The first invalid key, see [`Endpoint::new`].
     pub fn from_secret(data: &BTreeMap<String, Vec<u8>>) -> Result<Self, EndpointError> {
         let bytes = |key: &str| data.get(key).map(Vec::as_slice).filter(|value| !value.is_empty());
         let text = |key: &'static str| {
@@ -183,14 +182,12 @@ impl Endpoint {
         Self::with_token(parts, token)
     }
 
-    /// Checks the parts and puts them together. Blanks and line breaks around
-    /// both URIs are dropped; those in user and password are refused, since a
-    /// line break at the end of a file is the commonest cause of a 401.
+    /// Validates the parts and builds the endpoint. Whitespace around both URIs is trimmed. A user name or password
+    /// that ends with a line break is refused: a line break at the end of a file is the most common cause of a 401.
     ///
     /// # Errors
-    /// The first part that is missing or can't be used, named by its key in a
-    /// Secret. Credentials inside a URI are refused: `username` and `password`
-    /// alone count, and URIs get printed.
+    /// The first missing or invalid part, named by its key in a Secret. Credentials inside a URI are refused, because
+    /// URIs are printed.
     pub fn new(parts: EndpointParts<'_>) -> Result<Self, EndpointError> {
         Self::with_token(parts, None)
     }
@@ -222,8 +219,7 @@ impl Endpoint {
         format!("{scheme}://{}{}", self.management, self.path_prefix)
     }
 
-    /// A SHA-256 in hex over everything, the password included: equal only for
-    /// equal endpoints, and safe to print.
+    /// A SHA-256 in hex over all fields, including the password. Equal only for equal endpoints, and safe to print.
     #[must_use]
     pub fn fingerprint(&self) -> String {
         let base = self.base_url();
@@ -241,7 +237,7 @@ impl Endpoint {
         ];
         let mut digest = Sha256::new();
         for field in fields {
-            // With its length first, so that no two lists of fields run together.
+            // The length prefix keeps the boundaries between fields unambiguous.
             digest.update((field.len() as u64).to_be_bytes());
             digest.update(field);
         }

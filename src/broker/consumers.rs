@@ -19,10 +19,10 @@ const TRAFFIC: &str = "?columns=name,messages,messages_unacknowledged,message_st
 const CONSUMERS: &str = "?columns=consumer_details";
 
 impl Management {
-    /// What the broker counts of each queue of a vhost; deliveries are 0 where it keeps no statistics.
+    /// The counts of each queue of a vhost. Deliveries are 0 if the broker keeps no statistics.
     ///
     /// # Errors
-    /// [`BrokerError::NotFound`] for a missing vhost, and every error of a connection.
+    /// [`BrokerError::NotFound`] for a missing vhost, and connection errors.
     pub async fn queue_counts(&self, vhost: &str) -> Result<BTreeMap<String, QueueCounts>, BrokerError> {
         let mut counts = BTreeMap::new();
         let add = |row: CountsRow| counts.extend(row.into_counts());
@@ -30,10 +30,10 @@ impl Management {
         Ok(counts)
     }
 
-    /// The same for one queue; `None` if it does not exist.
+    /// The counts of one queue; `None` if it does not exist.
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub async fn counts_of(&self, vhost: &str, queue: &str) -> Result<Option<QueueCounts>, BrokerError> {
         let found =
             self.each("queues", COUNTS, vhost, &[queue.to_owned()].into(), CountsRow::into_counts).await?;
@@ -60,11 +60,10 @@ impl Management {
         Ok((counts, statistics["publish_details"]["rate"].as_f64().unwrap_or_default()))
     }
 
-    /// The consumers of one queue, which every user may see who may read the queue; `None` where there
-    /// is no such queue.
+    /// The consumers of one queue; `None` if it does not exist. Any user who may read the queue may list them.
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub async fn consumers_of(&self, vhost: &str, queue: &str) -> Result<Option<Vec<Consumer>>, BrokerError> {
         let Some(answer) = self.queue_columns(vhost, queue, CONSUMERS).await? else { return Ok(None) };
         let rows = answer.get("consumer_details").and_then(Value::as_array);
@@ -115,7 +114,8 @@ fn consumer(row: &Value) -> Consumer {
         user: text("/channel_details/user"),
         acknowledges: row.get("ack_required").and_then(Value::as_bool).unwrap_or(true),
         prefetch: row.get("prefetch_count").and_then(Value::as_i64).unwrap_or_default(),
-        // A new AMQP 0.9.1 consumer lacks its channel for a moment as well, but its tag is rarely a link's number.
+        // An AMQP 1.0 consumer has no channel name, and its tag is the link's number. A new AMQP 0.9.1 consumer briefly
+        // lacks the name too, but its tag is rarely a number.
         is_amqp10: text("/channel_details/name").is_empty() && text("/consumer_tag").parse::<u32>().is_ok(),
     }
 }

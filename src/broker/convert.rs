@@ -1,5 +1,5 @@
-//! Lossless conversions between the AMQP client's types and Redrive's: every type of header
-//! that the client knows has its own in [`HeaderValue`].
+//! Lossless conversions between lapin's types and Redrive's. Each of lapin's header types has a variant in
+//! [`HeaderValue`].
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use lapin::types::{AMQPValue, DecimalValue, FieldArray, FieldTable, ShortString}
 
 use crate::replay::message::{HeaderTable, HeaderValue, Message, Properties};
 
-/// A delivery as a message. The body moves; the client gives its headers only on loan.
+/// Converts a delivery to a message. The body is moved; the properties are copied, because lapin only lends them.
 pub fn message(delivery: Delivery) -> Message {
     Message {
         exchange: delivery.exchange.into(),
@@ -70,11 +70,11 @@ fn value(from: &AMQPValue) -> HeaderValue {
     }
 }
 
-/// A text was too long for its place on the wire: 255 bytes are the most.
+/// A string exceeds the 255 bytes of an AMQP short string.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TooLong;
 
-/// A text as the client sends it.
+/// Converts a string to an AMQP short string.
 pub fn short(text: String) -> Result<ShortString, TooLong> {
     ShortString::try_new(text).map_err(|_| TooLong)
 }
@@ -82,7 +82,7 @@ pub fn short(text: String) -> Result<ShortString, TooLong> {
 /// Converts Redrive's properties to the client's type.
 ///
 /// # Errors
-/// [`TooLong`] where a name or a text fits no frame.
+/// [`TooLong`] if a header name or a short string exceeds 255 bytes.
 pub fn to_properties(from: Properties) -> Result<BasicProperties, TooLong> {
     let mut to = BasicProperties::default();
     macro_rules! set {

@@ -8,13 +8,13 @@ use std::sync::Arc;
 #[doc(hidden)]
 pub use self::ErrorSource as Cause;
 
-/// The cause of a [`BrokerError`], for logs; its text may come from a foreign
-/// server, so it belongs into no status.
+/// The cause of a [`BrokerError`], for logs only. Its text may come from an unknown server, so it must not appear in a
+/// status.
 pub type ErrorSource = Arc<dyn Error + Send + Sync>;
 
 /// Why a call failed. `Display` is fit for a condition's message: bounded, without secrets, and without text from a
 /// server that has not proved to be RabbitMQ, except for the names and dates of its certificate. Cloning is cheap,
-/// since one failure concerns all pipelines.
+/// because one failure is reported for all pipelines.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum BrokerError {
     /// No connection, or it broke before the answer was complete.
@@ -35,20 +35,20 @@ pub enum BrokerError {
         address: String,
         /// The request that the management API has received, if any.
         action: Option<String>,
-        /// Which of the limits it was.
+        /// The underlying error, which shows which timeout expired.
         #[source]
         source: Option<ErrorSource>,
     },
-    /// The operator refuses to talk to this address, see `guard`.
+    /// The operator refuses to connect to this address, see `guard`.
     #[error(
         "{address} leads to {ip}, {kind}: Redrive refuses brokers there, unless the operator allows local brokers (chart value allowLocalBrokers)"
     )]
     AddressRefused {
         /// Host and port.
         address: String,
-        /// What it led to.
+        /// The IP address that the host resolved to.
         ip: IpAddr,
-        /// What that is.
+        /// The kind of address, such as `a loopback address`.
         kind: &'static str,
     },
     /// User or password are wrong (API-06). Read the Secret again, once.
@@ -59,8 +59,8 @@ pub enum BrokerError {
         /// The user.
         username: String,
     },
-    /// The user is known and lacks a permission or a tag, or the name is
-    /// reserved (NAM-08). A new Secret does not help.
+    /// The user is authenticated but lacks a permission or a tag, or the name is reserved (NAM-08). A new Secret does
+    /// not help.
     #[error("the user {username:?} has no permission to {action}: {reason}")]
     Forbidden {
         /// The user.
@@ -81,12 +81,12 @@ pub enum BrokerError {
         #[source]
         source: Option<ErrorSource>,
     },
-    /// Something answers that is no RabbitMQ, or not in the way it should.
+    /// The server is not RabbitMQ, or its response is malformed.
     #[error("{address} does not answer like a RabbitMQ broker: {why}")]
     NotRabbit {
         /// Host and port.
         address: String,
-        /// A fixed phrase, never the foreign server's words.
+        /// A fixed phrase, never text from the server.
         why: &'static str,
     },
     /// The object of the call, or one that it needs, does not exist.
@@ -104,16 +104,16 @@ pub enum BrokerError {
         /// Its name.
         vhost: String,
     },
-    /// The object exists with another value of something that can't change.
+    /// The object exists with a different value for an immutable argument or property.
     #[error("{object} exists with another {key}: wanted {wanted}, found {found}{}", same_text(wanted, found))]
     Inequivalent {
         /// Such as `queue "orders"`.
         object: String,
         /// The argument or property.
         key: String,
-        /// What we sent.
+        /// The value that Redrive sent.
         wanted: String,
-        /// What the broker has.
+        /// The value on the broker.
         found: String,
     },
     /// A limit of the vhost or the broker is reached (VHO-04, VHO-05).
@@ -121,7 +121,7 @@ pub enum BrokerError {
     QuotaExceeded {
         /// What was tried.
         action: String,
-        /// The broker's sentence, which names the limit.
+        /// The broker's message, which names the limit.
         reason: String,
     },
     /// An exchange that is to be deleted only if unused is still the source of bindings.
@@ -137,11 +137,11 @@ pub enum BrokerError {
         action: String,
         /// The HTTP status, or the AMQP reply code.
         status: u16,
-        /// The broker's sentence, cut to 500 characters.
+        /// The broker's message, truncated to 500 characters.
         reason: String,
     },
-    /// The broker fails to hand over a message: seen on 4.0.5 and 4.3.6 with one of an AMQP 1.0 client that has an
-    /// application property of type uuid. Or lapin refuses it, as it does each short string that is not UTF-8.
+    /// The broker fails to deliver a message: seen on 4.0.5 and 4.3.6 with an AMQP 1.0 message that has an application
+    /// property of type uuid. Or lapin can't parse it, as with any short string that is not UTF-8.
     #[error(
         "can't {action}: one of its messages is unreadable. It may have headers that are much larger than a frame, an id that is not UTF-8, or a property of AMQP 1.0 that AMQP 0.9.1 can't carry: docs/reference/replays.md explains how to take it out"
     )]
@@ -149,8 +149,8 @@ pub enum BrokerError {
         /// What was tried.
         action: String,
     },
-    /// No member of a new quorum queue could start, or the node has lost its dead-letter workers: from
-    /// then on it can start no queue that dead-letters at least once (seen on 4.0.5 and 4.3.6).
+    /// No member of a new quorum queue could start, or the node has lost its dead-letter workers: from then on it can
+    /// start no queue with at-least-once dead-lettering (seen on 4.0.5 and 4.3.6).
     #[error(
         "can't {action}: the broker could not start it. If this continues, its dead-letter workers may have ended: docs/runbooks/stuck-messages.md explains how to start them again"
     )]
@@ -158,9 +158,8 @@ pub enum BrokerError {
         /// What was tried.
         action: String,
     },
-    /// The broker or something before it failed (429, 5xx, and 400 where the call
-    /// crashed inside the broker). An empty 500 on
-    /// a write can also mean a body that no retry will cure (API-17).
+    /// The broker or a proxy failed (429, 5xx, and 400 if the call crashed inside the broker). An empty 500 on a write
+    /// can also mean an invalid body, which no retry fixes (API-17).
     #[error("can't {action}: the server answers {status}")]
     ServerError {
         /// What was tried.
@@ -185,7 +184,7 @@ pub enum BrokerError {
         /// The vhost.
         vhost: String,
     },
-    /// This process does not lead any more, and nothing was sent.
+    /// This process is no longer the leader, so nothing was sent.
     #[error("nothing is written: another process may have taken over")]
     TermOver,
     /// The endpoint can't be turned into a client.
@@ -201,7 +200,7 @@ pub enum BrokerError {
     },
 }
 
-/// IMM-02: `30000` and `"30000"` look alike in the broker's sentence.
+/// IMM-02: `30000` and `"30000"` look the same in the broker's message.
 fn same_text(wanted: &str, found: &str) -> &'static str {
     if wanted == found { " (of another type)" } else { "" }
 }
@@ -220,9 +219,8 @@ fn late_request(action: &str) -> String {
 }
 
 impl BrokerError {
-    /// Whether the same call can succeed later with nothing changed by us or
-    /// the user: worth a retry with backoff. Everything else waits for a
-    /// change (or a slow recheck).
+    /// Whether the same call can succeed later without any change, so that it is worth a retry with backoff. Other
+    /// errors wait for a change or a slow recheck.
     #[must_use]
     pub fn is_transient(&self) -> bool {
         match self {
@@ -278,7 +276,7 @@ impl BrokerError {
         )
     }
 
-    /// The reason of the condition that this error turns into.
+    /// The condition reason for this error.
     #[must_use]
     pub fn reason(&self) -> &'static str {
         match self {

@@ -1,12 +1,11 @@
 //! Broker events: the changes that the plugin `rabbitmq_event_exchange` reports.
 //!
-//! Guarantees: a storm costs bounded memory on both sides. The broker keeps the newest
-//! [`KEPT`] events, in a queue that is deleted with the connection, and no more than [`PREFETCH`] are in flight.
-//! [`ReceivedEvents::complete`] reports whether events may have been dropped.
+//! Guarantees: a burst of events takes bounded memory on both sides. The broker keeps the newest [`KEPT`] events, in a
+//! queue that is deleted with the connection, and no more than [`PREFETCH`] are in flight. [`ReceivedEvents::complete`]
+//! reports whether events may have been dropped.
 //!
-//! Left out: what an event means for whom (`topology::changes`), and all events but those of
-//! queues, exchanges, bindings, policies and vhosts. The exchange shows all vhosts to each user who may
-//! read it, so that whose credentials these are is for the caller to see to.
+//! Only events of queues, exchanges, bindings, policies and vhosts are consumed; `topology::changes` interprets them.
+//! The exchange shows all vhosts to any user who may read it, so the caller must choose the credentials with care.
 
 use std::time::Duration;
 
@@ -30,18 +29,18 @@ use crate::topology::model::{Args, Binding, Destination};
 /// The exchange of the plugin.
 pub const EXCHANGE: &str = "amq.rabbitmq.event";
 
-/// No more events wait at the broker; older ones are dropped.
+/// The maximum length of the event queue. The broker drops the oldest events.
 pub const KEPT: u32 = 5_000;
 
-/// The most events in flight to this consumer.
+/// The maximum number of unacknowledged events.
 pub const PREFETCH: u16 = 256;
 
-/// The routing keys that are bound. That of bindings comes first: the event of the second binding proves that
-/// the broker publishes events. An operator policy is set as any policy and cleared as an operator's.
+/// The routing keys to bind. `binding.*` comes first, so that the event of the second binding proves that the broker
+/// publishes events. Setting an operator policy emits `policy.set`, but clearing it has its own key.
 const KEYS: [&str; 6] =
     ["binding.*", "queue.*", "exchange.*", "policy.*", "operator.policy.cleared", "vhost.*"];
 
-/// After so many events it is asked how many wait: a queue that was full still holds more than half
+/// The number of events between two checks of the queue's depth. A queue that was full is still more than half full by
 /// then.
 const ASKED: u32 = KEPT / 4;
 
@@ -72,11 +71,11 @@ pub enum EventsError {
     Forbidden {
         /// The user.
         user: String,
-        /// Where it needs the rights.
+        /// The vhost in which the user needs the permissions.
         vhost: String,
     },
-    /// RabbitMQ publishes events only while it knows of a binding, and can miss it if two programs bind at the
-    /// same moment.
+    /// RabbitMQ publishes events only while it knows of a binding, and can miss it if two clients bind at the same
+    /// moment.
     #[error(
         "the broker's exchange amq.rabbitmq.event has bindings, but publishes no events: docs/operate/broker-settings.md, known bugs of RabbitMQ, explains how to start it again"
     )]
@@ -86,12 +85,12 @@ pub enum EventsError {
     Broker(#[from] BrokerError),
 }
 
-/// Some changes, in their order.
+/// A batch of broker events.
 #[derive(Clone, Debug)]
 pub struct ReceivedEvents {
-    /// What was done.
+    /// The events, oldest first.
     pub events: Vec<BrokerEvent>,
-    /// `false` where older changes than these may have been dropped.
+    /// `false` if earlier events may have been dropped.
     pub complete: bool,
 }
 
@@ -100,13 +99,13 @@ pub struct EventConsumer {
     channel: Channel,
     consumer: Consumer,
     queue: ShortString,
-    /// Events since it was last asked how many wait.
+    /// Events received since the last check of the queue's depth.
     unasked: u32,
-    /// Whether so many waited that some may have been dropped.
+    /// Whether the queue was so deep that events may have been dropped.
     was_full: bool,
     endpoint: Endpoint,
     vhost: String,
-    /// Ends when it is dropped.
+    /// Closes when it is dropped.
     _connection: Connection,
 }
 
@@ -114,7 +113,7 @@ impl EventConsumer {
     /// Connects and begins to consume. Every later change is received as an event.
     ///
     /// # Errors
-    /// [`EventsError`]; each question may take 30 seconds.
+    /// [`EventsError`]; each request may take 30 seconds.
     pub async fn open(endpoint: &Endpoint, guard: &AddressGuard, vhost: &str) -> Result<Self, EventsError> {
         let explained = |error: BrokerError| match error {
             BrokerError::Forbidden { .. } => forbidden(endpoint, vhost),
@@ -146,16 +145,15 @@ impl EventConsumer {
         };
         let first =
             timeout(FIRST_EVENT, events.consumer.next()).await.map_err(|_| EventsError::NotPublished)?;
-        // It is acknowledged with those that follow.
+        // This event is acknowledged together with the next batch.
         events.delivered(first)?;
         Ok(events)
     }
 
-    /// Waits for the next changes, and takes those that have arrived too. Nothing is lost where
-    /// this is dropped unfinished.
+    /// Waits for the next event, and returns it with any others that have arrived. Cancel-safe.
     ///
     /// # Errors
-    /// [`EventsError::Broker`] once the connection is gone.
+    /// [`EventsError::Broker`] once the connection is lost.
     pub async fn next(&mut self) -> Result<ReceivedEvents, EventsError> {
         if self.unasked >= ASKED {
             self.was_full |= self.waiting().await? >= KEPT / 2;
@@ -180,7 +178,7 @@ impl EventConsumer {
             taken += 1;
         }
         self.unasked += u32::from(taken);
-        // One for all of them; whether it arrives, the next delivery shows.
+        // One acknowledgement covers the batch. A failure shows up at the next delivery.
         let all = BasicAckOptions { multiple: true };
         let _ = self.channel.basic_ack(delivery.delivery_tag, all).now_or_never();
         Ok(received)
@@ -195,7 +193,7 @@ impl EventConsumer {
         answered(&self.endpoint, &self.vhost, bind(&self.channel, &self.queue)).await
     }
 
-    /// How many events wait at the broker.
+    /// The number of ready messages in the event queue.
     async fn waiting(&self) -> Result<u32, EventsError> {
         let ask = amqp::declare_passively(&self.channel, self.queue.clone());
         Ok(answered(&self.endpoint, &self.vhost, ask).await?.ready)
@@ -248,7 +246,8 @@ async fn declare(channel: &Channel) -> lapin::Result<ShortString> {
     Ok(channel.queue_declare("".into(), options, arguments).await?.name().clone())
 }
 
-/// Also shows whether the exchange exists, for which a passive declaration needs configure permission on 4.2.6 and 4.3.0.
+/// Binds the event queue. This also checks that the exchange exists: a passive declaration would need configure
+/// permission on 4.2.6 and 4.3.0.
 async fn bind(channel: &Channel, queue: &ShortString) -> lapin::Result<()> {
     for key in KEYS {
         let options = QueueBindOptions::default();
@@ -298,7 +297,7 @@ fn binding(headers: &FieldTable) -> Option<Binding> {
     })
 }
 
-/// A field's text. With `event_exchange.protocol = amqp_1_0` fields have other names.
+/// A field's string value. With `event_exchange.protocol = amqp_1_0` the field is named `x-opt-…`.
 fn text(headers: &FieldTable, field: &str) -> Option<String> {
     let fields = headers.inner();
     let value = fields.get(field).or_else(|| {
@@ -326,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn both_spellings_of_an_event_say_the_same() {
+    fn event_parses_the_same_with_amqp_0_9_1_and_1_0_field_names() {
         let classic = headers(&[("name", "q"), ("vhost", "/"), ("user_who_performed_action", "eve")]);
         let modern =
             headers(&[("x-opt-name", "q"), ("x-opt-vhost", "/"), ("x-opt-user-who-performed-action", "eve")]);
@@ -337,14 +336,14 @@ mod tests {
     }
 
     #[test]
-    fn a_vhost_is_told_by_its_name_and_the_broker_itself_is_nobody() {
+    fn vhost_event_uses_the_name_field_and_omits_the_internal_user() {
         let fields = headers(&[("name", "shop"), ("user_who_performed_action", INTERNAL_USER)]);
         let event = parse_event("vhost.down", &fields).unwrap();
         assert_eq!(event, BrokerEvent { vhost: "shop".to_owned(), change: BrokerChange::Vhost, by: None });
     }
 
     #[test]
-    fn what_is_not_asked_for_or_lacks_a_field_is_passed_over() {
+    fn unknown_or_incomplete_event_is_ignored() {
         let fields = headers(&[("name", "q"), ("vhost", "/")]);
         assert_eq!(parse_event("queue.policy.updated", &fields), None);
         assert_eq!(parse_event("binding.created", &fields), None);

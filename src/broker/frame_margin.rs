@@ -26,7 +26,7 @@ const FRAME_MAX_AT: usize = 13;
 /// The broker's own `frame_max`, once it was raised for lapin.
 pub(super) type BrokerFrameMax = Arc<OnceLock<u32>>;
 
-/// A socket above TLS.
+/// Wraps the socket above the TLS layer, where frames are in plain text.
 pub(super) struct FrameMarginSocket<S> {
     socket: S,
     frame_max: BrokerFrameMax,

@@ -25,7 +25,7 @@ use crate::topology::observed::Observed;
 const FENCE: RunFence = RunFence { count: 1, time: 1_800_000_000_000 };
 const WIRE: Wire = Wire { frame_max: 1_024, max_body: None };
 
-/// A list is split as serde splits it, in pieces of any size, and each row can be decoded as any object.
+/// A list splits into the same rows as with serde, for any chunk size, and no row decoder panics.
 pub(crate) fn management(input: &[u8]) {
     let rows = split(input, usize::MAX);
     assert_eq!(rows, split(input, 1 + input.len() % 7));
@@ -58,7 +58,8 @@ fn decode<T: Row>(row: &[u8]) -> Option<T> {
     serde_json::from_slice(row).ok().map(|Lenient(row)| row)
 }
 
-/// An event means the same in both spellings. The input is its routing key, a line feed, and its headers.
+/// An event parses the same with AMQP 0.9.1 and AMQP 1.0 field names. The input is its routing key, a line feed, and
+/// its headers.
 pub(crate) fn event(input: &[u8]) {
     let mut parts = input.splitn(2, |byte| *byte == b'\n');
     let key = String::from_utf8_lossy(parts.next().unwrap_or_default());
@@ -125,7 +126,7 @@ pub(crate) fn bodies(input: &[u8]) {
     }
 }
 
-/// A table from its fields. Without the length in front, more mutations are valid.
+/// Parses a field table whose length prefix is added here, so that more mutations are valid.
 fn table(fields: &[u8]) -> Option<FieldTable> {
     let bytes = [&u32::try_from(fields.len()).ok()?.to_be_bytes(), fields].concat();
     parse_field_table(bytes.as_slice()).ok().map(|(_, table)| table)

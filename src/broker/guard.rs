@@ -18,14 +18,13 @@ const METADATA: [IpAddr; 4] = [
     IpAddr::V4(Ipv4Addr::new(192, 0, 0, 192)),
 ];
 
-/// An address that may not be talked to. It carries no name, so that its text
-/// adds nothing to what the user wrote.
+/// An address that Redrive must not connect to. The error omits the host name, which the user has supplied.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{address} is {kind}, which is not allowed for a broker")]
 pub struct AddressRefused {
     /// The address.
     pub address: IpAddr,
-    /// What it is, such as `a loopback address`.
+    /// The kind of address, such as `a loopback address`.
     pub kind: &'static str,
 }
 
@@ -76,8 +75,7 @@ impl AddressGuard {
         kind.map_or(Ok(()), |kind| Err(AddressRefused { address, kind }))
     }
 
-    /// Checks a host that is an address already; names pass, since they are
-    /// checked once they are resolved.
+    /// Checks a host that is an IP literal. Host names pass, because they are checked when they are resolved.
     ///
     /// # Errors
     /// [`AddressRefused`] as in [`AddressGuard::check`].
@@ -85,8 +83,8 @@ impl AddressGuard {
         host.parse().map_or(Ok(()), |address| self.check(address))
     }
 
-    /// Resolves a host and leaves only addresses that may be connected to.
-    /// Connect to these and never to the name, or the check is worth nothing.
+    /// Resolves a host and returns only the allowed addresses. Connect to these: a second lookup of the name would
+    /// bypass the check.
     ///
     /// # Errors
     /// The resolver's error, or [`AddressRefused`] (inside the I/O error) when
@@ -153,7 +151,7 @@ fn refused_v6(address: Ipv6Addr) -> Option<&'static str> {
 fn embedded_v4(address: IpAddr) -> IpAddr {
     let IpAddr::V6(v6) = address else { return address };
     let v4 = match v6.segments() {
-        // "::" and "::1" are IPv6's own.
+        // "::" and "::1" embed no IPv4 address.
         [0, 0, 0, 0, 0, 0, 0, 0 | 1] => None,
         [0, 0, 0, 0, 0, 0 | 0xffff, high, low] | [0x64, 0xff9b, 0, 0, 0, 0, high, low] => {
             Some(Ipv4Addr::from((u32::from(high) << 16) | u32::from(low)))
@@ -191,7 +189,7 @@ mod tests {
     #[case("ff02::1")]
     #[case("10.96.0.1")]
     #[case("::ffff:10.96.0.1")]
-    fn an_address_that_is_not_a_brokers_is_refused(#[case] address: &str) {
+    fn special_address_is_refused_unless_local_brokers_are_allowed(#[case] address: &str) {
         let address = address.parse().unwrap();
         assert!(guard().check(address).is_err(), "{address}");
         assert!(AddressGuard::new(true, ["10.96.0.1".parse().unwrap()]).check(address).is_ok());
@@ -208,7 +206,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_name_is_judged_by_what_it_resolves_to() {
+    async fn host_name_is_checked_by_its_resolved_addresses() {
         let error = AddressGuard::resolve(&guard(), "localhost", 1).await.unwrap_err();
         assert!(error.get_ref().unwrap().is::<AddressRefused>(), "{error}");
         assert!(
@@ -217,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_address_names_the_value_that_allows_it() {
+    fn refused_address_error_names_the_chart_value() {
         let ip = "127.0.0.1".parse().unwrap();
         let AddressRefused { kind, .. } = guard().check(ip).unwrap_err();
         let error =

@@ -1,6 +1,6 @@
-//! HTTP under our rules: one pool and a bounded number of calls per broker,
-//! checked addresses, no redirects, no proxies, a limit on every wait and on
-//! every body. A call is repeated once if its connection ended without any answer.
+//! The HTTP client of the management API: one pool and a bounded number of calls per broker, checked addresses, no
+//! redirects, no proxies, a limit on every wait and on every body. A call is repeated once if its connection ended
+//! without any answer.
 
 use std::fmt;
 use std::sync::Arc;
@@ -23,18 +23,18 @@ use super::rows::RowSplitter;
 use super::tls;
 use crate::ops::term::Term;
 
-/// How long a connection may take.
+/// The timeout for establishing a connection.
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a call may take, from the connection to the body's last byte.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
-/// A read may take as long again for each so many queues of the broker, up to ten times as long.
+/// The timeout of a read grows by its base value for each this many queues on the broker, up to tenfold.
 const QUEUES_PER_TIMEOUT: u64 = 2_000;
 /// Shorter than the 5 s after which a broker closes an idle connection (the default of
 /// `management.tcp.request_timeout`, measured on both series).
 const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
-/// The largest single answer; lists are read row by row instead.
+/// The maximum size of a response in bytes, except for lists, which are read row by row.
 const MAX_ANSWER: usize = 4 << 20;
-/// The most bytes that are read of an error's body.
+/// The maximum size of an error response's body in bytes.
 const MAX_REFUSAL: usize = 64 << 10;
 
 impl fmt::Display for CallDescription<'_> {
@@ -62,8 +62,8 @@ impl<'a> ManagementCall<'a> {
     }
 }
 
-/// An answer with a status that the caller asked for; it occupies one of the
-/// broker's places, and its span lasts, until it is read or dropped.
+/// A response with an accepted status. It holds one of the client's permits, and keeps its span open, until it is read
+/// or dropped.
 pub(crate) struct ManagementAnswer {
     response: Response,
     /// Whether the request was sent twice. The broker may have carried out a part of the first one.
@@ -135,10 +135,10 @@ pub(crate) struct ManagementHttp {
     guard: AddressGuard,
     places: Arc<Semaphore>,
     timeout: Duration,
-    /// How many times as long a read may take.
+    /// The factor by which the timeout of a read is multiplied.
     read_timeouts: AtomicU32,
     supervision: WriteSupervision,
-    /// Set once `/api/overview` has shown a RabbitMQ.
+    /// Set once `/api/overview` has shown that the server is RabbitMQ.
     pub(crate) proved: OnceCell<()>,
     /// Whether encoded slashes are known to reach the broker unchanged.
     pub(crate) keeps_slashes: Mutex<bool>,
@@ -263,8 +263,7 @@ impl ManagementHttp {
         self.check_term(&call.method)?;
         let measured = self.supervision.meter.begin(&address, &call.method, &call.path);
         let mut sent = self.request(&call).send().instrument(measured.span()).await;
-        // The broker may close an idle connection in the moment in which it is used again. Every call
-        // of this API can be repeated.
+        // The broker may close an idle connection just as it is reused. Every call of this API is safe to repeat.
         let is_repeated = sent.as_ref().is_err_and(ended_unanswered);
         if is_repeated {
             self.check_term(&call.method)?;
@@ -284,7 +283,7 @@ impl ManagementHttp {
         })
     }
 
-    /// Waits until fewer calls are under way than the limit.
+    /// Waits until the number of calls in flight is below the limit.
     pub(crate) async fn permit(&self) -> Result<OwnedSemaphorePermit, BrokerError> {
         Arc::clone(&self.places).acquire_owned().await.map_err(|error| BrokerError::Unreachable {
             address: self.address(),
@@ -293,8 +292,8 @@ impl ManagementHttp {
         })
     }
 
-    /// Refuses writes after the term. Asked right before each request, as the call may have waited, and
-    /// so may the whole process.
+    /// Refuses writes once the leader's term has ended. Call it right before each request: the call may have waited, or
+    /// the process may have been suspended.
     pub(crate) fn check_term(&self, method: &Method) -> Result<(), BrokerError> {
         let may_send = method == Method::GET || self.supervision.term.holds();
         if may_send { Ok(()) } else { Err(BrokerError::TermOver) }
@@ -320,7 +319,7 @@ impl ManagementHttp {
     }
 }
 
-/// Whether a connection was there, and ended before the first byte of an answer.
+/// Whether an established connection closed before the first byte of the response.
 fn ended_unanswered(error: &reqwest::Error) -> bool {
     use std::io::ErrorKind::{BrokenPipe, ConnectionReset};
     let closed = tls::find::<hyper::Error>(error).is_some_and(hyper::Error::is_incomplete_message);
@@ -343,7 +342,7 @@ fn client(endpoint: &Endpoint, guard: AddressGuard) -> reqwest::Result<Client> {
     if let Some(ca) = &endpoint.ca {
         builder = builder.tls_certs_only(reqwest::Certificate::from_pem_bundle(ca)?);
     } else if !endpoint.management.tls {
-        // The system's certificates may be missing where they are not needed.
+        // Plain HTTP must work even if the system has no CA certificates.
         builder = builder.tls_certs_only(std::iter::empty());
     }
     if let Some(identity) = &endpoint.identity {
@@ -385,7 +384,7 @@ fn transport_error(address: &str, action: &str, error: reqwest::Error) -> Broker
     BrokerError::Unreachable { address, why, source: Some(source) }
 }
 
-/// For how long a client may write, and where its calls are counted.
+/// The leader's term, which limits a client's writes, and the metrics of its calls.
 #[derive(Clone, Debug)]
 pub struct WriteSupervision {
     /// Once it has ended, every write fails.

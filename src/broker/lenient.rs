@@ -1,9 +1,8 @@
-//! Decoding that no oddity of an answer can stop.
+//! Lenient decoding of the management API's responses.
 //!
-//! Answers repeat keys (API-22), write `[]` or `""` for `{}` (API-21), leave
-//! keys out (API-02, API-04) and write null: none of it is an error, and a key
-//! that is not there stays unknown. Of repeated keys the first with a value
-//! counts, as it does for the broker (IMM-15).
+//! Responses repeat keys (API-22), write `[]` or `""` for `{}` (API-21), omit keys (API-02, API-04) and write null.
+//! None of this is an error, and a missing key stays unknown. If a key is repeated, its first value counts, as it does
+//! for the broker (IMM-15).
 
 use std::borrow::Cow;
 use std::fmt;
@@ -14,9 +13,9 @@ use serde_json::value::RawValue;
 
 use crate::topology::model::{Arg, Args};
 
-/// An object that picks the fields it wants.
+/// A JSON object that decodes only the fields it needs.
 pub(crate) trait Row: Default {
-    /// Takes one field's value, or leaves it: returns whether it was taken.
+    /// Decodes the value of `key` if the row needs it. Returns whether the value was consumed.
     fn field<'de, A: MapAccess<'de>>(&mut self, key: &str, map: &mut A) -> Result<bool, A::Error>;
 }
 
@@ -42,7 +41,7 @@ impl<'de, T: Row> Deserialize<'de> for Lenient<T> {
                 Ok(self.0)
             }
 
-            // An object without keys is written as `[]` (of `?columns=…`, for one).
+            // The broker writes an object without keys as `[]`, for example with `?columns=…`.
             fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<T, A::Error> {
                 match seq.next_element::<IgnoredAny>()? {
                     None => Ok(self.0),
@@ -54,7 +53,7 @@ impl<'de, T: Row> Deserialize<'de> for Lenient<T> {
     }
 }
 
-/// A key, borrowed where the text allows it.
+/// A key, borrowed from the input unless it has escapes.
 struct JsonKey;
 
 impl<'de> DeserializeSeed<'de> for JsonKey {
@@ -81,7 +80,7 @@ impl<'de> DeserializeSeed<'de> for JsonKey {
     }
 }
 
-/// A value that ought to be simple; lists and objects are skipped.
+/// A JSON scalar. Lists and objects decode as `Null`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) enum Scalar {
     #[default]
@@ -198,7 +197,7 @@ pub(crate) fn arguments(text: &RawValue) -> Args {
     serde_json::from_str(text.get()).map(|ArgumentTable(arguments)| arguments).unwrap_or_default()
 }
 
-/// Takes a simple value into a slot that has none yet.
+/// Decodes a scalar, and stores it if the slot is empty.
 pub(crate) fn take<'de, A: MapAccess<'de>, T>(
     slot: &mut Option<T>,
     map: &mut A,
@@ -211,7 +210,7 @@ pub(crate) fn take<'de, A: MapAccess<'de>, T>(
     Ok(true)
 }
 
-/// Takes arguments into a slot that has none yet.
+/// Decodes arguments, and stores them if the slot is empty.
 pub(crate) fn take_table<'de, A: MapAccess<'de>>(
     slot: &mut Option<Args>,
     map: &mut A,
@@ -242,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn what_ought_to_be_an_object_may_be_a_list_a_string_or_null() {
+    fn empty_list_empty_string_and_null_decode_as_empty_arguments() {
         for odd in ["[]", "\"\"", "null", "{}"] {
             assert!(queue(&format!(r#"{{"name":"q","arguments":{odd}}}"#)).arguments.is_empty());
         }

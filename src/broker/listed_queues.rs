@@ -25,7 +25,7 @@ impl Management {
     /// Lists the queues of all vhosts in which the user has a permission.
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub async fn list_queues(&self) -> Result<Vec<ListedQueue>, BrokerError> {
         let about = CallDescription::new("list", "queues", "");
         let call = ManagementCall::get(path::api(&["queues"])?, COLUMNS, about);

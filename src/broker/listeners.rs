@@ -9,8 +9,8 @@ use super::management::Management;
 use super::path;
 
 impl Management {
-    /// The AMQP listener of the node that answers, or else that of `endpoint`. RabbitMQ reports its listeners only to
-    /// users with the tag `monitoring` or `administrator`.
+    /// The AMQP listener of the node that answers, or the one in `endpoint` if none is reported. RabbitMQ reports its
+    /// listeners only to users with the tag `monitoring` or `administrator`.
     pub(crate) async fn amqp_listener(&self, endpoint: &Endpoint) -> Result<BrokerAddress, BrokerError> {
         let about = CallDescription::new("read", "/api/overview", "");
         let call = ManagementCall::get(path::api(&["overview"])?, "", about);

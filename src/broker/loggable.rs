@@ -1,19 +1,18 @@
-//! Which log lines of the AMQP client may be seen.
+//! Filters the log lines of the AMQP client.
 
 use tracing::{Level, Metadata};
 
-/// Where the client warns of returned messages, and shows them.
+/// The log target that warns of returned messages, including their bodies.
 const RETURNS: &str = "lapin::returned_messages";
 
-/// The client logs an error for each channel or connection that ends, also for a queue that may well be missing. The
-/// functions that use the connection return real errors, and their callers log those.
+/// The client logs an error for each channel or connection that ends, even for a queue that is expected to be missing.
+/// The functions that use the connection return real errors, and their callers log those.
 const CONNECTIONS: [&str; 3] = ["lapin::channel", "lapin::channels", "lapin::io_loop"];
 
-/// Whether a line is of use, and can't hold the body of a message.
+/// Whether a log line is useful and can't contain a message body.
 ///
-/// The AMQP client logs returned messages with their bodies as a warning, and every frame at the
-/// level trace. So its lines are loggable from debug upwards, and none of those about returned
-/// messages. Lines of all others are loggable, and so are spans.
+/// The AMQP client logs returned messages with their bodies as a warning, and every frame at trace level. So its lines
+/// pass from debug level upwards, except those about returned messages. Lines of other targets and all spans pass.
 #[must_use]
 pub fn is_loggable(line: &Metadata<'_>) -> bool {
     let target = line.target();

@@ -1,6 +1,6 @@
-//! The management API: who a broker is, and single questions.
+//! The management API: the broker's identity, and single reads.
 //!
-//! `snapshot` holds the bulk read, `write` the changes.
+//! `snapshot` has the bulk read, and `write` the writes.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use crate::topology::versions::NOT_RABBITMQ;
 #[doc(hidden)]
 pub use super::http::WriteSupervision;
 
-/// How many calls to one broker may be under way at the same time.
+/// The maximum number of concurrent calls to one broker.
 pub const IN_FLIGHT: usize = 16;
 
 const TOTALS: &str = "?disable_stats=true&enable_queue_totals=true";
@@ -79,8 +79,8 @@ impl WhoAmI {
 /// how old they can be.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct QueueTotals {
-    /// The counts of the totals mode. `messages` includes dead letters that
-    /// wait and delayed retries (measured on 4.0.5 and 4.3.6).
+    /// The counts from `enable_queue_totals`. `messages` includes pending dead letters and delayed retries (measured on
+    /// 4.0.5 and 4.3.6).
     pub totals: Totals,
     /// Dead letters that wait for their next queue.
     pub dead_lettering: Option<i64>,
@@ -89,11 +89,11 @@ pub struct QueueTotals {
 }
 
 impl QueueTotals {
-    /// Whether the broker reports zero messages in every state. The two counts from the statistics can veto, but if
-    /// they are missing `messages` replaces them, since it is their sum.
+    /// Whether the broker reports zero messages in every state. The two counts from the statistics must be zero or
+    /// missing: `messages` includes both.
     ///
-    /// One check proves nothing, for it can be 5 seconds old: two, 10 seconds
-    /// apart, with a ready count of zero over AMQP at the second.
+    /// One check proves nothing, because it can be 5 seconds old. A proof takes two checks 10 seconds apart, and a
+    /// ready count of zero over AMQP at the second.
     #[must_use]
     pub fn says_empty(&self) -> bool {
         let nothing = |count: Option<i64>| count.is_none_or(|count| count == 0);
@@ -110,9 +110,9 @@ impl QueueTotals {
 
 /// A client of one broker's management API; clones share one pool.
 ///
-/// The first call, whatever it is, is preceded by a probe of `/api/overview`;
-/// nothing else is sent to a server that has not proved to be a RabbitMQ.
-/// A call is repeated once if its connection ends before any answer. A connection may take 5 seconds, a call 30.
+/// The first call is preceded by a probe of `/api/overview`, and nothing else is sent until that shows the server to be
+/// RabbitMQ. A call is repeated once if its connection closes before any response. Connecting may take 5 seconds, a
+/// call 30.
 #[derive(Clone, Debug)]
 pub struct Management {
     http: Arc<ManagementHttp>,
@@ -127,7 +127,7 @@ impl Management {
         Self::with_limits(endpoint, guard, IN_FLIGHT, REQUEST_TIMEOUT)
     }
 
-    /// Like [`Management::new`], for an operator that may lose its place to another.
+    /// Like [`Management::new`], for an operator that may lose its leadership.
     ///
     /// # Errors
     /// [`BrokerError::Setup`] if the certificates can't be used.
@@ -140,8 +140,8 @@ impl Management {
         Ok(Self { http: Arc::new(http.supervised(supervision)) })
     }
 
-    /// Like [`Management::new`], with the number of calls under way and the
-    /// time that a call may take, from the connection to its last byte.
+    /// Like [`Management::new`], with a limit on concurrent calls and a timeout for each call, from connecting to the
+    /// last byte.
     ///
     /// # Errors
     /// [`BrokerError::Setup`] if the certificates can't be used.
@@ -154,7 +154,7 @@ impl Management {
         Ok(Self { http: Arc::new(ManagementHttp::new(endpoint, guard, in_flight, timeout)?) })
     }
 
-    /// Sends a call, after the broker has proved to be one.
+    /// Sends a call. The first call verifies beforehand that the server is RabbitMQ.
     pub(super) async fn send(
         &self,
         call: ManagementCall<'_>,
@@ -175,14 +175,13 @@ impl Management {
         Ok(permit)
     }
 
-    /// Asks the broker who it is; fresh at every call.
+    /// Reads `/api/overview`, without caching.
     ///
     /// # Errors
-    /// [`BrokerError::NotRabbit`] if something else answers, and every error
-    /// of a connection.
+    /// [`BrokerError::NotRabbit`] if the server is not RabbitMQ, and connection errors.
     pub async fn overview(&self) -> Result<Overview, BrokerError> {
         let overview = self.probe().await?;
-        // It may have been set before; both times it is the same answer.
+        // The cell may be set already.
         let _ = self.http.proved.set(());
         // The configuration of a proxy may have changed since.
         *self.http.keeps_slashes.lock().await = false;
@@ -191,7 +190,7 @@ impl Management {
 
     async fn probe(&self) -> Result<Overview, BrokerError> {
         let about = CallDescription::new("read", "/api/overview", "");
-        // Without "disable_stats=true", which would come back as the answer's own.
+        // No "disable_stats=true": the response would echo it instead of the broker's own setting.
         let call = ManagementCall::get(path::api(&["overview"])?, "", about);
         let answer: Value = self.http.send(call, &[]).await?.json().await?;
         self.http.set_queue_count(answer["object_totals"]["queues"].as_u64().unwrap_or_default());
@@ -210,8 +209,7 @@ impl Management {
     /// of definitions; `None` where the broker has none.
     ///
     /// # Errors
-    /// [`BrokerError::Forbidden`] without the tag `policymaker`, and every
-    /// error of a connection.
+    /// [`BrokerError::Forbidden`] without the tag `policymaker`, and connection errors.
     pub async fn internal_cluster_id(&self) -> Result<Option<String>, BrokerError> {
         let about = CallDescription::new("read", "the global parameter internal_cluster_id", "");
         let call = ManagementCall::get(path::api(&["global-parameters", "internal_cluster_id"])?, "", about);
@@ -222,7 +220,7 @@ impl Management {
         Ok(answer.get("value").and_then(Value::as_str).map(str::to_owned))
     }
 
-    /// What rules out managed pipelines, apart from the version: the product, or a feature flag.
+    /// Why the broker can't run managed pipelines, apart from its version: another product, or a disabled feature flag.
     pub(crate) async fn why_unmanageable(&self, overview: &Overview) -> Result<Option<String>, BrokerError> {
         if let Some(product) = overview.other_product() {
             return Ok(Some(format!(
@@ -245,7 +243,7 @@ impl Management {
     /// The authenticated user and its tags.
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub async fn whoami(&self) -> Result<WhoAmI, BrokerError> {
         let about = CallDescription::new("read", "/api/whoami", "");
         let answer: Value =
@@ -260,12 +258,11 @@ impl Management {
         Ok(WhoAmI { name, tags })
     }
 
-    /// Whether a vhost exists. `false` is not proof (VHO-09): ask again, with
-    /// [`Management::overview`] healthy, before cleaning anything up.
+    /// Whether a vhost exists. `false` is not proof (VHO-09): before any cleanup, check again while
+    /// [`Management::overview`] succeeds.
     ///
     /// # Errors
-    /// [`BrokerError::Forbidden`] if it exists and the user has no permission
-    /// in it, and every error of a connection.
+    /// [`BrokerError::Forbidden`] if it exists and the user has no permission in it, and connection errors.
     pub async fn vhost_exists(&self, vhost: &str) -> Result<bool, BrokerError> {
         // /api/vhosts/{vhost} is for administrators alone; this exchange is in
         // every vhost, can't be deleted, and may be read by every user there.
@@ -282,17 +279,15 @@ impl Management {
         }
     }
 
-    /// What one queue holds, or `None` if it does not exist: two requests side
-    /// by side, since no single one shows everything.
+    /// The message counts of one queue, or `None` if it does not exist. Sends two requests in parallel, because neither
+    /// returns all counts.
     ///
-    /// Of quorum queues all of it is as of their last tick, up to 5 seconds
-    /// ago (measured on 4.0.5 and 4.3.6); of classic queues the totals are
-    /// current. `dead_lettering` and `delayed` come from the statistics, which
-    /// lag up to 10 seconds and are missing for fresh queues, on brokers
-    /// without statistics, and (`delayed`) before 4.3.
+    /// A quorum queue's counts date from its last tick, up to 5 seconds ago (measured on 4.0.5 and 4.3.6). A classic
+    /// queue's totals are current. `dead_lettering` and `delayed` come from the statistics, which lag up to 10 seconds
+    /// and are missing for fresh queues, on brokers without statistics, and (`delayed`) before 4.3.
     ///
     /// # Errors
-    /// [`BrokerError::VhostNotFound`], and every error of a connection.
+    /// [`BrokerError::VhostNotFound`], and connection errors.
     pub async fn queue_totals(&self, vhost: &str, queue: &str) -> Result<Option<QueueTotals>, BrokerError> {
         let rows = futures::try_join!(
             self.totals_row(vhost, queue),
@@ -312,7 +307,7 @@ impl Management {
     /// All messages in a queue, with one request that needs no statistics; `None` if the number is unknown.
     ///
     /// # Errors
-    /// [`BrokerError::NotFound`] for a missing queue, and every error of a connection.
+    /// [`BrokerError::NotFound`] for a missing queue, and connection errors.
     pub async fn depth(&self, vhost: &str, queue: &str) -> Result<Option<i64>, BrokerError> {
         Ok(self.totals_row(vhost, queue).await?.totals().messages)
     }
@@ -352,7 +347,7 @@ impl Management {
     /// there is one, the broker blocks publishers.
     ///
     /// # Errors
-    /// Every error of a connection; each user with a tag may ask.
+    /// Connection errors. Any user tag permits this call.
     pub async fn alarms(&self) -> Result<Vec<String>, BrokerError> {
         let about = CallDescription::new("read", "alarms", "");
         let call = ManagementCall::get(path::api(&["health", "checks", "alarms"])?, "", about.clone());
@@ -371,7 +366,7 @@ impl Management {
     /// only its own connections.
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub async fn has_amqp10_clients(&self, vhost: &str) -> Result<bool, BrokerError> {
         let about = CallDescription::new("read", "connections", vhost);
         let path = path::api(&["vhosts", vhost, "connections"])?;

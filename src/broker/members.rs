@@ -13,10 +13,10 @@ use crate::topology::observed::Leaderless;
 use crate::topology::versions::reports_raft_states;
 
 impl Management {
-    /// The nodes with a copy of a queue that are down at present. A classic queue has no copies.
+    /// The nodes with a member of this queue that are currently down. Empty for a classic queue.
     ///
     /// # Errors
-    /// [`BrokerError::NotFound`], and every error of a connection.
+    /// [`BrokerError::NotFound`], and connection errors.
     pub async fn members_down(&self, vhost: &str, queue: &str) -> Result<Vec<String>, BrokerError> {
         let answer = self.read_queue(vhost, queue, "?disable_stats=true&columns=members,online").await?;
         let nodes = |key: &str| {
@@ -27,11 +27,11 @@ impl Management {
         Ok(nodes("members").into_iter().filter(|node| !online.contains(node)).map(str::to_owned).collect())
     }
 
-    /// Those of these quorum queues that have no leader. The list of queues and a passive declaration report
-    /// them as working. A queue that no longer exists is left out, and so is each queue of a broker that can't tell.
+    /// The given quorum queues that have no leader. The list of queues and a passive declaration report them as
+    /// working. A queue that no longer exists is omitted. The result is empty if the broker doesn't report Raft states.
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub async fn leaderless(
         &self,
         vhost: &str,
@@ -76,8 +76,8 @@ impl Management {
     }
 }
 
-/// Whether a queue lacks a leader, if one of its members has no process. The broker keeps the last statistics of a queue
-/// that has lost its processes, so they prove nothing about its only member.
+/// Whether a queue lacks a leader, given that one of its members has no process. The broker keeps the last statistics
+/// of a queue that has lost its processes, so they prove nothing about its only member.
 fn has_no_leader(queue: &Value, has_statistics: bool) -> bool {
     let is_alone = queue["members"].as_array().is_some_and(|members| members.len() == 1);
     is_alone || (has_statistics && queue.get("messages").is_none())
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn a_queue_has_never_had_a_leader_only_if_every_member_says_so() {
+    fn queue_counts_as_never_elected_only_if_all_members_run_in_term_0() {
         let member = |state: &str, term: Value| json!({"Raft State": state, "Term": term});
         let (new, down) = (member("follower", json!(0)), member("noconnection", json!("")));
         let stopped = member("noproc", json!(""));

@@ -1,4 +1,4 @@
-//! Counts and traces calls to brokers, and how long they take.
+//! Metrics and tracing spans for calls to brokers.
 
 use std::time::{Duration, Instant};
 
@@ -14,7 +14,7 @@ use super::error::BrokerError;
 
 type BrokerCallLabels<const N: usize> = [(&'static str, String); N];
 
-/// The numbers of all brokers; clones share them.
+/// The request metrics of all brokers; clones share them.
 #[derive(Clone, Debug)]
 pub struct BrokerMeter {
     requests: Family<BrokerCallLabels<3>, Counter>,
@@ -35,11 +35,11 @@ impl Default for BrokerMeter {
     }
 }
 
-/// The path of a policy; a write of one costs the broker the more, the more queues there are.
+/// Policy writes have their own histogram, because their cost grows with the number of queues.
 const POLICIES: &str = "/api/policies/";
 
 impl BrokerMeter {
-    /// Adds these numbers to those that are written out.
+    /// Registers the metrics for export.
     pub fn register(&self, registry: &mut Registry) {
         registry.register(
             "redrive_broker_requests",
@@ -58,7 +58,7 @@ impl BrokerMeter {
         );
     }
 
-    /// A call that begins now.
+    /// Starts to measure a call.
     pub(super) fn begin<'a>(&'a self, broker: &'a str, method: &'a Method, path: &'a str) -> Measured<'a> {
         Measured {
             meter: self,
@@ -81,7 +81,7 @@ impl BrokerMeter {
     }
 }
 
-/// A call that is under way.
+/// A call in flight.
 pub(super) struct Measured<'a> {
     meter: &'a BrokerMeter,
     broker: &'a str,
@@ -97,8 +97,8 @@ impl Measured<'_> {
         self.span.clone()
     }
 
-    /// Takes note of the head of its answer, and whether it is one that was asked for. The span continues
-    /// as long as it is kept.
+    /// Records the response status; `is_good` is whether the caller expected it. The span stays open until the returned
+    /// value is dropped.
     pub(super) fn end(self, answer: Result<StatusCode, &BrokerError>, is_good: bool) -> Span {
         let code = match answer {
             Ok(status) => status.as_str().to_owned(),
@@ -118,7 +118,7 @@ impl Measured<'_> {
     }
 }
 
-/// In OpenTelemetry's words for clients of HTTP.
+/// Follows OpenTelemetry's semantic conventions for HTTP clients.
 fn span(broker: &str, method: &Method, path: &str) -> Span {
     let (host, port) = broker.rsplit_once(':').unwrap_or((broker, ""));
     tracing::debug_span!(
@@ -135,7 +135,7 @@ fn span(broker: &str, method: &Method, path: &str) -> Span {
     )
 }
 
-/// What kind of thing a path is about, such as `/api/queues`.
+/// The path without vhost and object names, such as `/api/queues`.
 fn route(path: &str) -> &str {
     path.match_indices('/').nth(2).map_or(path, |(end, _)| &path[..end])
 }
@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_route_names_no_object() {
+    fn route_omits_vhost_and_object_names() {
         for (path, expected) in [
             ("/api/queues/%2F/orders", "/api/queues"),
             ("/api/overview", "/api/overview"),

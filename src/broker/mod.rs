@@ -1,18 +1,15 @@
-//! The only way to a RabbitMQ broker.
+//! All access to RabbitMQ brokers.
 //!
-//! [`Endpoint`] holds a broker's addresses and credentials; [`AddressGuard`]
-//! decides at every connect whether that address may be talked to;
-//! [`Management`] reads and writes topology over HTTP; [`amqp`] opens AMQP
-//! connections under the same rules and reads exact counts; [`events`] receives the changes of other clients.
+//! [`Endpoint`] holds a broker's addresses and credentials; [`AddressGuard`] checks the address at every connect;
+//! [`Management`] reads and writes topology over HTTP; [`amqp`] opens AMQP connections with the same checks and reads
+//! exact counts; [`events`] receives the changes of other clients.
 //!
-//! Guarantees: nothing is written before `/api/overview` has shown a RabbitMQ;
-//! a foreign server's text never enters an error message; secrets never enter
-//! `Debug` output or errors; no call is retried automatically; every call ends, by
-//! an answer or by its timeout.
+//! Guarantees: nothing is written before `/api/overview` has shown that the server is RabbitMQ; another server's text
+//! never enters an error message; secrets never enter `Debug` output or errors; a call is repeated only if its
+//! connection closed before any response; every call has a timeout.
 //!
-//! Left out: what ought to be there (`topology` decides that), retries and
-//! backoff (the controller's), and publishing over HTTP (API-16: it ignores
-//! alarms).
+//! Left out: the desired topology (see `topology`), retries and backoff (the controller's job), and publishing over
+//! HTTP (API-16: it ignores alarms).
 
 pub mod amqp;
 mod backpressure;

@@ -28,17 +28,17 @@ use crate::replay::relocate::relocate;
 use crate::replay::size;
 use crate::topology::plan::Move;
 
-/// Messages under way at once.
+/// The maximum number of messages in flight.
 pub const WINDOW: u16 = 100;
 
-/// As many are acknowledged at once: a quorum queue's channel keeps what is above 32 commands, and
-/// loses it where it is closed. One for all up to a message always arrives.
+/// Messages per acknowledgement. A channel buffers the commands to a quorum queue beyond 32, and loses them if it is
+/// closed. One acknowledgement with `multiple` always arrives.
 const TOGETHER: u16 = 25;
 
 /// Lower than the default, so that other consumers get messages first.
 const PRIORITY: i32 = -10;
 
-/// After so long without a message the queue is asked whether it is empty.
+/// After this long without a delivery, the mover checks whether the queue is empty.
 const QUIET: Duration = Duration::from_millis(500);
 
 /// After this long without progress, the move is retried on a new connection.
@@ -47,22 +47,22 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 /// Why messages could not be moved.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum MoveError {
-    /// The connection.
+    /// A broker or connection error.
     #[error(transparent)]
     Broker(#[from] BrokerError),
-    /// The other queue is full, or gone, or has lost too many nodes.
+    /// The target queue is full, was deleted, or has lost too many nodes.
     #[error("the queue {to:?} refuses the messages")]
     NotTaken {
-        /// The other queue.
+        /// The target queue.
         to: String,
     },
-    /// Its properties don't fit into a frame.
+    /// A message's properties don't fit into a frame.
     #[error("a message can't be published again: its headers are too long")]
     TooLong,
 }
 
 impl MoveError {
-    /// Whether the queue to empty was deleted meanwhile.
+    /// Whether the source queue was deleted during the move.
     #[must_use]
     pub fn is_source_gone(&self) -> bool {
         matches!(self, Self::Broker(BrokerError::Refused { status: amqp::code::NOT_FOUND, .. }))
@@ -81,7 +81,7 @@ impl MoveError {
 /// Moves messages until none is ready, and returns how many were moved.
 ///
 /// # Errors
-/// [`MoveError`]; what was moved until then is moved. Without progress it ends after a minute.
+/// [`MoveError`]; messages that were already moved stay in the target. The move fails after a minute without progress.
 pub async fn move_all(
     endpoint: &Endpoint,
     guard: &AddressGuard,
@@ -90,7 +90,7 @@ pub async fn move_all(
     stop: &CancellationToken,
 ) -> Result<u64, MoveError> {
     let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive migration").await?;
-    // An alarm blocks the connection that publishes, and the notice of its end must not wait behind deliveries.
+    // An alarm blocks the publishing connection, and `connection.unblocked` must not wait behind deliveries.
     let publishing = amqp::connect(endpoint, guard, vhost, "redrive migration: publishes").await?;
     // Unacknowledged messages are requeued when the connection closes.
     let moved = match MessageMover::begin(&connection, &publishing, from, to).await {
@@ -146,10 +146,9 @@ struct MessageMover<'a> {
     deliveries: Peekable<Deliveries>,
     from: ShortString,
     to: &'a str,
-    /// In the order of their deliveries.
+    /// Outstanding confirms, in delivery order.
     under_way: FuturesOrdered<Confirmed>,
-    /// The last one that has arrived, with all before it, and how many since the last
-    /// acknowledgement.
+    /// The highest delivery tag up to which all copies are confirmed. `waiting` counts those not yet acknowledged.
     settled: Option<u64>,
     waiting: u16,
     moved: u64,
@@ -235,8 +234,7 @@ impl<'a> MessageMover<'a> {
         }
     }
 
-    /// What was published behind a refused message may be taken all the same: acknowledged one by
-    /// one, it is not there twice.
+    /// The target may accept messages published after a refused one. Acknowledging these one by one avoids duplicates.
     async fn acknowledge_after_refusal(&mut self) -> Result<(), MoveFault> {
         while let Some((tag, confirmation)) = self.next_confirmed().await? {
             match confirmation {
@@ -268,8 +266,8 @@ impl<'a> MessageMover<'a> {
         Ok(())
     }
 
-    /// Acknowledges what has arrived; one that was not taken ends the whole attempt. The client may
-    /// hand a returned message to the confirm of another, so that nothing behind it is settled.
+    /// Acknowledges confirmed messages in batches. A nack or a return ends the attempt. lapin may attach a returned
+    /// message to the confirm of another, so nothing after a return is acknowledged.
     async fn handle_confirm(&mut self, tag: u64, confirmation: Confirmation) -> Result<(), MoveFault> {
         match confirmation {
             Confirmation::Ack(None) => {}

@@ -22,7 +22,7 @@ pub struct ObjectNames {
     pub queues: BTreeSet<String>,
     /// Exchanges, with all bindings that lead to them.
     pub exchanges: BTreeSet<String>,
-    /// Those exchanges whose own bindings are wanted as well.
+    /// The exchanges whose outgoing bindings are read too.
     pub closed: BTreeSet<String>,
 }
 
@@ -57,7 +57,7 @@ impl Management {
     /// Adds the totals and the availability of some queues to [`Management::declarations`].
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub async fn add_totals(
         &self,
         vhost: &str,
@@ -90,7 +90,7 @@ impl Management {
         self.list("queues", QUEUES, vhost, replace).await
     }
 
-    /// Objects by name, without those that do not exist.
+    /// Reads objects by name, and omits those that do not exist.
     pub(super) async fn each<R: Row, T>(
         &self,
         kind: &'static str,
@@ -115,7 +115,7 @@ impl Management {
         Ok(objects.into_iter().flatten().collect())
     }
 
-    /// The bindings to what was observed, and those from the exchanges named.
+    /// The bindings to the observed queues and exchanges, and from the exchanges in `closed`.
     async fn bindings_of(
         &self,
         vhost: &str,
@@ -133,7 +133,7 @@ impl Management {
             .buffer_unordered(IN_FLIGHT)
             .try_collect()
             .await?;
-        // Those between two of the objects are found from both ends.
+        // The set removes duplicates: a binding between two of the objects is listed at both ends.
         Ok(found.into_iter().flatten().collect())
     }
 
@@ -155,7 +155,7 @@ impl Management {
     }
 }
 
-/// One end of the bindings that are asked for.
+/// The object and direction whose bindings are listed.
 enum BindingEnd {
     ToQueue(String),
     ToExchange(String),

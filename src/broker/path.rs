@@ -7,7 +7,7 @@ use super::error::BrokerError;
 /// Everything but RFC 3986's unreserved characters.
 const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// Joins segments behind `/api`, encoding each exactly once.
+/// Joins segments after `/api`, encoding each exactly once.
 ///
 /// # Errors
 /// [`BrokerError::Unaddressable`] for `.`, `..` and empty segments: clients and
@@ -48,7 +48,7 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_that_would_vanish_is_refused() {
+    fn empty_and_dot_segments_are_refused() {
         for name in ["", ".", ".."] {
             assert!(matches!(api(&["queues", name, "q"]), Err(BrokerError::Unaddressable { .. })));
         }

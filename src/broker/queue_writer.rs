@@ -122,7 +122,7 @@ impl<'a> QueueWriter<'a> {
             let group = start..start + length;
             if let Err(error) = self.write_group(&batch[group.clone()], &mut outcomes[group.clone()]).await {
                 if matches!(error, QueueWriteError::LargeBody) && largest_body > self.largest_body {
-                    // The broker has refused the first message, and has ignored the closed channel since.
+                    // The broker has refused the first message and closed the channel, so it has ignored the rest.
                     outcomes[group].fill(WriteOutcome::Absent);
                 }
                 return BatchReceipt { outcomes, error: Some(error) };

@@ -16,7 +16,7 @@ use super::frame_margin::BrokerFrameMax;
 use super::{AddressGuard, BrokerError, Endpoint, amqp};
 use crate::replay::message::Message;
 
-/// Channels that are kept for counts and the lock.
+/// Channels reserved for passive declarations and the lock.
 const OTHER_CHANNELS: u16 = 4;
 
 /// A connection with one consumer at a time. It must not publish bodies (see `frame_margin`).
@@ -98,15 +98,16 @@ impl Deref for ReadingConnection {
     }
 }
 
-/// The messages of a consumer. Poll it while you wait for any answer on its connection, which may come behind them.
+/// The deliveries of a consumer. Keep polling it while waiting for any reply on its connection: the reply may be queued
+/// behind deliveries.
 pub(super) struct Deliveries {
-    /// `None` after its end.
+    /// `None` once the consumer has ended.
     consumer: Option<Consumer>,
     backpressure: Backpressure,
 }
 
 impl Deliveries {
-    /// The consumer's tag, until its end.
+    /// The consumer tag; `None` once the consumer has ended.
     pub(super) fn tag(&self) -> Option<ShortString> {
         self.consumer.as_ref().map(Consumer::tag)
     }
@@ -132,7 +133,7 @@ impl Stream for Deliveries {
 
 impl Drop for Deliveries {
     fn drop(&mut self) {
-        // lapin would queue what is on its way until the broker has confirmed the cancellation.
+        // Drops deliveries in flight, which lapin would buffer until the broker confirms the cancellation.
         if let Some(consumer) = &self.consumer {
             consumer.set_delegate(|_| async {});
         }
@@ -140,7 +141,7 @@ impl Drop for Deliveries {
     }
 }
 
-/// Takes the messages of a read. It may make the read wait.
+/// Receives the messages of a read. A slow sink slows down the read.
 pub trait MessageSink {
     /// Takes the next message.
     fn take(&mut self, message: Message) -> impl Future<Output = ()>;

@@ -1,15 +1,14 @@
-//! What an unwelcome answer means.
+//! Classifies error responses of the management API.
 //!
-//! The management API gives 401 two meanings, 404 four, and wraps errors of
-//! the broker's core into 400 (API-06, API-08, API-09, NAM-08); only the body
-//! distinguishes them: `{"error": "…", "reason": "…"}`.
+//! The API gives 401 two meanings and 404 four, and wraps errors of the broker's core in 400 (API-06, API-08, API-09,
+//! NAM-08). Only the body distinguishes them: `{"error": "…", "reason": "…"}`.
 
 use serde_json::Value;
 
 use super::connection::TOKEN_USER;
 use super::error::BrokerError;
 
-/// The most characters of a broker's reason that a message includes.
+/// The maximum number of characters of the broker's reason in an error message.
 const MAX_REASON: usize = 500;
 
 /// The cause and the remedy, if `%2F` does not reach the broker.
@@ -19,13 +18,13 @@ pub(crate) const DECODING_PROXY: &str = "a proxy in front of it decodes %2F in p
 const LONG_TOKEN: &str =
     "the token is too long for the management API: request a token with fewer groups or scopes";
 
-/// What a call is about, for messages.
+/// Describes a call in error messages.
 #[derive(Clone, Debug)]
 pub(crate) struct CallDescription<'a> {
     pub(crate) verb: &'static str,
     /// Such as `queue "orders"`.
     pub(crate) what: String,
-    /// Empty where no vhost is concerned.
+    /// Empty if the call has no vhost.
     pub(crate) vhost: &'a str,
 }
 
@@ -35,11 +34,11 @@ impl<'a> CallDescription<'a> {
     }
 }
 
-/// The client that got an answer.
+/// The client that received the response.
 pub(crate) struct Caller<'a> {
     pub(crate) address: String,
     pub(crate) username: &'a str,
-    /// Whether the server has proved to be a RabbitMQ.
+    /// Whether the server was verified to be RabbitMQ.
     pub(crate) proved: bool,
 }
 
@@ -66,13 +65,13 @@ fn unescaped(text: &str) -> String {
     text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
 }
 
-/// Cuts a sentence and removes line breaks and other control characters.
+/// Truncates a message, and replaces line breaks and other control characters with spaces.
 pub(crate) fn bounded(text: &str) -> String {
     text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(MAX_REASON).collect()
 }
 
-/// Turns an answer into an error. Words of the body are used only once the
-/// server has proved to be a RabbitMQ.
+/// Converts an error response to a [`BrokerError`]. Text from the body is used only if the server was verified to be
+/// RabbitMQ.
 pub(crate) fn classify(
     caller: &Caller<'_>,
     status: u16,
@@ -107,8 +106,8 @@ pub(crate) fn classify(
     }
 }
 
-/// `not_authorized` means the credentials, `not_authorised` a permission, a
-/// tag or a reserved name. The spelling is the only difference.
+/// `not_authorized` means wrong credentials. `not_authorised` means a missing permission or tag, or a reserved name.
+/// The spelling is the only difference.
 fn unauthorized(
     caller: &Caller<'_>,
     refusal: &ErrorBody,
@@ -194,17 +193,16 @@ fn bad_request(caller: &Caller<'_>, reason: &str, about: &CallDescription<'_>) -
     BrokerError::Refused { action, status: 400, reason: reason.to_owned() }
 }
 
-/// Whether the call crashed inside the broker, which is no refusal: 4.3 does so where a
-/// queue is deleted while a binding to it is created, and the next try finds it gone.
+/// Whether the call crashed inside the broker, which is not a refusal. 4.3 crashes if a queue is deleted while a
+/// binding to it is created; the retry then finds the queue missing.
 fn is_crash(reason: &str) -> bool {
     reason.starts_with("Request to node ")
         && reason.contains("failed with {'EXIT'")
         && !reason.contains("amqp_error")
 }
 
-/// Takes `inequivalent arg 'K' for queue 'Q' in vhost 'V': received W but
-/// current is F` apart: (K, W, F). Names may contain any of these words, so
-/// the known vhost marks where the values begin.
+/// Parses `inequivalent arg 'K' for queue 'Q' in vhost 'V': received W but current is F` into (K, W, F). Names may
+/// contain any of these words, so the known vhost marks where the values begin.
 pub(crate) fn inequivalent(reason: &str, vhost: &str) -> Option<(String, String, String)> {
     let rest = &reason[reason.find("inequivalent arg '")? + "inequivalent arg '".len()..];
     let (key, rest) = rest.split_once("' for ")?;
@@ -214,8 +212,7 @@ pub(crate) fn inequivalent(reason: &str, vhost: &str) -> Option<(String, String,
     Some((key.to_owned(), value(wanted), value(found)))
 }
 
-/// `the value 'x' of type 'longstr'` becomes `'x' (longstr)`; `'x'` becomes
-/// `x`; `none` is unchanged.
+/// `the value 'x' of type 'longstr'` becomes `x (longstr)`; `'x'` becomes `x`; `none` is unchanged.
 fn value(text: &str) -> String {
     if let Some(rest) = text.strip_prefix("the value '")
         && let Some((value, kind)) = rest.rsplit_once("' of type '")
@@ -245,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn the_broker_tells_what_differs_in_several_ways() {
+    fn inequivalent_argument_error_is_parsed_in_each_value_format() {
         let cases = [
             ("received '60000' but current is '30000'", "60000", "30000"),
             ("received none but current is the value 'x' of type 'longstr'", "none", "x (longstr)"),
@@ -258,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_look_like_the_sentence_do_not_confuse() {
+    fn inequivalent_argument_error_is_parsed_if_the_queue_name_mimics_it() {
         let reason = "inequivalent arg 'durable' for queue ': received ' but current is ' in vhost 'a': received \
             'true' but current is 'false'";
         assert_eq!(three(reason, "a"), strings("durable", "true", "false"));
@@ -266,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sentence_is_cut_and_has_no_line_breaks() {
+    fn reason_is_truncated_and_has_no_control_characters() {
         let text = bounded(&"a\n\u{1b}é".repeat(500));
         assert_eq!(text.chars().count(), MAX_REASON);
         assert!(!text.contains(['\n', '\u{1b}']));

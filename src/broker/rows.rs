@@ -1,8 +1,7 @@
 //! Splits a JSON list of objects into its rows while it arrives.
 //!
-//! A vhost with a thousand pipelines has 45,000 bindings; with this neither
-//! the body nor a tree of it is ever in memory as a whole, and no thread is
-//! blocked.
+//! A vhost with a thousand pipelines has 45,000 bindings; this way neither the whole body nor its parsed form is ever
+//! in memory, and no thread is blocked.
 
 /// The longest row that is accepted, in bytes: a queue with large arguments
 /// has a few thousand.
@@ -35,7 +34,7 @@ pub(crate) struct RowSplitter {
 }
 
 impl RowSplitter {
-    /// Takes the next piece and hands every row that it completes to `each`.
+    /// Parses the next chunk, and passes each completed row to `each`.
     ///
     /// # Errors
     /// `()` if this is not a list of objects, a row is too long, or `each` fails.
@@ -71,12 +70,12 @@ impl RowSplitter {
         Ok(())
     }
 
-    /// Whether the list was seen to its end.
+    /// Whether the closing `]` has arrived.
     pub(crate) fn is_complete(&self) -> bool {
         self.state == SplitterState::End
     }
 
-    /// A byte outside rows; true when it begins one.
+    /// Handles a byte between rows. Returns whether it begins a row.
     fn between(&mut self, byte: u8) -> Result<bool, ()> {
         self.state = match (self.state, byte) {
             (state, b' ' | b'\t' | b'\r' | b'\n') => state,
@@ -91,7 +90,7 @@ impl RowSplitter {
         Ok(self.state == SplitterState::Inside)
     }
 
-    /// A byte inside a row; true when it ends it.
+    /// Handles a byte inside a row. Returns whether it ends the row.
     fn ends_row(&mut self, byte: u8) -> bool {
         if self.in_string {
             match byte {
@@ -129,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_are_found_however_the_pieces_fall() {
+    fn rows_are_split_the_same_for_every_chunk_size() {
         let rows = [r#"{"a":"}],\"{"}"#, r#"{"b":[{},[{"c":"\\"}]]}"#, "{}", r#"{"é":"ü"}"#];
         let text = format!(" [ {} ]\n", rows.join(" , "));
         for size in 1..text.len() + 1 {
@@ -141,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_that_breaks_off_is_not_complete() {
+    fn truncated_list_is_not_complete() {
         for text in ["", "[", "[{}", "[{},", r#"[{"a":"]"#] {
             assert!(!split(text, 2).unwrap().1, "{text}");
         }

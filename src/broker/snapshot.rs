@@ -15,11 +15,10 @@ use crate::topology::observed::Observed;
 /// 8.7 s after a change). The totals are current for classic queues and up to
 /// 5 s old for quorum queues (measured on 4.0.5 and 4.3.6).
 ///
-/// With the columns named, the broker leaves the rest out, and a thousand
-/// pipelines take it half the time.
+/// Naming the columns halves the response time for a thousand pipelines.
 pub(super) const QUEUES: &str = "?disable_stats=true&enable_queue_totals=true&columns=name,type,durable,auto_delete,exclusive,arguments,state,messages,messages_ready,messages_unacknowledged";
-/// Without the totals, for which the broker leaves out each queue that does not work (QQ-07,
-/// measured on 4.0.5 and 4.3.6), although it still exists with all its messages.
+/// Omits the totals. With them the broker leaves out unavailable queues (QQ-07, measured on 4.0.5 and 4.3.6), although
+/// these still exist with all their messages.
 const ALL_QUEUES: &str =
     "?disable_stats=true&columns=name,type,durable,auto_delete,exclusive,arguments,state";
 pub(super) const EXCHANGES: &str =
@@ -27,27 +26,24 @@ pub(super) const EXCHANGES: &str =
 const BINDINGS: &str = "?columns=source,destination,destination_type,routing_key,arguments";
 
 impl Management {
-    /// Reads queues with their totals, exchanges, bindings, policies and
-    /// operator policies of a vhost: five requests side by side, and one more
-    /// where there are queues that the first list left out.
+    /// Reads queues with their totals, exchanges, bindings, policies and operator policies of a vhost: five requests in
+    /// parallel, and one more if the list of queues has left some out.
     ///
-    /// The five lists are not of one instant: what changes meanwhile can show
-    /// in one and not in another, and the next snapshot shows it whole.
+    /// The five lists are not read atomically: a concurrent change can appear in only some of them. The next snapshot
+    /// shows all of it.
     ///
     /// # Errors
-    /// [`BrokerError::VhostNotFound`] (see [`Management::vhost_exists`]),
-    /// [`BrokerError::Forbidden`] where the user has no permission in the vhost,
-    /// [`BrokerError::Unlistable`], and every error of a connection. Operator policies that may not be read
-    /// are `None` and no error (4.0.5 and 4.3.6 show them to every user who has
-    /// a permission in the vhost).
+    /// [`BrokerError::VhostNotFound`] (see [`Management::vhost_exists`]), [`BrokerError::Forbidden`] where the user has
+    /// no permission in the vhost, [`BrokerError::Unlistable`], and connection errors. Operator policies are `None` if
+    /// the user may not read them (4.0.5 and 4.3.6 show them to every user who has a permission in the vhost).
     pub async fn snapshot(&self, vhost: &str) -> Result<Observed, BrokerError> {
         self.snapshot_with(vhost, QUEUES, QueueRow::add_to).await
     }
 
-    /// As [`Management::snapshot`], without totals and availability, for which the broker asks every queue.
+    /// As [`Management::snapshot`], without totals and availability, for which the broker would query every queue.
     ///
     /// # Errors
-    /// As there.
+    /// As [`Management::snapshot`].
     pub async fn declarations(&self, vhost: &str) -> Result<Observed, BrokerError> {
         self.snapshot_with(vhost, ALL_QUEUES, |row, observed| observed.queues.extend(row.into_queue())).await
     }
@@ -89,7 +85,7 @@ impl Management {
         Ok(observed)
     }
 
-    /// A list that does not exist means a vhost that does not.
+    /// Reports a 404 for a list as a missing vhost, if that is the cause.
     pub(super) async fn explained<T>(
         &self,
         vhost: &str,

@@ -1,4 +1,4 @@
-//! Reads a stream from its beginning to its present end, which nothing marks.
+//! Reads a stream from its beginning to its current end. AMQP has no marker for the end.
 
 use std::time::Duration;
 
@@ -15,20 +15,20 @@ use super::convert;
 use super::http::REQUEST_TIMEOUT;
 use super::reading::{Deliveries, MessageSink, ReadingConnection, skipping};
 
-/// Messages that are under way at once.
+/// The maximum number of unacknowledged messages.
 const PREFETCH: u16 = 500;
 
-/// A stream that is silent for so long is asked whether that is its end.
+/// The time without a delivery after which the reader checks whether the stream has ended.
 const SILENCE: Duration = Duration::from_secs(2);
 
-/// How long a message may come after the answer to that.
+/// How long a delivery may still arrive after the reply to that check.
 const AFTERWARDS: Duration = Duration::from_millis(500);
 
-/// Hands at most so many messages of a stream to `sink`, the oldest first. With a `filter`, the
-/// broker leaves out what can't match it; what it does not leave out need not match.
+/// Passes up to `most` messages of a stream to `sink`, oldest first. With a `filter` the broker skips messages that
+/// can't match, but may deliver some that don't.
 ///
 /// # Errors
-/// A sentence, where there is no such stream or it can't be read.
+/// A message for the user, if the stream does not exist or can't be read.
 pub(crate) async fn read(
     connection: &ReadingConnection,
     stream: &str,
@@ -46,7 +46,7 @@ pub(crate) async fn read(
         let delivery = delivery.map_err(unread)?;
         let tag = delivery.delivery_tag;
         sink.take(convert::message(delivery)).await;
-        // It removes nothing: it only asks for more.
+        // On a stream an acknowledgement removes nothing, and only grants credit.
         channel.basic_ack(tag, BasicAckOptions::default()).await.map_err(unread)?;
     }
     skipping(&mut consumer, channel.close(200, "OK".into())).await.map_err(unread)
@@ -67,8 +67,8 @@ async fn consume(
     connection.consume(channel, name, "".into(), arguments).await
 }
 
-/// The next message; none at the end. A busy broker is silent too, but then it is as late with the
-/// answer to a question on the same channel, whose process reads the stream (`rabbit_stream_queue`).
+/// The next message; `None` at the end. A busy broker delivers nothing either, but then also delays its reply to a
+/// passive declaration: the channel's process reads the stream (`rabbit_stream_queue`).
 async fn next(
     channel: &Channel,
     stream: &ShortString,

@@ -1,4 +1,4 @@
-//! What TLS errors mean, for HTTP and AMQP alike.
+//! Explains TLS errors of both HTTP and AMQP.
 
 use std::borrow::Cow;
 use std::error::Error;
@@ -7,8 +7,8 @@ use jiff::Timestamp;
 use rustls::CertificateError;
 use rustls::pki_types::UnixTime;
 
-/// The first error of type `T` in a chain of causes. `std::io::Error` hides
-/// what it wraps from `source`, so it is opened by hand.
+/// The first error of type `T` in a chain of causes. `std::io::Error::source` skips the wrapped error, so this unwraps
+/// it explicitly.
 pub(crate) fn find<'a, T: Error + 'static>(error: &'a (dyn Error + 'static)) -> Option<&'a T> {
     let mut current = Some(error);
     while let Some(error) = current {
@@ -23,12 +23,12 @@ pub(crate) fn find<'a, T: Error + 'static>(error: &'a (dyn Error + 'static)) -> 
     None
 }
 
-/// How many names of a certificate are reported, and how much of each.
+/// The maximum number of a certificate's names in a message, and the maximum length of each.
 const NAMES: usize = 5;
 const NAME: usize = 100;
 
-/// Explains a TLS error and what to do. Of the server's certificate it reports the names, if they are the cause,
-/// and the expiry date; the library's own text is not used.
+/// Explains a TLS error and its remedy. The message includes the certificate's names or dates if they are the cause,
+/// and never the library's own text.
 pub(crate) fn why(error: &rustls::Error) -> Cow<'static, str> {
     let fixed = match error {
         rustls::Error::InvalidCertificate(CertificateError::NotValidForNameContext { presented, .. }) => {
@@ -44,8 +44,7 @@ pub(crate) fn why(error: &rustls::Error) -> Cow<'static, str> {
             )
             .into();
         }
-        // A bad signature is that of an authority that was recreated under its
-        // old name.
+        // A bad signature usually means that the CA was recreated under its old name.
         rustls::Error::InvalidCertificate(
             CertificateError::UnknownIssuer | CertificateError::BadSignature,
         ) => "its certificate is not signed by a trusted authority: put the signing authority into ca.crt",
@@ -63,7 +62,7 @@ pub(crate) fn why(error: &rustls::Error) -> Cow<'static, str> {
     fixed.into()
 }
 
-/// The names come as the library prints them, such as `DnsName("mq.example")`.
+/// `presented` has the names as rustls prints them, such as `DnsName("mq.example")`.
 fn for_others(presented: &[String]) -> String {
     let names: Vec<String> = presented.iter().map(|name| bare(name)).collect();
     let more = match names.len().saturating_sub(NAMES) {
@@ -109,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_names_of_a_certificate_are_told_and_nothing_else_of_it() {
+    fn name_mismatch_error_lists_sanitized_and_truncated_certificate_names() {
         let dns = |name: &str| format!("DnsName(\"{name}\")");
         assert_eq!(
             for_others(&[dns("mq.example"), "IpAddress(10.0.0.1)".to_owned()]),

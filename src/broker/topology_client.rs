@@ -1,4 +1,5 @@
-//! Writes that the management API leaves half done if the client dies. An AMQP channel finishes them.
+//! Topology writes over AMQP. If the client dies, the management API leaves a write half done, but a channel finishes
+//! it.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -17,7 +18,7 @@ use super::http::REQUEST_TIMEOUT;
 use super::management::Management;
 use crate::topology::model::{Binding, Destination};
 
-/// An open connection.
+/// An AMQP connection for deletions and bindings.
 pub struct TopologyClient {
     connection: Connection,
     endpoint: Endpoint,
@@ -37,7 +38,8 @@ impl TopologyClient {
         Ok(Self { connection, endpoint: endpoint.clone(), vhost: vhost.to_owned(), idle: Mutex::default() })
     }
 
-    /// Deletes an exchange, or a queue **with its messages**, within the term and the limit of calls of `management`.
+    /// Deletes an exchange, or a queue **with its messages**, subject to the leader's term and the concurrency limit of
+    /// `management`.
     ///
     /// The management API deletes in the process of the HTTP request, which ends with its connection. A quorum queue
     /// then stays listed without members, and an exchange can't be declared again, as `rabbit_exchange:delete/3` leaves
@@ -75,8 +77,8 @@ impl TopologyClient {
         Ok(())
     }
 
-    /// Creates or removes a binding without arguments, within the term and the limit of calls of `management`. Returns
-    /// whether that has succeeded; the management API explains a failure better.
+    /// Creates or removes a binding without arguments, subject to the leader's term and the concurrency limit of
+    /// `management`. Returns whether that has succeeded; the management API explains a failure better.
     ///
     /// With Mnesia the broker changes the list of bindings and the routing table of a topic exchange in two steps.
     pub async fn set_binding(&self, binding: &Binding, is_bound: bool, management: &Management) -> bool {

@@ -15,14 +15,15 @@ use crate::topology::model::{Arg, Args};
 
 const COLUMNS: &str = "?columns=name,message_stats.publish,message_stats.ack,message_stats.deliver_no_ack,message_stats.get_no_ack";
 
-/// Deliveries that remove a message. The others include those of users who only look at messages.
+/// Deliveries that remove a message. The other counters include deliveries that are requeued, as when a user inspects
+/// messages.
 const CONSUMED: [&str; 3] = ["ack", "deliver_no_ack", "get_no_ack"];
 
 impl Management {
     /// The traffic of the queues of a vhost.
     ///
     /// # Errors
-    /// [`BrokerError::NotFound`] for a missing vhost, and every error of a connection.
+    /// [`BrokerError::NotFound`] for a missing vhost, and connection errors.
     pub async fn traffic(&self, vhost: &str) -> Result<BTreeMap<String, QueueTraffic>, BrokerError> {
         let mut found = BTreeMap::new();
         self.list("queues", COLUMNS, vhost, |row: TrafficRow| found.extend(row.into_traffic())).await?;
@@ -32,7 +33,7 @@ impl Management {
     /// The traffic of some queues, with one request for each.
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub async fn traffic_of(
         &self,
         vhost: &str,

@@ -12,20 +12,19 @@ use crate::topology::model::{Arg, Args};
 
 /// Consumers come with the statistics, up to 5 s late.
 const CONSUMERS: &str = "?columns=queue.name,channel_details.user";
-/// As late; what is not counted yet is left out.
+/// Also up to 5 s late. The field is missing until the queue has statistics.
 const COUNTS: &str = "?columns=name,consumers";
 const TOTALS: &str = "?disable_stats=true&enable_queue_totals=true&columns=name,type,state,messages,messages_ready,messages_unacknowledged";
-/// Delayed retries are in the statistics alone, up to 10 s late.
+/// Only the statistics report delayed retries, up to 10 s late.
 const DELAYED: &str = "?columns=name,messages_delayed";
 
-/// Who consumes from the queues of a vhost.
+/// The consumers of the queues of a vhost.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct VhostConsumers {
-    /// The users that consume from each queue that has consumers; an empty name where the broker
-    /// does not report the consumer's user yet, and no name where Redrive's user may not see the connections of
-    /// other users.
+    /// The consumers' user names for each queue that has consumers. A name is empty if the broker does not report it
+    /// yet. The set is empty if Redrive's user may not see the connections of other users.
     pub users: BTreeMap<String, BTreeSet<String>>,
-    /// How many each of these queues has; none where the broker keeps no statistics.
+    /// The number of consumers of each of these queues; `None` if the broker keeps no statistics.
     pub counts: Option<BTreeMap<String, u64>>,
 }
 
@@ -33,7 +32,7 @@ impl Management {
     /// The consumers of each queue of a vhost. Empty if the broker keeps no statistics.
     ///
     /// # Errors
-    /// [`BrokerError::NotFound`] for a missing vhost, and every error of a connection.
+    /// [`BrokerError::NotFound`] for a missing vhost, and connection errors.
     pub async fn consumers(&self, vhost: &str) -> Result<VhostConsumers, BrokerError> {
         let (mut users, mut counts) = (BTreeMap::new(), BTreeMap::new());
         if !self.whoami().await?.sees_connections() {
@@ -58,7 +57,7 @@ impl Management {
         };
         match self.list("consumers", CONSUMERS, vhost, add).await {
             Ok(()) => Ok(VhostConsumers { users, counts: Some(counts) }),
-            // Without statistics the broker refuses the question.
+            // Without statistics the broker refuses the request.
             Err(BrokerError::Refused { .. }) => Ok(VhostConsumers::default()),
             Err(error) => Err(error),
         }
@@ -67,7 +66,7 @@ impl Management {
     /// How many consumers each of these queues has. Empty if the broker keeps no statistics.
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub async fn consumer_counts(
         &self,
         vhost: &str,
@@ -81,7 +80,7 @@ impl Management {
     /// dead letters that wait for their next queue, and delayed retries.
     ///
     /// # Errors
-    /// [`BrokerError::NotFound`] for a missing vhost, and every error of a connection.
+    /// [`BrokerError::NotFound`] for a missing vhost, and connection errors.
     pub async fn waiting(&self, vhost: &str) -> Result<BTreeMap<String, i64>, BrokerError> {
         let mut waiting = BTreeMap::new();
         let add = |row: QueueRow| {
@@ -95,7 +94,7 @@ impl Management {
     /// How many messages of each queue are in delayed retry, if the broker reports it.
     ///
     /// # Errors
-    /// [`BrokerError::NotFound`] for a missing vhost, and every error of a connection.
+    /// [`BrokerError::NotFound`] for a missing vhost, and connection errors.
     pub async fn delayed(&self, vhost: &str) -> Result<BTreeMap<String, i64>, BrokerError> {
         let mut delayed = BTreeMap::new();
         self.list("queues", DELAYED, vhost, |row: QueueRow| delayed.extend(row.name.zip(row.delayed)))

@@ -25,7 +25,7 @@ impl Management {
     /// The default queue type of a vhost, if the broker reports it.
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub async fn default_queue_type(&self, vhost: &str) -> Result<Option<QueueType>, BrokerError> {
         // Only administrators may read a vhost by name; every user may read the list.
         let about = CallDescription::new("list", "vhosts", vhost);
@@ -43,7 +43,7 @@ impl Management {
     /// The limit `max-queues` of a vhost, if it has one.
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub async fn max_queues(&self, vhost: &str) -> Result<Option<usize>, BrokerError> {
         let about = CallDescription::new("read", "limits", vhost);
         let call = ManagementCall::get(path::api(&["vhost-limits", vhost])?, "", about);

@@ -57,7 +57,7 @@ impl QueueRow {
         Totals { messages: self.messages, ready: self.ready, unacknowledged: self.unacknowledged }
     }
 
-    /// Whether the queue works; as it lies on nodes that are down, or has no majority, it does not.
+    /// Whether the queue is available. It is not if its nodes are down or it has no majority.
     pub(crate) fn is_available(&self) -> bool {
         self.state.as_deref().is_none_or(|state| matches!(state, "running" | "idle" | "flow"))
     }
@@ -87,7 +87,7 @@ impl QueueRow {
         }
     }
 
-    /// Name and queue, or nothing if the row has no name.
+    /// Name and queue, or `None` if the row has no name.
     pub(crate) fn into_queue(self) -> Option<(String, ObservedQueue)> {
         let totals = self.totals();
         let mut arguments = self.arguments.unwrap_or_default();
@@ -142,7 +142,7 @@ impl Row for ExchangeRow {
 }
 
 impl ExchangeRow {
-    /// Name and exchange; nothing for the default exchange, which has no owner.
+    /// Name and exchange; `None` for the default exchange, which has no owner.
     pub(crate) fn into_exchange(self) -> Option<(String, ObservedExchange)> {
         let name = self.name.filter(|name| !name.is_empty())?;
         let exchange = ObservedExchange {
@@ -192,12 +192,12 @@ impl BindingRow {
         self.destination.as_deref().filter(|_| by_default)
     }
 
-    /// The binding; nothing for those of the default exchange.
+    /// The binding; `None` for a binding from the default exchange.
     pub(crate) fn into_binding(self) -> Option<Binding> {
         self.into_binding_with(&mut BindingArguments::default())
     }
 
-    /// The same, for many bindings.
+    /// As [`Self::into_binding`], with a cache of arguments for many bindings.
     pub(crate) fn into_binding_with(self, known: &mut BindingArguments) -> Option<Binding> {
         let source = self.source.filter(|source| !source.is_empty())?;
         let destination = self.destination?;
@@ -251,7 +251,7 @@ impl Row for PolicyRow {
     }
 }
 
-/// Priorities may be fractions (POL-22); what is behind the point is dropped.
+/// Priorities may be fractions (POL-22); the fractional part is dropped.
 #[allow(clippy::cast_possible_truncation, reason = "saturates, and nobody orders by such numbers")]
 fn whole(value: Scalar) -> Option<i64> {
     match value {

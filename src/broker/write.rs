@@ -1,8 +1,7 @@
 //! Changes to topology: idempotent, one request each (unbinding takes two).
 //!
-//! Bodies always contain `durable: true`, `auto_delete: false` and an explicit
-//! `x-queue-type`: what is left out becomes a transient classic queue (IMM-08),
-//! and `exclusive` is never sent (IMM-09). Nothing is ever null (API-17).
+//! Bodies always contain `durable: true`, `auto_delete: false` and an explicit `x-queue-type`: without them the broker
+//! declares a transient classic queue (IMM-08), and `exclusive` is never sent (IMM-09). Nothing is ever null (API-17).
 
 use std::time::SystemTime;
 
@@ -16,21 +15,21 @@ use super::path;
 use super::wire::BindingRow;
 use crate::topology::model::{ApplyTo, Args, Binding, Destination, Exchange, Policy, Queue};
 
-/// What a declaration found.
+/// The result of a declaration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Declared {
     /// It did not exist (201), or the request had to be repeated: Redrive created it.
     Created,
-    /// It was there and is equal, or is a policy and was replaced (204).
+    /// An equivalent object existed, or a policy was replaced (204).
     Existed,
 }
 
-/// What a removal found.
+/// The result of a deletion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Removed {
-    /// It was there.
+    /// The object existed and was deleted.
     Gone,
-    /// It, or its whole vhost, was not there.
+    /// The object or its vhost did not exist.
     Absent,
 }
 
@@ -94,7 +93,7 @@ impl Management {
     ///
     /// The broker stores a policy and then applies it, in the process of the HTTP request. If the connection ends in
     /// between, the policy is listed and does not apply, and writing it again is ignored as no change. So each attempt
-    /// has a pattern of its own, which also shows a later comparison that the write is unfinished. The write that
+    /// has a unique pattern, by which a later comparison also detects that the write is unfinished. The write that
     /// follows changes nothing for the queues, and may be interrupted.
     ///
     /// # Errors
@@ -116,7 +115,8 @@ impl Management {
         })
     }
 
-    /// Takes a policy off its queues before it is deleted: an interrupted deletion leaves it in force, and unlisted.
+    /// Detaches a policy from its queues before it is deleted: an interrupted deletion would leave it in effect, but
+    /// unlisted.
     ///
     /// # Errors
     /// As [`Management::put_policy`].
@@ -144,8 +144,7 @@ impl Management {
         })
     }
 
-    /// Creates a binding. The broker answers the same if it was there already,
-    /// and there is still only one.
+    /// Creates a binding. Idempotent: the response is the same if the binding exists.
     ///
     /// # Errors
     /// [`BrokerError::NotFound`] if one of its ends does not exist,
@@ -168,11 +167,11 @@ impl Management {
         self.send(call, &[]).await.map(|_| ())
     }
 
-    /// Removes exactly this binding. The broker's key of it is looked up, never
-    /// computed: a wrong key removes nothing, or another binding (NAM-14).
+    /// Removes exactly this binding. Its `properties_key` is looked up, never computed: a wrong key removes nothing, or
+    /// another binding (NAM-14).
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub async fn unbind(&self, vhost: &str, binding: &Binding) -> Result<Removed, BrokerError> {
         let about = CallDescription::new("remove", format!("binding {binding}"), vhost);
         let segments = pair(vhost, binding);
@@ -191,7 +190,7 @@ impl Management {
             })
             .await?;
         let Some(key) = key else { return Ok(Removed::Absent) };
-        // No path can hold dots alone; but this segment the broker decodes once more.
+        // A path segment can't be `.` or `..`, but the broker decodes this segment twice.
         let key = if matches!(key.as_str(), "." | "..") { key.replace('.', "%2E") } else { key };
         let path = path::api(&[&segments[..], &[key.as_str()]].concat())?;
         self.delete(path, "", about).await
@@ -206,9 +205,8 @@ impl Management {
         self.delete(path::api(&["policies", vhost, name])?, "", about).await
     }
 
-    /// Deletes an exchange with all bindings from and to it; with `if_unused`
-    /// only if nothing is bound to it. Queues that dead-letter to it and
-    /// exchanges that fall back to it do not count as use (DEL-05).
+    /// Deletes an exchange with all bindings from and to it; with `if_unused` only if it is the source of no binding.
+    /// Queues that dead-letter to it and exchanges that fall back to it do not count as use (DEL-05).
     ///
     /// # Errors
     /// [`BrokerError::InUse`] with `if_unused`.
@@ -224,9 +222,8 @@ impl Management {
         self.delete(path::api(&["exchanges", vhost, name])?, query, about).await
     }
 
-    /// Deletes a queue **with its messages**, whatever it holds: quorum queues
-    /// know no `if-empty` (DEL-01). Prove it empty first, and prefer
-    /// [`TopologyClient::delete`](super::TopologyClient::delete).
+    /// Deletes a queue **with its messages**, whatever it holds: quorum queues don't support `if-empty` (DEL-01). Prove
+    /// it empty first, and prefer [`TopologyClient::delete`](super::TopologyClient::delete).
     ///
     /// # Errors
     /// [`BrokerError::Forbidden`] without configure permission.
@@ -275,8 +272,7 @@ fn policy_body(policy: &Policy, pattern_suffix: &str) -> Value {
     })
 }
 
-/// What is not there needs no removal, and a vhost that is not there took
-/// everything with it.
+/// Whether the object to delete is already gone, alone or with its vhost.
 fn means_absent(error: &BrokerError) -> bool {
     matches!(error, BrokerError::NotFound { .. } | BrokerError::VhostNotFound { .. })
 }

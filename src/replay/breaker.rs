@@ -1,9 +1,9 @@
 //! Detects whether replayed messages fail again, by counting those that return to the replayed queue.
 //!
 //! A replay gets no report that its messages fail: they come back to the queue. So the replay guard counts the messages
-//! in the queue (ready, or held by the replay), less those that were there before, less the usual arrivals.
-//! Messages that the broker has sent and the replay has not received yet are missing in the count. So no count is
-//! too high, and the highest one is the best estimate.
+//! in the queue (ready, or held by the replay), minus the earlier messages and the usual arrivals. Messages that the
+//! broker has sent and the replay has not received yet are missing from the count. So no count is too high, and the
+//! highest one is the best estimate.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -18,14 +18,13 @@ pub use self::DepthCheck as OriginQueueCheck;
 pub struct DepthCheck {
     /// Messages ready.
     pub ready: u64,
-    /// Messages that we hold unacknowledged, counted before the broker was asked.
+    /// Messages that the run holds unacknowledged, counted before the request to the broker.
     pub held: u64,
-    /// Messages expected in the queue if none had arrived: ready when this pass began, less
-    /// those acknowledged since.
+    /// Messages expected in the queue if none had arrived: ready when this pass began, minus those acknowledged since.
     pub expected: u64,
     /// Messages moved by the run so far.
     pub moved: u64,
-    /// When it was.
+    /// The time of the count.
     pub time: Duration,
 }
 
@@ -43,7 +42,7 @@ pub struct CircuitBreaker {
     usual: f64,
     /// Arrivals of earlier passes.
     before: u64,
-    /// Arrivals of this pass, the most that a check showed.
+    /// Arrivals of this pass: the maximum that a check has shown.
     arrived: u64,
     marks: VecDeque<ReturnSample>,
 }
@@ -61,7 +60,7 @@ impl CircuitBreaker {
         self.usual
     }
 
-    /// Begins a pass: counts start from the current ones, and older marks are kept.
+    /// Begins a pass: arrivals count from zero again, and earlier samples are kept.
     pub fn begin_pass(&mut self, moved: u64, now: Duration) {
         self.before += std::mem::take(&mut self.arrived);
         if self.marks.is_empty() {
@@ -102,7 +101,7 @@ impl CircuitBreaker {
     }
 }
 
-/// Whether so many returns of the last sample are too many.
+/// Whether this number of returns in the last sample trips the replay guard.
 #[must_use]
 pub fn are_too_many(returns: u64, guard: &RunGuard) -> bool {
     let is_enough = returns > 0 && returns >= u64::from(guard.min_returns);
@@ -118,7 +117,7 @@ pub fn returned(arrived: u64, usual: f64, during: Duration) -> u64 {
     arrived.saturating_sub(expected as u64)
 }
 
-/// Whether so many of so many reach a percentage.
+/// Whether `returns` is at least `percent` percent of `of`.
 #[must_use]
 pub fn exceeds(returns: u64, percent: u32, of: u64) -> bool {
     returns.saturating_mul(100) >= u64::from(percent).saturating_mul(of)

@@ -1,4 +1,4 @@
-//! What becomes of a message: selection, limits for each message and rewriting in one.
+//! Classifies messages: applies the selection and the per-message limits, and rewrites them.
 
 use std::cell::Cell;
 
@@ -20,12 +20,12 @@ use super::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use super::{death, envelope, failure};
 use crate::topology::names::MAX_NAME_BYTES;
 
-/// Decides what happens to each message: selection, limits for each message and rewriting in one.
+/// Decides what happens to each message: applies the selection and the per-message limits, and rewrites it.
 pub trait MessageClassifier: Send + 'static {
     /// Removes what must not influence the decision or the audit record. Called before [`Self::classify`].
     fn prepare(&self, _message: &mut Message) {}
 
-    /// Classifies a message. Called off the task that does the IO.
+    /// Classifies a message. Runs outside the I/O task, so it may block.
     fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision;
 
     /// The edit and the original of the message for which [`Self::classify`] has just decided on a publish or a discard.
@@ -34,8 +34,8 @@ pub trait MessageClassifier: Send + 'static {
     }
 }
 
-/// Whether a run has moved this message before. An earlier run may have had the same name: what that one
-/// moved counts like any other message.
+/// Whether this run has moved the message before. An earlier run may have had the same name, and its messages count
+/// like any others.
 #[must_use]
 pub fn was_moved_by(message: &Message, request: &str, fence: RunFence) -> bool {
     let header = |name| message.properties.header(name);
@@ -52,15 +52,15 @@ pub(crate) fn arrived_later(message: &Message, request: &str, fence: RunFence) -
     death::is_after(message, fence.time).then_some(KeptReason::BehindFence)
 }
 
-/// Whether a message has failed or was set aside between a plan and its start. A still later time is from a clock that is
-/// ahead, and the plan has counted the message.
+/// Whether a message has failed or was set aside between a plan and its start. A time after the start comes from a
+/// clock that is ahead, so the plan has counted that message.
 fn arrived_between(message: &Message, made: Timestamp, start: Timestamp) -> bool {
     let set_aside = message.properties.header(header::SET_ASIDE_AT).and_then(HeaderValue::as_time);
     let mut times = [death::last_time(message), failure::time(message), set_aside].into_iter().flatten();
     times.any(|second| (made.as_second() + 1..=start.as_second()).contains(&second.cast_signed()))
 }
 
-/// A clock in milliseconds since 1970, as the pure core has none.
+/// A clock in milliseconds since 1970. It is injected, because this module does no I/O.
 pub type TimeSource = Box<dyn Fn() -> u64 + Send>;
 
 /// Messages that are not selected because a filter can't be applied to them.
@@ -89,9 +89,9 @@ pub(crate) enum PlanScope {
 
 /// Classifies the messages of one run.
 ///
-/// In this order: messages that this run moved before or that were dead-lettered after the fence are left in the
-/// queue; then the selection decides; then how often the message was replayed; then its target; then whether its
-/// consumer can handle it; then whether the edit applies; then whether it can be published at all.
+/// Messages that this run moved before, or that were dead-lettered after the fence, are left in the queue. For the
+/// others it checks, in this order: the selection, the replay limit, the target, compatibility with the consumer, the
+/// edit, and whether the message can be published.
 pub struct ReplayClassifier {
     selection: CompiledSelection,
     target: ReplayTarget,
@@ -102,14 +102,14 @@ pub struct ReplayClassifier {
     replay_exchange: Option<String>,
     compatibility: CompatibilityRules,
     scope: Option<PlanScope>,
-    /// That of the last incompatible message.
+    /// The incompatibility of the last incompatible message.
     incompatibility: Cell<Option<IncompatibleFormat>>,
     edit: Option<MessageEdit>,
     applied_edit: Cell<Option<AppliedEdit>>,
 }
 
 impl ReplayClassifier {
-    /// A classifier for one run, whose messages go over `wire`.
+    /// A classifier for one run. `wire` has the size limits of its connection.
     #[must_use]
     pub fn new(
         selection: CompiledSelection,
@@ -135,7 +135,7 @@ impl ReplayClassifier {
         }
     }
 
-    /// Lets messages for the target queue keep their routing key, by way of this exchange.
+    /// Publishes through this exchange, so that messages for the target queue keep their routing key.
     #[must_use]
     pub fn through(self, replay_exchange: Option<String>) -> Self {
         Self { replay_exchange, ..self }
@@ -160,13 +160,13 @@ impl ReplayClassifier {
         self.incompatibility.take()
     }
 
-    /// The messages so far that the selection could not judge.
+    /// The messages so far to which a filter of the selection could not be applied.
     #[must_use]
     pub fn unjudged(&self) -> &UnjudgedMessages {
         &self.unjudged
     }
 
-    /// Its selection.
+    /// The selection that it applies.
     #[must_use]
     pub fn selection(&self) -> &CompiledSelection {
         &self.selection
@@ -294,7 +294,7 @@ impl ReplayClassifier {
         DeadLetterIdentity::of(message, &self.rewriting, requested)
     }
 
-    /// A message whose original must be kept and can't be published stays.
+    /// Leaves the message in the queue if its original must be kept but can't be published.
     fn discard(&self, message: Message) -> MessageDecision {
         let Ok(original) = self.copy_original(message, (self.clock)()) else {
             return MessageDecision::Leave(KeptReason::Unmovable);
@@ -478,7 +478,7 @@ mod tests {
     }
 
     #[test]
-    fn a_selected_message_goes_to_the_target_and_is_stamped() {
+    fn selected_message_is_published_to_the_target_with_the_replay_time() {
         let (message, over) =
             published(classifier(queue(), Criteria::default(), None).classify(with([]), FENCE));
         assert_eq!((message.exchange.as_str(), message.routing_key.as_str(), over), ("", "orders", false));
@@ -508,7 +508,7 @@ mod tests {
     }
 
     #[test]
-    fn what_this_run_moved_before_stays_and_what_an_earlier_one_moved_does_not() {
+    fn only_messages_moved_by_this_run_are_left_as_returned() {
         let back = |request: &str, at: i64| {
             with([(header::REQUEST, HeaderValue::from(request)), (header::AT, HeaderValue::I64(at))])
         };
@@ -634,7 +634,7 @@ mod tests {
     }
 
     #[test]
-    fn what_died_after_the_fence_stays() {
+    fn message_dead_lettered_after_the_fence_is_left() {
         let mut classifier = classifier(queue(), Criteria::default(), None);
         assert_eq!(
             classifier.classify(with([died_at("shop", 501)]), FENCE),
@@ -644,7 +644,7 @@ mod tests {
     }
 
     #[test]
-    fn replays_are_counted_and_the_limit_leads_aside() {
+    fn message_at_the_replay_limit_is_quarantined_or_left() {
         let often = || with([(header::COUNT, HeaderValue::I64(2))]);
         let mut without = classifier(queue(), Criteria::default(), None);
         assert_eq!(without.classify(often(), FENCE), MessageDecision::Leave(KeptReason::TooManyReplays));
@@ -656,7 +656,7 @@ mod tests {
     }
 
     #[test]
-    fn an_origin_must_be_known_and_allowed() {
+    fn replay_to_origin_leaves_messages_with_an_unknown_or_unlisted_exchange() {
         let target = ReplayTarget::Origin { exchanges: vec!["shop".to_owned()] };
         let mut classifier = classifier(target, Criteria::default(), None);
         let (message, _) = published(classifier.classify(with([died_at("shop", 1)]), FENCE));
@@ -667,7 +667,7 @@ mod tests {
     }
 
     #[test]
-    fn discarding_needs_nothing_but_the_selection() {
+    fn discard_applies_the_selection_and_ignores_the_replay_limit() {
         let only = Criteria { message_ids: ["m".to_owned()].into(), ..Criteria::default() };
         let mut classifier = classifier(ReplayTarget::Discard, only, None);
         assert_eq!(classifier.classify(with([]), FENCE), MessageDecision::Leave(KeptReason::NotSelected));
@@ -677,7 +677,7 @@ mod tests {
     }
 
     #[test]
-    fn what_can_not_be_published_stays() {
+    fn message_above_the_size_limit_is_left_as_unmovable() {
         let mut classifier = classifier(queue(), Criteria::default(), None);
         let large = Message { body: vec![0; 101], ..Message::default() };
         assert_eq!(classifier.classify(large, FENCE), MessageDecision::Leave(KeptReason::Unmovable));

@@ -6,7 +6,8 @@ use super::framework::{self, FieldLocation, FrameworkFormat, FrameworkHazard, SN
 use super::message::{HeaderValue, Message, Properties};
 use super::pipeline_queues::{DeadLetterQueueUse, OWN_HEADERS, PipelineQueues};
 
-/// An envelope that was replayed as it is fails, and gets another envelope.
+/// The maximum depth of nested envelopes. An envelope that is replayed unopened fails again, and gets wrapped in
+/// another.
 const MAX_ENVELOPES: usize = 4;
 /// Words in the name of a header that may depend on the bytes of the body.
 const SIGNATURE_WORDS: [&str; 7] = ["sig", "sign", "hmac", "digest", "checksum", "md5", "sha256"];
@@ -36,7 +37,7 @@ pub enum Incompatibility {
 pub type IncompatibleFormat = (&'static str, Incompatibility);
 
 impl Incompatibility {
-    /// Continues the sentence "some messages".
+    /// The explanation for users. It follows the words "some messages".
     #[must_use]
     pub fn explanation(self) -> &'static str {
         match self {
@@ -110,7 +111,7 @@ pub(super) struct ConsumerPreparation<'a> {
 }
 
 impl ConsumerPreparation<'_> {
-    /// Does all that is possible, and returns the first incompatibility.
+    /// Applies every possible change, and returns the first incompatibility.
     pub(super) fn prepare(&self, message: &mut Message) -> Option<IncompatibleFormat> {
         let mut found = unwrap_envelopes(message);
         for format in framework::formats(message).collect::<Vec<_>>() {

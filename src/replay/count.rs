@@ -1,8 +1,8 @@
-//! A number of messages or bytes that says whether it is complete.
+//! A number of messages or bytes that records whether it is complete.
 
 use std::ops::Add;
 
-/// Only a complete count may permit something. The reasons are clauses for users.
+/// Only a complete count may be used to permit an action. Each `why` is a clause for users.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Count {
     Complete(u64),
@@ -22,7 +22,7 @@ impl Count {
         }
     }
 
-    /// The part that was seen. It can forbid something, but never permit it.
+    /// The lower bound. It may be used to refuse an action, but never to permit one.
     pub(crate) fn at_least(&self) -> u64 {
         match self {
             Self::Complete(count) | Self::Partial { at_least: count, .. } => *count,
@@ -38,7 +38,7 @@ impl Count {
         }
     }
 
-    /// The same number, which is not complete for this reason. An earlier reason is kept.
+    /// Marks the count as incomplete for this reason. An earlier reason is kept.
     pub(crate) fn with_gap(self, why: impl Into<String>) -> Self {
         self + Self::unknown(why)
     }

@@ -22,7 +22,7 @@ pub(crate) enum CoverageGap {
     Held(u64),
     /// Messages that were ready at the start, and were never delivered. The broker does not report who removed them.
     ExpiredOrTaken(u64),
-    /// Messages behind the scan limit; `None` for a stream, which has no count.
+    /// Messages beyond the scan limit; `None` for a stream, which has no count.
     BeyondScanLimit(Option<u64>),
     /// Other clients consume from the queue, and the number of their messages is unknown.
     OtherConsumers,
@@ -30,7 +30,7 @@ pub(crate) enum CoverageGap {
     HeldNotReported,
 }
 
-/// The messages that other clients have when a read starts.
+/// The unacknowledged messages and consumers of other clients when a read starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct OtherClients {
     /// `None` if the broker has no current count.
@@ -217,7 +217,7 @@ mod tests {
     #[case::limit(30, 70, Partial(vec![BeyondScanLimit(Some(70))]))]
     #[case::limit_and_arrivals(30, 75, Partial(vec![BeyondScanLimit(Some(70))]))]
     #[case::limit_and_expired(30, 50, Partial(vec![ExpiredOrTaken(20), BeyondScanLimit(Some(50))]))]
-    fn unread_messages_are_behind_the_limit_only_if_they_are_still_ready(
+    fn unread_messages_count_as_beyond_the_scan_limit_only_if_still_ready(
         #[case] read: u64,
         #[case] ready_at_limit: u64,
         #[case] expected: ReadCoverage,
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_scan_limit_advises_its_flag() {
+    fn only_the_scan_limit_gap_mentions_the_scan_limit_flag() {
         for gap in [Held(2), ExpiredOrTaken(2), OtherConsumers, HeldNotReported] {
             assert!(!gap.to_string().contains("--scan-limit"), "{gap}");
         }

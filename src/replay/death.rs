@@ -1,8 +1,8 @@
 //! How a message was dead-lettered: what the broker and the clients wrote into its headers.
 //!
-//! Guarantees: whatever a header holds, nothing panics; what is malformed counts as absent.
-//! The broker writes `x-death` and `x-first-death-*` itself, but in a queue that applications
-//! publish to, every header may be forged: none of this may decide alone where a message goes.
+//! Guarantees: no header value causes a panic, and a malformed value counts as absent. The broker writes `x-death` and
+//! `x-first-death-*` itself, but in a queue that applications publish to, any header may be forged, so these values
+//! alone must never decide where a message goes.
 
 use super::message::{HeaderTable, HeaderValue, Message};
 
@@ -12,7 +12,7 @@ pub use super::failure::time as entered;
 /// The broker's list of deaths, the newest first.
 const DEATHS: &str = "x-death";
 
-/// The most entries that are read; the broker keeps one for each queue and reason.
+/// The maximum number of entries to read; the broker keeps one for each queue and reason.
 const MAX_DEATHS: usize = 1_000;
 
 /// One entry of `x-death`: all deaths in one queue for one reason.
@@ -26,23 +26,23 @@ pub struct Death {
     pub exchange: Option<String>,
     /// The routing keys that it had been published with, CC included.
     pub routing_keys: Vec<String>,
-    /// How often that has happened.
+    /// How often this queue has dead-lettered it for this reason.
     pub count: u64,
     /// When that queue first dead-lettered it, in seconds since 1970.
     pub time: Option<u64>,
 }
 
-/// What is known of a message's deaths.
+/// A message's dead-lettering history.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Deaths {
-    /// The first one, as far as it is known.
+    /// The first death, as far as it is known.
     pub first: Option<Death>,
-    /// The queue and the reason of the last one.
+    /// The queue and the reason of the last death.
     pub last: Option<Death>,
     /// All entries, the newest first.
     pub entries: Vec<Death>,
-    /// The latest time of all entries, in seconds since 1970. An entry holds the time of its
-    /// *first* death, so that the last death was at this time or later.
+    /// The latest time of all entries, in seconds since 1970. An entry holds the time of its *first* death, so the last
+    /// death was at this time or later.
     pub time: Option<u64>,
 }
 
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_death_is_looked_up_and_the_latest_time_counts() {
+    fn first_death_headers_select_the_entry_and_time_is_the_latest() {
         let message = message([
             (
                 "x-death",
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn without_the_short_headers_the_oldest_entry_is_the_first_and_the_newest_the_last() {
+    fn first_and_last_death_fall_back_to_the_oldest_and_newest_entry() {
         let entries = vec![death("b", "expired", "x", "k", 7), death("a", "rejected", "y", "l", 5)];
         let found = deaths(&message([("x-death", HeaderValue::Array(entries))]));
         assert_eq!(found.first.and_then(|death| death.queue).as_deref(), Some("a"));
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_malformed_counts_as_absent() {
+    fn malformed_death_headers_count_as_absent() {
         let odd = [
             HeaderValue::from("text"),
             HeaderValue::Void,

@@ -1,7 +1,7 @@
 //! Whether consumers have finished the moved messages. Until then they may still fail.
 //!
-//! The broker does not report single messages, so the depth of the target decides: ready and unacknowledged messages,
-//! with those in its retry queues.
+//! The broker does not report individual messages, so the depth of the target decides: ready and unacknowledged
+//! messages, with those in its retry queues.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ pub enum DrainState {
     Stalled,
 }
 
-/// Follows the depth of the target.
+/// Tracks the depth of the target.
 #[derive(Clone, Copy, Debug)]
 pub struct TargetDrain {
     before: u64,
@@ -40,7 +40,7 @@ impl TargetDrain {
         if depth == 0 || (lowest..=self.before).contains(&depth) {
             DrainState::Drained
         } else if depth < lowest {
-            // Moved messages are at the end of a backlog, so it must stop shrinking.
+            // Moved messages are at the end of a backlog, so wait until it stops shrinking.
             self.lowest = (depth, now);
             DrainState::Draining
         } else if now.saturating_sub(since) < MAX_STANDSTILL {
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_wait_lasts_while_the_target_is_deeper_than_before_or_shrinks() {
+    fn target_is_draining_while_deeper_than_before_or_shrinking() {
         for (before, depths, expected) in [
             (0, &[0][..], Drained),
             (0, &[5, 5, 5], Draining),

@@ -1,4 +1,4 @@
-//! The reasons for which an edit leaves a message in its queue. They contain nothing of the message.
+//! The reasons for which an edit leaves a message in its queue. They contain no message content.
 
 /// Why an edit does not apply to a message. Operations count from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, thiserror::Error)]

@@ -14,7 +14,7 @@ pub(super) struct EnvelopeContent {
     pub(super) properties: Properties,
     /// `None` if the envelope's body is the message's.
     pub(super) body: Option<Vec<u8>>,
-    /// False if the envelope leaves the encoding of the body or the type of a header open.
+    /// False if the envelope does not determine the encoding of the body or the type of a header.
     pub(super) is_exact: bool,
 }
 
@@ -22,7 +22,7 @@ pub(super) fn format_of(message: &Message) -> Option<&'static FrameworkFormat> {
     FRAMEWORKS.iter().find(|row| row.envelope.is_some() && row.applies_to(message))
 }
 
-/// `None` if the message is no envelope, or an incomplete one.
+/// `None` if the message is not an envelope, or the envelope is incomplete.
 pub(super) fn open(message: &Message) -> Option<EnvelopeContent> {
     let in_body = |name: &str| json::read(&message.body, name);
     let (recorded, body) = match format_of(message)?.envelope? {
@@ -63,7 +63,7 @@ fn field<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
     fields.find_map(|(key, value)| key.replace('_', "").eq_ignore_ascii_case(name).then_some(value))
 }
 
-/// Ruby breaks the lines.
+/// Ruby's Base64 has line breaks.
 fn from_base64(text: &Value) -> Option<Vec<u8>> {
     STANDARD.decode(text.as_str()?.replace('\n', "")).ok()
 }

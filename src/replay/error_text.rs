@@ -1,5 +1,5 @@
-//! The text of the error that a message met. It can contain personal data: only a user who reads the queue sees it
-//! (`docs/security.md`).
+//! The error message and stack trace of a failed message. They can contain personal data, so only a user who reads the
+//! queue sees them (`docs/security.md`).
 
 use super::framework::{self, FRAMEWORKS, FieldLocation};
 use super::message::{HeaderValue, Message, truncate};

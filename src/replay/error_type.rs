@@ -1,4 +1,4 @@
-//! The type of the error that a message met, as its consumer or a client framework wrote it down.
+//! The error type of a failed message, as its consumer or a client framework has recorded it.
 
 use super::framework::{self, FieldLocation};
 use super::message::Message;
@@ -6,7 +6,7 @@ use super::stack_trace::reported_exception;
 
 /// The header in which consumers report it.
 pub const HEADER: &str = "x-error-type";
-/// The longest type that is believed to be one, in bytes.
+/// The maximum length of a type in bytes. A longer string is treated as error text.
 const MAX_BYTES: usize = 255;
 
 /// The type, from the first row of the framework table that has one.
@@ -24,7 +24,7 @@ pub fn error_type(message: &Message) -> Option<String> {
     })
 }
 
-/// `java.lang.IllegalStateException` of `java.lang.IllegalStateException: no stock`.
+/// Extracts the type from a line such as `java.lang.IllegalStateException: no stock`.
 pub(super) fn first_word(text: &str) -> Option<String> {
     let word = text.split([':', '\r', '\n']).next()?.trim();
     let is_type = !word.is_empty() && word.len() <= MAX_BYTES && !word.contains(char::is_whitespace);
@@ -44,7 +44,7 @@ mod tests {
     }
 
     #[test]
-    fn what_frameworks_write_is_read_and_our_header_comes_first() {
+    fn x_error_type_takes_precedence_over_framework_headers() {
         let trace = "org.springframework.amqp.rabbit.support.ListenerExecutionFailedException: Listener threw\n\
                      \tat a.B.c(B.java:1)\nCaused by: java.lang.IllegalStateException: no stock: 0\n\tat a.B.d(B.java:2)";
         let all = [
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn an_envelope_of_easynetq_names_the_exception() {
+    fn error_type_is_read_from_an_easynetq_envelope() {
         let mut message = Message::default();
         message.properties.kind = Some("EasyNetQ.SystemMessages.Error, EasyNetQ".to_owned());
         message.body = br#"{"Exception": "System.FormatException: bad\n   at A.B()"}"#.to_vec();

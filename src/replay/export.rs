@@ -18,7 +18,7 @@ use super::framework::{FRAMEWORKS, SNEAKERS_INFO};
 use super::message::{HeaderTable, HeaderValue, Message, Properties};
 use super::pipeline_queues::OWN_HEADERS;
 
-/// The beginnings of the headers in which RabbitMQ and Redrive record a failure.
+/// The prefixes of the headers in which RabbitMQ and Redrive record a failure.
 const FAILURE_HEADERS: [&str; 6] =
     ["x-death", "x-first-death-", "x-last-death-", "x-delivery-count", "x-acquired-count", OWN_HEADERS];
 
@@ -39,7 +39,7 @@ pub struct ExportRules {
     pub with_bodies: bool,
 }
 
-/// The key `unfinishedDiscard`, which each line of an archive has until its replay or discard has ended.
+/// The key `unfinishedDiscard`, which each line of an archive carries until its replay or discard has ended.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct UnfinishedDiscard {
@@ -48,7 +48,7 @@ pub(crate) struct UnfinishedDiscard {
     pub(crate) audit_file: String,
 }
 
-/// The permitted parts of a message, and the names of the others.
+/// The permitted parts of a message, and the names of the omitted headers.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ExportedMessage {

@@ -122,13 +122,13 @@ pub fn attempts(message: &Message, queues: &PipelineQueues) -> Option<u64> {
     })
 }
 
-/// When a message has failed, in seconds since 1970; else when it was published.
+/// When a message failed, in seconds since 1970. Falls back to when it was published.
 #[must_use]
 pub fn time(message: &Message) -> Option<u64> {
     failure_times(message).chain(death::last_time(message)).max().or_else(|| publish_time(message))
 }
 
-/// As [`time`].
+/// As [`time`], as a timestamp.
 pub(super) fn timestamp(message: &Message) -> Option<jiff::Timestamp> {
     jiff::Timestamp::from_second(time(message)?.cast_signed()).ok()
 }

@@ -18,7 +18,7 @@ const MAX_VALUES_PER_HEADER: usize = 50;
 /// The limit for the headers and values of all causes together.
 const MAX_COUNTERS: usize = 20_000;
 const MAX_VALUE_BYTES: usize = 255;
-/// The beginnings of headers that repeat the cause, or that change with each read.
+/// The prefixes of headers that repeat the cause, or that change with each read.
 const SKIPPED_HEADERS: [&str; 6] =
     ["x-death", "x-first-death-", "x-last-death-", "x-delivery-count", "x-acquired-count", "x-error-type"];
 

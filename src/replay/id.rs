@@ -7,27 +7,26 @@ use sha2::{Digest, Sha256};
 use super::death;
 use super::message::{HeaderTable, HeaderValue, Message, Properties};
 
-/// Headers that the broker changes with every delivery, also when a message is only inspected
-/// or read again after a crash: with them, the two copies would have two ids.
+/// Headers that the broker changes with every delivery, even if a message is only inspected or read again after a
+/// crash. Hashing them would give the two copies different ids.
 const COUNTERS: [&str; 2] = ["x-delivery-count", "x-acquired-count"];
 
 /// The id of a message in a run: 32 hexadecimal digits.
 ///
-/// It is a hash of the run, the message id, all properties and headers but the counters of
-/// deliveries, where the message came through, its body and the time of its last death. Reading the message
-/// again gives the same id; two different messages have two, unless they are equal in all of
-/// that, which the plan counts.
+/// It is a hash of the run, the exchange and routing key, all properties and headers except the delivery counters, the
+/// body and the time of the last death. Reading the message again gives the same id. Two messages share an id only if
+/// they are equal in all of these, and the plan counts such messages.
 #[must_use]
 pub fn replay_id(run: &str, message: &Message) -> String {
     let mut id = String::with_capacity(32);
     for byte in &digest(run, message)[..16] {
-        // Writing into a text never fails.
+        // Writing to a string never fails.
         let _ = write!(id, "{byte:02x}");
     }
     id
 }
 
-/// The first 64 bits of the id, for counting equal ones.
+/// The first 64 bits of the id, for counting duplicates.
 #[must_use]
 pub fn short_id(run: &str, message: &Message) -> u64 {
     let digest = digest(run, message);
@@ -45,7 +44,7 @@ fn digest(run: &str, message: &Message) -> [u8; 32] {
     hash.0.finalize().into()
 }
 
-/// Every part with its kind and length, so that no two messages feed the same bytes.
+/// Hashes each part with its type and length, so that different messages never produce the same input.
 struct Hash(Sha256);
 
 impl Hash {
@@ -65,7 +64,7 @@ impl Hash {
     }
 
     fn properties(&mut self, properties: &Properties) {
-        // Named one by one, so that a property that is added can't be forgotten here.
+        // Without `..`, so that a new property can't be forgotten here.
         let Properties {
             content_type,
             content_encoding,
@@ -104,7 +103,7 @@ impl Hash {
     }
 
     fn headers(&mut self, headers: Option<&HeaderTable>) {
-        // Without the counters, a table that held nothing else is no table.
+        // A table that has only the counters hashes like a missing table.
         let counted = |name: &&String| !COUNTERS.contains(&name.as_str());
         let all = headers.into_iter().flatten().filter(|(name, _)| counted(name));
         for (name, value) in all {
@@ -186,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn every_part_counts() {
+    fn id_changes_with_the_run_and_every_part_of_the_message() {
         let base = message([("x", HeaderValue::I32(1))]);
         let changes: [fn(&mut Message); 9] = [
             |message| message.body.push(0),
@@ -211,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn the_short_id_is_the_beginning_of_the_id() {
+    fn short_id_is_a_prefix_of_the_id() {
         let message = message([]);
         assert!(replay_id("r", &message).starts_with(&format!("{:016x}", short_id("r", &message))));
     }

@@ -1,4 +1,4 @@
-//! Compares two JSON documents. Values stay text, because parsing them would round large numbers.
+//! Compares two JSON documents. Values stay unparsed, because parsing them would round large numbers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

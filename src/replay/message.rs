@@ -1,9 +1,9 @@
-//! A message as AMQP 0.9.1 carries it, in terms of our own.
+//! An AMQP 0.9.1 message, independent of the client library.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-/// A header's value; every type that RabbitMQ knows, so that a replay changes none.
+/// A header's value. It has every type that RabbitMQ supports, so that a replay changes no type.
 #[derive(Clone, Debug, PartialEq)]
 pub enum HeaderValue {
     /// True or false.
@@ -22,30 +22,30 @@ pub enum HeaderValue {
     U32(u32),
     /// 64 bits, signed.
     I64(i64),
-    /// 32 bits, floating.
+    /// A 32-bit float.
     F32(f32),
-    /// 64 bits, floating.
+    /// A 64-bit float.
     F64(f64),
-    /// A decimal: `value` with so many digits behind the point.
+    /// A decimal: `value` divided by 10 to the power of `scale`.
     Decimal {
-        /// Digits behind the point.
+        /// The number of decimal places.
         scale: u8,
-        /// All digits.
+        /// The unscaled value.
         value: u32,
     },
-    /// A text of up to 255 bytes.
+    /// A short string, of up to 255 bytes.
     Short(String),
-    /// A text, or bytes that are none.
+    /// A long string, which need not be UTF-8.
     Text(Vec<u8>),
     /// A list.
     Array(Vec<HeaderValue>),
     /// Seconds since 1970.
     Timestamp(u64),
-    /// A table in the table.
+    /// A nested table.
     Table(HeaderTable),
-    /// Bytes.
+    /// A byte array.
     Bytes(Vec<u8>),
-    /// Nothing.
+    /// No value.
     Void,
 }
 
@@ -55,9 +55,9 @@ pub type HeaderTable = BTreeMap<String, HeaderValue>;
 /// The 14 properties of a message.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Properties {
-    /// What the body is.
+    /// The MIME type of the body.
     pub content_type: Option<String>,
-    /// How the body is packed.
+    /// The encoding of the body, such as `gzip`.
     pub content_encoding: Option<String>,
     /// The headers; `None` differs from an empty table.
     pub headers: Option<HeaderTable>,
@@ -65,19 +65,19 @@ pub struct Properties {
     pub delivery_mode: Option<u8>,
     /// The priority.
     pub priority: Option<u8>,
-    /// What it answers.
+    /// The id of the request that it replies to.
     pub correlation_id: Option<String>,
     /// The address for replies.
     pub reply_to: Option<String>,
-    /// Its time to live, as a text in milliseconds.
+    /// Its TTL in milliseconds, as a string.
     pub expiration: Option<String>,
     /// Its id.
     pub message_id: Option<String>,
     /// When it was created, in seconds since 1970.
     pub timestamp: Option<u64>,
-    /// Its kind.
+    /// The property `type`.
     pub kind: Option<String>,
-    /// Who published it; the broker compares it with the connection's user.
+    /// The user who published it; the broker compares it with the connection's user.
     pub user_id: Option<String>,
     /// Which application published it.
     pub app_id: Option<String>,
@@ -100,7 +100,7 @@ pub struct Message {
     pub body: Vec<u8>,
 }
 
-/// A message that is to be published, and where to.
+/// A message to publish, with its exchange and routing key.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Outgoing {
     /// The exchange; empty for the default one, whose routing key is a queue's name.
@@ -114,7 +114,7 @@ pub struct Outgoing {
 }
 
 impl HeaderValue {
-    /// The value as a text, where it is one.
+    /// The value, if it is a UTF-8 string.
     pub fn as_text(&self) -> Option<&str> {
         match self {
             Self::Short(text) => Some(text),
@@ -137,7 +137,7 @@ impl HeaderValue {
         if let Self::Table(table) = self { table.get(name) } else { None }
     }
 
-    /// The value as a number of at least zero, where it is one.
+    /// The value, if it is a non-negative integer.
     pub fn as_count(&self) -> Option<u64> {
         match self {
             Self::U8(value) => Some((*value).into()),
@@ -171,8 +171,8 @@ impl HeaderValue {
         }
     }
 
-    /// The value as users write it: texts as they are, numbers in digits, `true` and
-    /// `false`, times in seconds since 1970. Nothing for bytes, lists, tables and void.
+    /// The value as users write it: strings as they are, numbers in digits, booleans as `true` and `false`, and times
+    /// in seconds since 1970. `None` for bytes, lists, tables and void.
     pub fn printed(&self) -> Option<String> {
         match self {
             Self::Short(_) | Self::Text(_) => self.as_text().map(str::to_owned),
@@ -212,7 +212,7 @@ pub fn truncate(text: &str, characters: usize) -> &str {
     text.char_indices().nth(characters).map_or(text, |(end, _)| &text[..end])
 }
 
-/// All digits with the point before the last `scale` of them.
+/// Formats a decimal with `scale` decimal places.
 fn decimal(scale: u8, value: u32) -> String {
     let scale = usize::from(scale);
     let digits = format!("{value:0>width$}", width = scale + 1);
@@ -238,7 +238,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_print_as_people_write_them() {
+    fn scalar_headers_print_as_strings_and_others_as_none() {
         let cases = [
             (HeaderValue::Bool(true), Some("true")),
             (HeaderValue::I8(-1), Some("-1")),

@@ -1,15 +1,14 @@
 //! Replays of dead letters, as pure data and pure functions.
 //!
-//! What it is: which messages move ([`selection`]), what a moved message looks like, how fast
-//! it is published, when a run pauses or stops automatically, and the state machine that reads,
-//! publishes, records and settles. The clock is an argument; the driver around the AMQP
-//! client is `broker::replay`.
+//! This module decides which messages move ([`selection`]), how a moved message is rewritten, how fast it is published,
+//! and when a run pauses or stops automatically. It has the state machine that reads, publishes, records and settles.
+//! The clock is an argument; the driver around the AMQP client is `broker::replay`.
 //!
-//! What it guarantees: a message is acknowledged on the replayed queue only after a clean
-//! confirm of the target and its audit record, so that it is in that queue or the target at every
-//! moment; a crash doubles at most one window.
+//! Guarantees: a message is acknowledged on the replayed queue only after the target has confirmed it without a return
+//! and its audit record is written. So it is in that queue or the target at every moment, and a crash duplicates at
+//! most one window.
 //!
-//! What it leaves out: AMQP, Kubernetes, time and chance.
+//! Left out: AMQP, Kubernetes, clocks and randomness.
 
 pub mod adaptive;
 pub mod body;

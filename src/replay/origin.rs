@@ -1,5 +1,4 @@
-//! Where a message was first published: what Redrive, the broker and the common client
-//! libraries keep of it.
+//! Where a message was first published, as Redrive, the broker and the common client libraries record it.
 //!
 //! Every client that may publish can forge these headers. So an origin that is used as a target must be checked
 //! against the allowed exchanges.
@@ -53,7 +52,8 @@ impl Origin {
     }
 }
 
-/// The origin of a message, from the first [`OriginWitness`] in their order that names an exchange and a routing key.
+/// The origin of a message, from the first [`OriginWitness`], in declaration order, that has an exchange and a routing
+/// key.
 #[must_use]
 pub fn origin(message: &Message) -> Option<Origin> {
     by_redrive(message).or_else(|| by_broker(message)).or_else(|| by_framework(message))
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_witness_wins() {
+    fn origin_comes_from_redrive_then_the_broker_then_frameworks() {
         let death = HeaderValue::Table(HeaderTable::from([
             ("exchange".to_owned(), HeaderValue::from("by-broker")),
             ("routing-keys".to_owned(), list("b")),
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn an_envelope_names_its_origin_but_is_not_the_message() {
+    fn easynetq_envelope_has_an_origin_that_is_not_direct() {
         let mut message = message([]);
         message.properties.kind = Some("EasyNetQ.SystemMessages.Error, EasyNetQ".to_owned());
         message.body = br#"{"RoutingKey":"k","Exchange":"e","Message":"{}"}"#.to_vec();
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn half_an_origin_is_none() {
+    fn incomplete_origin_headers_give_no_origin() {
         for name in [header::EXCHANGE, "x-rabbitkit-original-exchange", "x-original-routingKey"] {
             assert_eq!(found(&message([(name, HeaderValue::from("x"))])), None, "{name}");
         }

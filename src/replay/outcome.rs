@@ -4,7 +4,7 @@ use super::run::RunFence;
 
 pub(crate) const TARGET_REFUSES: &str = "the target refuses messages; they are published again";
 
-/// The numbers of a run; they only grow.
+/// The message counts of a run; they only grow.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
     /// Messages read.
@@ -15,20 +15,20 @@ pub struct Counts {
     pub replayed: u64,
     /// Messages that the target could not route; they were left in the queue.
     pub unroutable: u64,
-    /// Publishes that the broker refused; tried again.
+    /// Publishes that the broker refused. They are retried.
     pub nacked: u64,
-    /// Messages that went to the queue for those replayed too often.
+    /// Messages that were replayed too often, and went to the queue for the replay limit.
     pub quarantined: u64,
     /// Messages that can't be published any more; they were left in the queue.
     pub unmovable: u64,
-    /// The first ten of those, by message id or position.
+    /// The first ten unmovable messages, by message id or position.
     pub unmovable_messages: Vec<String>,
     /// Messages that were left on purpose: an unknown origin, too many replays.
     pub skipped: u64,
     /// Messages that may have been published twice.
     pub duplicates_possible: u64,
-    /// Messages that moved and may have come after the fence: at most a batch for each crash or
-    /// lost connection, and never fewer than really did.
+    /// Messages that moved and may have arrived after the fence. An upper bound, of at most a batch for each crash or
+    /// lost connection.
     pub beyond_fence: u64,
     /// Messages that were in the queue at the start and left it unread: purged, expired, or consumed by
     /// another client.
@@ -37,20 +37,20 @@ pub struct Counts {
     pub uncounted: u64,
 }
 
-/// What a run that continues after a crash must know.
+/// The state that a worker needs to resume a run after a crash.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Checkpoint {
     /// Where reading stops.
     pub fence: RunFence,
-    /// The numbers so far.
+    /// The message counts so far.
     pub counts: Counts,
     /// When the first message moved, in milliseconds since 1970; the deadline counts from it.
     pub started: Option<u64>,
-    /// The most messages that may have moved since without being counted; zero where the
-    /// run settled.
+    /// The maximum number of messages that may have moved since the checkpoint without being counted; zero if the run
+    /// settled.
     pub under_way: u64,
-    /// The most of them that may have been published without being settled; zero where the
-    /// run settled.
+    /// The maximum number of those messages that may have been published without being settled; zero if the run
+    /// settled.
     pub in_flight: u64,
 }
 
@@ -61,7 +61,8 @@ impl Checkpoint {
         self.not_moved().saturating_sub(self.under_way)
     }
 
-    /// Counts the messages that are missing if so many are ready. Newer messages hide as many missing ones.
+    /// Counts the missing messages, given the number of ready ones. Each newer message in the queue hides a missing
+    /// one.
     pub fn count_missing(&mut self, ready: u64) {
         let missing = self.not_moved().saturating_sub(ready);
         self.counts.uncounted = missing.min(self.under_way);
@@ -73,7 +74,7 @@ impl Checkpoint {
     }
 }
 
-/// How a worker's part in a run is over.
+/// How a worker's part in a run ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RunEnd {
     /// The run is finished and can't be resumed.
@@ -83,15 +84,15 @@ pub enum RunEnd {
     Interrupted,
 }
 
-/// What a run does at present.
+/// The current activity of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Activity {
     /// Messages move.
     #[default]
     Running,
-    /// It is held, with the reason in words.
+    /// The run is paused for this reason.
     Paused(String),
-    /// A few messages test whether the failures are over.
+    /// The replay guard is testing with a few messages.
     Canary,
 }
 
@@ -106,13 +107,13 @@ pub enum ReplayOutcome {
     Cancelled,
     /// The replay guard ended it permanently, for this reason.
     Stopped(String),
-    /// The target took no messages.
+    /// The target routed too many messages to no queue.
     Unroutable,
-    /// The most messages that it may read were read.
+    /// It reached the scan limit.
     ScanLimitReached,
-    /// Its time is over.
+    /// It reached its deadline.
     DeadlineExceeded,
-    /// It can't be done, with the reason in words.
+    /// It failed for this reason.
     Failed(String),
 }
 

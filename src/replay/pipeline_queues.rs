@@ -1,4 +1,4 @@
-//! The queues of the pipeline for which a message is read. Dead letters and headers may belong to another one.
+//! The queues of the pipeline for which a message is read. Dead letters and headers may belong to another pipeline.
 
 use std::sync::Arc;
 

@@ -1,23 +1,22 @@
 //! The rate limit of a run: a token bucket that fills at the pace's rate, in batches with
 //! pauses between them.
 //!
-//! Over a minute without pauses the rate is kept within 3 %, since what a late timer missed
-//! stays in the bucket. The bucket holds at most a batch, and at most a tenth of a second, so
-//! that nothing bursts after a wait; two milliseconds' worth always fit, because timers are
-//! no finer than one.
+//! Over a minute without pauses the rate is kept within 3 %, because the tokens that a late timer missed stay in the
+//! bucket. The bucket holds at most a batch, and at most a tenth of a second, so that nothing bursts after a wait; two
+//! milliseconds' worth always fit, because timers have a resolution of one millisecond.
 
 use std::time::Duration;
 
 use super::run::RunPace;
 
-/// The most that the bucket keeps, in seconds of the rate.
+/// The maximum capacity of the bucket, in seconds of the rate.
 const MOST: f64 = 0.1;
-/// The least that it must keep for timers of a millisecond.
+/// The minimum capacity of the bucket, in seconds of the rate. Timers have a resolution of one millisecond.
 const LEAST: f64 = 0.002;
-/// A full token, less what floating point may lack.
+/// One token, with a tolerance for floating-point errors.
 const TOKEN: f64 = 1.0 - 1e-6;
 
-/// The rate of one run. All times are those of one clock.
+/// The rate limit of one run. All times must come from the same clock.
 #[derive(Clone, Debug)]
 pub struct RateLimit {
     pace: RunPace,
@@ -29,19 +28,18 @@ pub struct RateLimit {
 }
 
 impl RateLimit {
-    /// A rate that starts now, with the ramp's first step and one message at once. The first
-    /// batch is not open yet.
+    /// Starts at `now`, with the ramp's first step and a token for one message. The first batch is not open yet.
     #[must_use]
     pub fn new(pace: RunPace, now: Duration) -> Self {
         Self { pace, tokens: 1.0, filled: now, started: now, left: 0, resume: now }
     }
 
-    /// Starts over after a time in which nothing moved, with the ramp's first step.
+    /// Restarts at the ramp's first step, after a time in which nothing moved.
     pub fn restart(&mut self, now: Duration) {
         *self = Self { resume: self.resume.max(now), ..Self::new(self.pace.clone(), now) };
     }
 
-    /// Continues at another pace: the batch under way is over, the ramp's clock continues.
+    /// Changes the pace. The current batch ends, and the ramp's clock keeps running.
     pub fn edit(&mut self, pace: RunPace, now: Duration) {
         self.fill(now);
         self.pace = pace;
@@ -56,7 +54,7 @@ impl RateLimit {
         &self.pace
     }
 
-    /// Messages per second that the ramp allows by now.
+    /// Messages per second that the ramp allows at `now`.
     #[must_use]
     pub fn per_second(&self, now: Duration) -> f64 {
         let full = f64::from(self.pace.per_second);
@@ -72,7 +70,7 @@ impl RateLimit {
         self.left == 0
     }
 
-    /// How long a batch takes at the rate of now.
+    /// How long a batch takes at the current rate.
     #[must_use]
     pub fn batch_lasts(&self, now: Duration) -> Duration {
         Duration::from_secs_f64(f64::from(self.pace.batch) / self.per_second(now))
@@ -86,7 +84,7 @@ impl RateLimit {
         self.left > 0
     }
 
-    /// Takes one message's turn, where it is due in an open batch.
+    /// Takes the token for one message. Returns false if there is none, or no batch is open.
     pub fn take(&mut self, now: Duration) -> bool {
         self.fill(now);
         if self.left == 0 || self.tokens < TOKEN {
@@ -136,12 +134,12 @@ impl RateLimit {
 /// Measures how many messages per second moved over the last ten seconds.
 #[derive(Clone, Debug, Default)]
 pub struct RateMeter {
-    // One mark a second at most: the time, and what had moved by then.
+    // At most one sample per second: the time, and the number of messages moved by then.
     marks: std::collections::VecDeque<(Duration, u64)>,
 }
 
 impl RateMeter {
-    /// Notes how many had moved by now.
+    /// Records the number of messages moved so far.
     pub fn mark(&mut self, moved: u64, now: Duration) {
         let last = self.marks.back().map(|(time, _)| *time);
         if last.is_none_or(|last| now.saturating_sub(last) >= Duration::from_secs(1)) {
@@ -152,13 +150,13 @@ impl RateMeter {
         }
     }
 
-    /// Messages per second at present.
+    /// The current rate, in messages per second.
     #[must_use]
     pub fn per_second(&self, moved: u64, now: Duration) -> f64 {
         let old = now.saturating_sub(Duration::from_secs(10));
         let Some((time, before)) = self.marks.iter().find(|(time, _)| *time >= old) else { return 0.0 };
         let passed = now.saturating_sub(*time).as_secs_f64();
-        // Lossy for counts that no queue ever reaches.
+        // The cast loses precision only for counts that no queue reaches.
         #[allow(clippy::cast_precision_loss)]
         let moved = moved.saturating_sub(*before) as f64;
         if passed > 0.0 { moved / passed } else { 0.0 }

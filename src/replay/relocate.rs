@@ -1,8 +1,8 @@
 //! The form of a message that is kept in a temporary queue while its own queue is recreated, or that is
 //! restored from an export.
 //!
-//! The message is kept bit for bit, except for what the broker would act upon again, would refuse, or counts
-//! itself.
+//! The message is kept bit for bit, except for the headers and properties that the broker would apply again, refuse, or
+//! set itself.
 
 use super::message::{HeaderValue, Message, Properties};
 use super::origin::arrival;
@@ -21,7 +21,7 @@ pub fn relocate(properties: Properties) -> Properties {
         let known = headers.get_or_insert_default();
         known.entry(USER_ID.to_owned()).or_insert_with(|| HeaderValue::Text(user.into_bytes()));
     }
-    // Its channel belongs to another client, and the broker refuses it on any other channel.
+    // Direct reply-to is valid only on the requester's channel, and the broker refuses it on any other.
     let reply_to = properties.reply_to.filter(|queue| queue != DIRECT_REPLY);
     Properties { headers, reply_to, user_id: None, ..properties }
 }
@@ -49,7 +49,7 @@ mod tests {
     }
 
     #[test]
-    fn all_of_a_message_stays_but_what_the_broker_would_act_upon() {
+    fn relocate_removes_only_cc_bcc_and_delivery_counters() {
         let before = Properties {
             headers: Some(headers(&[
                 "CC",
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn the_user_is_kept_in_a_header_and_the_first_one_stays() {
+    fn user_id_moves_to_a_header_that_keeps_the_first_user() {
         let of = |user: &str, headers: Option<HeaderTable>| {
             let user_id = Some(user.to_owned());
             relocate(Properties { user_id, headers, ..Properties::default() })
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_direct_reply_is_left_out() {
+    fn direct_reply_to_is_removed() {
         let reply_to = Some(DIRECT_REPLY.to_owned());
         assert_eq!(relocate(Properties { reply_to, ..Properties::default() }), Properties::default());
     }

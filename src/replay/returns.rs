@@ -15,7 +15,7 @@ use super::{death, envelope};
 
 /// The maximum number of moved messages that a worker remembers, with 16 bytes each.
 const MAX_REMEMBERED: usize = 250_000;
-/// The same if consumers keep the headers. A sample then suffices to notice one that does not.
+/// The maximum if consumers keep the headers. A sample then suffices to detect a consumer that drops them.
 const MAX_SAMPLED: usize = 8_000;
 
 /// A hash of the parts of a dead letter that are the same after each failure. It is valid only within one process.
@@ -81,8 +81,8 @@ pub(crate) struct EarlierMessages {
     pub(crate) may_include_returns: bool,
 }
 
-/// What a read has seen of the messages that have failed again. The replay guard, the rounds of an adaptive replay and
-/// the final check all decide by it.
+/// The messages that a read has found to have failed again. The replay guard, the rounds of an adaptive replay and the
+/// final check all use it.
 #[derive(Clone, Debug)]
 pub(crate) struct ReturnObservation {
     /// The moved messages that are dead letters again.
@@ -108,7 +108,7 @@ impl ReturnObservation {
     }
 }
 
-/// Counts the returns among the messages of one queue, which it gets in their order.
+/// Counts the returns among the messages of one queue, which must be added in order.
 #[derive(Debug)]
 pub(crate) struct ReturnCounter {
     criteria: ReturnCriteria,
@@ -116,7 +116,7 @@ pub(crate) struct ReturnCounter {
     earlier: EarlierMessages,
     /// The moved messages that were not found yet.
     missing: HashMap<ReturnKey, u32>,
-    /// The keys of several moved messages. New failures probably have them too.
+    /// The keys that several moved messages share. New failures probably have them too.
     repeated: HashSet<ReturnKey>,
     pub(crate) returned: u64,
     /// The unidentified dead letters with a repeated key. They can pause a run, but don't prove that it has failed.
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn dead_letters_from_before_a_later_worker_are_only_possible_returns() {
+    fn dead_letters_from_before_a_worker_restart_count_only_as_possible_returns() {
         let mut counter = counter(&[("a", 5), ("b", 5)], 0);
         counter.earlier = EarlierMessages { count: 2, were_read: false, may_include_returns: true };
         assert_eq!(count(counter, &["a", "other", "b"].map(message)), (1, 2));
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn dead_letters_of_earlier_times_other_queues_and_other_replays_are_no_returns() {
+    fn earlier_dead_letters_and_those_of_other_queues_or_replays_are_not_returns() {
         let queue = [
             message("earlier"),
             with_header("a", "NServiceBus.FailedQ", "mails"),
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_messages_count_only_if_they_are_new_and_as_often_as_they_have_moved_since_the_fence() {
+    fn equal_message_counts_as_a_return_only_if_new_and_once_per_move() {
         assert_eq!(count(counter(&[("a", 5)], 1), &[message("a")]), (0, 1));
         assert_eq!(count(counter(&[("a", 4), ("a", 5)], 0), &[message("a"), message("a")]), (1, 1));
     }
@@ -286,12 +286,12 @@ mod tests {
     }
 
     #[test]
-    fn a_return_is_recognised_in_the_place_of_a_message_that_has_expired() {
+    fn return_is_recognised_even_if_earlier_messages_have_expired() {
         assert_eq!(count(counter(&[("a", 5)], 9), &[Message { redelivered: false, ..message("a") }]), (1, 0));
     }
 
     #[test]
-    fn consumers_that_reject_leave_only_an_equal_message_in_doubt() {
+    fn only_an_equal_message_is_unidentified_if_consumers_keep_headers() {
         let mut counter = counter(&[("a", 5)], 0);
         counter.criteria.may_drop_headers = false;
         assert_eq!(count(counter, &[message("a"), message("b")]), (0, 1));

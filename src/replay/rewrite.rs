@@ -1,9 +1,9 @@
 //! Rewrites a moved message. A replay removes what [`STRIPPED`] and the framework table name. A message that is set
 //! aside keeps the record of its failure.
 //!
-//! Guarantees: the body and every property and header that no list names are kept bit for bit;
-//! the result can be published, or [`Unmovable`] reports why not. Left out: what only the
-//! broker knows, such as a body above its own limit.
+//! Guarantees: the body and every property and header that no list names are kept bit for bit; the result can be
+//! published, or [`Unmovable`] reports why not. Left out: limits that the broker does not announce, such as its
+//! `max_message_size`.
 
 use super::death::Death;
 use super::framework::{self, FieldLocation};
@@ -66,7 +66,7 @@ const TYPED_HEADERS: [(&str, TypedHeader); 7] = [
     (origin::KEYS, TypedHeader::List),
 ];
 
-/// Headers that record how the message got here, or that would misroute it.
+/// Headers that a replay removes: they record how the message was dead-lettered, or would misroute it.
 pub const STRIPPED: [&str; 16] = [
     "CC",
     "BCC",
@@ -82,12 +82,12 @@ pub const STRIPPED: [&str; 16] = [
     "x-last-death-queue",
     "x-last-death-reason",
     "x-last-death-exchange",
-    // A delayed-message exchange would hold it again, and a deduplicating one drop it.
+    // A delayed-message exchange would delay the message again, and a deduplicating exchange would drop it.
     "x-delay",
     "x-deduplication-header",
 ];
 
-/// Some retry counters that a replay removes. It reads [`framework::FRAMEWORKS`], which has all.
+/// Some of the retry counters that a replay removes. The replay itself uses [`framework::FRAMEWORKS`], which lists all.
 #[doc(hidden)]
 pub const RETRY_COUNTERS: [&str; 7] = [
     "x-rabbitkit-retry-count",
@@ -102,15 +102,15 @@ pub const RETRY_COUNTERS: [&str; 7] = [
 /// The pseudo-queue of direct reply-to, which is valid only on the requester's own channel.
 pub(super) const DIRECT_REPLY: &str = "amq.rabbitmq.reply-to";
 
-/// The longest time to live that the broker takes, in milliseconds.
+/// The longest TTL that the broker accepts, in milliseconds.
 const MAX_EXPIRATION: u64 = 315_360_000_000;
 
-/// What a connection can carry.
+/// The size limits of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Wire {
-    /// The largest frame that was agreed on; zero for no limit.
+    /// The negotiated `frame_max`; zero for no limit.
     pub frame_max: u32,
-    /// The largest body that the broker takes, where it is known.
+    /// The largest body that the broker accepts, if known.
     pub max_body: Option<u64>,
 }
 
@@ -126,32 +126,32 @@ pub struct PublishAddress<'a> {
 /// Why a message is moved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
-    /// To be worked on again.
+    /// To be handled by its consumer again.
     Replay,
     /// To be set aside, in a quarantine queue or the parking lot. It keeps its failure and its count of replays.
     Quarantine,
 }
 
-/// Why a message can't be published, however it is tried.
+/// Why a message can never be published.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unmovable {
-    /// Its properties alone need a larger frame.
+    /// Its properties exceed a frame.
     Headers {
-        /// What they need, in bytes.
+        /// The size of its header frame, in bytes.
         bytes: usize,
     },
-    /// Its body is larger than the broker takes.
+    /// Its body is larger than the broker accepts.
     Body {
         /// Its size in bytes.
         bytes: usize,
     },
-    /// It asks for an answer on the channel that publishes it, which the broker refuses.
+    /// Its `reply_to` is the direct reply-to pseudo-queue, which the broker refuses on another channel.
     DirectReply,
-    /// It keeps a time to live that is none.
+    /// Its expiration is to be kept, but is invalid.
     Expiration,
 }
 
-/// How often a message was replayed so far; a header that is no number counts as never.
+/// How often a message was replayed so far; 0 if the header is not a number.
 #[must_use]
 pub fn replays(message: &Message) -> u64 {
     message.properties.header(header::COUNT).and_then(read_integer).unwrap_or_default()
@@ -159,7 +159,7 @@ pub fn replays(message: &Message) -> u64 {
 
 /// The message as it will be published at `now`, in milliseconds since 1970.
 ///
-/// If only Redrive's headers make the headers exceed a frame, those that record the origin are left out.
+/// The origin headers are left out if they would make the headers exceed a frame.
 ///
 /// # Errors
 /// [`Unmovable`], for a message that is left in the queue.
@@ -269,7 +269,7 @@ fn strip(
     Properties { headers, expiration, user_id: None, delivery_mode: Some(2), ..properties }
 }
 
-/// What every consumer and the next replay must find.
+/// The headers that every moved message must have, for consumers and the next replay.
 fn replay_headers(
     message: &Message,
     purpose: Purpose,
@@ -302,14 +302,14 @@ fn replay_headers(
         && idempotency.generate
         && message.properties.header(&idempotency.header).is_none()
     {
-        // Not the message id, which publishers may use twice: a consumer would drop the second.
+        // Uses the replay id. Publishers may reuse a message id, and a consumer would then drop the second message.
         headers.insert(idempotency.header.clone(), HeaderValue::from(id.as_str()));
     }
     headers.insert(header::ID.to_owned(), HeaderValue::Text(id.into_bytes()));
     headers
 }
 
-/// The first origin of the message. The headers of an earlier replay are kept as a whole.
+/// The headers that record the message's first origin. Those of an earlier replay are kept as a whole.
 fn origin_headers(message: &Message, first: Option<Death>) -> HeaderTable {
     let mut headers = HeaderTable::new();
     let mut add = |name: &str, value: Option<HeaderValue>| {

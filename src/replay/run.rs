@@ -32,9 +32,9 @@ pub enum ReplayTarget {
 /// What happens to a moved message that fails again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FailureHandling {
-    /// Straight back to the dead-letter queue.
+    /// It returns directly to the dead-letter queue.
     DeadLetter,
-    /// Through all retries again.
+    /// It goes through all retries again.
     Retry,
 }
 
@@ -52,7 +52,7 @@ pub struct IdempotencyHeader {
 pub struct Rewriting {
     /// The replay as `namespace/name`, kept in a header.
     pub request: String,
-    /// The pipeline's work queue. The headers of a replay act only in its pipeline.
+    /// The pipeline's work queue. The headers of a replay apply only in its pipeline.
     pub work_queue: String,
     /// The resource's UID, part of each replay id.
     pub run: String,
@@ -60,7 +60,7 @@ pub struct Rewriting {
     pub on_failure: FailureHandling,
     /// Whether a message keeps its own time to live.
     pub keep_expiration: bool,
-    /// The header for consumers.
+    /// The idempotency header, if consumers use one.
     pub idempotency: Option<IdempotencyHeader>,
     /// How often one message may be replayed.
     pub max_replays: u32,
@@ -71,7 +71,7 @@ pub struct Rewriting {
 /// How fast messages move. May change during a run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RunPace {
-    /// The most per second.
+    /// The maximum number of messages per second.
     pub per_second: u32,
     /// Messages between two pauses.
     pub batch: u32,
@@ -79,7 +79,7 @@ pub struct RunPace {
     pub pause: Duration,
     /// A slow start.
     pub ramp: Option<RunRamp>,
-    /// Messages in flight; a crash doubles at most so many.
+    /// The maximum number of messages in flight. A crash duplicates at most this many.
     pub window: u32,
 }
 
@@ -105,11 +105,11 @@ pub struct RunGuard {
     pub min_returns: u32,
     /// How it tests whether the failures are over.
     pub canary: RunCanary,
-    /// Pause while the target holds more.
+    /// Pause while the target has more ready messages than this.
     pub pause_above_target_depth: Option<u64>,
     /// Move only while the target has a consumer.
     pub require_consumers: bool,
-    /// Stop when so many messages found no queue.
+    /// Stop once this many messages were unroutable.
     pub max_unroutable: u32,
     /// How long to wait after the last message before counting returned messages.
     pub wait_for_returns: Duration,
@@ -129,25 +129,25 @@ pub struct RunCanary {
 /// The limits of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The maximum number of messages to move: of the selection, and of the approval.
+    /// The maximum number of messages to move, from both the selection and the approval.
     pub messages: Option<u64>,
     /// Messages in the queue that the plan did not select.
     pub unselected: u64,
     /// The maximum number of messages to read.
     pub scan: u64,
-    /// The longest time from the first message on.
+    /// The run's time limit, counted from the first moved message.
     pub deadline: Duration,
     /// The broker's consumer timeout, if the consumer can't set its own. After half of it the run requeues all
     /// messages and reads them again.
     pub consumer_timeout: Option<Duration>,
-    /// What reading may take of the worker and the broker.
+    /// The memory and channels that reading may use.
     pub resources: ReadResources,
 }
 
-/// What decides how many messages a run requests at once, in addition to its window.
+/// The resources that limit a run's prefetch, in addition to its window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadResources {
-    /// The most bytes of selected messages in memory. A larger message is held alone.
+    /// The maximum size in bytes of the selected messages in memory. A larger message is held alone.
     pub bytes: u64,
     /// The mean size of selected messages, by the plan; 0 if it is unknown.
     pub mean_size: u64,
@@ -159,8 +159,8 @@ impl ReadResources {
     /// The default memory limit of a worker, in MiB.
     pub const DEFAULT_MEMORY: u32 = 256;
 
-    /// For a worker with so many MiB. Selected messages get an eighth: the AMQP client copies each to publish it, some
-    /// more are on their way, and the allocator keeps freed memory for a second.
+    /// The resources of a worker with this memory limit in MiB. Selected messages get an eighth: the AMQP client copies
+    /// each to publish it, more are in transit, and the allocator keeps freed memory for a second.
     #[must_use]
     pub fn with_memory(mebibytes: u32) -> Self {
         Self { bytes: (u64::from(mebibytes) << 20) / 8, mean_size: 0, channels: 2_000 }
@@ -178,7 +178,7 @@ impl Default for ReadResources {
 pub struct RunFence {
     /// Messages ready at the start, by a passive declaration.
     pub count: u64,
-    /// That moment, in milliseconds since 1970.
+    /// The time of that count, in milliseconds since 1970.
     pub time: u64,
 }
 
@@ -201,26 +201,26 @@ pub(crate) fn from_epoch_millis(millis: u64) -> Timestamp {
     Timestamp::UNIX_EPOCH.checked_add(Duration::from_millis(millis)).unwrap_or(Timestamp::MAX)
 }
 
-/// What is to become of a message that was read.
+/// The classifier's decision for a message.
 #[derive(Clone, Debug, PartialEq)]
 pub enum MessageDecision {
     /// Publish it; the flag selects the queue for messages replayed too often.
     Publish {
-        /// The message as it will be.
+        /// The rewritten message.
         message: Box<Outgoing>,
-        /// Whether it goes to the queue for those replayed too often.
+        /// Whether it goes to the queue for messages that were replayed too often.
         over_limit: bool,
     },
     /// Record it and delete it.
     Discard,
-    /// Leave it where it is.
+    /// Leave it in the queue.
     Leave(KeptReason),
 }
 
-/// Why a message is left where it is.
+/// Why a message is left in the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum KeptReason {
-    /// The selection does not want it.
+    /// The selection does not match it.
     NotSelected,
     /// It has failed in a queue of another pipeline or application.
     OtherQueue,
@@ -232,7 +232,7 @@ pub enum KeptReason {
     UnknownOrigin,
     /// It was replayed too often, and there is no queue for such messages.
     TooManyReplays,
-    /// It can't be published any more, however it is tried.
+    /// It can never be published.
     Unmovable,
     /// It may not work in its consumer, and the replay does not allow that.
     Incompatible,
@@ -250,12 +250,12 @@ impl KeptReason {
     }
 }
 
-/// What may change while a run is under way. A change ends the batch under way.
+/// The settings that may change during a run. A change of the pace ends the current batch.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReplayControls {
-    /// How fast.
+    /// The pace.
     pub pace: RunPace,
-    /// When to pause or stop.
+    /// The settings of the replay guard.
     pub guard: RunGuard,
     /// Why the run must pause. It requeues its messages and releases the queue.
     pub pause: Option<String>,
@@ -263,7 +263,7 @@ pub struct ReplayControls {
     pub cancel: bool,
 }
 
-/// A span in the unit of a fence's time.
+/// Converts a duration to milliseconds, the unit of a fence's time.
 pub(super) fn millis(span: Duration) -> u64 {
     u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
 }

@@ -49,7 +49,7 @@ pub(crate) struct SearchableText {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SearchGaps {
     pub(crate) hidden_bodies: u32,
-    /// Their work queue is unknown.
+    /// Bodies that are hidden because the message's work queue is unknown.
     pub(crate) unclaimed_bodies: u32,
     pub(crate) cut_bodies: u32,
     pub(crate) undecodable_bodies: u32,
@@ -267,7 +267,7 @@ pub(crate) fn readable_body(message: &Message) -> Result<Cow<'_, [u8]>, String> 
     }
 }
 
-/// Cuts UTF-8 between characters.
+/// The first `max_bytes` bytes of a body. UTF-8 is cut at a character boundary.
 pub(crate) fn body_start(body: &[u8], max_bytes: usize) -> &[u8] {
     &body
         [..str::from_utf8(body).map_or(max_bytes.min(body.len()), |text| text.floor_char_boundary(max_bytes))]

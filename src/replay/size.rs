@@ -8,8 +8,8 @@ const FRAME: usize = 8;
 /// Class, weight, size of the body and the flags of a content header.
 const CONTENT_HEADER: usize = 14;
 
-/// The bytes of the one frame that holds a message's properties: AMQP has no second one, so
-/// that what is above the connection's `frame_max` can't be published.
+/// The size in bytes of the frame with a message's properties. AMQP can't split it, so a message above the connection's
+/// `frame_max` can't be published.
 #[must_use]
 pub fn header_frame(properties: &Properties) -> usize {
     let Properties {
@@ -56,7 +56,7 @@ fn table(table: &HeaderTable) -> usize {
     4 + fields(table)
 }
 
-/// The bytes of a value, with the one that names its type.
+/// The size of a value in bytes, including its type tag.
 fn value(field: &HeaderValue) -> usize {
     1 + match field {
         HeaderValue::Void => 0,

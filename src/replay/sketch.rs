@@ -1,15 +1,15 @@
-//! The most frequent values of millions, in bounded memory.
+//! Finds the most frequent of millions of values, in bounded memory.
 //!
-//! Space-saving: so many values are counted; one more takes the place of the rarest and
-//! inherits its count as a possible error. What is shown is the count without that error:
-//! exact while every distinct value had a place, a lower bound afterwards.
+//! The Space-Saving algorithm counts a fixed number of values. A further value replaces the rarest, and inherits its
+//! count as a possible error. The reported count excludes that error: it is exact until the first eviction, and a lower
+//! bound afterwards.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use super::message::truncate;
 
-/// Distinct values that are counted.
+/// The maximum number of distinct values that are counted.
 const MAX_VALUES: usize = 1_000;
 
 /// The longest value that is kept, in characters.
@@ -72,7 +72,7 @@ impl ValueSketch {
         evicted
     }
 
-    /// Evicts the rarest value if all counters are in use. Its count is the error of the one that takes its counter.
+    /// Evicts the rarest value if all counters are in use. Its count becomes the error of the value that replaces it.
     fn make_room(&mut self) -> Option<(u64, Arc<str>)> {
         if self.counters.len() < MAX_VALUES {
             return None;
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_million_distinct_values_hide_no_frequent_one_and_take_no_memory() {
+    fn frequent_value_is_found_among_many_distinct_ones_in_bounded_memory() {
         let mut sketch = ValueSketch::default();
         for number in 0..200_000_u32 {
             sketch.add(&number.to_string());
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_shortened_between_characters() {
+    fn long_values_are_truncated_at_a_character_boundary() {
         let mut sketch = ValueSketch::default();
         sketch.add(&"é".repeat(300));
         sketch.add(&"é".repeat(255));

@@ -1,6 +1,6 @@
 //! Stack traces as Java, .NET and Python print them.
 
-/// What precedes an inner exception.
+/// The markers that precede an inner exception.
 const INNER: [&str; 2] = ["\nCaused by: ", "---> "];
 /// How many of the last markers are examined. A message can contain them too.
 const MAX_MARKERS: usize = 8;
@@ -12,7 +12,7 @@ pub(super) fn reported_exception(trace: &str) -> Option<(&str, &str)> {
     python_exception(trace).or_else(|| root_cause(trace)).or_else(|| exception_after_message(trace))
 }
 
-/// Python prints the raised exception last, behind its indented frames.
+/// Python prints the raised exception last, after its indented frames.
 fn python_exception(trace: &str) -> Option<(&str, &str)> {
     let frames = trace.strip_prefix(PYTHON_START)?.rsplit(PYTHON_START).next()?;
     let (end, _) = frames.match_indices('\n').find(|(index, _)| !frames[index + 1..].starts_with(' '))?;
@@ -54,7 +54,7 @@ fn exception(text: &str) -> Option<(&str, &str)> {
     is_class_name(name).then(|| (name, message.trim()))
 }
 
-/// Types are shown to more users than error texts, so that a word of the text must not pass for one.
+/// Types are shown to more users than error texts, so a word of the text must never be mistaken for a type.
 fn is_class_name(name: &str) -> bool {
     let is_identifier = name.chars().all(|letter| letter.is_alphanumeric() || "._$+`[]".contains(letter));
     let is_qualified = name.rsplit_once('.').is_some_and(|(_, class)| class.starts_with(char::is_uppercase));

@@ -10,7 +10,7 @@ use super::origin;
 use super::pipeline_queues::PipelineQueues;
 use super::sketch::{TopValues, ValueSketch};
 
-/// The values that each part of the histogram shows.
+/// The maximum number of values in each part of the histogram.
 const MAX_SHOWN: usize = 20;
 
 /// Upper bounds in seconds, with the name of their range.
@@ -96,7 +96,7 @@ pub struct MessageStatistics {
     counts_variants: bool,
     oldest: Option<u64>,
     parts: [ValueSketch; 5],
-    /// What can set a cause apart: the origin, and then each header.
+    /// The attributes that can distinguish a cause: the origin, and then each header.
     attributes: Vec<(String, ValueSketch)>,
 }
 

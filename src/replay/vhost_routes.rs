@@ -13,7 +13,7 @@ use crate::topology::names::is_replay_lock;
 use crate::topology::observed::Observed;
 use crate::topology::routes::{DeadLetterRoute, follow};
 
-/// The routes whose queues are remembered.
+/// The maximum number of routes whose queues are cached.
 const MAX_REMEMBERED: usize = 1_000;
 
 type ExchangeAndKey = (String, String);
@@ -26,7 +26,7 @@ pub struct VhostRoutes {
     dlq: String,
     /// The dead-letter exchange of each queue, and the key that replaces the message's.
     dead_letter_routes: HashMap<String, (String, Option<String>)>,
-    /// The queues that dead-letter to the DLQ with a key of their own.
+    /// The queues that dead-letter to the DLQ with a dead-letter routing key, by exchange and key.
     senders: BTreeMap<ExchangeAndKey, BTreeSet<String>>,
     remembered: Mutex<HashMap<ExchangeAndKey, Option<ReachedQueueNames>>>,
 }
@@ -105,8 +105,8 @@ impl VhostRoutes {
         }
     }
 
-    /// The queues in which a message can have failed that a consumer has published to the DLQ. `delay` is its last
-    /// death. `None` if nothing is known.
+    /// The possible work queues of a message that a consumer has published to the DLQ. `delay` is its last death.
+    /// `None` if nothing is known.
     pub(super) fn possible_work_queues(
         &self,
         message: &Message,
@@ -145,7 +145,7 @@ impl fmt::Debug for VhostRoutes {
     }
 }
 
-/// Each read equals only itself.
+/// Compares by identity: two reads of a vhost are never equal.
 impl PartialEq for VhostRoutes {
     fn eq(&self, other: &Self) -> bool {
         std::ptr::eq(self, other)

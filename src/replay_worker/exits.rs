@@ -53,7 +53,7 @@ pub(super) async fn check_exits(
     let exits = watch.exits();
     let depths = reader.depths(exits.counted_queues()).await?;
     let mut findings = exit_findings(&exits, &watch.permit(&depths, RunDepth::default()));
-    // The queue for the originals has a check of its own, which covers more than its exits.
+    // The queue for the originals has its own check, which covers more than its exits.
     findings.retain(|finding| finding.check != ORIGINALS_CHECK);
     Ok(findings)
 }

@@ -1,4 +1,4 @@
-//! Plans and runs one replay, without knowing Kubernetes.
+//! Plans and runs one replay, independently of Kubernetes.
 //!
 //! [`plan::make_plan`] reads the queue and names the selected messages. [`work`] takes that plan and a
 //! [`store::ReplayStore`]: it locks the queue, drives the engine, follows the store's controls, saves its progress, writes

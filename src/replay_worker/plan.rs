@@ -1,4 +1,4 @@
-//! Plans a replay: what it would do, found out without moving anything.
+//! Plans a replay: determines what it would do, without moving anything.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,7 +36,8 @@ use crate::topology::read_safety::{ReadFacts, ReadRefusal, ReaderOptions, read_r
 /// The room for findings that are added to those of the preflight checks.
 const LATER_FINDINGS: usize = 6;
 
-/// The finding for messages that the plan's read has missed. The plan's hash leaves it out, because it can pass.
+/// The finding for messages that the plan's read has missed. The plan's hash leaves it out, because the cause can be
+/// temporary.
 pub(crate) const INCOMPLETE_READ_CHECK: &str = "ReadIncomplete";
 
 const ORIGINALS_KEPT_CHECK: &str = "OriginalsKept";
@@ -149,7 +150,7 @@ pub(super) fn reaches_work_queue(run: &ReplayRun, routes: &[String]) -> bool {
     matches!(run.target, ReplayTarget::Origin { .. }) || routes.contains(&run.rewriting.work_queue)
 }
 
-/// The scan limit and other consumers have findings of their own.
+/// A finding for missed messages. The scan limit and other consumers have their own findings.
 fn check_coverage(coverage: &ReadCoverage) -> Option<Finding> {
     let is_unreported =
         |gap: &&CoverageGap| matches!(gap, CoverageGap::Held(_) | CoverageGap::ExpiredOrTaken(_));
@@ -185,7 +186,8 @@ async fn failure_route(
     }
 }
 
-/// A finding if messages can't keep their routing key. The plan's hash leaves it out, because it can pass.
+/// A finding if messages can't keep their routing key. The plan's hash leaves it out, because the cause can be
+/// temporary.
 async fn check_routing_keys(
     run: &ReplayRun,
     reader: PreflightReader<'_>,
@@ -246,7 +248,7 @@ pub(crate) fn settings_hash(run: &ReplayRun) -> String {
     plan::hash::hash("", &run.pace, &run.guard, &[], &[])
 }
 
-/// A queue that does not answer is an error that can pass, and no finding.
+/// Reads the preflight facts. An unavailable queue is a transient error, not a finding.
 async fn facts(
     run: &ReplayRun,
     broker: &BrokerFacts,
@@ -263,7 +265,7 @@ async fn facts(
     }
 }
 
-/// What forbids a run, whatever the messages are.
+/// The error findings that don't depend on the messages, as one string.
 fn dangers(run: &ReplayRun, facts: &PreflightFacts, refusals: &[ReadRefusal]) -> Option<String> {
     let found = findings_with(facts, refusals, Vec::new(), &run.asked, &run.guard, None);
     let grave = found.iter().filter(|finding| finding.severity == preflight::PreflightSeverity::Error);
@@ -274,7 +276,7 @@ fn dangers(run: &ReplayRun, facts: &PreflightFacts, refusals: &[ReadRefusal]) ->
 /// Repeats the checks right before the first message moves, as hours may have passed since the plan.
 ///
 /// # Errors
-/// Every error of a connection.
+/// Connection errors.
 pub(super) async fn check_again(
     run: &ReplayRun,
     accepted: &[AcceptedLoss],
@@ -343,7 +345,7 @@ pub(super) async fn check_again(
 
 /// The result of the checks before the start.
 pub(super) struct PreflightResult {
-    /// What forbids the run by now.
+    /// Why the run may no longer start.
     pub(super) danger: Option<String>,
     /// Why the originals may be lost. This also ends a run that has started.
     pub(super) originals_danger: Option<String>,
@@ -351,9 +353,9 @@ pub(super) struct PreflightResult {
     pub(super) target: Option<TargetWatch>,
     /// The pipeline's queues, with the current routes.
     pub(super) queues: PipelineQueues,
-    /// The largest frame that the broker takes, which bounds a message's headers.
+    /// The largest frame that the broker accepts, which bounds a message's headers.
     pub(super) frame_max: u32,
-    /// For how long the broker lets messages be held, where the consumer can't say so itself.
+    /// The broker's consumer timeout, if the consumer can't set its own.
     pub(super) consumer_timeout: Option<Duration>,
     pub(super) sets_consumer_timeout: bool,
     /// How many channels may hold messages.

@@ -16,7 +16,8 @@ use crate::replay::run::{RunFence, from_epoch_millis, to_epoch_millis};
 
 /// The age of the last write after which changes are written without a checkpoint.
 const WRITE_INTERVAL: Duration = Duration::from_millis(1_500);
-/// The same for changed numbers, once the audit records have this size and make each write expensive.
+/// The interval for writes that change only counts, once the audit records exceed [`LARGE_RECORDS`] and make each write
+/// expensive.
 const LARGE_WRITE_INTERVAL: Duration = Duration::from_secs(6);
 const LARGE_RECORDS: usize = 64 << 10;
 
@@ -24,7 +25,7 @@ const LARGE_RECORDS: usize = 64 << 10;
 pub(super) struct Progress {
     store: Arc<dyn ReplayStore>,
     checklist: Option<SharedChecklist>,
-    /// How many messages there are to move, for the time that is left.
+    /// The number of messages to move, for the estimate of the remaining time.
     total: i64,
     current: Mutex<ReplayProgress>,
     records: Mutex<StatusLog>,
@@ -67,9 +68,9 @@ impl Progress {
         records.iter().for_each(|record| log.add(record));
     }
 
-    /// Takes over a report of the run.
+    /// Applies a report of the run to the progress.
     pub(super) fn show(&self, report: &RunReport) {
-        // The reason for which an earlier attempt has failed applies until this one has connected.
+        // Keeps the reason for which an earlier attempt has failed, until this attempt has connected.
         if report.is_connecting && !matches!(report.activity, Activity::Paused(_)) {
             return;
         }
@@ -89,7 +90,7 @@ impl Progress {
             if let Some(fence) = report.fence {
                 progress.fence = Some(fence_status(fence));
             }
-            // What is counted by now is no longer uncounted.
+            // Messages that are counted by now no longer belong to `under_way`.
             let before = progress.moved();
             self.set_engine_counts(progress, &report.counts);
             progress.under_way = (progress.under_way - (progress.moved() - before)).max(0);
@@ -108,7 +109,7 @@ impl Progress {
         }
     }
 
-    /// Writes what is new, if the last write is some time ago.
+    /// Writes the progress if it has changed and the write interval has passed.
     pub(super) async fn write_if_changed(&self) -> Result<(), StoreError> {
         let mut written = self.written.lock().await;
         let can_wait = written.progress.as_ref().is_some_and(|last| {
@@ -124,12 +125,12 @@ impl Progress {
         self.write(&mut written).await
     }
 
-    /// Writes what is new, and returns once it is durable.
+    /// Writes the progress if it has changed, and returns once it is durable.
     pub(super) async fn write_now(&self) -> Result<(), StoreError> {
         self.write(&mut *self.written.lock().await).await
     }
 
-    /// Keeps a checkpoint.
+    /// Saves a checkpoint, and returns once it is durable.
     pub(super) async fn checkpoint(&self, checkpoint: &Checkpoint) -> Result<(), StoreError> {
         self.update(|progress| {
             progress.fence = Some(fence_status(checkpoint.fence));
@@ -142,17 +143,17 @@ impl Progress {
         self.write_now().await
     }
 
-    /// How far the run is, by this worker or those before it; nothing where it has not begun.
+    /// The current checkpoint, from this worker or an earlier one; `None` if the run has not begun.
     pub(super) fn checkpoint_so_far(&self) -> Option<Checkpoint> {
         checkpoint_of(&self.current.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Replaces the numbers; they are written with the next write.
+    /// Replaces the counts for the next write.
     pub(super) fn set_counts(&self, counts: &Counts) {
         self.update(|progress| set_counts(progress, counts));
     }
 
-    /// Notes how it ended, and writes that.
+    /// Records the outcome, and writes it.
     pub(super) async fn end(&self, outcome: &ProgressOutcome) -> Result<(), StoreError> {
         self.update(|progress| {
             progress.outcome = Some(outcome.clone());
@@ -167,7 +168,7 @@ impl Progress {
 
     async fn write(&self, written: &mut WrittenProgress) -> Result<(), StoreError> {
         let mut progress = self.update(|progress| progress.clone());
-        // After the numbers, so that each message that they count has its record.
+        // Read after the counts, so that each counted message has its record.
         progress.audit_records =
             self.records.lock().unwrap_or_else(PoisonError::into_inner).bytes().map(ByteString);
         let checklist =
@@ -227,7 +228,7 @@ fn set_counts(progress: &mut ReplayProgress, counts: &Counts) {
     progress.disappeared = (counts.disappeared > 0).then(|| number(counts.disappeared));
 }
 
-/// In whole seconds, as deaths are timed too: a death is after the fence in both or in neither.
+/// Truncates the time to seconds. `x-death` has whole seconds too, so the same deaths stay after the fence.
 fn fence_status(fence: RunFence) -> api::Fence {
     api::Fence { count: i64::try_from(fence.count).unwrap_or(i64::MAX), time: second(fence.timestamp()) }
 }
@@ -237,11 +238,11 @@ fn second(time: Timestamp) -> Time {
     Time(Timestamp::from_second(time.as_second()).unwrap_or(time))
 }
 
-/// How long the rest takes at this rate, in whole seconds.
+/// How long the remaining messages take at this rate, in whole seconds.
 fn time_left(messages: i64, rate: f64) -> Option<api::Duration> {
     let messages = u32::try_from(messages.max(0)).ok()?;
     let seconds = (f64::from(messages) / rate).ceil().max(1.0);
-    // Nothing that takes longer is worth a forecast.
+    // An estimate of more than ten years is useless.
     (seconds < 86_400.0 * 3_650.0).then(|| api::Duration::from_secs(seconds as i64))
 }
 
@@ -268,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn a_checkpoint_survives_its_way_through_the_status() {
+    fn checkpoint_survives_a_round_trip_through_the_status() {
         let fence = RunFence { count: 11, time: 1_800_000_000_000 };
         let mut progress = ReplayProgress {
             fence: Some(fence_status(fence)),
@@ -287,12 +288,12 @@ mod tests {
     }
 
     #[test]
-    fn without_a_fence_there_is_nothing_to_go_on_from() {
+    fn progress_without_a_fence_has_no_checkpoint() {
         assert_eq!(checkpoint_of(&ReplayProgress::default()), None);
     }
 
     #[test]
-    fn the_time_left_is_that_of_the_rest_at_this_rate() {
+    fn time_left_is_the_remaining_messages_divided_by_the_rate() {
         assert_eq!(time_left(100, 20.0), Some(api::Duration::from_secs(5)));
         assert_eq!(time_left(0, 20.0), Some(api::Duration::from_secs(1)));
         assert_eq!(time_left(i64::MAX, 0.1), None);

@@ -66,7 +66,8 @@ impl MessageClassifier for RoundClassifier {
     }
 }
 
-/// The user's controls stay upper limits. The result of the round replaces the replay guard's failure check.
+/// The controls for a round. The user's controls remain upper limits, and the round's result replaces the replay
+/// guard's failure check.
 pub(super) fn controls_of(round: Option<&ReplayRound>, mut controls: ReplayControls) -> ReplayControls {
     if let Some(round) = round {
         let ReplayControls { pace, guard, .. } = &mut controls;

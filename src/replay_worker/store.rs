@@ -34,7 +34,7 @@ pub(crate) enum Directive {
     End(RequestedEnd),
 }
 
-/// An end that the run has not reached by itself, with the reason and the message of its result.
+/// A request to end the run early, with the reason and the message for its result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RequestedEnd {
     pub(crate) reason: ReplayReason,

@@ -62,7 +62,7 @@ impl ReplaySupervision {
         }
     }
 
-    /// Why the run has to end, if it has.
+    /// The request to end the run, if there is one.
     pub(super) fn requested_end(&self) -> Option<RequestedEnd> {
         self.requested_end.get().cloned()
     }

@@ -57,7 +57,7 @@ pub(crate) struct WorkerPlan {
 }
 
 impl WorkerPlan {
-    /// Whether `messages` are those that the plan has named.
+    /// Whether `messages` match the digest in the plan.
     pub(super) fn is_intact(&self) -> bool {
         self.shown.exact.as_ref().map(|exact| exact.digest.clone())
             == self.messages.as_ref().map(|all| all.digest())
@@ -192,10 +192,10 @@ impl ReplayTask {
         }
     }
 
-    /// Repeats the preflight checks, and takes over the current routes and limits of the broker.
+    /// Repeats the preflight checks, and applies the current routes and limits of the broker.
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub(super) async fn check(&mut self, management: &Management) -> Result<PreflightResult, ScanError> {
         let WorkerPlan { run, accepted_losses, shown, from, reader, .. } = &mut self.plan;
         let mean_size = shown.matching_bytes.and_then(|bytes| bytes.checked_div(shown.matching));
@@ -278,7 +278,8 @@ impl ReplayTask {
     }
 }
 
-/// The broker's statistics lack the messages of the last seconds, so they count only if another reader keeps the lock.
+/// The depth of a queue, counted under its lock. The statistics lag by some seconds, so they are only the fallback if
+/// another reader keeps the lock.
 async fn current_depth(queue: &ReplayedQueue, management: &Management) -> Result<Option<u64>, BrokerError> {
     let open = Scanner::open_within(queue, "redrive check of a replay", LockPolicy::IfPermitted, LOCK_WAIT);
     if let Ok(scanner) = Box::pin(open).await {

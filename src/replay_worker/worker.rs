@@ -42,7 +42,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long to wait between two attempts at something that failed.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
 
-/// How long a worker without a connection waits until the next one reads the credentials again.
+/// How long a disconnected worker waits before it ends, so that the next worker reads the credentials again.
 const RECONNECT_DELAY: Duration = Duration::from_secs(10);
 
 /// How long a worker that has to stop tries to write its outcome.
@@ -105,7 +105,7 @@ pub(crate) async fn work(
         Ok(WorkResult::Disconnected) => Ok(WorkerEnd::Disconnected),
         Err(error) => Err(error.into()),
     };
-    // It has settled: these numbers are exact, and the next worker continues from them.
+    // The run has settled: these counts are exact, and the next worker continues from them.
     progress.write_now().await?;
     end
 }
@@ -144,7 +144,8 @@ struct RunParts<'a> {
 }
 
 impl Worker<'_> {
-    /// An outage, a limit, a new password or another reader is no failure before the deadline.
+    /// Runs the replay. An outage, a limit, a new password or another reader causes a wait, and not a failure, until
+    /// the deadline.
     async fn run_or_wait(&mut self, trail: AuditTrail) -> Result<WorkResult, ScanError> {
         let error = match self.run(trail).await {
             Ok(result) => return Ok(result),
@@ -176,7 +177,7 @@ impl Worker<'_> {
         }
         let checked = Box::pin(self.task.check(&management)).await?;
         let is_first = self.progress.checkpoint_so_far().is_none();
-        // A run that has started continues.
+        // These findings only prevent a start: a run that has started continues.
         if let Some(danger) = checked.danger.as_ref().filter(|_| is_first) {
             return Ok(WorkResult::Ended(outcome(ReplayReason::PreflightFailed, danger)));
         }
@@ -306,7 +307,7 @@ impl Worker<'_> {
         }
     }
 
-    /// Waits for the next attempt. Returns a result if there is to be none.
+    /// Waits for the next attempt. Returns a result if the worker must end instead.
     async fn wait_or_end(&self, time: Duration) -> Option<WorkResult> {
         match self.is_over_within(time).await {
             true if self.supervision.ended.is_cancelled() => {
@@ -344,14 +345,15 @@ async fn write_periodically<T>(progress: &Arc<Progress>) -> T {
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         let progress = progress.clone();
-        // A task completes its write. A dropped write could reach the store after the outcome, and replace it.
+        // A spawned task is never cancelled halfway. A dropped write could reach the store after the outcome, and
+        // replace it.
         if let Ok(Err(error)) = tokio::spawn(async move { progress.write_if_changed().await }).await {
             tracing::warn!(%error, "trying again");
         }
     }
 }
 
-/// Writes the outcome; without it in the store the run is not over.
+/// Writes the outcome, with retries. The run is not over until the store has it.
 async fn finish(
     progress: &Progress,
     outcome: ProgressOutcome,

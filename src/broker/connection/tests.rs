@@ -34,7 +34,7 @@ fn pem(kind: &str) -> String {
 #[case("http://rabbit:15672/api/", "http://rabbit:15672", "rabbit:5672", false)]
 #[case("http://[2001:db8::1]:15672", "http://[2001:db8::1]:15672", "[2001:db8::1]:5672", false)]
 #[case(" http://rabbit:15672\n", "http://rabbit:15672", "rabbit:5672", false)]
-fn a_uri_says_where_both_listeners_are(
+fn uri_determines_the_management_and_amqp_addresses(
     #[case] uri: &str,
     #[case] base: &str,
     #[case] amqp: &str,
@@ -51,7 +51,7 @@ fn a_uri_says_where_both_listeners_are(
 #[case("amqps://other", "other:5671", true)]
 #[case("amqps://other:1234/%2Fshop", "other:1234", true)]
 #[case("", "rabbit.shop.svc:5672", false)]
-fn an_amqp_uri_takes_the_place_of_the_default(#[case] uri: &str, #[case] amqp: &str, #[case] tls: bool) {
+fn amqp_uri_overrides_the_default_amqp_address(#[case] uri: &str, #[case] amqp: &str, #[case] tls: bool) {
     let endpoint = secret(&[("amqpUri", uri)]).unwrap();
     assert_eq!((endpoint.amqp.to_string().as_str(), endpoint.amqp.tls), (amqp, tls));
 }
@@ -78,10 +78,10 @@ fn an_amqp_uri_takes_the_place_of_the_default(#[case] uri: &str, #[case] amqp: &
 #[case("ca.crt", "no certificate")]
 #[case("tls.crt", "anything")]
 #[case("tls.key", "anything")]
-fn what_is_wrong_names_its_key_and_repeats_no_value(#[case] key: &str, #[case] value: &str) {
+fn invalid_secret_error_names_the_key_and_omits_the_value(#[case] key: &str, #[case] value: &str) {
     let error = secret(&[(key, value)]).unwrap_err();
     let named = key_of(&error);
-    // Half of a client certificate is missed at the other half.
+    // With half of a client certificate, the error names the missing half.
     let expected = match key {
         "tls.crt" => "tls.key",
         "tls.key" => "tls.crt",
@@ -94,7 +94,7 @@ fn what_is_wrong_names_its_key_and_repeats_no_value(#[case] key: &str, #[case] v
 }
 
 #[test]
-fn a_key_that_is_not_text_is_named() {
+fn error_names_a_key_that_is_missing_or_not_utf8() {
     let mut data: BTreeMap<String, Vec<u8>> = BTreeMap::new();
     data.insert("uri".to_owned(), b"http://rabbit".to_vec());
     data.insert("username".to_owned(), b"redrive".to_vec());
@@ -106,7 +106,7 @@ fn a_key_that_is_not_text_is_named() {
 }
 
 #[test]
-fn certificates_are_taken_in_pem_and_both_halves_of_a_client_certificate() {
+fn tls_keys_accept_pem_and_count_as_absent_when_empty() {
     let (certificate, key) = (pem("CERTIFICATE"), pem("PRIVATE KEY"));
     let endpoint =
         secret(&[("ca.crt", &certificate.repeat(2)), ("tls.crt", &certificate), ("tls.key", &key)]).unwrap();

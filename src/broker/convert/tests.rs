@@ -32,7 +32,7 @@ fn values() -> impl Strategy<Value = HeaderValue> {
 
 proptest! {
     #[test]
-    fn every_header_and_property_comes_back_as_it_was(
+    fn arbitrary_headers_and_properties_survive_a_round_trip(
         headers in prop::option::of(prop::collection::btree_map("[a-z-]{1,30}", values(), 0..8)),
         texts in prop::collection::vec(prop::option::of("[ -~]{0,60}"), 10),
         mode in prop::option::of(any::<u8>()),
@@ -62,7 +62,7 @@ proptest! {
 }
 
 #[test]
-fn a_text_that_fits_no_frame_is_refused() {
+fn message_id_longer_than_255_bytes_is_refused() {
     let long = Properties { message_id: Some("x".repeat(256)), ..Properties::default() };
     assert_eq!(to_properties(long), Err(TooLong));
 }
@@ -130,9 +130,9 @@ fn every_property_and_every_type_of_header_survives() {
 }
 
 #[test]
-fn the_size_that_is_computed_is_the_size_that_is_sent() {
+fn computed_header_frame_size_equals_the_encoded_size() {
     use lapin::protocol::basic::gen_properties;
-    // Type, channel and length of the frame, class, weight and size of the body, the end.
+    // Frame overhead: type, channel and length (7), class, weight and body size (12), and the end marker (1).
     const AROUND: usize = 7 + 12 + 1;
     for whole in [full(), Properties::default()] {
         let basic = to_properties(whole.clone()).unwrap();
@@ -148,7 +148,7 @@ fn an_empty_table_is_not_the_same_as_none() {
 }
 
 #[test]
-fn what_is_too_long_for_amqp_is_an_error_and_no_panic() {
+fn overlong_multibyte_short_string_is_an_error_and_does_not_panic() {
     let long = "é".repeat(128);
     let id = Properties { message_id: Some(long.clone()), ..Properties::default() };
     assert_eq!(to_properties(id), Err(TooLong));

@@ -21,15 +21,15 @@ use crate::replay::returns::ReturnKey;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
 use crate::replay::size;
 
-/// What is kept of a selected message until it is settled.
+/// The parts of a selected message that are kept until it is settled.
 #[derive(Debug, Default)]
 pub(super) struct MessageContent {
     pub(super) fingerprint: Option<Fingerprint>,
-    /// Its place in an exact plan.
+    /// Its position in an exact plan.
     pub(super) position: Option<PlanPosition>,
-    /// What is to be published; nothing for a discard that keeps no original, and while it is under way.
+    /// The message to publish; `None` for a discard that keeps no original, and while the publish is in flight.
     pub(super) outgoing: Option<Arc<OutgoingPublish>>,
-    /// What was read, without its body, where records are kept.
+    /// The message as it was read, without its body; `None` unless audit records are kept.
     pub(super) original: Option<Arc<Message>>,
     /// The exchange and routing key that it is published to.
     pub(super) target: Option<(String, String)>,
@@ -51,12 +51,12 @@ pub(super) struct ClassifiedMessage {
 /// The output of the classifier's thread, in the order of its input.
 #[derive(Debug)]
 pub(super) enum ClassifierOutput {
-    /// With the memory that the reader has reserved for them.
+    /// The messages, and the memory that the reader has reserved for them.
     Classified(Vec<ClassifiedMessage>, OwnedSemaphorePermit),
     Cancelled,
 }
 
-/// The classifier with what it needs.
+/// The state of the classifier's thread.
 pub(super) struct ClassifierThread<J> {
     pub(super) classifier: J,
     pub(super) checklist: Option<SharedChecklist>,
@@ -194,7 +194,7 @@ impl<J: MessageClassifier> ClassifierThread<J> {
     }
 }
 
-/// A copy of all headers would take more memory and time than a typical body.
+/// The fields that the audit record needs. Copying all headers would take more memory and time than a typical body.
 fn audited_part(message: &Message, listed: &[String]) -> Message {
     let (exchange, routing_key) = origin::arrival(message);
     let (exchange, routing_key) = origin::origin(message).map_or_else(

@@ -12,7 +12,7 @@ pub(super) struct WallClock {
 }
 
 impl WallClock {
-    /// Begins with the time of the system.
+    /// Starts at the current system time.
     pub(super) fn start() -> Self {
         let began = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
         Self { began: began.unwrap_or_default(), at: Instant::now() }

@@ -24,7 +24,7 @@ use crate::replay::message::HeaderValue;
 /// The header by which a return is matched.
 pub(super) const REPLAY_ID: &str = "x-redrive-replay-id";
 
-/// What became of a publish.
+/// The result of a publish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PublishResult {
     Confirmed,
@@ -46,11 +46,11 @@ struct PendingPublish {
     is_unroutable: bool,
 }
 
-/// Publishes whose result is open, by number, and the rules above.
+/// Publishes whose result is not known yet, by number. Applies the rules in the module's documentation.
 #[derive(Debug, Default)]
 pub(super) struct PendingPublishes {
     pending: HashMap<u64, PendingPublish>,
-    /// Confirmed, with another's return.
+    /// Publishes whose confirm carried the `basic.return` of another message.
     unsure: Vec<u64>,
 }
 
@@ -106,7 +106,7 @@ impl PendingPublishes {
         result.is_some()
     }
 
-    /// Two messages of one id are the same in everything that counts: either may be meant.
+    /// Messages with the same replay id are interchangeable, so a return may mark either.
     fn mark_unroutable(&mut self, id: &str) {
         let mut same = self.pending.values_mut().filter(|pending| !pending.is_unroutable && pending.id == id);
         if let Some(pending) = same.next() {
@@ -115,7 +115,7 @@ impl PendingPublishes {
     }
 }
 
-/// Numbers of the publishes to check: new, written and confirmed ones, each in order.
+/// The numbers of the publishes to poll, in the order in which they were added or woken.
 #[derive(Default)]
 struct PublishNumbers {
     numbers: Mutex<VecDeque<u64>>,
@@ -144,7 +144,7 @@ impl Wake for Alarm {
     }
 }
 
-/// From a publish to its confirm.
+/// A future that publishes and resolves to the confirm.
 type Publish = Pin<Box<dyn Future<Output = lapin::Result<Confirmation>> + Send>>;
 
 /// The client's outstanding confirms, in order of arrival.
@@ -155,8 +155,7 @@ pub(super) struct Confirms {
 }
 
 impl Confirms {
-    /// Adds a publish, which begins, after those added before, with the next
-    /// [`Confirms::take`].
+    /// Adds a publish. The next [`Confirms::take`] starts it, after those added earlier.
     pub(super) fn add(
         &mut self,
         number: u64,
@@ -167,7 +166,7 @@ impl Confirms {
         self.woken.push(number);
     }
 
-    /// Whether nothing is under way.
+    /// Whether no publish is in flight.
     pub(super) fn is_empty(&self) -> bool {
         self.waiting.is_empty()
     }
@@ -175,7 +174,7 @@ impl Confirms {
     /// All confirms received so far. Any confirm that arrived before one of them is included or was taken earlier.
     ///
     /// # Errors
-    /// Where the channel is gone, and with it every confirm.
+    /// If the channel is closed, which loses all outstanding confirms.
     pub(super) fn take(&mut self) -> lapin::Result<Vec<ReceivedConfirm>> {
         let mut came = Vec::new();
         while let Some(number) = self.woken.pop() {
@@ -187,14 +186,14 @@ impl Confirms {
             let confirmation = result?;
             let acked = confirmation.is_ack();
             let carried = confirmation.take_message();
-            // Without an id it matches no publish, and still shows that another may wait.
+            // A return without an id matches no publish, but still shows that another return may be queued.
             let carries = carried.map(|message| id_of(&message).unwrap_or_default());
             came.push(ReceivedConfirm { number, acked, carries });
         }
         Ok(came)
     }
 
-    /// Waits until a confirm comes, unless [`Confirms::take`] has something to check already.
+    /// Waits for a confirm. Returns immediately if [`Confirms::take`] already has publishes to poll.
     pub(super) async fn wait_for_confirm(&mut self) {
         if self.woken.numbers.lock().unwrap_or_else(PoisonError::into_inner).is_empty() {
             self.woken.notify.notified().await;
@@ -225,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn confirm_that_was_not_taken_ends_every_wait() {
+    fn wait_returns_immediately_until_the_confirm_is_taken() {
         let mut confirms = Confirms::default();
         confirms.add(1, std::future::ready(Ok(Confirmation::Ack(None))));
         for _ in 0..2 {
@@ -234,9 +233,9 @@ mod tests {
     }
 
     #[test]
-    fn a_return_that_came_with_another_confirm_marks_its_own_message() {
+    fn return_attached_to_another_confirm_marks_its_own_message() {
         let mut results = results(&[(1, "a"), (2, "b"), (3, "c")]);
-        // The return of "b" waited when "a" was confirmed.
+        // The return of "b" was queued when "a" was confirmed.
         assert_eq!(results.handle_confirms(vec![came(1, Some("b"))]), []);
         assert_eq!(
             results.handle_confirms(vec![came(2, None)]),
@@ -246,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_confirm_with_the_id_of_another_message_may_be_of_an_unroutable_one() {
+    fn swapped_returns_mark_both_messages_unroutable() {
         let mut results = results(&[(1, "a"), (2, "b")]);
         // Both are unroutable; the confirm of "b" came first, with the id of "a".
         assert_eq!(results.handle_confirms(vec![came(2, Some("a"))]), []);
@@ -267,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_is_no_confirm_whatever_it_carries() {
+    fn nack_is_never_confirmed_even_with_a_return() {
         let mut results = results(&[(1, "a"), (2, "b")]);
         let refused = ReceivedConfirm { acked: false, ..came(1, None) };
         assert_eq!(results.handle_confirms(vec![refused]), [(1, PublishResult::Refused)]);
@@ -276,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn two_messages_of_one_id_share_their_returns() {
+    fn messages_with_the_same_replay_id_both_get_a_result() {
         let mut results = results(&[(1, "a"), (2, "a")]);
         assert_eq!(results.handle_confirms(vec![came(1, Some("a")), came(2, None)]).len(), 2);
     }

@@ -38,10 +38,10 @@ const REPORT_INTERVAL: Duration = Duration::from_millis(200);
 /// The maximum number of signals that are handled before other events get their turn.
 const MAX_SIGNALS: usize = 64;
 
-/// How long a run that is over waits for its cancelled scan. A pod has 30 seconds to end.
+/// How long a finished run waits for its cancelled scan. A pod has 30 seconds to terminate.
 const SCAN_END_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The result of a command that took time.
+/// The result of an asynchronous command.
 enum FinishedTask {
     /// An event of the session with this number, which may have ended meanwhile.
     OfSession(u32, EngineEvent, Option<TargetObservation>),
@@ -51,7 +51,7 @@ enum FinishedTask {
     Recorded(CommandNumber, Vec<Tag>, Result<(), String>),
 }
 
-/// What the driver works with.
+/// The driver's dependencies.
 pub(super) struct DriverParts<R> {
     pub(super) engine: Engine,
     pub(super) from: ReplayedQueue,
@@ -85,7 +85,7 @@ pub(super) struct Driver<R> {
     end: Option<RunEnd>,
 }
 
-/// Everything that wakes the loop.
+/// The channels that wake the loop.
 pub(super) struct Inputs {
     pub(super) controls: watch::Receiver<ReplayControls>,
     pub(super) classified: mpsc::Receiver<(u32, ClassifierOutput)>,
@@ -116,7 +116,7 @@ impl<R: Journal> Driver<R> {
     /// Runs until the engine reports the end of the run.
     ///
     /// # Errors
-    /// A refusal of the broker that another attempt with the same connection settings would meet again.
+    /// A broker error that would recur with the same connection settings.
     pub(super) async fn run(mut self, mut inputs: Inputs) -> Result<RunEnd, BrokerError> {
         self.send_events([EngineEvent::Tick]);
         let end = loop {
@@ -365,7 +365,7 @@ impl<R: Journal> Driver<R> {
         self.tasks.push(finished.boxed());
     }
 
-    /// A task that takes no more input has ended with its connection, and has logged why.
+    /// A task whose input channel is closed has ended with its connection, and has logged the reason.
     fn report_lost_session(&mut self) {
         self.spawn_in_session(|_| std::future::ready(Ok((EngineEvent::Lost, None))));
     }

@@ -11,11 +11,11 @@ use crate::replay::run::RunFence;
 /// One moved message as the audit trail keeps it: never the body.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MovedMessage {
-    /// What was read, without its body.
+    /// The message as it was read, without its body.
     pub message: Arc<Message>,
     /// The exchange and routing key that it was published to; `None` for a discard.
     pub target: Option<(String, String)>,
-    /// Its fingerprint in the queue that it has left.
+    /// Its fingerprint in the replayed queue.
     pub fingerprint: Option<Fingerprint>,
     /// Its replay id.
     pub replay_id: Option<String>,
@@ -47,7 +47,7 @@ pub struct RunReport {
     pub has_released_queue: bool,
     /// The end marker, once it is set.
     pub fence: Option<RunFence>,
-    /// The numbers.
+    /// The message counts.
     pub counts: Counts,
     /// The current rate, in messages per second.
     pub rate: f64,

@@ -1,4 +1,4 @@
-//! The lock on a replayed queue: an exclusive queue that lives as long as our connection.
+//! The lock on a replayed queue: an exclusive queue that lives as long as the reading connection.
 //!
 //! It prevents a second replay of the same queue from any cluster. It also proves that the messages of a crashed
 //! worker were requeued, since closing that worker's connection releases both.
@@ -15,12 +15,12 @@ use crate::broker::http::REQUEST_TIMEOUT;
 use crate::broker::{BrokerError, Endpoint, amqp};
 pub(super) use crate::topology::names::replay_lock as name;
 
-/// The broker's reply where another connection has the queue to itself.
+/// The reply code if the queue is exclusive to another connection.
 const RESOURCE_LOCKED: u16 = 405;
 /// Shorter than the gap between two rounds of a replay.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Whether the connection has the lock now. Taking it again changes nothing.
+/// Tries to take the lock, and returns whether this connection has it. Idempotent.
 async fn take(connection: &Connection, queue: &str) -> lapin::Result<bool> {
     let channel = amqp::open_channel(connection).await?;
     let options = QueueDeclareOptions { exclusive: true, ..QueueDeclareOptions::default() };
@@ -31,21 +31,17 @@ async fn take(connection: &Connection, queue: &str) -> lapin::Result<bool> {
     }
 }
 
-/// Gives the lock back before its connection closes: the broker removes it a moment after.
-///
-/// # Errors
-/// Whatever the broker answers.
+/// Deletes the lock queue. After a closed connection the broker would delete it only a moment later.
 async fn release(connection: &Connection, queue: &str) -> lapin::Result<()> {
     let channel = amqp::open_channel(connection).await?;
     channel.queue_delete(name(queue).into(), QueueDeleteOptions::default()).await?;
     Ok(())
 }
 
-/// Takes the lock within the time limit of a call; it is held until the connection closes.
+/// Takes the lock, within the request timeout. It is held until the connection closes.
 ///
 /// # Errors
-/// [`BrokerError::InUse`] where another replay has it, from whatever cluster, and every error of a
-/// connection.
+/// [`BrokerError::InUse`] if another reader in any cluster has it, and connection errors.
 pub async fn acquire(
     connection: &Connection,
     endpoint: &Endpoint,
@@ -77,8 +73,8 @@ pub(super) async fn acquire_within(
     }
 }
 
-/// Releases the lock at once; closing the connection would release it a moment later. A failure is
-/// only logged, since the connection is about to close anyway.
+/// Releases the lock immediately; closing the connection would release it a moment later. A failure is only logged,
+/// since the connection is about to close anyway.
 pub async fn unlock(connection: &Connection, queue: &str) {
     let released = timeout(REQUEST_TIMEOUT, release(connection, queue)).await;
     if !matches!(released, Ok(Ok(()))) {
@@ -95,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lock_is_named_after_its_queue_and_fits_every_name() {
+    fn lock_name_is_stable_distinct_per_queue_and_of_fixed_length() {
         assert_eq!(name("orders.dlq"), name("orders.dlq"));
         assert_ne!(name("orders.dlq"), name("orders.dlq2"));
         assert_eq!(name(&"x".repeat(255)).len(), "redrive.lock.".len() + 32);

@@ -4,7 +4,7 @@
 //! publishes, because an alarm blocks only publishers. If one is lost, the driver opens both again.
 //!
 //! One loop (`driver`) calls the engine. A task reads, a thread classifies, and a task publishes and takes the
-//! confirms. Bounded channels connect them. Of a message that stays in the queue only a few bytes are kept.
+//! confirms. Bounded channels connect them. A message that stays in the queue takes only a few bytes of memory.
 //!
 //! `scanner` reads a queue without changing it.
 
@@ -72,9 +72,9 @@ pub mod examine {
 
 /// The fixed settings of a run.
 pub struct Assignment<J> {
-    /// Where it reads.
+    /// The queue to read.
     pub from: ReplayedQueue,
-    /// Where it publishes.
+    /// The target to publish to.
     pub target: ReplayTarget,
     /// The exchange by which messages for a target queue keep their routing key, if the classifier uses one.
     pub replay_exchange: Option<String>,
@@ -87,11 +87,10 @@ pub struct Assignment<J> {
     /// The ready messages when the run was planned: together with the fence this gives the usual arrival rate.
     /// Without it no arrivals are expected.
     pub planned: Option<RunFence>,
-    /// The one queue that the target reaches, where it is known: its depth and its consumers
-    /// count. For [`ReplayTarget::Queue`] that queue is taken.
+    /// The single queue that the target routes to, if known. The run checks its depth and its consumers. For
+    /// [`ReplayTarget::Queue`] the target queue is used instead.
     pub watched: Option<String>,
-    /// Whether the broker lets a consumer set its own timeout (from 4.3 on); it gets the
-    /// deadline then.
+    /// Whether the broker lets a consumer set its own timeout (since 4.3). If so, the timeout is the run's deadline.
     pub sets_consumer_timeout: bool,
     /// The run as `namespace/name`, as its messages carry it.
     pub request: String,
@@ -122,8 +121,8 @@ const CHANNEL_CAPACITY: usize = 16;
 /// Returns when no message is unacknowledged and both connections are closed.
 ///
 /// # Errors
-/// A refusal of the broker that lasts until an administrator acts, and [`BrokerError::InUse`] if another reader has the
-/// lock before the run has begun.
+/// A broker error that lasts until an administrator acts, and [`BrokerError::InUse`] if another reader has the lock
+/// before the run has begun.
 pub async fn run<J: MessageClassifier, R: Journal>(
     assignment: Assignment<J>,
     controls: watch::Receiver<ReplayControls>,
@@ -138,7 +137,7 @@ pub async fn run<J: MessageClassifier, R: Journal>(
     run_with(assignment, options, controls, reports, journal, stop).await
 }
 
-/// As [`run`].
+/// As [`run`], with the options of a replay worker.
 pub(crate) async fn run_with<J: MessageClassifier, R: Journal>(
     assignment: Assignment<J>,
     RunOptions { engine: options, returns, checklist, audit_headers, test_requests, target: watch }: RunOptions,
@@ -193,7 +192,7 @@ pub(crate) async fn run_with<J: MessageClassifier, R: Journal>(
         reports,
     });
     let end = driver.run(Inputs { controls, classified, signals, test_requests, stop }).await;
-    // The thread ends with the driver's ends of its channels.
+    // The thread ends once the driver has dropped its ends of the channels.
     let _ = thread.await;
     match end {
         Err(BrokerError::NotFound { .. }) => {

@@ -17,7 +17,8 @@ const FIRST_DELAY: Duration = Duration::from_millis(500);
 const MAX_DELAY: Duration = Duration::from_secs(5);
 /// How long a round waits for the round of another replay of the same queue.
 const ROUND_LOCK_WAIT: Duration = Duration::from_secs(30);
-/// How long it waits for missing messages. That replay may have moved them, and they are then missing in every round.
+/// How long a round waits for missing messages. The other replay may have moved them, and they are then missing in
+/// every round.
 const ROUND_REQUEUE_WAIT: Duration = Duration::from_secs(1);
 
 /// The result of an attempt to open the queue.
@@ -59,7 +60,7 @@ impl SessionOpening {
         }
     }
 
-    /// Begins to open the queue, over the open session if there is one.
+    /// Starts to open the queue, and reuses `session` if there is one.
     pub(super) fn begin(&mut self, session: Option<Session>, expected: u64) {
         (self.expected, self.delay) = (expected, Duration::ZERO);
         self.start_attempt(session);
@@ -132,7 +133,7 @@ impl SessionOpening {
 }
 
 /// A policy can change between two passes, and the run then waits until it is corrected. Unknown settings and length
-/// limits count only at the start of a run: a queue that fills up loses less if the run continues.
+/// limits are checked only at the start of a run: a queue that fills up loses less if the run continues.
 async fn check_settings(from: &ReplayedQueue, delivery_count: i64) -> Result<(), ScanError> {
     let management = Management::new(&from.endpoint, from.guard.clone())?;
     let facts = management.current_read_facts(&from.vhost, &from.queue).await?.unwrap_or_default();

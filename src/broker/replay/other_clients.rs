@@ -24,7 +24,7 @@ impl PreflightReader<'_> {
             QueueKind::Classic => self.totals(queue).await.unacknowledged,
             QueueKind::Quorum if declared.consumers == 0 => Some(0),
             QueueKind::Quorum => {
-                // Totals with another number of ready messages are outdated.
+                // The totals are outdated if their ready count differs from the passive declaration's.
                 let totals = self.totals(queue).await;
                 totals.unacknowledged.filter(|_| totals.ready == Some(declared.ready.into()))
             }

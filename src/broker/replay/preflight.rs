@@ -1,8 +1,7 @@
-//! Observes what bears on a replay, before anything moves: the replayed queue, the target with
-//! the queues it reaches, alarms.
+//! Reads the facts for a replay's preflight checks: the replayed queue, the target with the queues it routes to, and
+//! alarms.
 //!
-//! Guarantees: nothing is written; policies count, not only arguments. Left out: what it
-//! means, which `replay::plan::preflight` decides.
+//! Nothing is written. Both arguments and policies are considered. `replay::plan::preflight` evaluates the facts.
 
 mod effective;
 mod originals;
@@ -19,7 +18,7 @@ use crate::replay::run::ReplayTarget;
 use crate::topology::observed::{BrokerFacts, Observed};
 use crate::topology::routes::{self, DeadLetterRoute};
 
-/// The longest way through exchanges that is followed.
+/// The maximum number of exchanges that a route is followed through.
 const MAX_HOPS: usize = 16;
 
 /// Reads the facts for the preflight checks from a broker.
@@ -29,29 +28,29 @@ pub struct PreflightReader<'a> {
     pub management: &'a Management,
     /// A connection into the vhost, for exact counts.
     pub connection: &'a ReadingConnection,
-    /// Where that connection leads.
+    /// The endpoint of that connection.
     pub endpoint: &'a Endpoint,
     /// The vhost.
     pub vhost: &'a str,
 }
 
-/// What a replay will touch.
+/// The queues and exchanges that a replay uses.
 #[derive(Clone, Copy, Debug)]
 pub struct TouchedObjects<'a> {
     /// The queue it reads.
     pub from: &'a str,
-    /// Where it publishes to.
+    /// The target it publishes to.
     pub target: &'a ReplayTarget,
     /// The queue for messages replayed too often.
     pub limit_queue: Option<&'a str>,
 }
 
 impl PreflightReader<'_> {
-    /// Observes what a replay will touch.
+    /// Reads the facts about the objects that a replay uses.
     ///
     /// # Errors
-    /// [`BrokerError::VhostNotFound`], [`BrokerError::Forbidden`] where something may not be
-    /// seen, and every error of a connection.
+    /// [`BrokerError::VhostNotFound`], [`BrokerError::Forbidden`] if the user may not read one of them, and connection
+    /// errors.
     pub async fn facts(
         &self,
         broker: &BrokerFacts,
@@ -99,7 +98,7 @@ impl PreflightReader<'_> {
         Ok(self.queues(&observed, names.queues, name).await?.remove(name))
     }
 
-    /// The counts of those queues that answer. The user needs no permission on them.
+    /// The counts of the queues that can be counted. The user needs no permission on them.
     pub(crate) async fn depths(&self, names: BTreeSet<String>) -> Result<QueueDepths, BrokerError> {
         let mut depths = QueueDepths::new();
         for name in names {
@@ -121,8 +120,8 @@ impl PreflightReader<'_> {
         Ok(depths)
     }
 
-    /// The queues of these names that exist, with counts. To publish to a queue takes no permission on it, so that only
-    /// those of the replayed queue must be exact.
+    /// The facts and counts of the named queues that exist. Publishing needs no permission on a queue, so only the
+    /// counts of the replayed queue must be exact.
     pub(super) async fn queues(
         &self,
         observed: &Observed,
@@ -134,7 +133,7 @@ impl PreflightReader<'_> {
         for name in names {
             let Some(queue) = observed.queues.get(&name) else { continue };
             let available = !observed.unavailable.contains(&name);
-            // One that belongs to another connection, or doesn't answer, can't be asked.
+            // An exclusive or unavailable queue can't be declared passively.
             let counts = if available && !queue.exclusive {
                 match amqp::declared(self.connection, self.endpoint, self.vhost, &name).await {
                     Err(BrokerError::Forbidden { .. }) if name != from => {
@@ -187,7 +186,7 @@ impl PreflightReader<'_> {
         Ok(FailureRoute::new(route.as_ref(), behind, dlq))
     }
 
-    /// The exchanges that a message passes, with their bindings, and whether these are all.
+    /// The exchanges that a message passes through, with their bindings, and whether the list is complete.
     async fn exchanges_behind(
         &self,
         exchange: &str,

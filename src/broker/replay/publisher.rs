@@ -1,8 +1,7 @@
-//! The publishing connection: mandatory, confirmed, many under way at once.
+//! The publishing connection: mandatory publishes with confirms, many in flight.
 //!
-//! One task publishes and takes confirms, in turns: a confirm is evaluated only while every
-//! publish before it is known (see `confirms`). What a blocked connection does not take waits
-//! in the client.
+//! One task alternates between publishing and handling confirms, because a confirm can be evaluated only if every
+//! earlier publish is known (see `confirms`). While the connection is blocked, lapin buffers the publishes.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -23,10 +22,10 @@ use super::size_limit::MessageSizeLimit;
 use crate::broker::amqp;
 use crate::replay::engine::Tag;
 
-/// How long the reason of a closed channel may take to reach what was under way.
+/// How long to wait for an unconfirmed publish to report why the channel was closed.
 const CLOSE_REASON_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Publishes that are taken over at once.
+/// The maximum number of publishes that are taken from the input at a time.
 const MAX_BATCH: usize = 256;
 /// With this many unconfirmed publishes, confirms are handled in batches.
 const BATCH_DELAY_FROM: usize = 64;
@@ -42,7 +41,7 @@ pub(super) struct Publisher {
     replay_exchange: Option<ReplayExchange>,
 }
 
-/// A message whose confirm is due.
+/// An unconfirmed publish.
 struct Sent {
     tag: Tag,
     outgoing: Arc<OutgoingPublish>,
@@ -72,7 +71,7 @@ impl Publisher {
     /// Runs until the input channel is closed.
     ///
     /// # Errors
-    /// Where the channel or its connection is gone; what was under way may have arrived.
+    /// If the channel or its connection is closed. Unconfirmed messages may have reached the target.
     pub(super) async fn run(
         mut self,
         publishes: mpsc::Receiver<(Tag, Arc<OutgoingPublish>)>,
@@ -195,7 +194,7 @@ impl Publisher {
         Ok(settled.collect())
     }
 
-    /// Adds publishes to those in flight; the client gets them, in this order, at the next poll for confirms.
+    /// Adds publishes to those in flight; lapin gets them, in this order, at the next poll for confirms.
     fn publish(&mut self, batch: &mut Vec<(Tag, Arc<OutgoingPublish>)>) {
         for (tag, outgoing) in batch.drain(..) {
             self.last += 1;

@@ -18,12 +18,13 @@ use crate::broker::{BrokerError, Management, ReadingConnection};
 use crate::replay::engine::TargetQueueState;
 use crate::replay::exits::{QueueDepth, QueueDepths};
 
-/// How long the broker may take to put back what a lost connection held.
+/// How long the broker may take to requeue the unacknowledged messages of a lost connection.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often it is asked for that.
+/// The interval between two counts while waiting for requeued messages.
 const COUNT_INTERVAL: Duration = Duration::from_millis(10);
 
-/// How many messages a queue that no replay reads has ready; 0 if it was deleted. Waits some seconds for `expected` ones.
+/// The number of ready messages, counted under the lock; 0 if the queue was deleted. Waits some seconds for the count
+/// to reach `expected`.
 pub(crate) async fn count_remaining(from: &ReplayedQueue, expected: u64) -> Result<u64, BrokerError> {
     let ReplayedQueue { endpoint, guard, vhost, queue } = from;
     let connection =
@@ -53,7 +54,7 @@ enum CountedQueue {
     Unknown,
 }
 
-/// Counts by passive declarations, on a channel of its own: a missing queue closes it.
+/// Counts by passive declarations, on a dedicated channel, because a missing queue closes the channel.
 pub(super) struct QueueCounter {
     connection: Arc<ReadingConnection>,
     channel: Mutex<Option<Channel>>,
@@ -78,8 +79,7 @@ impl QueueCounter {
     /// take a moment to requeue held messages.
     ///
     /// # Errors
-    /// [`BrokerError::NotFound`] where there is no such queue, and every error of a
-    /// connection.
+    /// [`BrokerError::NotFound`] if the queue does not exist, and connection errors.
     pub(super) async fn settled(&self, expected: u64) -> Result<u64, BrokerError> {
         self.settled_within(expected, REQUEUE_TIMEOUT).await
     }
@@ -99,11 +99,8 @@ impl QueueCounter {
         }
     }
 
-    /// As [`Self::settled`], but a queue that is unexpectedly empty must also answer a read: a quorum queue without a
-    /// leader counts no messages.
-    ///
-    /// # Errors
-    /// As above.
+    /// As [`Self::settled`], but an unexpected count of 0 is verified with `basic.get`: a quorum queue without a leader
+    /// also reports 0.
     async fn proven(&self, expected: u64) -> Result<u64, BrokerError> {
         let ready = self.settled(expected).await?;
         if ready > 0 || expected == 0 {
@@ -119,11 +116,11 @@ impl QueueCounter {
         self.from.call(&format!("read the queue {:?}", self.from.queue), read).await
     }
 
-    /// Requeues the messages of one channel after the other: the next only once the broker counts those of the
-    /// previous one, so that they are queued in this order.
+    /// Requeues the messages channel by channel. To keep their order, a channel is closed only once the messages of the
+    /// previous one are ready.
     ///
     /// # Errors
-    /// As above.
+    /// As [`Self::settled`].
     pub(super) async fn requeue(
         &self,
         channels: &Channels,
@@ -140,7 +137,7 @@ impl QueueCounter {
     /// Ready messages in the replayed queue, and the state of the target queue, if known.
     ///
     /// # Errors
-    /// As above.
+    /// As [`Self::settled`].
     pub(super) async fn count_queues(&self) -> Result<(u64, Option<TargetQueueState>), BrokerError> {
         let ready = self.ready().await?;
         let Some(target) = &self.target else { return Ok((ready, None)) };

@@ -1,7 +1,7 @@
 //! The lock on a queue, for a command that publishes to it.
 //!
 //! The lock has its own connection. An alarm blocks a connection that publishes, and the broker then does not notice
-//! that it closes. Its lock would keep out the replays that can end the alarm.
+//! that it closes. Its lock would block the replays that can end the alarm.
 
 use std::time::Duration;
 
@@ -43,7 +43,7 @@ impl QueueLock {
         &self.connection
     }
 
-    /// Whether the lock has ended with its connection.
+    /// Whether the lock was lost with its connection.
     pub(crate) fn is_lost(&self) -> bool {
         self.is_taken && !self.connection.status().connected()
     }

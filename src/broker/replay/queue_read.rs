@@ -27,19 +27,19 @@ use crate::broker::convert;
 use crate::replay::coverage::ReadCounts;
 use crate::replay::selection::ExpressionError;
 
-/// The first portion; the next ones follow from the size of the bodies.
+/// The number of messages in the first portion. Later portions depend on the size of the bodies.
 const FIRST_PORTION: u64 = 10;
 
-/// The largest portion, unless the channels would not suffice.
+/// The maximum number of messages in a portion, unless the read would run out of channels.
 const MAX_PORTION: u64 = 10_000;
 
-/// Channels that a read takes at most.
+/// The maximum number of channels for one read.
 const MAX_CHANNELS: u16 = 1_000;
 
-/// Bytes of bodies that the broker loads for a portion, by the average so far.
+/// The target size of a portion's bodies in bytes, estimated from the average so far.
 const PORTION_BYTES: u64 = 16 << 20;
 
-/// The time without a delivery after which it checks whether messages are left.
+/// The time without a delivery after which the read checks whether messages are left.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The longest time without a delivery while messages are ready.
@@ -59,7 +59,7 @@ const TRANSIT_TIME: Duration = Duration::from_millis(200);
 pub struct QueueRead<'a> {
     /// A connection into the vhost that nothing else uses for publishing.
     pub connection: &'a ReadingConnection,
-    /// Where it leads.
+    /// The endpoint of that connection.
     pub endpoint: &'a Endpoint,
     /// The vhost.
     pub vhost: &'a str,
@@ -72,7 +72,7 @@ pub struct QueueRead<'a> {
     /// Whether requeued messages line up behind earlier requeued ones, as in a quorum queue. A classic queue restores
     /// their positions.
     pub appends_requeued: bool,
-    /// Ends the read as soon as the queue keeps its order.
+    /// Ends the read at the first point at which requeuing keeps the queue's order.
     pub stop: &'a CancellationToken,
 }
 
@@ -111,7 +111,7 @@ pub enum ScanError {
         /// The queue.
         queue: String,
     },
-    /// The caller has cancelled the scan. All messages are in their place.
+    /// The caller has cancelled the scan. All messages are requeued in order.
     #[error("the scan was cancelled")]
     Cancelled,
     /// The code that examines the messages has panicked, or a stream can't be read.
@@ -145,7 +145,7 @@ impl ScanError {
     }
 }
 
-/// A channel, with how many messages it holds.
+/// A channel and its unacknowledged messages.
 struct HeldChannel {
     channel: Channel,
     messages: u64,
@@ -216,7 +216,8 @@ impl QueueRead<'_> {
     ) -> Result<(), ScanError> {
         let (mut read, mut bytes) = (0, 0);
         let mut portion = FIRST_PORTION;
-        // Where each portion takes a channel, huge bodies must not use them up. One is for overtaken messages.
+        // Each portion takes a channel, so a minimum size keeps huge bodies from exhausting the channels. One channel
+        // is reserved for overtaken messages.
         let least = wanted
             .div_ceil(MAX_CHANNELS.min(self.connection.consumer_channels()).saturating_sub(1).max(1).into());
         while read < wanted {
@@ -225,7 +226,7 @@ impl QueueRead<'_> {
             (read, bytes) = (read + last.messages, bytes + last.bytes);
             // Unread messages that an earlier reader has requeued would end up in front of those that were read.
             let keeps_order = !(self.appends_requeued && last.ends_with_requeued);
-            // With fewer messages another client took the rest.
+            // A short portion means that another client took the rest.
             if last.messages < most || (self.stop.is_cancelled() && keeps_order) {
                 return Ok(());
             }
@@ -267,7 +268,7 @@ impl QueueRead<'_> {
         Ok(())
     }
 
-    /// Reads up to `most` messages on a new channel, whose prefetch keeps it from more, or `until` a future completes.
+    /// Reads on a new channel until it has `most` messages, which is also the prefetch, or `until` completes.
     async fn portion<'h>(
         &self,
         held: &'h mut Vec<HeldChannel>,
@@ -318,14 +319,14 @@ impl QueueRead<'_> {
             let millis = i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
             arguments.insert("x-consumer-timeout".into(), AMQPValue::LongLongInt(millis));
         }
-        // lapin makes up a tag, a new one for each consumer.
+        // With an empty tag each consumer gets a generated one.
         let tag = ShortString::default();
         let queue = ShortString::try_new(self.queue).map_err(|_| self.ended())?;
         let consume = self.connection.consume(channel, queue, tag, arguments);
         self.with_timeout(consume).await
     }
 
-    /// The next message; none where nothing is ready any more.
+    /// The next message; `None` once the queue has no ready messages.
     async fn next(&self, consumer: &mut Deliveries) -> Result<Option<Delivery>, ScanError> {
         tokio::select! {
             biased;
@@ -356,7 +357,7 @@ impl QueueRead<'_> {
         Ok(())
     }
 
-    /// Waits until requeued messages count as ready again, as far as no other client takes them. Returns the last count.
+    /// Waits until `expected` messages are ready, and returns the last count. Times out if another client takes some.
     async fn wait_until_ready(&self, expected: u32) -> Result<u32, ScanError> {
         let start = Instant::now();
         loop {

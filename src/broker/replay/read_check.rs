@@ -51,7 +51,8 @@ impl HighestDeliveryCount {
 }
 
 impl Management {
-    /// What decides whether a queue may be read, and the objects that it was derived from. `None` for a missing queue.
+    /// The facts that decide whether a queue may be read, and the objects that they were derived from. `None` for a
+    /// missing queue.
     ///
     /// If the queue drops messages above a size, this waits until the statistics cover the messages that it has now.
     /// The size can lag behind the count, so `needs_exact_size` always waits for one more collection.
@@ -139,7 +140,8 @@ impl Management {
     }
 
     /// Writes `policy` as an operator policy, and returns the kind of policy that it has written. Only administrators
-    /// may write those, and some brokers forbid it. With `may_be_user_policy` it then writes a user policy.
+    /// may write operator policies, and some brokers forbid it. `may_be_user_policy` allows a fallback to a user
+    /// policy.
     pub(crate) async fn lift_delivery_limit(
         &self,
         vhost: &str,

@@ -1,4 +1,4 @@
-//! The reading connection: consumers under manual acknowledgement.
+//! The reading connection: consumers with manual acknowledgements.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -17,20 +17,20 @@ use crate::broker::{ReadingConnection, amqp};
 use crate::replay::engine::Tag;
 use crate::replay::run::RunFence;
 
-/// How long a quorum queue may take to carry out single acknowledgements. Its channel answers
-/// before that is so, and keeps what is above its limit of commands until then.
+/// How long a quorum queue may take to apply individual acknowledgements. The channel replies before that, and
+/// meanwhile buffers the commands above its limit.
 const SINGLE_ACK_DELAY: Duration = Duration::from_millis(20);
 
-/// The most deliveries in one batch for the classifier.
+/// The maximum number of deliveries in one batch for the classifier.
 const MAX_BATCH: usize = 128;
 
-/// The most bytes of bodies between the reader and the engine. A larger batch is admitted alone.
+/// The maximum size in bytes of the bodies between the reader and the engine. A larger batch is admitted alone.
 pub(super) const UNCLASSIFIED_BYTES: u32 = 4 << 20;
 
 /// Commands for the reading task.
 #[derive(Debug)]
 pub(super) enum ReaderCommand {
-    /// Consume with this number, after cancelling the consumer before.
+    /// Cancels the previous consumer, and consumes on a new channel with this number.
     Consume { pass: u32, channel: u16, prefetch: u16, fence: RunFence },
     /// Cancel the consumer.
     Cancel,
@@ -44,7 +44,7 @@ struct OpenChannel {
     channel: Channel,
     /// Whether something was acknowledged since the last flush.
     acked: bool,
-    /// Whether messages were acknowledged one by one since then.
+    /// Whether a message was acknowledged without `multiple` since the last flush.
     has_single_acks: bool,
 }
 
@@ -57,7 +57,7 @@ impl Channels {
         self.lock().get(usize::from(number)).map(|open| open.channel.clone())
     }
 
-    /// Forgets those of an earlier pass.
+    /// Forgets the channels of the previous pass.
     fn begin_pass(&self) {
         self.lock().clear();
     }
@@ -75,8 +75,7 @@ impl Channels {
         }
     }
 
-    /// Waits until the broker has handled what was acknowledged before: a channel answers in
-    /// command.
+    /// Waits until the broker has handled all earlier acknowledgements: a channel handles commands in order.
     pub(super) async fn flush(&self) -> lapin::Result<()> {
         let acked: Vec<(Channel, bool)> = {
             let mut open = self.lock();
@@ -99,9 +98,8 @@ impl Channels {
         Ok(())
     }
 
-    /// Requeues the messages of a channel by closing it. A `basic.nack` would do so too, but a quorum
-    /// queue without a delivery limit puts what is nacked at its end, and what a closed
-    /// channel held at its front, ascending.
+    /// Requeues the messages of a channel by closing it. A quorum queue without a delivery limit puts the messages of a
+    /// closed channel at its head, in order, but nacked messages at its tail.
     pub(super) async fn close(&self, number: u16) -> lapin::Result<()> {
         match self.get(number) {
             Some(channel) => channel.close(200, "OK".into()).await,
@@ -119,7 +117,7 @@ pub(super) struct ReaderTask {
     pub(super) consumer_timeout: Option<u64>,
     pub(super) session: u32,
     pub(super) unclassified: mpsc::Sender<ClassifierInput>,
-    /// A permit for each of [`UNCLASSIFIED_BYTES`].
+    /// One permit for each of the [`UNCLASSIFIED_BYTES`] bytes.
     pub(super) memory: Arc<Semaphore>,
 }
 
@@ -131,10 +129,10 @@ struct ActiveConsumer {
 }
 
 impl ActiveConsumer {
-    /// The next message; none once the consumer has ended.
+    /// The next message; `None` once the consumer has ended.
     ///
     /// # Errors
-    /// Where it did not end, but broke.
+    /// If the consumer has failed.
     async fn next(&mut self) -> Result<Option<Delivery>, ReadingEnd> {
         Ok(self.consumer.next().await.transpose()?)
     }

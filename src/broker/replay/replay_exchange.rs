@@ -1,5 +1,5 @@
-//! The exchange through which messages keep their routing key. The operator may have to repair it while a replay
-//! runs: messages then go straight to the queue.
+//! The exchange through which messages keep their routing key. If it breaks while a replay runs, messages go to the
+//! queue through the default exchange.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,14 +18,14 @@ pub(super) struct ReplayExchange {
 }
 
 impl ReplayExchange {
-    /// Nothing for a run that publishes elsewhere.
+    /// `None` unless the target is a queue and the exchange has a name.
     pub(super) fn new(name: Option<String>, target: &ReplayTarget) -> Option<Self> {
         let ReplayTarget::Queue(queue) = target else { return None };
         let (name, queue) = (convert::short(name?).ok()?, convert::short(queue.clone()).ok()?);
         Some(Self { name, queue, is_gone: Arc::default() })
     }
 
-    /// Whether messages for this exchange go through it.
+    /// Whether `exchange` is the replay exchange, and is not bypassed.
     pub(super) fn carries(&self, exchange: &ShortString) -> bool {
         *exchange == self.name && !self.is_gone.load(Ordering::Relaxed)
     }
@@ -36,14 +36,14 @@ impl ReplayExchange {
         is_past.then(|| (ShortString::default(), self.queue.clone()))
     }
 
-    /// Leads all that follows past it.
+    /// Bypasses the exchange for all later messages.
     pub(super) fn give_up(&self) {
         if !self.is_gone.swap(true, Ordering::Relaxed) {
             tracing::warn!(exchange = %self.name, "the replay exchange is missing or unbound: messages get the queue's name as routing key");
         }
     }
 
-    /// Whether the broker's refusal is about it.
+    /// Whether the broker's error text names this exchange.
     pub(super) fn is_refused(&self, reason: &str) -> bool {
         reason.contains(self.name.as_str())
     }

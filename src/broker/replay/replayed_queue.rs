@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use crate::broker::http::REQUEST_TIMEOUT;
 use crate::broker::{AddressGuard, BrokerError, Endpoint, amqp};
 
-/// A queue, and the connection to its broker.
+/// A queue, and the settings for connecting to its broker.
 #[derive(Clone)]
 pub struct ReplayedQueue {
     /// The broker and the user.
@@ -21,7 +21,7 @@ pub struct ReplayedQueue {
 }
 
 impl ReplayedQueue {
-    /// Makes an AMQP call within the time limit of all calls. `action` describes it in errors.
+    /// Makes an AMQP call with the request timeout. `action` describes it in errors.
     pub(super) async fn call<T>(
         &self,
         action: &str,

@@ -64,7 +64,7 @@ impl ReturnTracker {
     /// Why a read of the scanner's queue may have missed returns.
     pub(crate) fn gap(&self, scanner: &Scanner, coverage: &ReadCoverage) -> Option<String> {
         let queue = &scanner.queue.as_ref()?.name;
-        // Messages expire at the head of a queue, and returns are at its end.
+        // Expired messages don't matter: they leave from the head of a queue, and returns are at its tail.
         let other_client = coverage.may_miss_held_messages().then(|| {
             if coverage.gaps().contains(&CoverageGap::HeldNotReported) {
                 format!("the broker does not report whether another client holds messages of {queue}")

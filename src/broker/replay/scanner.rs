@@ -50,12 +50,12 @@ pub(crate) struct CoveredScan<V> {
     pub(crate) counts: ReadCounts,
 }
 
-/// A connection that has the lock on a queue.
+/// A connection that holds the lock on a queue.
 pub struct Scanner {
     from: ReplayedQueue,
     connection: Arc<ReadingConnection>,
     management: Management,
-    /// The broker's version and abilities.
+    /// The broker's version and capabilities.
     pub broker: BrokerFacts,
     /// The queue when the lock was taken; `None` if it does not exist.
     pub queue: Option<QueueFacts>,
@@ -70,7 +70,7 @@ impl Scanner {
     /// Connects, and takes the lock. The broker shows the connection as `name`.
     ///
     /// # Errors
-    /// [`BrokerError::InUse`] if another reader has the lock, and every error of a connection.
+    /// [`BrokerError::InUse`] if another reader has the lock, and connection errors.
     pub async fn open(from: &ReplayedQueue, name: &str, policy: LockPolicy) -> Result<Self, BrokerError> {
         Self::open_within(from, name, policy, Duration::ZERO).await
     }
@@ -169,7 +169,7 @@ impl Scanner {
         PreflightReader { management: &self.management, connection: &self.connection, endpoint, vhost }
     }
 
-    /// The largest frame that the broker takes.
+    /// The largest frame that the broker accepts.
     #[must_use]
     pub fn frame_max(&self) -> u32 {
         self.connection.frame_max()
@@ -178,7 +178,7 @@ impl Scanner {
     /// The size of all bodies in the queue, if the broker keeps statistics.
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub async fn bytes(&self) -> Result<Option<i64>, BrokerError> {
         self.management.message_bytes(&self.from.vhost, &self.from.queue).await
     }
@@ -293,7 +293,7 @@ struct VisitorThread<'a, V> {
     visitor: Option<V>,
     batch: Vec<Message>,
     bytes: usize,
-    /// The messages of all batches.
+    /// The number of messages in all batches so far.
     taken: u64,
     stop: &'a CancellationToken,
     delivery_count: &'a HighestDeliveryCount,

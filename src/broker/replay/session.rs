@@ -23,7 +23,7 @@ use super::size_limit::MessageSizeLimit;
 use crate::broker::{BrokerError, ReadingConnection, amqp, convert};
 use crate::replay::engine::Tag;
 
-/// How long closing a connection in order may take before it is dropped.
+/// The timeout for closing a connection gracefully. After it the connection is dropped.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 const ACCESS_REFUSED: u16 = 403;
@@ -32,9 +32,9 @@ const NOT_FOUND: u16 = 404;
 /// After this many reads that the broker ends with an internal error, a message counts as unreadable.
 const MAX_READ_CRASHES: u32 = 3;
 
-/// More than any window.
+/// Larger than any window, so that the channel never fills.
 const PUBLISH_CAPACITY: usize = 16_384;
-/// Each command to the reader comes after a window that was read.
+/// A small capacity suffices: the reader gets about one command per window.
 const COMMAND_CAPACITY: usize = 64;
 
 /// The channels to which a session sends its output.
@@ -49,7 +49,7 @@ pub(super) struct SessionSenders {
 pub(super) struct SessionSettings {
     pub(super) is_round: bool,
     pub(super) from: ReplayedQueue,
-    /// The queue whose depth and consumers count.
+    /// The queue whose depth and consumers the run checks.
     pub(super) target: Option<String>,
     /// The consumer timeout in milliseconds, if the broker allows setting it.
     pub(super) consumer_timeout: Option<u64>,
@@ -57,7 +57,7 @@ pub(super) struct SessionSettings {
     pub(super) size_limit: MessageSizeLimit,
     pub(super) delivery_count: HighestDeliveryCount,
     pub(super) replay_exchange: Option<ReplayExchange>,
-    /// Reads that the broker has ended with an error of its own.
+    /// The number of reads that an unreadable message has ended.
     pub(super) crashes: Arc<AtomicU32>,
 }
 
@@ -75,10 +75,10 @@ pub(super) struct Session {
 }
 
 impl Session {
-    /// Connects both, and starts the tasks.
+    /// Opens both connections, and starts the tasks.
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub(super) async fn open(number: u32, settings: &SessionSettings) -> Result<Self, BrokerError> {
         let from = &settings.from;
         let ReplayedQueue { endpoint, guard, vhost, .. } = from;
@@ -153,7 +153,7 @@ impl Session {
     /// and frees the lock.
     pub(super) async fn close(mut self) {
         self.tasks.shutdown().await;
-        // Nothing is held by now, or the connection is lost and has no lock any more.
+        // Unlocking first is safe: no message is unacknowledged by now, or the connection is lost and has no lock.
         let _ = timeout(CLOSE_TIMEOUT, lock::unlock(&self.reading, &self.queue)).await;
         // A blocked connection can't send its close frame, hence the time limit.
         let closing =
@@ -163,7 +163,7 @@ impl Session {
     }
 }
 
-/// What follows from the end of the publishing channel.
+/// The signal for a closed publishing channel.
 fn publisher_lost(error: &lapin::Error, settings: &SessionSettings) -> SessionSignal {
     let ReplayedQueue { endpoint, vhost, .. } = &settings.from;
     match (amqp::reply(error), &settings.replay_exchange) {
@@ -184,7 +184,8 @@ fn publisher_lost(error: &lapin::Error, settings: &SessionSettings) -> SessionSi
     }
 }
 
-/// What the end of the reading connection means. The broker ends each one at a message that it can't hand over.
+/// The signal for an error on the reading connection. An unreadable message closes every new connection, so the run
+/// fails after [`MAX_READ_CRASHES`].
 fn reader_lost(error: &lapin::Error, settings: &SessionSettings) -> SessionSignal {
     if !amqp::is_unreadable(error) || settings.crashes.fetch_add(1, Ordering::Relaxed) + 1 < MAX_READ_CRASHES
     {
@@ -194,8 +195,8 @@ fn reader_lost(error: &lapin::Error, settings: &SessionSettings) -> SessionSigna
     SessionSignal::Failed(BrokerError::Unreadable { action }.to_string())
 }
 
-/// Passes on what happens to a connection. Only the publisher's blocks matter: an alarm
-/// stops no reading.
+/// Forwards a connection's events as signals. Only a blocked publishing connection matters: an alarm doesn't stop
+/// consumers.
 async fn listen(
     events: impl Stream<Item = ConnectionEvent>,
     session: u32,
@@ -210,7 +211,7 @@ async fn listen(
                 SessionSignal::Blocked
             }
             ConnectionEvent::ConnectionUnblocked if publishes => SessionSignal::Unblocked,
-            // Closes one channel, whose user handles it: the counter reports a missing queue, or turns to the
+            // These errors close only one channel. The counter reports the missing queue, or falls back to the
             // management API.
             ConnectionEvent::Error(error)
                 if !publishes

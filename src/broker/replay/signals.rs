@@ -28,7 +28,7 @@ pub(super) enum SessionSignal {
     Lost,
     /// As `Lost`, because the broker refuses publishes until an administrator permits them.
     Refused(BrokerError),
-    /// As `Lost`, for a reason that does not pass.
+    /// As `Lost`, with a permanent cause.
     Failed(String),
     Published(Vec<Published>),
 }
@@ -68,10 +68,10 @@ pub(super) struct OutgoingPublish {
 }
 
 impl OutgoingPublish {
-    /// Packs a message.
+    /// Converts a message to lapin's types.
     ///
     /// # Errors
-    /// [`TooLong`] where it fits no frame, or has no replay id to match a return by.
+    /// [`TooLong`] if a short string exceeds 255 bytes, or the message has no replay id to match a return by.
     pub(super) fn pack(message: Outgoing) -> Result<Self, TooLong> {
         let id =
             message.properties.header(REPLAY_ID).and_then(HeaderValue::as_text).ok_or(TooLong)?.to_owned();

@@ -1,8 +1,8 @@
-//! The largest body that the broker takes, as far as it was met.
+//! The broker's `max_message_size`, learnt from the first publish that exceeds it.
 //!
-//! The broker does not report it beforehand: it closes the channel on a larger publish, with a reason that names
-//! its limit. Publishes in flight on that channel are then in doubt, so the limit is learnt once, and larger
-//! messages are left in the queue from then on.
+//! The broker does not report the limit beforehand: it closes the channel on a larger publish, with a reason that names
+//! the limit. Publishes in flight on that channel are then in doubt, so larger messages are left in the queue from then
+//! on.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -11,7 +11,7 @@ use crate::broker::amqp;
 
 const PRECONDITION_FAILED: u16 = 406;
 
-/// The limit, shared between those who meet it and the classifier's thread.
+/// The limit in bytes, shared by the connections' tasks and the classifier's thread.
 #[derive(Clone, Debug)]
 pub(super) struct MessageSizeLimit(Arc<AtomicU64>);
 
@@ -22,13 +22,13 @@ impl Default for MessageSizeLimit {
 }
 
 impl MessageSizeLimit {
-    /// Whether the broker may take a body of so many bytes.
+    /// Whether a body of this size is within the known limit.
     pub(super) fn takes(&self, bytes: usize) -> bool {
         bytes as u64 <= self.0.load(Ordering::Relaxed)
     }
 
-    /// Learns from what closed a channel. Code that reports a lost connection calls this
-    /// first, so that the next one has learnt it.
+    /// Learns the limit from the error that closed a channel. Call it before reporting a lost connection, so that the
+    /// next session knows the limit.
     pub(super) fn learn(&self, error: &lapin::Error) {
         if let Some((PRECONDITION_FAILED, text)) = amqp::reply(error)
             && let Some(limit) = limit(&text)
@@ -38,7 +38,7 @@ impl MessageSizeLimit {
     }
 }
 
-/// The last number of the sentence, where it is about a body's size.
+/// The last number in the broker's reply text, if that is about the message size.
 fn limit(text: &str) -> Option<u64> {
     let (_, sizes) = text.split_once("message size ")?;
     let mut numbers = sizes.rsplit(|letter: char| !letter.is_ascii_digit()).filter(|part| !part.is_empty());
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_limit_is_the_last_number_of_the_sentence() {
+    fn limit_is_parsed_only_from_message_size_errors() {
         for (text, found) in [
             ("PRECONDITION_FAILED - message size 2001 is larger than configured max size 1000", Some(1_000)),
             ("PRECONDITION_FAILED - message size 2001 is larger than max size 1000", Some(1_000)),
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_not_met_is_taken() {
+    fn any_size_is_accepted_until_a_limit_is_known() {
         let largest = MessageSizeLimit::default();
         assert!(largest.takes(usize::MAX));
         largest.0.fetch_min(1_000, Ordering::Relaxed);

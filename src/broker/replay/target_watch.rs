@@ -27,7 +27,7 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 /// A large vhost is read less often, so that the reads take a tenth of the time.
 const PAUSE_PER_READ_TIME: u32 = 9;
 
-/// How long after it is due a read may still be missing while messages move.
+/// How long messages may keep moving while a read is overdue.
 const GRACE_PERIOD: Duration = Duration::from_secs(3);
 
 /// Clones share their state.
@@ -69,8 +69,8 @@ impl VhostReader {
         }
     }
 
-    /// The lists of a vhost are not of one instant, so a route that is being replaced can seem to be missing. An exit
-    /// drops only if a second read agrees.
+    /// The lists of a vhost are not read atomically, so a route that is being replaced can seem to be missing. An exit
+    /// that drops messages is reported only if a second read confirms it.
     async fn read_confirmed(
         &self,
         list: impl Fn(&VhostState) -> TargetExits,
@@ -134,7 +134,7 @@ impl TargetWatch {
         self.monitor().exits().clone()
     }
 
-    /// The exits that moved messages may have taken unseen.
+    /// The exits that moved messages may have taken without being noticed.
     pub(crate) fn unverified(&self) -> UnverifiedExits {
         self.monitor().unverified()
     }
@@ -193,7 +193,7 @@ impl TargetWatch {
         Ok(())
     }
 
-    /// The exits for all added messages, by a read that is at most some seconds old.
+    /// The exits for all added messages, from a read that is at most some seconds old.
     pub(crate) async fn current_exits(&self) -> Result<TargetExits, BrokerError> {
         self.keep_current().await?;
         loop {
@@ -212,7 +212,7 @@ impl TargetWatch {
     }
 }
 
-/// When a read is due, after one that has begun at this time and ends now.
+/// When the next read is due, after one that started at `began` and ends now.
 fn next_read_after(began: Instant) -> Instant {
     Instant::now() + REFRESH_INTERVAL.max(began.elapsed() * PAUSE_PER_READ_TIME)
 }

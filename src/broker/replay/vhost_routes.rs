@@ -21,7 +21,7 @@ impl PreflightReader<'_> {
         }
         let routes = match self.management.declarations(self.vhost).await {
             Ok(observed) => Some(Arc::new(VhostRoutes::new(observed, dlq))),
-            // Without the routes, a pipeline could take another queue's messages for its own.
+            // Without the routes, a pipeline could mistake another queue's messages for its own.
             Err(error) if has_pipeline => return Err(error),
             Err(error) => {
                 tracing::warn!(%error, "the routes of the vhost can't be read");

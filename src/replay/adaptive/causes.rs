@@ -7,7 +7,7 @@ use std::collections::HashMap;
 /// The maximum number of causes to remember.
 const MAX_CAUSES: usize = 100_000;
 
-/// The messages of one cause in the last read, and those that this replay has moved.
+/// A cause's messages in the last read, and the number that this replay has moved.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct CauseRecord {
     /// When one of its messages was last replayed, in milliseconds since 1970.
@@ -82,7 +82,8 @@ impl CauseRecords {
 }
 
 impl RemainingCauses {
-    /// Why the messages stay, and what follows. `has_returns` is whether a moved message is known to have failed again.
+    /// Why the messages stay, and the next step. `has_returns` is whether a moved message is known to have failed
+    /// again.
     pub(crate) fn describe(self, has_returns: bool, is_recovery: bool) -> String {
         let Self { tested, untested, has_results } = self;
         let is_failing = has_returns && has_results;

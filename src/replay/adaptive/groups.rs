@@ -7,9 +7,9 @@ use super::causes::CauseRecords;
 
 /// The messages that test one group.
 pub(super) const TEST_MESSAGES: usize = 5;
-/// A group has stopped working if so many successes were expected, by its earlier results, and none came.
+/// A group counts as interrupted if its earlier results predict this many successes, and none occurred.
 const MISSED_SUCCESSES: u64 = 10;
-/// Failures of one kind arrive together, so each group keeps the results of so many parts of its queue.
+/// Failures of one kind arrive together, so each group keeps the results of this many segments of its messages.
 const SEGMENTS: usize = 16;
 /// Further causes share the last group.
 const MAX_GROUPS: usize = 1_000;
@@ -23,13 +23,13 @@ pub struct GroupKey {
     pub cause: u64,
     /// Whether a consumer has reported the error. Otherwise the group can mix any failures.
     pub is_reported: bool,
-    /// Whether the messages have returned from an earlier replay. More of those are poison.
+    /// Whether the messages have returned from an earlier replay. Such messages are more often poison.
     pub was_replayed: bool,
     /// Whether the messages are replayed before their delay, although they may be poison.
     pub is_suspect: bool,
 }
 
-/// A dead letter, as the adaptive pace knows it.
+/// The properties of a dead letter that the adaptive pace uses.
 #[derive(Clone, Copy, Debug)]
 pub struct PacedMessage {
     /// Identifies it while it is in the queue.
@@ -47,16 +47,16 @@ pub struct PacedMessage {
 pub(super) struct WaitingMessage {
     pub(super) id: u64,
     return_key: u64,
-    /// The last group has several causes.
+    /// Stored per message, because the last group can mix several causes.
     cause: u64,
-    /// Its place among the waiting messages of all groups.
+    /// Its position among the waiting messages of all groups.
     pub(super) position: u32,
     group: u16,
     segment: u8,
     replays: u8,
 }
 
-/// What the results so far show of a group.
+/// The state of a group, by its results so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum GroupState {
     Untested,
@@ -104,7 +104,7 @@ impl MessageGroup {
         }
     }
 
-    /// Messages from all parts of the group, including both ends, among those that were replayed least often.
+    /// Test messages, spread evenly over the least replayed messages of the group, including the first and the last.
     pub(super) fn test_messages(&self) -> Vec<WaitingMessage> {
         let mut sorted = self.waiting.clone();
         sorted.sort_by_key(|message| (message.replays, Reverse(message.position)));
@@ -137,7 +137,7 @@ pub(super) struct MessageGroups {
     /// The segment in which each waiting message was first seen.
     segments: HashMap<u64, u8>,
     last_moved: Option<u16>,
-    /// For each returned message: its copies in this read, and the most in any read.
+    /// For each returned message: its number of copies in this read, and the maximum in any read.
     returns: HashMap<u64, (u32, u32)>,
 }
 
@@ -235,7 +235,8 @@ impl MessageGroups {
         self.groups.iter().map(|group| group.returned - group.judged.1).sum()
     }
 
-    /// Ends a round. Returns its sent and its returned messages, of the groups that had succeeded before it.
+    /// Ends a round. Returns the numbers of sent and returned messages, counting only groups that had succeeded before
+    /// the round.
     pub(super) fn end_round(&mut self, has_successes: bool) -> (u64, u64) {
         let mut total = (0, 0);
         for group in &mut self.groups {

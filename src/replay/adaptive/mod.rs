@@ -1,8 +1,9 @@
 //! The adaptive pace: a replay moves in rounds, and the result of each round decides the next one.
 //!
-//! Between two rounds the caller reads the queue, and passes on the messages that may move and those that have returned.
-//! The broker reports no single acknowledgement. A message therefore counts as a success if it has not returned, the messages
-//! ahead of it are delivered, and the target has not grown by it. Times count from the start of the replay.
+//! Between two rounds the caller reads the queue, and passes on the messages that may move and those that have
+//! returned. The broker does not report individual acknowledgements. A message therefore counts as a success if it has
+//! not returned, the messages ahead of it are delivered, and the target has not grown by it. Times count from the start
+//! of the replay.
 
 mod causes;
 mod groups;
@@ -26,31 +27,34 @@ const ROUND_GAP: Duration = Duration::from_millis(500);
 const STATISTICS_DELAY: Duration = Duration::from_secs(6);
 /// How long a round waits for consumers, which may poll or have to start.
 const MAX_WAIT: Duration = Duration::from_secs(600);
-/// The same if failed messages are retried before they return. The end of an outage can't show meanwhile.
+/// [`MAX_WAIT`] if failed messages are retried before they return. The end of an outage can't be detected during the
+/// wait.
 const MAX_WAIT_WITH_RETRIES: Duration = Duration::from_secs(120);
 /// For how long one replay searches failing groups for good messages. New dead letters wait meanwhile.
 const MAX_SEARCH: Duration = Duration::from_secs(60);
 /// The test messages of one round.
 pub(crate) const MAX_TESTS: usize = 4 * TEST_MESSAGES;
-/// Without any success, a replay that tests every cause ends after so many messages. Each uses one of its replays.
+/// Without any success, a replay that tests every cause ends after this many messages. Each test counts against its
+/// message's replay limit.
 const MAX_FAILED_TESTS: u64 = 100;
-/// The replay ends if so many rounds in a row move no message.
+/// The replay ends after this many consecutive rounds that move no message.
 const MAX_EMPTY_ROUNDS: u32 = 3;
 
-/// What is known before the first round.
+/// The settings that are fixed before the first round.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct AdaptiveSettings {
     /// Whether consumers succeed with other messages. A failing cause without a reported error is then searched.
     pub others_succeed: bool,
     /// Whether every failing cause is searched for good messages.
     pub searches_all: bool,
-    /// The successes of the last replays. The returns of their overload can be mixed with poison.
+    /// The successes of recent replays. They raise the size limit for searching a failing group without a reported
+    /// error, in which returns from overload can be mixed with poison.
     pub recent_successes: u64,
     /// Whether a message that fails again is retried before it returns.
     pub has_retries: bool,
 }
 
-/// The target, by the broker's statistics.
+/// The counts of the target, from the broker's statistics.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct TargetCounts {
     /// All its messages, and those of its retry queues.
@@ -61,7 +65,7 @@ pub struct TargetCounts {
     pub delivered: u64,
 }
 
-/// What follows a read of the queue.
+/// The next step after a read of the queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AdaptiveStep {
     /// Move these messages, then call [`AdaptivePace::on_moved`].
@@ -104,7 +108,8 @@ struct OpenRound {
 }
 
 impl OpenRound {
-    /// At most so many of its messages are still in the target. A backlog that shrinks hides their growth.
+    /// An upper bound for the round's messages that are still in the target. The depth alone is not enough: a shrinking
+    /// backlog hides them.
     fn in_target(&self, target: TargetCounts) -> u64 {
         let growth =
             target.depth.zip(self.before.depth).map_or(0, |(now, before)| now.saturating_sub(before));
@@ -149,7 +154,8 @@ impl AdaptivePace {
         }
     }
 
-    /// Whether further causes are tested although all tests so far have failed. Recovery takes that for an outage instead.
+    /// Whether further causes are tested although all tests so far have failed. Recovery treats that as an outage
+    /// instead.
     pub(crate) fn testing_every_cause(self, tests_every_cause: bool) -> Self {
         Self { tests_every_cause, ..self }
     }
@@ -180,7 +186,7 @@ impl AdaptivePace {
         self.groups.causes.remaining(self.unfinished == 0)
     }
 
-    /// Ends a read.
+    /// Ends a read, and decides the next step.
     pub fn decide(&mut self, target: TargetCounts, pace: &RunPace, now: Duration) -> AdaptiveStep {
         self.groups.end_read();
         self.lowest_depth = self.lowest_depth.into_iter().chain(target.depth).min();
@@ -245,7 +251,7 @@ impl AdaptivePace {
         }
         match self.groups.end_round(unfinished < outstanding) {
             (0, _) if round.is_test || round.messages.is_empty() => {}
-            // A search expects its returns.
+            // Returns are expected while failing groups are searched.
             (0, _) => self.rate.raise(),
             (sent, returned) => self.rate.update(sent, returned + if is_behind { unfinished } else { 0 }),
         }
@@ -284,7 +290,8 @@ impl AdaptivePace {
         if !messages.is_empty() || now > *self.search_began.get_or_insert(now) + MAX_SEARCH {
             return (messages, is_test);
         }
-        // Without a reported error, a group can mix poison with good messages. Successes pay for as many failures.
+        // Without a reported error, a group can mix poison with good messages. It is searched if it is no larger than
+        // the number of successes.
         let may_hide_good_messages = |group: &&MessageGroup| match group.key {
             GroupKey { is_reported: false, .. }
                 if group.size() <= successes + self.settings.recent_successes =>

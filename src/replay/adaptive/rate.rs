@@ -1,11 +1,11 @@
 //! The rate of an adaptive replay: it rises while messages succeed, and halves when too many return.
 
-/// The share of returns, above the usual one, that is no sign of overload.
+/// The share of returns above the usual share that does not count as overload.
 const TOLERANCE: f64 = 0.1;
 const MIN_RATE: f64 = 1.0;
-/// The usual share of returns is the mean of about so many messages.
+/// The usual share of returns is the mean of about this many messages.
 const USUAL_SAMPLE: f64 = 50.0;
-/// A DLQ usually has some poison. This guess has the weight of one test.
+/// The initial guess for the usual share of returns: a DLQ usually has some poison. It has the weight of one test.
 const FIRST_USUAL_LOSS: (f64, f64) = (0.2, 5.0);
 
 /// Congestion control for one replay.
@@ -44,7 +44,7 @@ impl AdaptiveRate {
         (self.per_second.round() as u32, seconds)
     }
 
-    /// Takes the result of a round.
+    /// Adjusts the rate to the result of a round.
     pub(super) fn update(&mut self, sent: u64, lost: u64) {
         let (rate, sent, loss) = (self.per_second.round(), sent as f64, lost.min(sent) as f64 / sent as f64);
         let (usual, weight) = &mut self.usual_loss;

@@ -1,4 +1,4 @@
-//! Which causes get their turn. `tests/fast/recovery` simulates rates and outages.
+//! Tests of the order in which causes are tested. `tests/fast/recovery` simulates rates and outages.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ struct TestQueue {
     /// The number of the last replay of each moved message, by its id.
     replay_times: BTreeMap<u64, u64>,
     replays: u64,
-    /// Whether the selection leaves out replayed messages, as one by age does.
+    /// Whether the selection leaves out replayed messages, as a selection by age does.
     selects_only_new: bool,
     /// Whether moved messages stay in the target.
     is_consumer_stuck: bool,
@@ -112,7 +112,7 @@ fn manual_replay_reaches_the_repaired_cause_behind_failing_ones(#[values(4, 19)]
 #[rstest]
 #[case::manual(manual, 20)]
 #[case::recovery(recovery, 4)]
-fn replay_without_a_success_counts_untested_causes_and_the_next_tests_them_first(
+fn causes_left_untested_are_counted_and_tested_first_by_the_next_replay(
     #[case] pace: fn() -> AdaptivePace,
     #[case] causes_per_replay: u64,
     #[values(false, true)] selects_only_new: bool,
@@ -130,7 +130,7 @@ fn replay_without_a_success_counts_untested_causes_and_the_next_tests_them_first
 }
 
 #[test]
-fn cause_with_only_replayed_messages_gets_its_turn_before_new_messages_of_tested_causes() {
+fn cause_with_only_replayed_messages_is_tested_before_new_messages_of_tested_causes() {
     let mut queue = TestQueue::new(4, 100);
     queue.messages.retain(|message| message.group.cause != REPAIRED || message.id < 3);
     for message in &mut queue.messages[..3] {
@@ -173,7 +173,7 @@ fn causes_that_share_the_last_group_are_counted_one_by_one() {
 #[case(20, 1, true, "20 causes still fail, and 1 cause was not tested: create a new replay")]
 #[case(1, 2, false, "1 cause has shown no success, and 2 causes were not tested: create a new replay")]
 #[case(0, 3, true, "3 causes were not tested, because the tests of other causes have shown no success")]
-fn result_calls_only_tested_causes_failing(
+fn result_reports_only_tested_causes_as_failing(
     #[case] tested: u64,
     #[case] untested: u64,
     #[case] has_results: bool,

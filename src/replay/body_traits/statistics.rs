@@ -25,7 +25,8 @@ const MAX_TRAITS: usize = 8;
 /// A field is expected if this percentage and this number of the JSON bodies have a value for it.
 const EXPECTED_PERCENT: u64 = 70;
 const MIN_EXPECTED: u64 = 5;
-/// A value stands out only among this many values, and only with this many messages.
+/// A value is a trait only if its field has at least this many distinct values, and `MIN_FREQUENT` messages have the
+/// value.
 const MIN_DISTINCT_VALUES: usize = 5;
 const MIN_FREQUENT: u64 = 10;
 
@@ -108,7 +109,7 @@ impl FieldCounts {
     }
 
     fn add_value(&mut self, field: &BodyField<'_>, used: &mut UsedCounters) {
-        // An escape has up to six bytes for one.
+        // A JSON escape takes up to six bytes per decoded byte.
         if matches!(field, BodyField::Raw(raw) if raw.get().len() > 6 * MAX_STRING_BYTES + 2) {
             return;
         }
@@ -142,7 +143,7 @@ impl FieldCounts {
         for field_type in FieldType::ALL.into_iter().filter(|one| Some(*one) != usual) {
             let count = match field_type {
                 FieldType::Null | FieldType::Missing if !is_expected => 0,
-                // A field that is missing only together with its object is no trait of its own.
+                // A field that is missing only together with its object is not a separate trait.
                 FieldType::Missing if self.present() < parents => bodies - self.present(),
                 other => self.count(other),
             };

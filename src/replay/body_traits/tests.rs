@@ -5,7 +5,7 @@ use super::*;
 use crate::replay::message::Message;
 use crate::replay::selection::Expression;
 
-/// The traits in words. Checks that the expression and the token of each select the counted bodies.
+/// The descriptions of the traits. Asserts that each trait's expression and token select the counted bodies.
 fn checked_traits(bodies: impl IntoIterator<Item = impl ToString>) -> Vec<String> {
     let message = |body: String| Message { body: body.into_bytes(), ..Message::default() };
     let messages: Vec<Message> = bodies.into_iter().map(|body| message(body.to_string())).collect();
@@ -38,7 +38,7 @@ fn order(number: usize) -> Value {
 }
 
 #[test]
-fn each_fault_is_one_trait() {
+fn each_kind_of_malformed_body_yields_one_trait() {
     let bodies = (0..500).map(|number| {
         let mut order = order(number);
         match number {
@@ -64,7 +64,7 @@ fn each_fault_is_one_trait() {
 }
 
 #[test]
-fn outage_and_other_formats_have_no_traits() {
+fn valid_bodies_and_other_formats_have_no_traits() {
     for count in [1, 4, 30, 500] {
         assert_eq!(checked_traits((0..count).map(order)), [""; 0]);
     }
@@ -101,7 +101,7 @@ fn body_functions_need_permission_a_pointer_and_a_known_type() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
     #[test]
-    fn odd_names_and_bodies_are_selected_as_counted(text in "[a~/=(). '\"\\\\\n\u{1b}\u{202e}é😀]{0,8}") {
+    fn trait_with_special_characters_selects_its_bodies(text in "[a~/=(). '\"\\\\\n\u{1b}\u{202e}é😀]{0,8}") {
         let name = json!(text);
         let usual = (0..40).map(|number| json!({&text: {&text: if number < 5 { number.to_string() } else { text.clone() }}}).to_string());
         let odd = [

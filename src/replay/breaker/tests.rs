@@ -34,7 +34,7 @@ fn started(usual: f64) -> CircuitBreaker {
 }
 
 #[test]
-fn it_trips_at_the_percentage_of_the_sample() {
+fn guard_trips_when_returns_reach_the_percentage_of_the_sample() {
     let mut breaker = started(0.0);
     breaker.record_check(look(50, 9, 20, 1));
     assert_eq!(breaker.trips(&guard()), None);
@@ -43,7 +43,7 @@ fn it_trips_at_the_percentage_of_the_sample() {
 }
 
 #[test]
-fn few_returns_do_not_count() {
+fn guard_does_not_trip_below_min_returns() {
     let mut breaker = started(0.0);
     let mut strict = guard();
     strict.stop_on_return_percent = 1;
@@ -62,7 +62,7 @@ fn only_the_last_sample_counts() {
 }
 
 #[test]
-fn what_arrives_anyhow_does_not_count() {
+fn usual_arrivals_do_not_count_as_returns() {
     let mut breaker = started(10.0);
     breaker.record_check(look(50, 50, 0, 5));
     assert_eq!(breaker.trips(&guard()), None);
@@ -71,7 +71,7 @@ fn what_arrives_anyhow_does_not_count() {
 }
 
 #[test]
-fn messages_that_are_under_way_to_us_are_no_returns_when_they_are_seen() {
+fn deliveries_in_transit_do_not_count_as_returns_once_received() {
     let mut breaker = started(0.0);
     // 54 were delivered and not processed yet: neither ready nor held.
     breaker.record_check(DepthCheck { ready: 846, held: 50, ..look(50, 0, 0, 1) });
@@ -80,7 +80,7 @@ fn messages_that_are_under_way_to_us_are_no_returns_when_they_are_seen() {
 }
 
 #[test]
-fn a_new_pass_keeps_what_came_back_before() {
+fn new_pass_keeps_the_returns_of_earlier_passes() {
     let mut breaker = started(0.0);
     breaker.record_check(look(20, 8, 0, 1));
     breaker.begin_pass(20, Duration::from_secs(2));

@@ -1,4 +1,4 @@
-//! Splits a stack trace into its exceptions. [`crate::replay::stack_trace`] reads fewer formats, and can't learn more
+//! Splits a stack trace into its exceptions. [`crate::replay::stack_trace`] reads fewer formats, and can't be extended
 //! because the ids of causes depend on it.
 
 use crate::replay::stack_trace::without_frames;
@@ -7,7 +7,7 @@ use crate::replay::stack_trace::without_frames;
 const CUT_LENGTH: usize = 4_000;
 /// The maximum number of exceptions that are read.
 const MAX_EXCEPTIONS: usize = 32;
-/// What precedes the first member of an exception group.
+/// The marker before the first member of a Python exception group.
 const PYTHON_GROUP: &str = "+-+-";
 
 #[derive(Clone, Copy, PartialEq, Eq)]

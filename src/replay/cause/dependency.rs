@@ -1,8 +1,8 @@
-//! Recognises errors that are about a dependency. Its outage is one fault, whichever function has called it.
+//! Recognises errors that are about a dependency. A dependency's outage is one fault, whichever function made the call.
 
 use super::vocabulary::WordList;
 
-/// Ports from here on are assigned dynamically.
+/// The lowest port that is assigned dynamically.
 const FIRST_DYNAMIC_PORT: u16 = 32_768;
 
 /// Errors that any dependency can have.
@@ -54,7 +54,7 @@ fn service_name(host: &str) -> Option<&str> {
     (is_internal && name != "localhost" && is_plain(name)).then_some(name)
 }
 
-/// `orders` of `api/v2/orders/17`.
+/// The collection in a REST path: `orders` in `api/v2/orders/17`.
 fn collection(path: &str) -> Option<&str> {
     let mut folders = path.rsplit_once('/')?.0.split('/');
     let first = folders.find(|name| *name != "api" && is_plain(name))?;

@@ -10,10 +10,11 @@ use crate::replay::origin;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::stack_trace::root_cause;
 
-/// Larger envelopes were not read.
+/// The largest envelope that earlier releases read, in bytes.
 const MAX_ENVELOPE: usize = 1 << 20;
 
-/// Reduces the message to the parts that were read. `None` if the id can't have changed.
+/// Computes the earlier id from the parts of the message that earlier releases read. `None` if the id can't have
+/// changed.
 pub(in crate::replay) fn earlier_id(message: &Message, queues: &PipelineQueues) -> Option<String> {
     let delay = death::first(message).filter(|first| origin::first_failure(message).as_ref() != Some(first));
     if delay.is_none()
@@ -27,20 +28,20 @@ pub(in crate::replay) fn earlier_id(message: &Message, queues: &PipelineQueues) 
     let headers = reduced.properties.headers.get_or_insert_default();
     headers.retain(|name, _| name != SNEAKERS_INFO && !name.starts_with("X-Message-Stamp-"));
     headers.remove(WATERMILL_REASON);
-    // A delay queue was the origin.
+    // Earlier releases took a delay queue for the origin.
     if let Some(Death { exchange: Some(exchange), queue: Some(key), .. }) = delay {
         headers.entry(origin::header::EXCHANGE.to_owned()).or_insert(exchange.as_str().into());
         headers
             .entry(origin::header::KEYS.to_owned())
             .or_insert(HeaderValue::Array(vec![key.as_str().into()]));
     }
-    // An exception behind its own message was free text.
+    // Earlier releases treated an exception that follows its own message as free text.
     let details = headers.get(REBUS_DETAILS).and_then(|details| details.as_lossy_text());
     if details.is_some_and(|details| root_cause(&details).is_none()) {
         let details = headers.remove(REBUS_DETAILS)?;
         headers.entry("x-exception-message".to_owned()).or_insert(details);
     }
-    // The type was that of the outermost exception.
+    // Earlier releases took the type of the outermost exception.
     if EASYNETQ.applies_to(message) && message.body.len() <= MAX_ENVELOPE {
         let outermost = EASYNETQ.exception.iter().find_map(|field| first_word(&field.read_text(message)?));
         headers.entry(HEADER.to_owned()).or_insert(outermost.unwrap_or_default().as_str().into());

@@ -74,13 +74,13 @@ fn python_frame(line: &str) -> Option<StackFrame<'_>> {
     )
 }
 
-/// Ruby lists a built-in method, such as `fetch`, with the place of its caller, which follows.
+/// Ruby lists a built-in method, such as `fetch`, with the source location of its caller, which is the next frame.
 fn ruby_frame<'a>(((place, rest), (next, _)): ((&'a str, &'a str), (&str, &str))) -> Option<StackFrame<'a>> {
     let function = rest.get(1..)?.split_once('\'')?.0.rsplit(" in ").next()?;
     StackFrame::in_file(place.rsplit_once(':')?.0, function).filter(|_| place != next)
 }
 
-/// PHP names the function of a place in the line that follows.
+/// PHP prints the function of a source location in the next line.
 fn php_frame<'a>((line, next): (&'a str, &'a str)) -> Option<StackFrame<'a>> {
     let call = next.strip_prefix('#')?.split_once(": ").map_or("", |(_, call)| call);
     let end = if line.starts_with('#') { line.find(".php(") } else { line.rfind(".php") }?;
@@ -116,7 +116,7 @@ fn at_frame(line: &str) -> Option<StackFrame<'_>> {
 }
 
 impl<'a> StackFrame<'a> {
-    /// `None` in a library.
+    /// `None` if the path is in a library.
     fn in_file(path: &'a str, function: &'a str) -> Option<Self> {
         let mut folders = path.rsplit(['/', '\\']);
         let file = folders.next()?;
@@ -136,7 +136,7 @@ impl<'a> StackFrame<'a> {
     }
 }
 
-/// `Stock.reserve` of `com.shop.Stock.lambda$reserve$3` and of `Shop.Stock.<reserve>d__4.MoveNext`.
+/// Shortens both `com.shop.Stock.lambda$reserve$3` and `Shop.Stock.<reserve>d__4.MoveNext` to `Stock.reserve`.
 fn class_and_method(function: &str) -> String {
     let names = function.split('[').next().unwrap_or_default().split(['.', '$', '<', '>', '+', '|', '`']);
     let mut names = names.map(|name| name.trim_start_matches("g__")).filter(|name| {

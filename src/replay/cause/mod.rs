@@ -39,7 +39,7 @@ const VARIANT_LENGTH: usize = 6;
 pub(crate) const MAX_SELECTED_CAUSES: usize = 64;
 /// A regular expression for the ids of causes and variants.
 pub const ID_PATTERN: &str = "^[bcdfghjklmnpqrstvwxz]{10}(-[bcdfghjklmnpqrstvwxz]{6})?$";
-/// The summary of an error that has only a text.
+/// The summary of an error that has a message but no type.
 pub(crate) const UNTYPED_ERROR: &str = "error without a type";
 /// The longest type, in characters.
 const MAX_TYPE: usize = 255;

@@ -6,9 +6,10 @@
 use super::vocabulary::WordList;
 use crate::replay::message::truncate;
 
-/// Stands for one or more variable parts.
+/// The placeholder for one or more variable parts.
 pub(super) const VARIABLE: &str = "<*>";
-/// The longest pattern, in characters. Consumers shorten long messages at a place that depends on their variable parts.
+/// The longest pattern, in characters. Consumers shorten long messages at a position that depends on their variable
+/// parts.
 const MAX_CHARACTERS: usize = 300;
 /// Words of dates that have no digit.
 static CALENDAR: WordList = WordList::new(
@@ -92,7 +93,7 @@ fn is_random(letters: &str) -> bool {
     letters.len() >= 10 && capitals < letters.len() && capitals > words() + letters.len() / 5
 }
 
-/// 404 and 503 have different causes.
+/// An HTTP status stays in the pattern, because 404 and 503 are different causes.
 fn is_http_status(before: &str, word: &str, after: &str) -> bool {
     let has_reason_phrase =
         after.strip_prefix(' ').is_some_and(|after| after.starts_with(char::is_uppercase));
@@ -110,8 +111,8 @@ fn follows(before: &str, words: &[&str]) -> bool {
     words.iter().any(|word| word.eq_ignore_ascii_case(last))
 }
 
-/// The length of an input that the message quotes. Quoted names of fields and constraints distinguish causes, and are
-/// no input.
+/// The length of an input that the message quotes. Quoted names of fields and constraints distinguish causes, and don't
+/// count as input.
 fn input_length(before: &str, text: &str) -> Option<usize> {
     let is_assigned = before.ends_with('=');
     let closing = match text.chars().next()? {

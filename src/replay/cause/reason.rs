@@ -1,5 +1,5 @@
 //! The parts of an error message that state the reason of a failure, as opposed to the data of one message. A doubtful
-//! part is left out: otherwise each message would have a variant of its own.
+//! part is left out: otherwise each message would have its own variant.
 
 use super::pattern::{is_variable, word_length};
 use super::vocabulary::{
@@ -9,7 +9,7 @@ use crate::replay::message::truncate;
 
 /// The longest message that is read, in characters.
 const MAX_CHARACTERS: usize = 1_000;
-/// The maximum number of parts. Consumers cut long messages at a place that depends on their data.
+/// The maximum number of parts. Consumers cut long messages at a position that depends on their data.
 const MAX_PARTS: usize = 20;
 /// The deepest nesting of quotes that is read.
 const MAX_DEPTH: usize = 3;
@@ -50,8 +50,8 @@ pub(super) struct ReasonParts<'a> {
 }
 
 impl<'a> ReasonParts<'a> {
-    /// Finds codes, quoted sentences, names of the schema and scripts without spaces. `with_words` adds the plain
-    /// words, for a message that is not part of the cause.
+    /// Finds codes, quoted sentences, schema names and text in scripts without spaces. `with_words` adds plain words,
+    /// for a message that is not part of the cause.
     pub(super) fn of(message: &'a str, with_words: bool) -> Self {
         let mut reason = Self { message: truncate(message, MAX_CHARACTERS), parts: Vec::new() };
         reason.scan(reason.message, with_words, 0);
@@ -114,7 +114,7 @@ impl<'a> ReasonParts<'a> {
         let key = last_word(before);
         let is_name = inside.len() > 1
             && inside.chars().all(|letter| letter.is_ascii_alphanumeric() || "_.$-".contains(letter));
-        // Java describes a null pointer by expressions of the program.
+        // Java's `NullPointerException` quotes expressions from the source code.
         let is_expression = key == "invoke" || after.starts_with(" is null");
         let is_in_schema = || match key {
             "key" => matches!(words(before).nth_back(1), Some("for" | "missing" | "required")),
@@ -244,7 +244,7 @@ fn is_first_argument(before: &str, after: &str) -> bool {
     before.trim_end_matches('-').strip_suffix('(').is_some_and(is_exception) && sentence.is_some()
 }
 
-/// A status of HTTP or SMTP, at a place where other numbers are rare.
+/// An HTTP or SMTP status, in a context where other numbers are rare.
 fn is_status(before: &str, word: &str, next: &str) -> bool {
     if !matches!(word.parse(), Ok(301..=308 | 400..=431 | 450..=452 | 500..=511 | 550..=554_u16)) {
         return false;

@@ -9,7 +9,7 @@ use super::vocabulary::{
 };
 use super::{Cause, MAX_SELECTED_CAUSES};
 
-/// Two similar causes are as likely to be two faults.
+/// The minimum number of causes in a row. Two similar causes may just as well be two faults.
 const MIN_MEMBERS: usize = 3;
 /// The minimum number of words that the causes of a row share.
 const MIN_SHARED_WORDS: usize = 2;
@@ -25,7 +25,7 @@ static SYSTEM_WORDS: WordList = WordList::new(
 
 /// The causes of one row.
 pub(crate) struct SimilarCauses {
-    /// Their positions in the input. One selection can name them all.
+    /// Their positions in the input. They are few enough for one selection.
     pub(crate) members: Vec<usize>,
     /// What they have in common. With several members, its id selects none of them.
     pub(crate) cause: Cause,

@@ -58,7 +58,7 @@ pub struct CauseSummary {
     pub attempts: Option<(u64, u64)>,
     /// The first message.
     pub example: CauseExample,
-    /// What sets them apart from the other messages.
+    /// The values that distinguish its messages from the others.
     pub shared_values: Vec<SharedValue>,
 }
 
@@ -97,7 +97,7 @@ impl CauseGroup {
         summary.count += other.count;
         summary.times = unite(summary.times, other.times);
         summary.attempts = unite(summary.attempts, other.attempts);
-        // They were typical of the first cause only.
+        // The shared values were typical only of the first cause.
         summary.shared_values.clear();
     }
 }

@@ -55,7 +55,7 @@ fn variant_reads_the_stack_header_of_each_framework(#[case] other: &str, #[case]
 }
 
 #[test]
-fn line_that_released_client_code_has_cut_is_ignored() {
+fn truncated_last_line_of_a_trace_does_not_change_the_variant() {
     let id = |end: &str| {
         variant(&failed("failed", &format!("{:x>4000}", format!("\n\tat a.B.c(B.java:1)\n{end}")))).id
     };
@@ -63,7 +63,7 @@ fn line_that_released_client_code_has_cut_is_ignored() {
 }
 
 #[test]
-fn inner_type_for_statuses_is_never_a_word_of_the_text() {
+fn inner_type_is_reported_only_if_it_looks_like_an_exception_class() {
     let inner = |name| variant(&failed("x", &format!("a.B: x\nCaused by: {name}: y")));
     assert_eq!(inner("java.io.IOException").inner_type(), Some("IOException"));
     assert_eq!(inner("Ann.Okafor").inner_type(), None);
@@ -107,7 +107,7 @@ fn causes_share_a_row_only_if_they_differ_in_a_name(
 }
 
 #[test]
-fn row_has_no_more_ids_than_a_selection_takes() {
+fn row_is_split_at_the_maximum_number_of_selected_causes() {
     let names = ('g'..='p').flat_map(|first| ('g'..='p').map(move |second| format!("shop-{first}x{second}")));
     let rows = groups(names.map(|name| format!("tenant {name} is suspended")));
     let sizes: Vec<_> = rows.iter().map(|row| (row.ids.len(), row.summary.count)).collect();

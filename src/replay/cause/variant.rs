@@ -15,7 +15,7 @@ const MAX_LABEL_PART: usize = 100;
 /// How much of each message is searched for a dependency, in characters.
 const MAX_SEARCHED: usize = 300;
 
-/// What distinguishes a fault from the other faults of its cause. It depends on one message alone.
+/// What distinguishes a fault from the other faults of its cause. It is computed from a single message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CauseVariant {
     /// The id of the cause, a hyphen and six letters.
@@ -96,7 +96,8 @@ impl CauseVariant {
         if label.is_empty() { "no further details".to_owned() } else { label }
     }
 
-    /// The type of the innermost exception. Statuses show it, so that a word of the error text must not pass for one.
+    /// The type of the innermost exception. Statuses show it, so a word of the error text must never be mistaken for a
+    /// type.
     pub(super) fn inner_type(&self) -> Option<&str> {
         Some(&*self.inner_type).filter(|name| name.ends_with("Exception") || name.ends_with("Error"))
     }

@@ -1,4 +1,4 @@
-//! The words by which variants and similar causes tell the reason of an error from its data.
+//! Word lists that distinguish the reason of an error from its data, for variants and similar causes.
 
 use std::sync::OnceLock;
 
@@ -53,7 +53,7 @@ pub(super) static FAULT_WORDS: WordList = WordList::new(
     unavailable unauthorized forbidden conflict mismatch limit gone busy down inactive unprocessable",
 );
 
-/// Words before the name of a part of the program or its schema.
+/// Words that precede a name from the source code or a schema.
 pub(super) static BEFORE_SCHEMA_NAME: WordList = WordList::new(
     "column field property attribute parameter argument table relation constraint index method function class \
     module variable header because reading",

@@ -47,7 +47,7 @@ pub struct MessageEdit {
     pub(crate) uses_parking_lot: bool,
 }
 
-/// A message without and with an edit: out of its error envelope, and with a decompressed body.
+/// A message before and after an edit, both unwrapped from their error envelope and decompressed.
 #[derive(Debug)]
 pub(crate) struct EditPreview {
     pub(crate) before: Message,
@@ -69,7 +69,7 @@ pub struct EditRecord {
     pub(crate) originals_queue: Option<String>,
 }
 
-/// What a worker needs of a message that is edited or whose original is kept, in addition to the message itself.
+/// The extra data that a worker needs for a message that is edited or whose original is kept.
 #[derive(Debug)]
 pub struct AppliedEdit {
     /// The copy for the queue of originals.

@@ -10,14 +10,14 @@ use serde_json::value::RawValue;
 use super::EditFailure;
 use crate::replay::body::MAX_DECODED_BYTES;
 
-/// Each segment of each operation parses a part of the body again.
+/// Bounds the cost of a patch: each path segment of each operation parses a part of the body again.
 const MAX_OPERATIONS: usize = 100;
 const MAX_SEGMENTS: usize = 16;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct JsonPatch(Vec<(Vec<String>, PatchOperation)>);
 
-/// With a value as JSON text, or with the segments of `from`.
+/// An operation, with its value as JSON text or with the segments of `from`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum PatchOperation {
     Add(String),
@@ -128,7 +128,7 @@ struct JsonMember {
     value: Range<usize>,
 }
 
-/// The place that the last segment of a path names.
+/// The position that the last segment of a path names.
 struct JsonPlace {
     members: Vec<JsonMember>,
     /// The length of `members` for a new last member.

@@ -133,7 +133,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2_000))]
 
     #[test]
-    fn patch_has_the_result_of_another_implementation(
+    fn patch_gives_the_same_result_as_the_json_patch_crate(
         mut document in any_json(),
         op in "add|remove|replace|move|copy|test",
         path in "(/[a01-]){0,2}",

@@ -12,7 +12,7 @@ use super::retry::RetryBackoff;
 use crate::replay::run::RunPace;
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
-/// A run that is slower than its pace still notices a store that fails, and applies a wider window.
+/// Bounds how long a run that is slower than its pace takes to notice a failing store, or to apply a wider window.
 const MAX_INTERVAL: Duration = Duration::from_secs(5);
 
 /// What a checkpoint permits.

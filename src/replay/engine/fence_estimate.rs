@@ -1,10 +1,10 @@
 //! Estimates which of the moved messages may have arrived after the fence.
 //!
-//! A queue doesn't report when a message arrived. It delivers in order, so a message that follows as many messages
-//! as are certainly left arrived later. Two things make that inexact. A crash or a lost connection leaves some
-//! messages uncounted: that many more are read than are left. And a connection that is lost while previously
-//! requeued messages are being read again puts the read ones behind the others, so that a later message, read
-//! ahead, may end up in front.
+//! A queue doesn't report when a message arrived, but it delivers in order. So if N messages from before the fence are
+//! left, every message after the first N arrived later. Two things make that inexact. A crash or a lost connection
+//! leaves some messages uncounted: the run then reads up to that many messages too far. And a connection that is lost
+//! while previously requeued messages are being read again puts the read ones behind the others, so that a later
+//! message, read ahead, may end up in front.
 
 /// What is known about the position of the fence. Every number is an upper bound, except `certain`.
 #[derive(Debug, Default)]
@@ -27,7 +27,7 @@ impl FenceEstimate {
         Self { uncounted, is_reordered: true, read_ahead: u64::from(u16::MAX), ..Self::default() }
     }
 
-    /// `remaining` messages before the fence are not counted as moved.
+    /// Begins a pass. `remaining` is the number of messages before the fence that are not counted as moved.
     pub(super) fn begin_pass(&mut self, ready: u64, remaining: u64) {
         self.certain = self.without_uncounted(remaining);
         let displaced = if self.is_reordered { self.read_ahead } else { 0 };

@@ -1,4 +1,4 @@
-//! Selected messages on their way: published, confirmed, recorded, acknowledged, flushed.
+//! Selected messages in flight: published, confirmed, recorded, acknowledged, flushed.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -164,7 +164,7 @@ impl Flow {
             return;
         }
         let acked = pass.ledger.acks(&mut outbox.commands);
-        // None if all recorded messages are behind one that is still in flight.
+        // The total is 0 if all recorded messages are behind one that is still in flight.
         if acked.total() > 0 {
             self.recorded_since = (pass.ledger.recorded() > 0).then_some(now);
             pass.counts.acked += acked.total();

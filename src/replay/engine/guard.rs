@@ -1,8 +1,8 @@
 //! Pauses a run whose messages return, that is, fail again and are dead letters once more.
 //!
-//! The replay guard sees only how many messages arrive in the replayed queue. If these are too many, the run pauses
-//! and counts its own messages among them. If those are too many, it waits, and tests with a few messages
-//! (canary).
+//! The replay guard sees only how many messages arrive in the replayed queue. If too many arrive, the run pauses and
+//! counts its own messages among them. If too many of its own have returned, it waits, and then tests with a few
+//! messages (canary).
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -26,7 +26,7 @@ enum GuardState {
         arrivals: SuspectArrivals,
         request: Option<(CommandNumber, Duration)>,
     },
-    /// The run waits for the next test.
+    /// The run publishes test messages; `unsent` is the number still to publish.
     Waiting {
         until: Duration,
         why: String,
@@ -79,7 +79,7 @@ pub(super) enum CountVerdict {
 pub(super) struct ReturnGuard {
     state: GuardState,
     breaker: CircuitBreaker,
-    /// Tests that failed in a row.
+    /// The number of consecutive failed tests.
     failed_tests: u32,
     /// Returned messages at the last count.
     returned: u64,
@@ -90,8 +90,8 @@ pub(super) struct ReturnGuard {
     count_since: Duration,
     /// For the counts within the last sample: the moved messages, and the newly returned ones.
     recent_counts: VecDeque<(u64, u64)>,
-    /// The moved messages and the time before which no count begins. Otherwise a steady flow of other dead letters
-    /// would leave the run no time to move.
+    /// The number of moved messages and the time that must both be reached before the next count. Otherwise a steady
+    /// flow of other dead letters would leave the run no time to move.
     next_count: (u64, Duration),
     /// Whether the last count includes messages that may be other failures.
     is_estimate: bool,

@@ -27,11 +27,11 @@ pub(super) enum MessageState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct LedgerSlot {
     pub(super) state: MessageState,
-    /// It goes to the queue for those replayed too often.
+    /// It goes to the queue for messages that were replayed too often.
     pub(super) over_limit: bool,
     /// It needs no publish.
     pub(super) discard: bool,
-    /// It may be behind the fence.
+    /// It may have arrived after the fence.
     pub(super) may_be_newer: bool,
 }
 
@@ -73,7 +73,7 @@ pub(super) struct Ledger {
 }
 
 impl Ledger {
-    /// Notes a message that was read.
+    /// Adds a delivered message.
     pub(super) fn insert(&mut self, tag: Tag, slot: LedgerSlot) {
         let index = usize::from(tag.channel);
         while self.channels.len() <= index {
@@ -116,7 +116,7 @@ impl Ledger {
         }
     }
 
-    /// Messages of a channel that are held to the end.
+    /// The number of a channel's messages that are held until the pass ends.
     pub(super) fn held_on(&self, channel: u16) -> u64 {
         let slots = self.channels.get(usize::from(channel)).map(|channel| channel.slots.iter());
         slots.map_or(0, |slots| slots.filter(|slot| slot.state == MessageState::Held).count() as u64)
@@ -127,9 +127,9 @@ impl Ledger {
         self.channels.iter().map(|channel| channel.recorded.len() as u64).sum()
     }
 
-    /// Acknowledgements for recorded messages: one for a whole prefix, and one each for those behind a held message
-    /// or a refused one, which may have to wait for the space that they take up. Messages behind one that is still
-    /// in flight wait for it, and only a few single acknowledgements are sent at once.
+    /// Acknowledges recorded messages. A contiguous prefix takes one acknowledgement with `multiple`. Messages behind a
+    /// held or refused message are acknowledged individually, a few at a time: the refused message may need the space
+    /// that they occupy. Messages behind one that is still in flight wait for it.
     pub(super) fn acks(&mut self, commands: &mut Vec<EngineCommand>) -> AcknowledgedMessages {
         let mut acked = AcknowledgedMessages::default();
         let mut singles = MAX_SINGLE_ACKS;

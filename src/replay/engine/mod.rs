@@ -12,7 +12,7 @@
 //!   `duplicates_possible` counts them.
 //! - Unacknowledged messages are requeued in their order, channel by channel, after the consumer is cancelled.
 //! - A crash leaves at most the allowance of the last checkpoint uncounted: a batch, or two seconds of the rate. The
-//!   next worker may read as many messages beyond the fence, and `beyond_fence` is an upper bound for those it moves.
+//!   next worker may read that many messages beyond the fence, and `beyond_fence` is an upper bound for those it moves.
 
 mod checkpoints;
 mod event;
@@ -86,7 +86,7 @@ struct EngineFlags {
     has_lock: bool,
     /// Whether the next pass continues at the current step of the ramp.
     keeps_rate: bool,
-    /// Belongs to the next answer to a check of the queues.
+    /// The observation for the next [`EngineEvent::QueuesChecked`].
     observation: Option<TargetObservation>,
     /// Why the target has ended the run.
     target_end: Option<String>,
@@ -131,7 +131,7 @@ impl Engine {
         self.guard.test_now(now);
     }
 
-    /// Adds to the [`EngineEvent::QueuesChecked`] that follows.
+    /// Attaches an observation to the next [`EngineEvent::QueuesChecked`].
     pub(crate) fn observe_target(&mut self, observation: TargetObservation) {
         self.flags.observation = Some(observation);
     }
@@ -232,7 +232,7 @@ impl Engine {
         self.progress.fence
     }
 
-    /// The numbers so far.
+    /// The message counts so far.
     #[must_use]
     pub fn counts(&self) -> &Counts {
         &self.progress.counts
@@ -453,8 +453,8 @@ impl Engine {
         }
     }
 
-    /// What follows a pass that has run out of time or memory. If unroutable messages have taken all of it, they would
-    /// take the next pass too.
+    /// The step after a pass that has run out of time or memory. If only unroutable messages have used it up, the next
+    /// pass would end the same way.
     fn renew_pass(&mut self) -> AfterPass {
         if self.pass.counts.acked == 0 && self.pass.counts.unroutable > 0 {
             return AfterPass::End(ReplayOutcome::Unroutable);
@@ -539,7 +539,7 @@ impl Engine {
         [&self.flow.publish_backoff, &self.flow.record_backoff, &self.checkpoints.backoff]
     }
 
-    /// Whether the next message may be published now. If so, it takes its turn of the rate.
+    /// Whether the next message may be published now. If so, it is counted against the rate limit.
     fn may_publish(&mut self, now: Duration) -> bool {
         let backoff = self.backoffs().into_iter().map(|backoff| backoff.at).max().unwrap_or_default();
         let is_possible = self.outbox.is_due(backoff, now)

@@ -36,7 +36,7 @@ pub(crate) enum ReadExtent {
     WholeQueue,
 }
 
-/// The pause of the replay guard in which an earlier worker has stopped.
+/// A pause of the replay guard that an earlier worker has left unfinished.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PendingTest {
     pub(crate) at: Timestamp,

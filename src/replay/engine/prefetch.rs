@@ -1,7 +1,7 @@
 //! The prefetch of a consumer, and the memory that selected messages take.
 //!
-//! The broker counts a prefetch in messages, so that it can only follow the expected size. If larger messages arrive,
-//! those that don't fit are held without their content, and the next pass reads them again with a smaller prefetch.
+//! The broker counts a prefetch in messages, so it can only follow the expected size. If larger messages arrive, those
+//! that don't fit are held without their content, and the next pass reads them again with a smaller prefetch.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The numbers of a run across all its passes and workers, and the limits on them.
+//! The counts of a run across all its passes and workers, and the limits on them.
 
 use std::time::Duration;
 

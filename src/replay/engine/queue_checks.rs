@@ -148,7 +148,7 @@ impl QueueChecks {
         self.newly_delayed = delayed - fewest;
     }
 
-    /// Whether the queue has ended before the fence, because messages expired or another client took them.
+    /// Whether the queue has run empty before the fence, because messages expired or another client took them.
     pub(super) fn is_queue_drained(&mut self, ready: u64, received: u64, now: Duration) -> bool {
         let since =
             self.empty_since.filter(|(_, before)| *before == received).map_or(now, |(since, _)| since);

@@ -1,4 +1,4 @@
-//! Follows a dead letter from its queue to its end, through any number of queues that delay it.
+//! Follows a dead letter from its queue to its final destination, through any number of delay queues.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ pub(super) enum DeadLetterReason {
     Expired,
 }
 
-/// Where a dead letter ends, from good to bad. The strings continue "the message".
+/// The final destination of a dead letter, ordered from best to worst. The strings follow the words "the message".
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum DeadLetterEnd {
     /// In a queue that the run watches, or with the target's consumers again.
@@ -33,7 +33,7 @@ pub(super) enum DeadLetterEnd {
     },
 }
 
-/// The end of a dead letter, and the queues that matter on its way.
+/// The final destination of a dead letter, and the limited queues and delay queues on its path.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DeadLetterPath {
     pub(super) end: DeadLetterEnd,
@@ -134,7 +134,7 @@ impl<'a> DeadLetterFollower<'a> {
         self.passed.push(sender.name);
         let path = self.follow_route(&traced, hop);
         self.passed.pop();
-        // A key of the route replaces the message's for all later queues too.
+        // A dead-letter routing key replaces the message's own key for all later queues too.
         self.depends_on_key = route.key.is_none() && (self.depends_on_key || tracer.depends_on_key);
         Some(path)
     }
@@ -148,7 +148,7 @@ impl<'a> DeadLetterFollower<'a> {
         }
     }
 
-    /// One kept copy suffices.
+    /// The best path of any copy: it is enough that one copy is kept.
     fn follow_copies(&mut self, routes: &[MessageRoute], hop: DeadLetterHop<'a>) -> DeadLetterPath {
         let copies = self.follow_each(routes, hop);
         let best = copies.into_iter().min_by_key(|copy| (copy.end.clone(), copy.limited.len()));

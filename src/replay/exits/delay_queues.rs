@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::pace::QueueDepths;
 
-/// A queue that can't be counted keeps its last count, and counts from the first time that it is seen.
+/// The counts of the delay queues. A queue's first count is its baseline, and a queue that can't be counted keeps its
+/// last count.
 #[derive(Debug, Default)]
 pub(crate) struct DelayQueueCounts {
     /// The queues that had messages at their first count. Their growth says nothing about the moved messages.
@@ -15,7 +16,7 @@ pub(crate) struct DelayQueueCounts {
 }
 
 impl DelayQueueCounts {
-    /// `depths` lacks those of `queues` that could not be counted.
+    /// `depths` omits the `queues` that could not be counted.
     pub(crate) fn update(&mut self, queues: &BTreeSet<String>, depths: &QueueDepths) {
         self.ready.retain(|name, _| queues.contains(name));
         self.is_unknown = !queues.is_empty() && depths.is_empty();
@@ -58,14 +59,14 @@ mod tests {
     }
 
     #[test]
-    fn queue_that_cannot_be_counted_is_not_empty() {
+    fn queue_that_cannot_be_counted_keeps_its_last_count() {
         let empty = &[("short", 0), ("long", 0)][..];
         assert_eq!(delayed_after(&[empty, &[("short", 4), ("long", 1)], &[("long", 2)]]), Some(6));
         assert_eq!(delayed_after(&[empty, &[]]), None);
     }
 
     #[test]
-    fn earlier_messages_of_a_queue_that_is_counted_late_are_no_failures() {
+    fn existing_messages_of_a_queue_that_is_counted_late_are_ignored() {
         assert_eq!(delayed_after(&[&[("short", 0)], &[("short", 0), ("long", 50)]]), Some(0));
     }
 }

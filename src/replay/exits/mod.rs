@@ -29,8 +29,7 @@ use self::route::RouteTracer;
 pub(crate) use self::vhost::{QueueStatistics, VhostState};
 use super::run::ReplayTarget;
 
-/// A queue that keeps messages for at least this long stores them. With a shorter time it drops them before a user
-/// can react.
+/// The shortest retention that counts as storage. A queue with a shorter one drops messages before a user can react.
 const MIN_RETENTION: Duration = Duration::from_secs(3_600);
 
 /// The finding for a target that refuses messages when it is full.
@@ -47,7 +46,7 @@ pub(crate) enum ExitKind {
     Expiry,
     Overflow,
     QueueDeletion,
-    /// An exchange routes it to another queue than the intended one.
+    /// An exchange routes it to a queue other than the intended one.
     OtherRoute,
     AutoAcknowledgement,
 }
@@ -61,7 +60,7 @@ pub(crate) enum ExitEffect {
     NeedsPace(PaceRule),
     /// The message is known to be dropped.
     Drops,
-    /// The run can't see the end of the message.
+    /// The run can't verify where the message ends up.
     Unverified,
     /// The message can be dropped, and the user has accepted that.
     Accepted,
@@ -81,7 +80,7 @@ pub(crate) struct TargetExit {
     pub(crate) repair: String,
 }
 
-/// What becomes of the messages in the target.
+/// How the target uses the messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TargetUse {
     /// Consumers handle them.
@@ -90,7 +89,7 @@ pub(crate) enum TargetUse {
     Storage,
 }
 
-/// The run whose exits are wanted.
+/// The run whose exits to list.
 #[derive(Clone, Debug)]
 pub(crate) struct ExitQuery {
     pub(crate) target: ReplayTarget,
@@ -104,7 +103,7 @@ pub(crate) struct ExitQuery {
     /// The queue for messages that were replayed too often.
     pub(crate) limit_queue: Option<String>,
     pub(crate) originals_queue: Option<String>,
-    /// Whether the application may delay failed messages in queues of its own.
+    /// Whether the application may delay failed messages in its own queues.
     pub(crate) has_own_retries: bool,
     pub(crate) accepted: BTreeSet<ExitKind>,
 }
@@ -162,7 +161,8 @@ impl TargetExits {
     }
 }
 
-/// The exits of every queue that these messages reach. Without messages, an exit drops only if it would drop any.
+/// The exits of every queue that these messages reach. If `messages` is empty, an exit counts as dropping only if it
+/// would drop every message.
 pub(crate) fn list_exits(vhost: &VhostState, query: &ExitQuery, messages: &OutgoingMessages) -> TargetExits {
     let mut listed = TargetExits::default();
     let reached = reached_queues(vhost, query, messages, &mut listed);
@@ -194,13 +194,13 @@ pub(crate) fn list_exits(vhost: &VhostState, query: &ExitQuery, messages: &Outgo
 
 #[derive(Default)]
 struct ReachedQueues {
-    /// The queues that may have the only copy of a message, or the one that matters.
+    /// The queues that may get the only copy of a message, and the work queue.
     receivers: BTreeSet<String>,
     /// The queues that get a copy of a message which also reaches the work queue.
     copies: BTreeSet<String>,
 }
 
-/// Adds an exit if an exchange may take the messages elsewhere.
+/// The queues that the messages reach. Adds an exit to `listed` if an exchange may route them elsewhere.
 fn reached_queues(
     vhost: &VhostState,
     query: &ExitQuery,

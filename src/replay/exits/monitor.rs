@@ -10,7 +10,7 @@ use super::vhost::{QueueStatistics, VhostState};
 use super::{ExitEffect, ExitQuery, TargetExit, TargetExits, list_exits};
 use crate::replay::message::Outgoing;
 
-/// The statistics of a queue can lack the messages of this time before they were read.
+/// A queue's statistics can omit the messages that arrived within this time before the read.
 const STATISTICS_DELAY: Duration = Duration::from_secs(10);
 
 /// The maximum number of exits that a result names.
@@ -19,11 +19,11 @@ const MAX_UNVERIFIED: usize = 4;
 /// What the target permits now. The strings name the cause and the remedy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum TargetPermit {
-    /// So many messages may move before the next check.
+    /// This many messages may move before the next check.
     Allows(u64),
     /// The broker has not reported a number that the pace needs.
     Unmeasured(String),
-    /// Consumers can make room.
+    /// The target has no room until consumers take messages.
     Wait(String),
     /// The target would drop messages until a user repairs it.
     Unsafe(String),
@@ -31,17 +31,17 @@ pub(crate) enum TargetPermit {
     End(String),
 }
 
-/// The numbers of a run when its queues are counted.
+/// The run's counts at the time when its queues are counted.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct RunDepth {
     pub(crate) moved: u64,
     /// The messages of the replayed queue that the run has not acknowledged.
     pub(crate) held: u64,
-    /// The fewest messages that the replayed queue has.
+    /// A lower bound for the depth of the replayed queue.
     pub(crate) at_least: u64,
 }
 
-/// The exits through which moved messages may have left unseen.
+/// The exits through which moved messages may have left unnoticed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct UnverifiedExits {
     pub(crate) causes: BTreeSet<String>,
@@ -64,7 +64,7 @@ impl UnverifiedExits {
     }
 }
 
-/// Times count from any fixed moment, and never decrease.
+/// The exits of a run's target over time. Times count from any fixed moment, and never decrease.
 #[derive(Debug)]
 pub(crate) struct TargetMonitor {
     query: ExitQuery,
@@ -76,7 +76,8 @@ pub(crate) struct TargetMonitor {
     revision: u64,
     /// Whether `messages` have changed since `exits` were listed.
     is_outdated: bool,
-    /// The number of moved messages at each check that has shown more of them, since the statistics were collected.
+    /// The time and the number of moved messages at each check at which that number grew, back to the collection of the
+    /// statistics.
     moves: VecDeque<(Duration, u64)>,
     has_moved: bool,
     /// For each queue in which messages expire.
@@ -201,7 +202,8 @@ impl TargetMonitor {
         }
     }
 
-    /// The exits that moved messages may have taken unseen, by all reads so far. Call it only after a move.
+    /// The exits that moved messages may have taken unnoticed, according to all reads so far. Call it only after a
+    /// move.
     pub(crate) fn unverified(&mut self) -> UnverifiedExits {
         self.has_moved = true;
         self.record_exits();

@@ -25,7 +25,7 @@ pub(crate) struct OutgoingMessages {
     pub(super) largest: MessageSize,
     /// Whether some were replayed too often, and go to another queue.
     pub(crate) has_over_limit: bool,
-    /// The shortest time to live that a message has of its own.
+    /// The shortest per-message TTL.
     pub(super) expiration: Option<Duration>,
 }
 
@@ -66,7 +66,7 @@ impl OutgoingMessages {
         self.key_count == 0
     }
 
-    /// Whether [`Self::publishes`] omits some.
+    /// Whether [`Self::publishes`] omits routing keys beyond [`MAX_KEYS`].
     pub(super) fn has_more_keys(&self) -> bool {
         self.has_more_keys
     }

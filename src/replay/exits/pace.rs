@@ -13,10 +13,11 @@ use crate::topology::names;
 /// A temporary queue holds only as many ready messages as its consumers finish in this time.
 const TEMPORARY_BACKLOG: Duration = Duration::from_secs(1);
 
-/// Consumers that finish this share of their deliveries count as failing none. The two rates are never exactly equal.
+/// Consumers that finish this share of their deliveries count as having no failures. The two rates are never exactly
+/// equal.
 const MIN_HANDLED_SHARE: f64 = 0.95;
 
-/// A run leaves one in so many places of a limit to other publishers.
+/// A run leaves the limit divided by this number to other publishers.
 const RESERVE_DIVISOR: u64 = 5;
 
 impl LengthLimits {
@@ -30,7 +31,8 @@ impl LengthLimits {
 pub(crate) enum PaceRule {
     /// The queue stays within its limits.
     Room { queue: String, limits: LengthLimits, leaves_reserve: bool },
-    /// The receiver has room for every message of the target. If it `is_replayed`, each moved message frees its place.
+    /// The receiver has room for every message of the target. If it `is_replayed`, each moved message frees room for
+    /// itself.
     DeadLetterRoom { target: String, receiver: String, limits: LengthLimits, is_replayed: bool },
     /// Consumers take each message within half of its time to live.
     Expiring { queue: String, ttl: Duration },
@@ -53,9 +55,9 @@ pub(crate) type QueueDepths = BTreeMap<String, QueueDepth>;
 /// Why a rule permits no message now, as a clause.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum PaceHold {
-    /// The next statistics can end it.
+    /// The hold may end with the next statistics.
     Unmeasured(String),
-    /// Consumers can end it.
+    /// The hold may end when consumers take messages.
     Passing(String),
     Lasting(String),
 }
@@ -67,7 +69,8 @@ pub(super) struct PaceMeasurements<'a> {
     pub(super) largest: MessageSize,
     /// The moved messages that the statistics may lack.
     pub(super) recently_moved: u64,
-    /// The messages of the replayed queue that the run holds, and the fewest that this queue has.
+    /// The number of messages of the replayed queue that the run holds. `min_replayed_depth` is a lower bound for that
+    /// queue's depth.
     pub(super) held: u64,
     pub(super) min_replayed_depth: u64,
 }
@@ -202,7 +205,7 @@ impl PaceMeasurements<'_> {
     ) -> Result<u64, PaceHold> {
         let size = limits.size_of(self.largest);
         let waiting = match is_replayed && self.consumers_succeed(target) {
-            // No other message of the target takes the place that a moved one has left.
+            // No other message of the target will take the room that a moved message has freed.
             true => QueueContents { messages: 0, bytes: Count::Complete(0) },
             false => self.target_contents(target, size)?,
         };

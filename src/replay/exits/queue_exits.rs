@@ -12,7 +12,7 @@ use super::{
 use crate::topology::external::dead_letter_senders;
 use crate::topology::model::QueueType;
 
-/// Checks of a queue's depth are too slow for a shorter time to live.
+/// The shortest TTL that pacing can protect: checks of a queue's depth are too slow for a shorter one.
 const MIN_PACED_TTL: Duration = Duration::from_secs(1);
 
 /// The maximum number of queues that are examined as delay queues of one target.
@@ -97,7 +97,8 @@ impl QueueExits<'_> {
         let can_be_counted = declared.kind != QueueType::Stream && !declared.exclusive;
         let Some(limits) = self.queue.limits().filter(|_| can_be_counted) else { return };
         let name = (*name).to_owned();
-        // A classic queue drops the messages of publishers without confirms, and may dead-letter a copy of ours.
+        // A full classic queue drops the messages of publishers without confirms, and may dead-letter a copy of a
+        // refused message.
         let harms_others =
             declared.kind == QueueType::Classic && (self.is_consumed() || settings.dead_letters_refused());
         let (check, cause, repair) = match settings.rejects() {

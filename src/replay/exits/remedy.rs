@@ -1,9 +1,9 @@
-//! What a user can do about an exit that holds a run back.
+//! Remedies for an exit that blocks a run.
 
 use super::{ExitKind, ORIGINALS_CHECK, TargetExit};
 
 impl ExitKind {
-    /// The values of `spec.acceptLoss` and of `--accept-loss`. `None` for an exit that never holds a run back.
+    /// The values of `spec.acceptLoss` and of `--accept-loss`. `None` for an exit that never blocks a run.
     const fn names(self) -> Option<(&'static str, &'static str)> {
         match self {
             Self::Rejection => Some(("Rejection", "rejection")),

@@ -1,4 +1,4 @@
-//! The ways of a message through exchanges, including alternate exchanges.
+//! The routes of a message through exchanges, including alternate exchanges.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ pub(super) enum MessageRoute {
     Queue(String),
     /// Each route gets a copy. Without a route, the message is unroutable.
     All(Vec<MessageRoute>),
-    /// The message decides, for example by its headers.
+    /// The route depends on the message, for example on its headers.
     OneOf(Vec<MessageRoute>),
     Unknown,
 }

@@ -1,4 +1,4 @@
-//! Notices when moved messages wait in a queue for so long that they may expire.
+//! Detects moved messages that wait in a queue for so long that they may expire.
 //!
 //! An expiry lowers the depth like a delivery. The run must therefore end before the first one, or it would keep
 //! feeding a queue whose consumers have stopped.
@@ -15,9 +15,9 @@ pub(super) struct StallDetector {
     ready: u64,
     /// The moved messages when the queue was last empty.
     moved_when_empty: u64,
-    /// The most moved messages that are known to have left the queue.
+    /// The highest number of moved messages that are known to have left the queue.
     taken: u64,
-    /// When a message has last left it.
+    /// When a message last left the queue.
     last_progress: Duration,
 }
 
@@ -31,7 +31,7 @@ impl StallDetector {
     pub(super) fn is_stalled(&mut self, ready: u64, moved: u64, ttl: Duration, now: Duration) -> bool {
         let has_moved_messages = moved > self.moved_when_empty && self.ready > 0;
         let is_continuous = now <= self.last_check + MAX_CHECK_GAP;
-        // The first of several messages may have waited for half of its time before the consumers stopped.
+        // The first of several messages may have waited for half of its TTL before the consumers stopped.
         let patience = if self.ready > 1 { ttl * 3 / 8 } else { ttl * 3 / 4 };
         let is_stalled = has_moved_messages && is_continuous && self.last_progress + patience <= now;
         let taken = moved.saturating_sub(ready);
@@ -54,7 +54,7 @@ mod tests {
 
     use super::*;
 
-    /// Each case has the ready and the moved messages of a check per second. The time to live is 8 seconds.
+    /// Each case lists the ready and the moved messages, with one check per second. The TTL is 8 seconds.
     #[rstest]
     #[case::prompt_consumer(&[(0, 5), (1, 10), (0, 15), (0, 20), (1, 25), (0, 30), (0, 35)], None)]
     #[case::slow_consumer(&[(1, 1), (1, 1), (1, 1), (1, 1), (1, 1), (0, 1), (1, 2), (1, 2)], None)]

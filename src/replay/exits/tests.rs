@@ -214,12 +214,12 @@ fn settings_and_consumers_of_the_target_are_exits(#[case] replay: Replay, #[case
 #[case::short_ttl(json!({"x-message-ttl": 2_000}), &["TargetExpires Drops"])]
 #[case::retention(json!({"x-message-ttl": 86_400_000}), &["TargetExpires Unverified"])]
 #[case::unused_queue_expires(json!({"x-expires": 2_000}), &["TargetTemporary Drops"])]
-fn stored_messages_have_no_consumer_to_save_them(#[case] queue: Value, #[case] wanted: &[&str]) {
+fn storage_queue_with_a_short_ttl_or_expires_drops_messages(#[case] queue: Value, #[case] wanted: &[&str]) {
     assert_eq!(Replay { query: ExitQuery::for_storage("work"), ..Replay::to(queue) }.exits(), wanted);
 }
 
 #[test]
-fn accepted_loss_passes_only_its_own_exit() {
+fn accepted_loss_applies_only_to_its_own_kind_of_exit() {
     let mut replay = Replay::to(json!({"x-dead-letter-exchange": "gone", "x-max-length": 5}));
     replay.query.accepted = [ExitKind::Overflow].into();
     assert_eq!(replay.exits(), ["TargetDropsHead Accepted", "FailuresDropped Drops"]);
@@ -233,7 +233,7 @@ fn accepted_loss_passes_only_its_own_exit() {
 }
 
 #[test]
-fn origin_is_followed_for_each_key_and_copies_only_must_not_displace_messages() {
+fn origin_is_traced_per_key_and_copies_are_checked_only_for_overflow() {
     let mut replay = Replay::ordinary(json!({}))
         .queue("copy", json!({"x-max-length": 5, "x-message-ttl": 0}))
         .queue("lost", json!({}))
@@ -310,7 +310,7 @@ fn another_limited_queue_needs_room_for_each_message() {
 }
 
 #[test]
-fn expiring_target_holds_what_its_consumers_finish_in_half_of_the_time() {
+fn backlog_of_an_expiring_target_is_limited_to_half_of_its_ttl() {
     let expiring = || Replay::to(json!({"x-message-ttl": 10_000}));
     assert_eq!([0, 1].map(|ready| expiring().allowance(&[("work", ready)])), [1, 0]);
     assert_eq!(expiring().consumed(4.0).allowance(&[("work", 5)]), 15);
@@ -329,7 +329,7 @@ fn expiring_target_holds_what_its_consumers_finish_in_half_of_the_time() {
 #[rstest]
 #[case::taken_in_time(2, false)]
 #[case::never_taken(9, true)]
-fn run_ends_before_it_takes_an_expiry_for_a_delivery(#[case] taken_after: u64, #[case] must_end: bool) {
+fn run_ends_before_an_expiry_looks_like_a_delivery(#[case] taken_after: u64, #[case] must_end: bool) {
     let mut monitor = Replay::to(json!({"x-message-ttl": 4_000})).monitor();
     monitor.permit(&depths(&[("work", 0)]), RunDepth::default(), Duration::ZERO);
     let run = RunDepth { moved: 1, ..RunDepth::default() };
@@ -341,7 +341,7 @@ fn run_ends_before_it_takes_an_expiry_for_a_delivery(#[case] taken_after: u64, #
 }
 
 #[test]
-fn new_routing_key_outdates_the_permit() {
+fn new_routing_key_invalidates_the_permit() {
     let mut monitor = by_exchange("direct", json!({}), &[("key", "dead")]).monitor();
     monitor.add(&outgoing("key", 1));
     assert_eq!(monitor.revision(), 0);
@@ -355,7 +355,7 @@ fn new_routing_key_outdates_the_permit() {
 #[rstest]
 #[case::before_the_first_move(0, false)]
 #[case::after_it(1, true)]
-fn route_that_was_gone_is_remembered_if_messages_had_moved(#[case] moved: u64, #[case] is_reported: bool) {
+fn missing_route_is_remembered_only_if_messages_had_moved(#[case] moved: u64, #[case] is_reported: bool) {
     let bound = by_exchange("fanout", json!({}), &[("", "dead")]);
     let mut monitor = bound.monitor();
     monitor.permit(&depths(&[]), RunDepth { moved, ..RunDepth::default() }, Duration::ZERO);
@@ -428,12 +428,12 @@ fn client_that_polls_gets_a_first_message() {
 #[case::missing_exchange(Replay::to(json!({"x-dead-letter-exchange": "dlx"})), "declare that exchange, and bind \"dead\" to it")]
 #[case::missing_queue(Replay::to(routed_to("gone", json!({}))), "declare that queue")]
 #[case::unbound_key(by_exchange("direct", json!({}), &[]), "bind \"dead\" to it with that key")]
-fn repair_fits_the_fault_of_the_route(#[case] replay: Replay, #[case] repair: &str) {
+fn remedy_names_the_missing_part_of_the_dead_letter_route(#[case] replay: Replay, #[case] repair: &str) {
     assert_eq!(replay.monitor().exits().dropping().unwrap().repair, repair);
 }
 
 #[test]
-fn unknown_size_is_told_from_a_full_queue() {
+fn unknown_queue_size_is_reported_as_unmeasured() {
     let mut monitor = Replay::ordinary(json!({"x-max-length-bytes": 1_000_000})).monitor();
     let permit = monitor.permit(&depths(&[("work", 5)]), RunDepth::default(), Duration::ZERO);
     assert!(matches!(permit, TargetPermit::Unmeasured(_)), "{permit:?}");

@@ -1,4 +1,4 @@
-//! One read of a vhost, as the exits see it.
+//! A snapshot of a vhost, for listing exits.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,7 +25,7 @@ pub(crate) struct QueueStatistics {
     pub(crate) handled_per_second: f64,
     /// The messages that they receive per second.
     pub(crate) delivered_per_second: f64,
-    /// Whether a client asks the queue for messages, without being its consumer.
+    /// Whether a client polls the queue with `basic.get`.
     pub(crate) is_polled: bool,
 }
 

@@ -12,7 +12,8 @@ use serde_json::{Map, Value};
 
 use crate::replay::message::{HeaderTable, HeaderValue};
 
-/// An object with one of these as its only key is a value, unless `headerTypes` has an object for it.
+/// An object with one of these as its only key is a tagged scalar, not a table, unless `headerTypes` has an object for
+/// it.
 const TAGS: [&str; 3] = ["base64", "timestamp", "decimal"];
 
 /// More levels don't fit into a frame of 128 KiB.

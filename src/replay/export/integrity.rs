@@ -3,7 +3,7 @@
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::{HeaderValue, Message};
 
-/// Tools that read JSON numbers as 64-bit floats keep the integers up to this one.
+/// Tools that read JSON numbers as 64-bit floats keep integers exact up to this value.
 const MAX_EXACT_INTEGER: u64 = 1 << 53;
 
 /// Whether a line still has the message that was exported.

@@ -9,7 +9,7 @@ use crate::replay::message::{HeaderTable, Message, Properties};
 
 const ALLOW_PARTIAL: &str = "To restore the lines that it has, add --allow-partial";
 
-/// Why a line is not the next whole message.
+/// Why a line is not the next complete message of the export.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ExportLineError {
     #[error(
@@ -159,7 +159,7 @@ impl ExportReader {
     }
 }
 
-/// Removing `bodyBytes` marks a single line as edited on purpose. That does not excuse a rounded number.
+/// Removing `bodyBytes` marks a single line as edited on purpose. A rounded number is refused even then.
 fn check_unedited(line: &ParsedExportLine, body_bytes: Option<usize>) -> Result<(), ExportLineError> {
     let found = line.message.body.len();
     match (line.integrity, body_bytes) {

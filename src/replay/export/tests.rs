@@ -95,7 +95,7 @@ fn incomplete_line_is_refused(#[case] from: &str, #[case] to: &str, #[case] reas
 #[case::archive(include_str!("../../../tests/released/8379fc7/discard.archive.jsonl"), LineIntegrity::Unchanged)]
 #[case::edit(include_str!("../../../tests/released/8379fc7/edit.archive.jsonl"), LineIntegrity::Unchanged)]
 #[case::first_format(include_str!("../../../tests/released/f263f3a/export.jsonl"), LineIntegrity::WithoutFingerprint)]
-fn released_file_passes_the_check(#[case] file: &str, #[case] integrity: LineIntegrity) {
+fn released_export_passes_the_integrity_check(#[case] file: &str, #[case] integrity: LineIntegrity) {
     let mut reader = ExportReader::new(1, false);
     for line in file.lines() {
         assert_eq!(reader.read_line(line.as_bytes()).expect("a whole message").integrity, integrity);
@@ -134,7 +134,7 @@ fn unchanged_line_with_an_unusual_nan_is_accepted() {
 }
 
 #[test]
-fn floats_keep_their_point_and_their_digits() {
+fn floats_are_exported_with_a_decimal_point_and_no_extra_digits() {
     let floats = vec![HeaderValue::F64(1.0), HeaderValue::F32(1.0), HeaderValue::F32(0.1)];
     assert_eq!(value_to_json(&HeaderValue::Array(floats)).to_string(), "[1.0,1.0,0.1]");
 }

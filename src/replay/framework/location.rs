@@ -1,4 +1,4 @@
-//! The places in a message that the table names.
+//! The locations in a message that the framework table refers to.
 
 use std::ops::Bound;
 
@@ -10,7 +10,7 @@ use crate::replay::message::{HeaderTable, HeaderValue, Message};
 /// Symfony's JSON serializer writes each class of stamps to a header with this prefix.
 const STAMP_HEADER: &str = r"X-Message-Stamp-Symfony\Component\Messenger\Stamp\";
 
-/// Where a message has a value. A path has dots between its names.
+/// The location of a value in a message. The names in a path are separated by dots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FieldLocation {
     /// A header.
@@ -32,9 +32,9 @@ pub enum FieldLocation {
 pub enum FrameworkMarker {
     /// A field with any value.
     Field(FieldLocation),
-    /// The beginning of a header's name.
+    /// The prefix of a header's name.
     HeaderPrefix(&'static str),
-    /// The beginning of the content type.
+    /// The prefix of the content type.
     ContentType(&'static str),
     /// A part of the property `type`.
     MessageType(&'static str),
@@ -97,7 +97,7 @@ impl FieldLocation {
                     }
                     None => php::stamp_values(&message.body, class, property)?,
                 };
-                // The last value; of counts the highest, because the failure transport adds a zero.
+                // Takes the last value, or the highest of several counts, because the failure transport appends a zero.
                 values.into_iter().max_by_key(HeaderValue::as_count)
             }
         }
@@ -163,7 +163,8 @@ fn field_of_table<'a>(table: &'a HeaderValue, name: &str) -> Option<&'a HeaderVa
     }
 }
 
-/// `billing` of MassTransit's `rabbitmq://host/vhost/billing?bind=true` and Wolverine's `rabbitmq://queue/billing`.
+/// The queue name in an address: `billing` in MassTransit's `rabbitmq://host/vhost/billing?bind=true` and Wolverine's
+/// `rabbitmq://queue/billing`.
 fn queue_of_address(address: &str) -> Option<&str> {
     let (host, path) = address.split(['?', '#']).next()?.split_once("://")?.1.split_once('/')?;
     let name = match host {

@@ -11,7 +11,7 @@ pub(super) use self::table::{EASYNETQ, FAILURE_STAMP, REBUS_DETAILS, SNEAKERS_IN
 use super::header_types::HeaderTypes;
 use super::message::{HeaderValue, Message};
 
-/// The places of one value, the preferred place first.
+/// The locations of one value, in order of preference.
 pub type FieldLocations = &'static [FieldLocation];
 
 /// A row of [`FRAMEWORKS`].
@@ -25,7 +25,7 @@ pub struct FrameworkFormat {
     pub error_type: FieldLocations,
     /// The message of the error.
     pub error_message: FieldLocations,
-    /// The printed exception. Its type and message take precedence over the other two.
+    /// The printed exception. Its type and message take precedence over `error_type` and `error_message`.
     pub exception: FieldLocations,
     /// Stack frames alone.
     pub frames: FieldLocations,
@@ -43,9 +43,9 @@ pub struct FrameworkFormat {
     pub message_type: FieldLocations,
     /// An id that is the same after each failure, if the framework does not use the property `message_id`.
     pub(super) id: FieldLocations,
-    /// A count of attempts, and how many attempts it leaves out.
+    /// A counter of attempts, and the number to add for attempts that it doesn't count.
     pub attempts: Option<(FieldLocation, u64)>,
-    /// What would deny a replayed message its retries, or its way back to the dead-letter queue.
+    /// State that would deny a replayed message its retries, or keep it from reaching the dead-letter queue again.
     pub retry_state: FieldLocations,
     /// The time after which the message expires.
     pub deadline: FieldLocations,
@@ -55,7 +55,7 @@ pub struct FrameworkFormat {
     pub envelope: Option<EnvelopeFormat>,
     /// Behaviour that a replay or a read must allow for.
     pub hazard: Option<FrameworkHazard>,
-    /// The beginnings of the headers, other than error texts, that every export contains.
+    /// The prefixes of the headers, other than error texts, that every export contains.
     pub(super) exported: &'static [&'static str],
     /// The header types that its consumers accept.
     pub(super) header_types: HeaderTypes,
@@ -100,7 +100,7 @@ pub enum FrameworkHazard {
     SignatureExpires(FieldLocation),
     /// A message with one of these fields has a retry counter in its body, which may be encrypted or binary.
     CountsInBody(FieldLocations),
-    /// This time ends the retries instead of a counter, so that they may never end without it.
+    /// This time ends the retries instead of a counter. Without it they may never end.
     RetriesUntil(FieldLocation),
 }
 

@@ -12,7 +12,8 @@ use crate::replay::message::HeaderValue;
 const START: &[u8] = br#"O:36:\"Symfony\\Component\\Messenger\\Envelope\""#;
 const STAMP_NAMESPACE: &str = r"Symfony\\Component\\Messenger\\Stamp\\";
 const MAX_DEPTH: usize = 128;
-/// Envelope, stamps, class, stamp, property, and a field of a date. Deeper values are skipped.
+/// The levels that are kept: envelope, stamps, class, stamp, property, and a field of a date. Deeper values are
+/// skipped.
 const KEPT_DEPTH: usize = 5;
 /// Limits the memory for one body.
 const MAX_KEPT_VALUES: usize = 100_000;
@@ -39,14 +40,15 @@ pub(crate) fn stamp_values(body: &[u8], class: &str, property: &str) -> Option<V
     Some(stamps.filter_map(|stamp| stamp.field(property)?.to_header()).collect())
 }
 
-/// The application's message, which a failure does not change. `None` if the body is no valid envelope.
+/// The application's message, which a failure does not change. `None` if the body is not a valid envelope.
 pub(crate) fn application_message(body: &[u8]) -> Option<Vec<u8>> {
     let input = decode(body)?;
     let (_, envelope) = PhpParser::parse(&input)?;
     Some(input[envelope.field("message")?.bytes.clone()].to_vec())
 }
 
-/// The body without the stamps of a class. `None` if it is invalid, or if the rest could change its meaning.
+/// The body without the stamps of a class. `None` if the body is invalid, or if removing them could break PHP's
+/// references.
 pub(crate) fn without_stamps(body: &[u8], class: &str) -> Option<Vec<u8>> {
     let input = decode(body)?;
     let (parser, envelope) = PhpParser::parse(&input)?;
@@ -133,7 +135,7 @@ struct PhpParser<'a> {
     kept: usize,
     /// The position and the value of the number in each reference.
     references: Vec<(Range<usize>, usize)>,
-    /// Whether an object has a format of its own, which can contain numbered values.
+    /// Whether an object has a custom serialization format, which can contain numbered values.
     hides_values: bool,
     /// Whether such an object seems to contain a reference.
     hides_references: bool,

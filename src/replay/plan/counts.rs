@@ -16,7 +16,7 @@ use crate::replay::size;
 use crate::replay::statistics::{MessageHistogram, MessageStatistics};
 use crate::replay::{failure, framework};
 
-/// The fingerprints that are remembered to count equal ones; 8 bytes each.
+/// The maximum number of fingerprints that are remembered to count duplicates; 8 bytes each.
 const MAX_IDS: usize = 1_000_000;
 /// The maximum number of variants that a plan lists for one cause.
 pub(crate) const MAX_PLANNED_VARIANTS: usize = 5;
@@ -36,9 +36,9 @@ pub struct SelectionCounts {
     pub left: BTreeMap<KeptReason, u64>,
     /// Messages that are not selected because a filter can't be applied to them.
     pub unjudged: UnjudgedMessages,
-    /// Selected messages whose replay id another one has as well; a lower bound beyond a million messages.
+    /// Selected messages that share their replay id with another; a lower bound beyond a million messages.
     pub colliding: u64,
-    /// Selected messages with a time to live of their own.
+    /// Selected messages with a per-message TTL or a framework's deadline.
     pub expiring: u64,
     /// Selected messages that expect a reply on a closed channel.
     pub stale_replies: u64,
@@ -54,7 +54,7 @@ pub struct SelectionCounts {
     pub selects_causes: bool,
     /// The largest frame of headers, in bytes.
     pub largest_headers: usize,
-    /// What is wrong with the route of messages that fail again.
+    /// The finding about the route of messages that fail again, if any.
     pub failure_route: Option<PreflightFinding>,
     /// Statistics of the selected messages.
     pub histogram: MessageHistogram,
@@ -76,7 +76,7 @@ pub struct SelectionCounter {
     fence: RunFence,
     counts: SelectionCounts,
     ids: HashSet<Fingerprint>,
-    /// The first selected messages that can move, and that can't.
+    /// The first selected messages that can move. `staying` has the first that can't.
     movable: Vec<Fingerprint>,
     staying: Vec<Fingerprint>,
     statistics: MessageStatistics,
@@ -94,7 +94,7 @@ impl SelectionCounter {
         Self { classifier, fence, counts, ids, movable, staying, statistics, failure_route: None, outgoing }
     }
 
-    /// Checks each message's route for the case that it fails again.
+    /// Also checks where each message would be routed if it fails again.
     #[must_use]
     pub fn checking(self, failure_route: Option<FailureRoute>) -> Self {
         Self { failure_route, ..self }
@@ -155,7 +155,7 @@ impl SelectionCounter {
         self.statistics.add(values);
     }
 
-    /// The selected messages, or the first `limit` if all are too many. `None` if these are too many as well.
+    /// The selected messages, or the first `limit` if they exceed an exact plan. `None` if `limit` exceeds it too.
     pub(crate) fn planned_messages(&self, limit: Option<u64>) -> Option<PlannedMessages> {
         let sizes = [self.counts.matching].into_iter().chain(limit);
         let size = sizes.flat_map(usize::try_from).find(|size| *size <= MAX_EXACT_PLAN)?;

@@ -1,4 +1,4 @@
-//! How long a run takes at its pace, if nothing holds it up.
+//! The expected duration of a run at its pace, without unplanned pauses.
 
 use std::time::Duration;
 
@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_the_rate_with_pauses_between_batches() {
+    fn duration_follows_the_rate_and_adds_pauses_between_batches() {
         let cases = [
             (0, pace(10, 50, 10, None), 0),
             (1, pace(10, 50, 10, None), 100),
@@ -77,18 +77,18 @@ mod tests {
     }
 
     #[test]
-    fn a_ramp_takes_its_steps_first() {
+    fn duration_includes_the_steps_of_the_ramp() {
         // 1/s for 30 s, 2/s for 30 s, 4/s for 30 s, then 5/s.
         let slow = pace(5, 1_000, 0, Some((1, 30, 2)));
         for (messages, seconds) in [(10, 10), (30, 30), (50, 40), (210, 90), (260, 100)] {
             assert_eq!(expected(messages, &slow).as_secs(), seconds, "{messages}");
         }
-        // A ramp that starts at the full rate is none.
+        // A ramp that starts at or above the full rate has no effect.
         assert_eq!(expected(100, &pace(5, 1_000, 0, Some((9, 30, 2)))).as_secs(), 20);
     }
 
     #[test]
-    fn nothing_overflows() {
+    fn extreme_values_do_not_overflow() {
         let longest = pace(1, 1, u64::MAX / 1_000, Some((1, u64::MAX / 1_000, 2)));
         assert!(expected(u64::MAX, &longest) > Duration::from_secs(1));
         assert!(expected(u64::MAX, &pace(0, 0, 1, None)) > Duration::from_secs(1));

@@ -45,7 +45,7 @@ fn to_finding(exit: &TargetExit) -> Option<PreflightFinding> {
     Some(PreflightFinding { severity, check, message })
 }
 
-/// The text continues "the replay".
+/// The string follows the words "the replay".
 fn describe_pace(rule: &PaceRule, check: &str) -> (PreflightSeverity, &'static str) {
     match rule {
         PaceRule::Room { .. } if check == REFUSING_LIMIT_CHECK => (Info, "leaves room in it"),

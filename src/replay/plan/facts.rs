@@ -1,4 +1,4 @@
-//! What was observed on the broker before a run, as far as it matters to the run.
+//! The facts about the broker that the preflight checks need.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::topology::read_safety::{DeliveryLimit, ReadFacts, ReadRefusal, Reader
 /// How long a consumer may hold a message by default.
 const DEFAULT_CONSUMER_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
-/// How a queue works.
+/// The type of a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum QueueKind {
     /// A quorum queue.
@@ -20,21 +20,20 @@ pub enum QueueKind {
     Stream,
 }
 
-/// A queue, with what its arguments and policies make of it together.
+/// A queue with its effective settings, from arguments and policies.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QueueFacts {
     /// Its name.
     pub name: String,
     /// Its type.
     pub kind: QueueKind,
-    /// Whether it answers.
+    /// Whether it is available.
     pub available: bool,
-    /// Whether it belongs to one connection.
+    /// Whether it is exclusive to one connection.
     pub exclusive: bool,
     /// Whether one consumer at a time is active.
     pub single_active_consumer: bool,
-    /// Deliveries after which it gives a message up; `None` for the broker's default, a
-    /// negative number for no limit. A classic queue has none.
+    /// Its delivery limit; `None` for the broker's default, a negative number for no limit. A classic queue has none.
     pub delivery_limit: Option<i64>,
     /// How to lift that limit, as the end of a sentence.
     pub delivery_limit_remedy: String,
@@ -42,13 +41,13 @@ pub struct QueueFacts {
     pub consumers: Option<u64>,
     /// Ready messages; `None` if the broker did not report them.
     pub ready: Option<u64>,
-    /// The most messages it holds.
+    /// The maximum number of messages.
     pub max_length: Option<i64>,
-    /// The most bytes it holds.
+    /// The maximum size in bytes.
     pub max_length_bytes: Option<i64>,
-    /// Whether it refuses what is too much, instead of dropping the oldest.
+    /// Whether it refuses publishes when it is full, instead of dropping the oldest messages.
     pub rejects: bool,
-    /// How long a message may wait in it, in milliseconds.
+    /// Its message TTL in milliseconds.
     pub message_ttl: Option<i64>,
     /// How long a consumer may hold a message; `None` for the broker's default.
     pub consumer_timeout: Option<Duration>,
@@ -90,24 +89,22 @@ impl From<&QueueFacts> for ReadFacts {
 pub struct ExchangeFacts {
     /// Its name.
     pub name: String,
-    /// Whether clients are kept from publishing to it.
+    /// Whether it is internal, so that clients can't publish to it.
     pub internal: bool,
-    /// Where it sends what it can't route.
+    /// Its alternate exchange.
     pub alternate: Option<String>,
 }
 
 /// The queues that a publish reaches.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Routes {
-    /// Their names, with what is known of each; `None` for a queue that does not exist any
-    /// more.
+    /// The queues by name; `None` for a queue that no longer exists.
     pub queues: BTreeMap<String, Option<QueueFacts>>,
-    /// Why there may be others: an exchange that routes by headers, or another one for each
-    /// message.
+    /// Why there may be other queues, such as an exchange that routes by headers or differently for each message.
     pub unknown: Option<String>,
 }
 
-/// Where a run publishes to.
+/// The facts about a run's target.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TargetFacts {
     /// A queue, through the default exchange; `None` where it does not exist.
@@ -116,7 +113,7 @@ pub enum TargetFacts {
     Exchange(String, Option<ExchangeFacts>, Routes),
     /// The origin exchanges that messages may be published to; only those that exist.
     Origin(Vec<ExchangeFacts>),
-    /// Nowhere.
+    /// No target: the messages are discarded.
     Discard,
 }
 
@@ -142,24 +139,24 @@ impl TargetFacts {
     }
 }
 
-/// What was observed.
+/// The facts that the preflight checks evaluate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PreflightFacts {
     /// The replayed queue's name.
     pub from: String,
-    /// What is known of it; `None` where it does not exist.
+    /// The replayed queue; `None` if it does not exist.
     pub from_queue: Option<QueueFacts>,
-    /// Where the run publishes to.
+    /// The target.
     pub target: TargetFacts,
-    /// The queue for messages replayed too often, where there is to be one.
+    /// The queue for messages replayed too often, if one is configured.
     pub limit_queue: Option<(String, Option<QueueFacts>)>,
     /// The alarms in effect.
     pub alarms: Vec<String>,
-    /// Whether consumers of quorum queues may bring their own timeout (4.3 and newer).
+    /// Whether consumers of quorum queues may set their own timeout (4.3 and newer).
     pub own_timeout: bool,
     /// The largest frame of a connection; zero for no limit.
     pub frame_max: u32,
-    /// Whether clients with AMQP 1.0 are connected to the vhost, as far as our user sees them.
+    /// Whether clients with AMQP 1.0 are connected to the vhost, as far as Redrive's user can see.
     pub has_amqp10_clients: bool,
 }
 
@@ -178,17 +175,17 @@ impl PreflightFacts {
         self.own_timeout && self.from_queue.as_ref().is_some_and(|queue| queue.kind == QueueKind::Quorum)
     }
 
-    /// The first queue of the run that does not answer. It may come back.
+    /// The first queue of the run that is unavailable. It may recover.
     #[must_use]
     pub fn unavailable_queue(&self) -> Option<&str> {
         let mut queues = self.from_queue.iter().chain(self.target.reached());
         queues.find(|queue| !queue.available).map(|queue| queue.name.as_str())
     }
 
-    /// For how long the broker lets a message of the replayed queue be held, as far as can be seen;
-    /// `None` from 4.3 on, where the consumer of a quorum queue sets its own timeout, and classic queues
-    /// have no timeout (release notes of 4.3.0). A limit in the broker's own configuration shows
-    /// nowhere: where it is shorter, the consumer is cut off, and the run begins to read again.
+    /// The consumer timeout of the replayed queue, as far as it is visible. `None` from 4.3 on, where the consumer of a
+    /// quorum queue sets its own timeout, and classic queues have no timeout (release notes of 4.3.0). A timeout in the
+    /// broker's configuration file is not visible: if it is shorter, the broker closes the channel, and the run starts
+    /// to read again.
     #[must_use]
     pub fn consumer_timeout(&self) -> Option<Duration> {
         let set = self.from_queue.as_ref().and_then(|queue| queue.consumer_timeout);

@@ -1,4 +1,4 @@
-//! Whether a replayed message that fails again reaches a DLQ to which an application routes.
+//! Whether a replayed message that fails again reaches the DLQ, if the application owns the dead-letter route.
 
 use std::collections::HashMap;
 
@@ -7,17 +7,17 @@ use crate::topology::effective::PolicyIndex;
 use crate::topology::observed::Observed;
 use crate::topology::routes::{DeadLetterRoute, follow};
 
-/// The routing keys whose result is remembered.
+/// The maximum number of routing keys whose result is cached.
 const MAX_KEYS: usize = 1_000;
 
-/// What happens to a message that a consumer rejects, from good to bad.
+/// Where a message goes if a consumer rejects it, ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FailureDestination {
     /// It reaches the DLQ.
     DeadLetterQueue,
     /// It reaches another queue, or its route depends on its headers.
     Elsewhere,
-    /// The work queue has no dead-letter exchange, so that its consumers must move failed messages themselves.
+    /// The work queue has no dead-letter exchange, so its consumers must move failed messages themselves.
     NoRoute,
     /// The dead-letter exchange routes it to no queue.
     Dropped,
@@ -25,7 +25,7 @@ pub enum FailureDestination {
 
 /// The dead-letter route of a work queue.
 pub struct FailureRoute {
-    /// The exchange, and the key that replaces the message's.
+    /// The dead-letter exchange, and the dead-letter routing key if there is one.
     route: Option<(String, Option<String>)>,
     observed: Observed,
     policies: PolicyIndex,

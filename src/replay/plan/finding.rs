@@ -1,20 +1,20 @@
-//! A reason against a run, or a note on it.
+//! A finding of the preflight checks.
 
 /// The severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PreflightSeverity {
-    /// Good to know.
+    /// A note that needs no action.
     Info,
     /// Risky, but the requester's decision.
     Warning,
-    /// It can't start.
+    /// The run can't start.
     Error,
 }
 
 /// What a check found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PreflightFinding {
-    /// How grave it is.
+    /// The severity.
     pub severity: PreflightSeverity,
     /// Which check, such as `TargetDropsHead`.
     pub check: &'static str,

@@ -1,8 +1,7 @@
 //! The hash that an approval refers to.
 //!
-//! It covers what the approver consents to: the immutable specification, pace and guard with every
-//! default filled in, the queues that the target reaches, and which checks found something.
-//! [`with_messages`] adds the planned messages.
+//! It covers what the approver approves: the immutable specification, pace and guard with every default filled in, the
+//! queues that the target reaches, and which checks found something. [`with_messages`] adds the planned messages.
 
 use std::fmt::Write as _;
 
@@ -27,11 +26,11 @@ pub fn hash(
         findings.iter().map(|finding| (finding.check, severity(finding.severity))).collect();
     checks.sort_unstable();
     checks.dedup();
-    // As JSON, whose lists and texts have an end, so that no two plans give the same bytes.
+    // JSON delimits its lists and strings, so no two plans give the same bytes.
     let covered = serde_json::json!(["redrive plan 1", spec, pace_of(pace), guard_of(guard), routes, checks]);
     let mut text = String::with_capacity(64);
     for byte in Sha256::digest(covered.to_string()) {
-        // Writing into a text never fails.
+        // Writing to a string never fails.
         let _ = write!(text, "{byte:02x}");
     }
     text
@@ -50,7 +49,7 @@ fn severity(severity: PreflightSeverity) -> &'static str {
     }
 }
 
-/// Every field by name, so that one that is added can't be forgotten here.
+/// Destructures without `..`, so that a new field can't be forgotten here.
 fn pace_of(pace: &RunPace) -> serde_json::Value {
     let RunPace { per_second, batch, pause, ramp, window } = pace;
     let ramp = ramp.as_ref().map(|RunRamp { from, every, factor }| (from, millis(*every), factor));
@@ -66,7 +65,7 @@ fn guard_of(guard: &RunGuard) -> serde_json::Value {
         pause_above_target_depth,
         require_consumers,
         max_unroutable,
-        // It changes what is reported, and nothing that moves.
+        // It affects only what is reported, not which messages move.
         wait_for_returns: _,
     } = guard;
     serde_json::json!([

@@ -42,7 +42,7 @@ impl PlannedMessages {
     }
 }
 
-/// The place of a message in its plan.
+/// The position of a message in its plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct PlanPosition(usize);
 
@@ -60,7 +60,7 @@ pub(crate) struct PlanChecklist {
     is_repeated: Vec<bool>,
     /// Repeated messages that may have moved without being counted. A later copy could take their place.
     withheld: BTreeSet<PlanPosition>,
-    /// Only so many of the first positions may move.
+    /// Only the first `limit` positions may move.
     limit: u64,
 }
 
@@ -90,7 +90,7 @@ impl PlanChecklist {
         }
     }
 
-    /// Withholds the repeated messages that would have been next, if an earlier worker has left so many `uncounted`.
+    /// Withholds the next `uncounted` repeated messages, which an earlier worker may have moved without counting them.
     pub(crate) fn after_crash(self, uncounted: u64) -> Self {
         let positions = (0..self.sorted.len()).map(PlanPosition);
         let open = positions.filter(|position| self.is_repeated[position.0] && !self.has_moved(*position));
@@ -102,7 +102,8 @@ impl PlanChecklist {
         Self { used: vec![0; self.used.len()], withheld: BTreeSet::new(), ..self.clone() }
     }
 
-    /// Lets each planned message match again. Every round numbers its passes from one, so the number shows no new read.
+    /// Lets each planned message match again. Every round numbers its passes from one, so the pass number alone does
+    /// not reveal a new read.
     pub(crate) fn rewind(&mut self) {
         self.used.fill(0);
     }
@@ -174,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn checklist_leaves_later_copies_of_moved_messages_to_no_pass_and_no_worker() {
+    fn checklist_does_not_match_a_moved_message_again_even_after_a_restart() {
         let messages = plan(&[7, 3, 7]);
         let mut first = PlanChecklist::new(&messages, None, &[]);
         first.mark_moved(PlanPosition(0));

@@ -1,8 +1,7 @@
 //! What a replay would do, before anything moves: the queued messages, their targets, the preflight findings and
 //! the expected duration.
 //!
-//! Everything here is computed from what was observed; reading the broker is
-//! `broker::replay`'s.
+//! This module only computes; `broker::replay` reads the broker.
 
 pub mod counts;
 pub mod duration;
@@ -37,13 +36,13 @@ pub mod survey {
 pub struct PlannedReplay {
     /// Messages ready in the replayed queue when it was read.
     pub in_queue: u64,
-    /// What the read showed; `None` where a finding forbids reading.
+    /// The counts from reading the queue; `None` if a finding forbids reading.
     pub summary: Option<SelectionCounts>,
     /// The queues that the target reaches.
     pub routes: Vec<String>,
     /// The preflight findings, the most severe first.
     pub findings: Vec<PreflightFinding>,
-    /// How long it takes at the pace given.
+    /// The expected duration at the given pace.
     pub expected: Option<Duration>,
     /// What an approval refers to; see [`hash::hash`].
     pub hash: String,
@@ -54,18 +53,18 @@ pub struct PlannedReplay {
 pub struct PlanInput<'a> {
     /// The immutable part of the specification, in one fixed form.
     pub spec: &'a str,
-    /// How fast.
+    /// The pace.
     pub pace: &'a RunPace,
-    /// When to pause or stop.
+    /// The settings of the replay guard.
     pub guard: &'a RunGuard,
-    /// What bears on the findings.
+    /// The settings that affect the findings.
     pub asked: RequestedRun,
     /// The maximum number of messages to move.
     pub limit: Option<u64>,
 }
 
 impl PlannedReplay {
-    /// Makes a plan. `summary` is missing where the findings of `facts` alone are errors.
+    /// Makes a plan. `summary` is `None` if `facts` alone give an error finding.
     #[must_use]
     pub fn new(request: &PlanInput<'_>, facts: &PreflightFacts, summary: Option<SelectionCounts>) -> Self {
         Self::with_refusals(request, facts, &facts.read_refusals(), preflight::limit_warnings(facts), summary)
@@ -99,7 +98,7 @@ impl PlannedReplay {
         }
     }
 
-    /// Whether something forbids the run.
+    /// Whether any finding is an error.
     #[must_use]
     pub fn is_refused(&self) -> bool {
         self.findings.iter().any(|finding| finding.severity == PreflightSeverity::Error)

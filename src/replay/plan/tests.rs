@@ -1,4 +1,4 @@
-//! Which messages a plan names, and what a set-aside keeps of them.
+//! Tests of which messages a plan names, and of what setting a message aside preserves.
 
 use jiff::Timestamp;
 use rstest::rstest;
@@ -144,7 +144,7 @@ fn plan_lists_movable_messages_first_so_that_a_limit_covers_them() {
 }
 
 #[test]
-fn plan_beyond_the_largest_size_is_exact_only_with_a_limit() {
+fn plan_above_the_maximum_size_is_exact_only_with_a_limit() {
     let mut counter = count(Criteria::default(), std::iter::repeat_n(Message::default(), MAX_EXACT_PLAN));
     assert_eq!(counter.planned_messages(None).unwrap().count(), 100_000);
     counter.add(Message::default());

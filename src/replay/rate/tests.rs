@@ -9,7 +9,7 @@ fn pace(per_second: u32, batch: u32) -> RunPace {
     RunPace { per_second, batch, pause: Duration::ZERO, ramp: None, window: 500 }
 }
 
-/// Runs with a timer of a millisecond that is late by up to so much; the times of messages.
+/// Simulates a millisecond timer whose delays cycle through `late`. Returns the time of each message.
 fn run(rate: &mut RateLimit, until: Duration, late: &[u64]) -> Vec<Duration> {
     let mut now = Duration::ZERO;
     let mut sent = Vec::new();
@@ -43,7 +43,7 @@ fn slow_rate_makes_up_for_late_timers() {
 }
 
 #[test]
-fn a_pause_follows_each_batch_and_nothing_makes_up_for_it() {
+fn pause_follows_each_batch_without_a_burst_afterwards() {
     let mut paced = pace(100, 10);
     paced.pause = Duration::from_secs(5);
     let mut rate = RateLimit::new(paced, Duration::ZERO);
@@ -55,7 +55,7 @@ fn a_pause_follows_each_batch_and_nothing_makes_up_for_it() {
 }
 
 #[test]
-fn a_ramp_multiplies_the_rate_step_by_step_up_to_the_full_one() {
+fn ramp_multiplies_the_rate_at_each_step_up_to_the_limit() {
     let mut paced = pace(20, 50);
     paced.ramp = Some(RunRamp { from: 1, every: Duration::from_secs(30), factor: 2 });
     let rate = RateLimit::new(paced, Duration::ZERO);
@@ -64,7 +64,7 @@ fn a_ramp_multiplies_the_rate_step_by_step_up_to_the_full_one() {
 }
 
 #[test]
-fn an_edit_takes_effect_at_once_and_ends_the_batch() {
+fn changed_pace_applies_immediately_and_ends_the_batch() {
     let mut rate = RateLimit::new(pace(10, 50), Duration::ZERO);
     assert!(rate.open_batch(Duration::ZERO) && rate.take(Duration::ZERO));
     rate.edit(pace(1_000, 7), Duration::from_millis(1));
@@ -91,7 +91,7 @@ proptest! {
     }
 
     #[test]
-    fn waiting_until_it_is_due_is_enough(per_second in 1u32..100_000, batch in 1u32..100) {
+    fn token_is_available_at_the_due_time(per_second in 1u32..100_000, batch in 1u32..100) {
         let mut rate = RateLimit::new(pace(per_second, batch), Duration::ZERO);
         let mut now = Duration::ZERO;
         for _ in 0..200 {

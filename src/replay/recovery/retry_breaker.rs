@@ -19,7 +19,7 @@ pub struct BreakerThresholds {
 }
 
 impl BreakerThresholds {
-    /// The breaker closes only at half the odds of a failure at which it opens, so that it does not flap.
+    /// The breaker closes only at half the failure odds at which it opens, so that it does not flap.
     fn is_unhealthy(&self, window: TrafficWindow) -> bool {
         window.failures > 0
             && window.failures.saturating_mul(2 * (100 - self.failure_percent))
@@ -27,25 +27,25 @@ impl BreakerThresholds {
     }
 }
 
-/// The memory of a circuit breaker. Whether it is open is in the pipeline's status.
+/// The in-memory state of a circuit breaker. Whether it is open is stored in the pipeline's status.
 #[derive(Clone, Copy, Debug)]
 pub struct RetryBreaker {
-    /// Earlier deliveries don't count towards opening.
+    /// When the breaker was last open. Earlier deliveries don't count towards opening.
     last_open: u64,
-    /// Until then the window includes deliveries that were retried, and can't tell copies from successes.
+    /// Until this time the window includes retried deliveries, and can't distinguish copies from successes.
     earliest_close: u64,
     last_unhealthy: u64,
     failed_tests: u64,
 }
 
 impl RetryBreaker {
-    /// A breaker that knows nothing of the time before `now`.
+    /// A breaker without any history before `now`.
     #[must_use]
     pub fn new(now: u64) -> Self {
         Self { last_open: 0, earliest_close: 0, last_unhealthy: now, failed_tests: 0 }
     }
 
-    /// For a closed breaker: the deliveries that open it.
+    /// For a closed breaker: the window of deliveries that opens it, if there is one.
     pub fn opens(
         &mut self,
         traffic: &TrafficHistory,
@@ -64,8 +64,8 @@ impl RetryBreaker {
         })
     }
 
-    /// Discounts so many acknowledgements. A consumer that publishes a failed test message to the DLQ again
-    /// acknowledges it, and leaves the depth unchanged, which looks like a success.
+    /// Sets the number of acknowledgements to discount. A consumer that publishes a failed test message to the DLQ
+    /// again acknowledges it, and leaves the depth unchanged, which looks like a success.
     pub fn set_failed_tests(&mut self, count: u64) {
         self.failed_tests = count;
     }

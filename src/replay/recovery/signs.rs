@@ -1,15 +1,15 @@
-//! What the broker's counters suggest about the dependency. They can bring a test forward, and never postpone one.
+//! Signs of an outage or its end in the broker's counters. They can bring a test forward, but never postpone one.
 
 use std::collections::VecDeque;
 
 use super::super::adaptive::MAX_TESTS;
 use super::traffic::{TrafficHistory, TrafficWindow, WINDOW};
 
-/// So many messages may be chance.
+/// Counts up to this number may be chance.
 pub(super) const NOISE: u64 = 2;
-/// The retries of a single message fail less often within a window.
+/// The number of failures in a window that suggests an outage. The retries of a single message cause fewer.
 const OUTAGE_FAILURES: u64 = 8;
-/// The DLQ has stopped growing if so many expected dead letters have not arrived.
+/// The DLQ has stopped growing if this many expected dead letters have not arrived.
 const MISSED_DEAD_LETTERS: u64 = 16;
 /// The usual traffic is the median of an hour's rates.
 const RATE_INTERVAL: u64 = 5_000;
@@ -21,11 +21,12 @@ pub(crate) const MIN_RATE_LIMIT: u32 = 10;
 pub(super) struct OutageSigns {
     /// The last ten seconds, without the returns of a replay.
     pub(super) window: Option<TrafficWindow>,
-    /// The moving average of the DLQ's growth in a window, and when the DLQ has last grown by a quarter of that.
+    /// The moving average of the DLQ's growth in a window, and the last time that it grew by at least a quarter of
+    /// that.
     growth: (f64, u64),
-    /// The number of acknowledgements at which they have stopped.
+    /// The acknowledgement counter at which acknowledgements have stopped.
     stalled_at: Option<u64>,
-    /// When they have last resumed.
+    /// When acknowledgements last resumed.
     resumed: u64,
 }
 
@@ -37,7 +38,7 @@ impl OutageSigns {
         let Some((first, last)) = traffic.recent() else { return false };
         let mut window = TrafficWindow::between(first, last);
         let acknowledged = last.acknowledged - first.acknowledged;
-        // By so many messages a failed test can change the depth of the DLQ, or the acknowledgements.
+        // A failed test can change the depth of the DLQ, or the acknowledgements, by up to this number.
         let by_test = returns.min(MAX_TESTS as u64);
         let has_resumed =
             self.stalled_at.take_if(|count| count.abs_diff(last.acknowledged) > by_test).is_some();

@@ -8,19 +8,20 @@ use super::count::RecoveryCount;
 use super::signs::{NOISE, OutageSigns};
 use super::traffic::{TrafficHistory, TrafficWindow};
 
-/// The pause after a replay with successes, or after the counters have improved.
+/// The pause after a replay with successes, or after the counters have improved, in milliseconds.
 const SHORTEST_PAUSE: u64 = 2_000;
-/// Any other pause doubles with each attempt, within these bounds. Single failures are batched by it.
+/// Any other pause doubles with each attempt, within these bounds. It also batches isolated failures.
 const FIRST_PAUSE: u64 = 10_000;
 const LONGEST_PAUSE: u64 = 300_000;
-/// So many attempts without a success confirm that the remaining messages fail by themselves.
+/// This many attempts without a success confirm that the remaining messages fail regardless of any outage.
 const CONFIRMATIONS: u32 = 3;
-/// If failed tests have kept messages waiting for so long, the next replay searches them for good ones.
+/// If failed tests have kept messages waiting for this long, the next replay searches them for good ones.
 const SEARCH_AFTER: u64 = 900_000;
-/// Without a budget, a pause is so many times as long as a read of the DLQ, up to so many first delays.
+/// Without a budget, a pause lasts this many times as long as a read of the DLQ, but at most `MAX_BUDGET_DELAYS` times
+/// the first delay.
 const PAUSE_PER_READ: u64 = 100;
 const MAX_BUDGET_DELAYS: u64 = 3;
-/// For so long after a replay, the window of the counters includes its messages.
+/// For this long after a replay, the window of the counters includes its messages.
 const REPLAY_ECHO: u64 = 20_000;
 
 /// What recovery does next.
@@ -43,7 +44,7 @@ pub enum RecoveryAction {
     Idle,
 }
 
-/// What has become of the messages of an automatic replay.
+/// The result of an automatic replay.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct AttemptResult {
     /// Moved messages that consumers have finished, and that have not returned.
@@ -67,7 +68,7 @@ struct LastCount {
 #[derive(Clone, Copy, Debug)]
 struct DoubtfulReturns {
     since: u64,
-    /// Whether they were replayed again after a success, so that the doubt ends with the confirmations.
+    /// Whether one of these replays has had a success. The doubt then ends when the confirmations are used up.
     has_success: bool,
 }
 
@@ -97,7 +98,7 @@ pub struct RecoveryTiming {
 }
 
 impl RecoveryTiming {
-    /// Takes a new sample into account.
+    /// Updates the state with the latest sample.
     pub fn observe(&mut self, traffic: &TrafficHistory) {
         let sample = traffic.last().copied().unwrap_or_default();
         let returns = match self.last_replay {
@@ -117,7 +118,7 @@ impl RecoveryTiming {
         }
     }
 
-    /// Takes the result of a read of the DLQ.
+    /// Records the result of a read of the DLQ.
     pub fn on_count(&mut self, count: RecoveryCount, took: Duration, now: u64) {
         // Giving up is final.
         if self.given_up.replace(count.given_up).is_some_and(|before| before < count.given_up)
@@ -134,7 +135,7 @@ impl RecoveryTiming {
         self.last_count = Some(LastCount { count, ended: now, excused_since, new_depth: None });
     }
 
-    /// Records a new replay, after its settings were taken.
+    /// Records a new replay. Call it after the replay's settings were derived from this state.
     pub fn on_replay_created(&mut self, now: u64) {
         let is_excusing = self.excused_since().is_some();
         self.doubtful.take_if(|doubtful| doubtful.has_success && !is_excusing);
@@ -152,7 +153,7 @@ impl RecoveryTiming {
         self.last_activity = now;
     }
 
-    /// Takes the result of a replay.
+    /// Records the result of a replay.
     pub fn on_replay_ended(&mut self, result: AttemptResult, now: u64) {
         if result.succeeded > 0 {
             self.confirmations_left = CONFIRMATIONS;
@@ -171,7 +172,7 @@ impl RecoveryTiming {
         (self.is_replaying, self.last_count) = (false, None);
     }
 
-    /// Starts again, because a user or an edit has changed what is due. With `continues_soon` the pause is short.
+    /// Resets the timing, because a user or an edit has changed what is due. With `continues_soon` the pause is short.
     pub fn restart(&mut self, continues_soon: bool, now: u64) {
         self.on_replay_ended(AttemptResult::default(), now);
         self.pause = if continues_soon { FIRST_PAUSE } else { LONGEST_PAUSE };
@@ -203,7 +204,7 @@ impl RecoveryTiming {
         !self.is_outage() && self.left_since.is_some_and(|since| since + SEARCH_AFTER <= now)
     }
 
-    /// The successes since the last replay without any, less the later returns that they have paid for.
+    /// The successes since the last replay without any, minus the returns of later replays.
     #[must_use]
     pub fn recent_successes(&self) -> u64 {
         if self.is_outage() { 0 } else { self.recent_successes }

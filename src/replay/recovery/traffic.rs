@@ -22,14 +22,14 @@ pub struct TrafficSample {
     pub dead_letters: u64,
 }
 
-/// What has happened between two samples.
+/// The deliveries between two samples.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TrafficWindow {
     /// Deliveries that consumers no longer hold.
     pub deliveries: u64,
-    /// At least so many have succeeded.
+    /// A lower bound for the successful deliveries.
     pub successes: u64,
-    /// At most so many have failed.
+    /// An upper bound for the failed deliveries.
     pub failures: u64,
     /// By how many messages the DLQ has grown.
     pub growth: u64,
@@ -53,7 +53,7 @@ struct StoredSample {
     retrying: Option<u64>,
 }
 
-/// The deliveries between two samples, judged by where their messages have gone.
+/// The deliveries between two samples, classified by where their messages have gone.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ObservedWindow {
     /// Its failures are only the new messages of the retry queues and the DLQ. The counters of deliveries and of held
@@ -91,7 +91,7 @@ impl ObservedWindow {
 pub struct TrafficHistory(VecDeque<StoredSample>);
 
 impl TrafficHistory {
-    /// Adds a sample. Counters start again with the broker, and then so does the history.
+    /// Adds a sample. A broker restart resets the counters, and then clears the history.
     pub fn add(&mut self, sample: TrafficSample) {
         self.add_with_retries(sample, None);
     }

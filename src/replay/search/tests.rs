@@ -45,7 +45,7 @@ fn excerpt(body: &[u8], text: &str) -> Option<String> {
 #[case::name_of_a_field(b"", "correlation", None)]
 #[case::time_of_the_failure(b"", "9999", None)]
 #[case::no_pattern(b"a", ".*", None)]
-fn search_names_the_field_and_the_excerpt(
+fn search_returns_the_matching_field_and_an_excerpt(
     #[case] body: &[u8],
     #[case] text: &str,
     #[case] expected: Option<&str>,

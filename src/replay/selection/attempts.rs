@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use super::super::run::millis;
 
-/// A message is poison if so many replays, including its last one, have failed with one cause while other messages
+/// A message is poison if this many replays, including its last one, have failed with one cause while other messages
 /// succeeded.
 pub const POISON_REPLAYS: u64 = 3;
 /// The maximum number of excused returns of one message.
 pub const MAX_EXCUSED: u64 = 20;
-/// After this time and its delay, a suspect message uses its next attempt. Otherwise poison would never run out of them
-/// in a pipeline with frequent short outages.
+/// After this time and its delay, a suspect message uses its next attempt. Otherwise poison would never run out of
+/// attempts in a pipeline with frequent short outages.
 const SUSPECT_EXCUSE: u64 = 3_600_000;
 
 /// What recovery does with a message that its selection matches.
@@ -31,10 +31,10 @@ pub enum MessageSchedule {
     Excluded,
 }
 
-/// The circumstances of one replay or count.
+/// The inputs of the schedule for one replay or count.
 #[derive(Clone, Copy, Debug)]
 pub struct AttemptRule<'a> {
-    /// The least time after the first attempt, after the second, and so on.
+    /// The minimum delay after the first attempt, after the second, and so on.
     pub delays: &'a [Duration],
     /// The returns of replays from this time on are excused.
     pub excused_since: Option<u64>,

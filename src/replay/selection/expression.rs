@@ -1,9 +1,9 @@
 //! Expressions in CEL over one message.
 //!
-//! Guarantees: an expression that compiles is small: 1 KiB of text, no loop inside a loop,
-//! regular expressions only as constants and never over bodies, bodies never inside a loop. And
-//! so is its work on each message, which is known beforehand ([`cost`]): where it could be too
-//! much, the expression fails on that message. What fails on a message does not match it.
+//! Guarantees: an expression that compiles is small. It has at most 1 KiB of text, no nested loops, no body inside a
+//! loop, and regular expressions only as constants and never over bodies. Its work on each message is bounded before
+//! evaluation ([`cost`]): if the bound is too high, the expression fails on that message. A message on which it fails
+//! does not match.
 //!
 //! Left out: stopping an evaluation half-way. The interpreter has no step counter and no cancellation hook, and a
 //! thread can't be ended from outside: after a deadline it would keep running.
@@ -25,7 +25,7 @@ use check::{ExpressionPosition, ExpressionProblem};
 /// The longest expression, in bytes.
 pub const MAX_BYTES: usize = 1_024;
 
-/// An expression that can be asked.
+/// A compiled expression.
 #[derive(Debug)]
 pub struct Expression {
     program: Program,
@@ -43,7 +43,7 @@ pub(crate) struct ExpressionVariables {
     pub(crate) body: bool,
 }
 
-/// The environment, which has no `Debug` of its own.
+/// Wraps the environment, which does not implement `Debug`.
 struct SharedEnvironment(Arc<Env>);
 
 impl std::fmt::Debug for SharedEnvironment {
@@ -57,16 +57,16 @@ impl std::fmt::Debug for SharedEnvironment {
 pub struct ExpressionError {
     /// What is wrong, and what to write instead.
     pub message: String,
-    /// The line, from 1 on.
+    /// The line, counted from 1.
     pub line: usize,
-    /// The column in characters, from 1 on.
+    /// The column in characters, counted from 1.
     pub column: usize,
     /// The text of that line.
     pub text: String,
 }
 
 impl std::fmt::Display for ExpressionError {
-    /// The sentence, the place, and the line with a mark below.
+    /// The message, the position, and the line with a caret below it.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self { message, line, column, text } = self;
         write!(f, "{message} (line {line}, column {column})\n  {text}\n  {:>column$}", "^")
@@ -79,7 +79,7 @@ impl Expression {
     /// Compiles an expression; `allow_body` is whether it may read bodies.
     ///
     /// # Errors
-    /// [`ExpressionError`] at the first place that can't be used.
+    /// [`ExpressionError`] with the position of the first problem.
     pub fn new(source: &str, allow_body: bool) -> Result<Self, ExpressionError> {
         if source.len() > MAX_BYTES {
             let message = format!(

@@ -1,8 +1,8 @@
-//! Which messages a replay moves: those for which every given part holds.
+//! Selects the messages that a replay moves: those that match all given criteria.
 //!
-//! Guarantees: no message, however odd, makes it fail; what can't be determined, such as the age of
-//! a message without any time, does not match, and is reported as unjudged. Limits of a run, such as how many messages it
-//! moves at most, are the engine's.
+//! Guarantees: no message makes it fail. If a criterion can't be applied, such as an age to a message without any time,
+//! the message does not match and is reported as unjudged. The engine enforces the limits of a run, such as the maximum
+//! number of messages.
 
 pub mod attempts;
 pub mod expression;
@@ -29,13 +29,13 @@ use super::run::RunFence;
 #[doc(hidden)]
 pub use crate::topology::topic::Pattern;
 
-/// What is asked for; empty parts and `None` ask for nothing.
+/// The criteria of a selection. Empty fields and `None` match every message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Criteria {
     /// Only messages that have failed in these queues are selected, unless `first_death_queues` names others.
     pub queues: PipelineQueues,
-    /// Headers with the exact text each must have; numbers and truths as they print. `x-error-type`
-    /// stands for the headers of client frameworks as well.
+    /// Headers, each with the exact string that it must have; numbers and booleans are compared as they print.
+    /// `x-error-type` also matches the error type in the headers of client frameworks.
     pub headers: BTreeMap<String, String>,
     /// The id of its cause: any of these.
     pub causes: BTreeSet<String>,
@@ -43,8 +43,8 @@ pub struct Criteria {
     pub reasons: BTreeSet<String>,
     /// The queue that first dead-lettered it: any of these.
     pub first_death_queues: BTreeSet<String>,
-    /// The routing key that it was first published with, else that it has: any of these topic
-    /// patterns.
+    /// Topic patterns, of which one must match the routing key that it was first published with, or else its current
+    /// key.
     pub routing_keys: Vec<String>,
     /// Its id: any of these.
     pub message_ids: BTreeSet<String>,
@@ -54,9 +54,9 @@ pub struct Criteria {
     pub failed_after: Option<Timestamp>,
     /// It failed before this time.
     pub failed_before: Option<Timestamp>,
-    /// It entered the queue longer ago than this before the fence.
+    /// It failed more than this long before the fence.
     pub older_than: Option<Duration>,
-    /// It entered the queue less long ago than this before the fence.
+    /// It failed less than this long before the fence.
     pub newer_than: Option<Duration>,
     /// An expression in CEL.
     pub expression: Option<String>,
@@ -78,7 +78,7 @@ impl Criteria {
     }
 }
 
-/// Criteria, ready to be asked.
+/// Criteria that are compiled for evaluation.
 #[derive(Debug)]
 pub struct CompiledSelection {
     criteria: Criteria,
@@ -119,7 +119,7 @@ impl CompiledSelection {
     /// Compiles criteria; `allow_body` is whether the expression may read bodies.
     ///
     /// # Errors
-    /// [`ExpressionError`], with the place in the text and what to write instead.
+    /// [`ExpressionError`], with the position in the expression and what to write instead.
     pub fn new(criteria: Criteria, allow_body: bool) -> Result<Self, ExpressionError> {
         let compile = |source: &String| Expression::new(source, allow_body);
         let expression = criteria.expression.as_ref().map(compile).transpose()?;
@@ -131,7 +131,7 @@ impl CompiledSelection {
         Ok(Self { criteria, patterns, expression, fingerprints, is_for_discard: false })
     }
 
-    /// What it was compiled from.
+    /// The criteria that it was compiled from.
     #[must_use]
     pub fn criteria(&self) -> &Criteria {
         &self.criteria
@@ -143,7 +143,7 @@ impl CompiledSelection {
         &self.criteria.queues
     }
 
-    /// A discard deletes no message only because of its earlier cause id, which several causes can share, or because of
+    /// A discard never selects a message only by its earlier cause id, which several causes can share, or only by
     /// bindings, which can change after the plan.
     pub(crate) fn for_discard(self, is_for_discard: bool) -> Self {
         Self { is_for_discard, ..self }
@@ -269,7 +269,7 @@ impl CompiledSelection {
             return Some(true);
         }
         let failed = failure::timestamp(message)?;
-        // A time after the fence, by another clock, gives an age of zero.
+        // A failure time after the fence, from another clock, gives an age of zero.
         let age = Duration::try_from(fence.timestamp().duration_since(failed)).unwrap_or_default();
         Some(
             older_than.is_none_or(|least| age > least)
@@ -353,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn reasons_queues_and_ids_are_lists_of_alternatives() {
+    fn reasons_queues_and_ids_match_any_listed_value() {
         let message = dead("k", 1);
         let fits = |change: fn(&mut Criteria)| answer(change, &message) == SelectionAnswer::Yes;
         assert!(fits(|criteria| criteria.reasons = texts(&["expired", "rejected"])));
@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn the_routing_key_is_the_first_one_where_it_is_known() {
+    fn routing_key_filter_prefers_the_original_key() {
         let message = dead("orders.created", 1);
         let patterns = |pattern: &str| answer(|criteria| criteria.routing_keys = texts(&[pattern]), &message);
         assert_eq!(patterns("orders.*"), SelectionAnswer::Yes);
@@ -407,7 +407,7 @@ mod tests {
     }
 
     #[test]
-    fn every_part_must_hold_and_a_failing_expression_is_told_apart() {
+    fn all_criteria_must_match_and_a_failing_expression_is_unjudged() {
         let message = dead("k", 1);
         let with = |expression: &str, id: &str| {
             answer(

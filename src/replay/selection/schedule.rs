@@ -13,13 +13,13 @@ use super::Criteria;
 use super::attempts::{AttemptRule, MessageAttempts};
 pub use super::attempts::{MessageSchedule, POISON_REPLAYS};
 
-/// Without an age in the selection, a message that failed longer ago is not replayed for a first time.
+/// Without an age in the selection, a message that failed longer ago gets no first replay.
 pub const MAX_AGE: Duration = Duration::from_secs(48 * 3_600);
 
 /// The rule of an automatic replay.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecoverySchedule {
-    /// The least time after the first replay of a message, after the second, and so on.
+    /// The minimum delay after the first replay of a message, after the second, and so on.
     pub delays: Vec<Duration>,
     /// Whether consumers succeed with other messages.
     pub others_succeed: bool,
@@ -38,7 +38,8 @@ pub struct RecoveryScope {
     pub excused_since: Option<u64>,
     /// The other messages of a cause whose tests fail.
     pub searches_all: bool,
-    /// So many such messages without a reported error.
+    /// The successes of recent replays. They raise the size limit for searching a failing cause without a reported
+    /// error.
     pub recent_successes: u64,
 }
 

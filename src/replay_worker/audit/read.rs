@@ -10,7 +10,7 @@ use crate::replay::message::Message;
 /// Passes each record of a replay to `see`, the oldest first.
 ///
 /// # Errors
-/// A sentence, where the stream does not exist or can't be read.
+/// A message for the user, if the stream does not exist or can't be read.
 pub(crate) async fn read(
     trail: &Stream,
     guard: &AddressGuard,

@@ -15,7 +15,7 @@ use crate::replay::run::from_epoch_millis;
 /// The version of the schema of records.
 const VERSION: u32 = 1;
 
-/// The longest text of one header, in bytes.
+/// The maximum length of a header's string in a record, in bytes.
 const MAX_HEADER: usize = 1_024;
 
 /// A replay or a pipeline.
@@ -34,7 +34,7 @@ pub(crate) struct AuditedRoute {
     pub(crate) routing_key: String,
 }
 
-/// What became of a message.
+/// The outcome for one message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum AuditedResult {
     /// The target has it.
@@ -47,7 +47,7 @@ pub(crate) enum AuditedResult {
     Discarded,
 }
 
-/// What is the same in all records of a run.
+/// The fields that all records of a run share.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct AuditSubject {
@@ -91,7 +91,7 @@ pub(crate) struct AuditRecord {
     pub(crate) outcome: AuditedResult,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) edit: Option<EditRecord>,
-    /// When the broker had confirmed it.
+    /// When the record was made, after the broker's confirm.
     pub(crate) time: String,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) headers: BTreeMap<String, Json>,
@@ -133,7 +133,7 @@ impl AuditRecord {
     }
 }
 
-/// A header as JSON: a text is shortened; a value that is not text is reported by its type.
+/// A header as JSON. A string is truncated; bytes, lists and tables are replaced by the name of their type.
 fn json(value: &HeaderValue) -> Json {
     match value {
         HeaderValue::Bool(value) => json!(value),
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_reads_as_the_page_says() {
+    fn record_has_the_documented_json_form() {
         let record = AuditRecord::new(&about(), &entry(Some(("", "orders.queue"))));
         assert_eq!(
             serde_json::to_value(&record).unwrap(),
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn the_outcome_tells_a_discard_and_a_quarantine_from_a_replay() {
+    fn outcome_distinguishes_discard_quarantine_and_replay() {
         let outcome = |target| AuditRecord::new(&about(), &entry(target)).outcome;
         assert_eq!(outcome(None), AuditedResult::Discarded);
         assert_eq!(outcome(Some(("", "dlq.quarantine.replay-limit"))), AuditedResult::Quarantined);
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn long_texts_are_cut_and_bytes_are_not_shown() {
+    fn long_header_strings_are_truncated_and_bytes_are_hidden() {
         assert_eq!(json(&HeaderValue::Text(vec![b'x'; 5_000])).as_str().unwrap().len(), MAX_HEADER);
         assert_eq!(json(&HeaderValue::Text(vec![0xff])), json!("(bytes)"));
     }

@@ -23,7 +23,7 @@ const MAX_PLAIN_BYTES: u64 = 1_032 * MAX_AUDIT_BYTES as u64;
 /// Collects the first records of a replay, up to [`MAX_AUDIT_BYTES`].
 pub(crate) struct StatusLog {
     encoder: DeflateEncoder<Vec<u8>>,
-    /// Input since the last flush. Its compressed size is unknown, and at most about the same.
+    /// The input bytes since the last flush. Their compressed size is unknown, but hardly larger.
     unflushed: usize,
     is_full: bool,
 }

@@ -1,4 +1,4 @@
-//! Where records go: to standard output, and to a stream or a file where there is one.
+//! Writes audit records to standard output, and to a stream or a file if one is configured.
 
 use std::collections::HashMap;
 use std::fs::File;
@@ -19,13 +19,13 @@ use crate::broker::{AddressGuard, BrokerError, Endpoint, amqp};
 /// The stream's name in its vhost.
 pub(super) const STREAM: &str = "redrive.audit";
 
-/// By what the stream can be filtered at the broker.
+/// The header by which the broker can filter the stream.
 pub(super) const FILTER: &str = "x-stream-filter-value";
 
 /// How long a batch of records may take to be confirmed.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Why the audit stream takes no records.
+/// Why the audit stream accepts no records.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum AuditStreamError {
     #[error(transparent)]
@@ -38,7 +38,7 @@ pub(crate) enum AuditStreamError {
     Unconfirmed,
 }
 
-/// Why messages must not leave their queue.
+/// Why records can't be written. Their messages must then stay in the queue.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum AuditError {
     #[error("the pipeline requires an audit stream, and the operator has none")]
@@ -51,7 +51,7 @@ pub(crate) enum AuditError {
     File(#[from] io::Error),
 }
 
-/// Where the stream of all records is.
+/// The location of the audit stream.
 #[derive(Clone)]
 pub(crate) struct Stream {
     /// Its broker, and the user who may write there.
@@ -68,7 +68,7 @@ pub(crate) struct AuditTrail {
     about: AuditSubject,
     stream: Option<Stream>,
     guard: AddressGuard,
-    /// Whether nothing moves without a record in the stream.
+    /// Whether a message may move only after the stream has confirmed its record.
     required: bool,
     print: bool,
     file: Option<(Arc<File>, RecordedFingerprints)>,
@@ -89,13 +89,13 @@ impl Stream {
         Ok(StreamConnection { channel, _connection: connection })
     }
 
-    /// Whether it takes records.
+    /// Checks that the stream can be opened and declared.
     pub(crate) async fn check(&self, guard: &AddressGuard) -> Result<(), AuditStreamError> {
         self.open(guard).await.map(drop)
     }
 }
 
-/// What became of some records.
+/// Whether a batch of records has reached the audit stream.
 pub(crate) enum Recorded {
     /// The audit stream has confirmed them.
     InStream,
@@ -121,7 +121,7 @@ impl AuditTrail {
         Self { file: Some((file, counts)), ..self }
     }
 
-    /// Whether records can be kept as they must be.
+    /// Checks that a required audit stream is available.
     pub(crate) async fn check(&self) -> Result<(), AuditError> {
         self.write_to_stream(&[]).await.map(drop)
     }
@@ -216,7 +216,7 @@ async fn send(channel: &Channel, record: &AuditRecord) -> lapin::Result<bool> {
     Ok(matches!(confirm.await?, Confirmation::Ack(None)))
 }
 
-/// One JSON object a line.
+/// One JSON object per line.
 fn to_lines(records: &[AuditRecord]) -> Result<Vec<u8>, AuditError> {
     let mut lines = Vec::new();
     for record in records {
@@ -226,7 +226,7 @@ fn to_lines(records: &[AuditRecord]) -> Result<Vec<u8>, AuditError> {
     Ok(lines)
 }
 
-/// A full disk leaves no partial line.
+/// Appends and syncs. A failed write is truncated, so that a full disk leaves no partial line.
 fn append(mut file: &File, lines: &[u8]) -> io::Result<()> {
     let length = file.metadata()?.len();
     file.write_all(lines).inspect_err(|_| drop(file.set_len(length)))?;

@@ -1,4 +1,5 @@
-//! Accounts for each message of an exact plan: moved, stayed and why, or no longer in the queue. Pure.
+//! Accounts for each message of an exact plan: it has moved, has stayed for a reason, or is no longer in the queue. No
+//! I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,8 +54,8 @@ pub(super) struct FoundMessages {
     pub(super) is_complete: bool,
 }
 
-/// Sets the numbers of the messages that have not moved, so that all numbers add up to `planned`. At most `limit` can have
-/// moved.
+/// Sets the counts of the messages that have not moved, so that all counts add up to `planned`. At most `limit` can
+/// have moved.
 pub(super) fn account(
     planned: i64,
     limit: i64,

@@ -89,7 +89,7 @@ pub(super) fn at_end(
         plan.total() - progress.moved() - progress.uncounted.unwrap_or_default(),
         progress.failed + progress.skipped,
     );
-    // The engine also misses messages that were never planned. After a crash it may have noticed a purge.
+    // The engine also reports missing messages that were never planned. After a crash it may have noticed a purge.
     let has_failures = ended != ReplayOutcome::Completed && (progress.uncounted.is_some() || refused > 0);
     if plan.shown.exact.is_none() {
         // If the selection may differ from the plan's, or a crash has used up the limit, only a shorter queue proves a loss.
@@ -109,7 +109,7 @@ pub(super) fn at_end(
     STAYING_CHECKS.into_iter().filter_map(|check| plan.shown.finding(check)).fold(reached, with)
 }
 
-/// What has become of the planned messages, as one clause for each result.
+/// The results of the planned messages, with one clause for each result.
 fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
     let moved = plan.run.operation().participle();
     let planned = plan.shown.exact.as_ref().map_or(plan.shown.matching, |exact| exact.messages);

@@ -30,7 +30,7 @@ impl FinalCheck {
         self.returned = self.returned.clone().with_gap(why);
     }
 
-    /// A failure is the more important reason.
+    /// Records a failure, whose reason takes precedence over earlier gaps.
     fn add_failure(&mut self, why: impl Into<String>) {
         if !std::mem::replace(&mut self.has_failed, true) {
             self.returned = Count::unknown(why) + self.returned.clone();
@@ -39,7 +39,7 @@ impl FinalCheck {
 }
 
 impl Worker<'_> {
-    /// Adds to the outcome of a run that has reached its end what has become of the moved messages.
+    /// Adds the returns of the moved messages to the outcome of a run that has reached its end.
     pub(super) async fn with_returns(&self, reached: ProgressOutcome, management: &Management) -> WorkResult {
         let run = &self.task.plan.run;
         let Some(Checkpoint { fence, mut counts, in_flight, .. }) = self.progress.checkpoint_so_far() else {

@@ -30,9 +30,9 @@ pub(super) struct RoundReader {
     checklist: Option<PlanChecklist>,
     fence: RunFence,
     counter: Option<ReturnCounter>,
-    /// So many more messages of this queue can belong to the plan.
+    /// The number of further messages of this queue that can belong to the plan.
     before_fence: u64,
-    /// So many more messages may move.
+    /// The number of further messages that may move.
     below_limit: u64,
 }
 
@@ -61,7 +61,7 @@ impl RoundReader {
         })
     }
 
-    /// The replayed queue comes first.
+    /// Starts to read a queue. The replayed queue must come first.
     pub(super) fn begin_queue(&mut self, is_replayed: bool, counter: Option<ReturnCounter>) {
         self.counter = counter;
         self.before_fence *= u64::from(is_replayed);
@@ -84,7 +84,7 @@ impl RoundReader {
             })
     }
 
-    /// Includes a message that only resembles a moved one.
+    /// Whether a message has returned, or only resembles a moved one.
     fn has_returned(&mut self, message: &Message) -> bool {
         let Some(counter) = &mut self.counter else { return false };
         let before = (counter.returned, counter.suspected);

@@ -17,7 +17,7 @@ use crate::replay::run::RunPace;
 /// The interval at which a wait checks for a pause and the deadline.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Another client can hold messages for a moment. After so many incomplete reads in a row, the replay stops.
+/// Another client can hold messages for a moment. After this many consecutive incomplete reads, the replay stops.
 const MAX_INCOMPLETE_READS: u32 = 5;
 
 impl Worker<'_> {
@@ -104,7 +104,8 @@ impl Worker<'_> {
         Ok(if has_timed_out { RunEnd::Finished(ReplayOutcome::Completed) } else { end })
     }
 
-    /// The last round, which no consumer gets. A run that has moved nothing needs it for its counts.
+    /// Moves poison to its quarantine queue in a last round. A run that has moved nothing also needs this round for its
+    /// counts.
     async fn quarantine_poison(
         &self,
         parts: &RunParts<'_>,

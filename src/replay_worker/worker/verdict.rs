@@ -1,4 +1,4 @@
-//! What the result of a replay says about the messages after their move.
+//! The part of a replay's result that reports whether moved messages have failed again.
 
 use std::time::Duration;
 
@@ -51,7 +51,7 @@ impl FinalCheck {
     }
 }
 
-/// Names the exits that moved messages may have taken unseen. One that has begun to drop them is a failure.
+/// Names the exits that moved messages may have taken unnoticed. An exit that has begun to drop them is a failure.
 pub(super) fn with_exits(ended: ProgressOutcome, exits: &UnverifiedExits) -> ProgressOutcome {
     let Some(described) = exits.describe() else { return ended };
     let has_failed = exits.dropped.is_some() && ended.result == ReplayReason::Completed;
@@ -97,7 +97,7 @@ mod tests {
     )]
     #[case(Count::Complete(2), dropped(), "MessagesReturned: at least 2 of 5 moved messages came back")]
     #[case(Count::Complete(2).with_gap("unread"), UnverifiedExits::default(), "MessagesReturned: at least 2 of 5")]
-    fn result_claims_only_what_was_seen(
+    fn result_reports_returns_only_as_far_as_they_were_counted(
         #[case] returned: Count,
         #[case] exits: UnverifiedExits,
         #[case] wanted: &str,

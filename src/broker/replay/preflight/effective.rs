@@ -1,4 +1,4 @@
-//! What arguments and policies make of a queue together.
+//! The effective settings of a queue, from its arguments and policies.
 
 use std::time::Duration;
 
@@ -8,7 +8,6 @@ use crate::topology::model::QueueType;
 use crate::topology::observed::{Observed, ObservedQueue};
 use crate::topology::queue_settings::QueueSettings;
 
-/// The policies of what was observed.
 pub(super) fn policies(observed: &Observed) -> PolicyIndex {
     PolicyIndex::of(observed)
 }
@@ -72,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn a_delivery_limit_anywhere_is_a_limit() {
+    fn lowest_delivery_limit_of_argument_and_policies_applies() {
         let limit = |number: i64| args([("delivery-limit", number.into())]);
         let argument = |number: i64| args([("x-delivery-limit", number.into())]);
         let none = Args::new;
@@ -119,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn the_least_number_applies() {
+    fn lowest_value_of_argument_and_policies_applies() {
         let found = facts(
             args([("x-max-length", 9.into())]),
             Some(args([("max-length", 7.into()), ("message-ttl", 5.into())])),

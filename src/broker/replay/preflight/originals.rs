@@ -12,7 +12,7 @@ const TEMPORARY: &str =
     "is temporary or a stream: use a durable classic or quorum queue that does not expire";
 
 impl PreflightReader<'_> {
-    /// Why the queue can't keep the originals, with the remedy. Continues "the queue".
+    /// Why the queue can't keep the originals, with the remedy. The string follows the words "the queue".
     pub(crate) async fn originals_queue_problem(
         &self,
         name: &str,
@@ -35,7 +35,7 @@ impl PreflightReader<'_> {
         }
         let vhost = VhostState::new(observed, None);
         let listed = list_exits(&vhost, &ExitQuery::for_storage(name), &OutgoingMessages::default());
-        // A refused original is published again.
+        // A reject-publish limit loses nothing: a refused original is published again.
         let mut exits = listed.exits.iter().filter(|exit| exit.check != REFUSING_LIMIT_CHECK);
         Ok(exits.next().map(|exit| match exit.kind {
             ExitKind::QueueDeletion => TEMPORARY,

@@ -1,4 +1,4 @@
-//! Whether replayed messages can keep their routing key: through an exchange that takes any.
+//! Checks the replay exchange, which routes any routing key to the queue so that replayed messages keep theirs.
 
 use lapin::options::BasicPublishOptions;
 use lapin::{BasicProperties, Connection};
@@ -10,10 +10,10 @@ use super::super::super::http::REQUEST_TIMEOUT;
 use super::PreflightReader;
 
 impl PreflightReader<'_> {
-    /// Why messages can't reach the queue through this exchange, or nothing if they can.
+    /// Why messages can't reach the queue through this exchange, or `None` if they can.
     ///
     /// # Errors
-    /// Every error of a connection.
+    /// Connection errors.
     pub async fn replay_exchange_problem(
         &self,
         exchange: &str,

@@ -57,7 +57,7 @@ fn check_consumers(queue: &QueueFacts, found: &mut PreflightFindings) {
     }
 }
 
-/// A run that may last longer than the broker lets it hold messages reads more than once.
+/// Notes that a run whose deadline exceeds the consumer timeout may read the queue more than once.
 fn check_deadline(
     facts: &PreflightFacts,
     queue: &QueueFacts,

@@ -167,7 +167,7 @@ fn warn(found: &mut PreflightFindings, check: &'static str, count: u64, message:
     }
 }
 
-/// Whether all that a replay adds fits into the frame of the headers.
+/// Warns if the headers that a replay adds may not fit into the header frame.
 fn check_room(facts: &PreflightFacts, counts: &SelectionCounts, found: &mut PreflightFindings) {
     let most = facts.frame_max as usize;
     if most == 0 || facts.target == TargetFacts::Discard || counts.largest_headers + ADDED <= most {

@@ -1,8 +1,8 @@
-//! Findings: reasons against a run, or notes on it, before any message moves.
+//! Preflight checks: errors, warnings and notes about a run, before any message moves.
 //!
-//! Guarantees: pure, one finding for each thing found, in a fixed order; the name of a check
-//! never changes, and its message names the next step. Left out: what shows only when the run
-//! begins, such as another client's exclusive consumer.
+//! Guarantees: no I/O; one finding for each problem, in a fixed order; the name of a check never changes, and its
+//! message names the next step. Left out: problems that show only when the run begins, such as another client's
+//! exclusive consumer.
 
 mod from;
 mod messages;
@@ -49,24 +49,23 @@ pub(crate) const STAYING_CHECKS: [&str; 7] = [
 pub(crate) const EDIT_CHECK: &str = "EditNotApplicable";
 const SUPERSEDED_CHECK: &str = "Superseded";
 
-/// Continues "some messages".
+/// Follows the words "some messages".
 pub(crate) const SUPERSEDED_ADVICE: &str = "are the originals of edited or replayed messages, and stay: to replay them, select them with --header x-redrive-superseded=true";
 
-/// What of a run bears on the findings.
+/// The settings of a run that affect the findings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RequestedRun {
     /// The target may reach more than one queue.
     pub allow_fanout: bool,
     /// Messages keep their own time to live.
     pub keep_expiration: bool,
-    /// The longest time from the first message on.
+    /// The run's time limit, counted from the first moved message.
     pub deadline: Duration,
     /// The maximum number of messages to read.
     pub scan_limit: u64,
 }
 
-/// All findings against a run, the most severe first. Without `summary` only what the
-/// objects show.
+/// All findings about a run, the most severe first. Without `summary` it checks only the queues and exchanges.
 #[must_use]
 pub fn findings(
     facts: &PreflightFacts,
@@ -96,7 +95,7 @@ pub(crate) fn findings_with(
         messages::check(facts, asked, summary, &mut found);
     }
     let mut findings = found.0;
-    // A stable sort: what was found first stays first among equals.
+    // A stable sort keeps the order of findings with the same severity.
     findings.sort_by_key(|finding| Reverse(finding.severity));
     findings
 }

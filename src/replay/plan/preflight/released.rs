@@ -1,4 +1,5 @@
-//! The warnings that the released functions derive from `PreflightFacts`, which lack the routes that exits need.
+//! The warnings about the target's limits, for the released functions. Those have only `PreflightFacts`, which lack the
+//! routes that exits need.
 
 use super::super::facts::{PreflightFacts, QueueFacts};
 use super::{PreflightFinding, PreflightFindings};

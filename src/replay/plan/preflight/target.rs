@@ -5,7 +5,7 @@ use super::super::facts::{ExchangeFacts, PreflightFacts, QueueFacts, Routes, Tar
 use super::{PreflightFindings, RequestedRun};
 use crate::replay::run::RunGuard;
 
-/// Queues that a sentence names.
+/// The maximum number of queues that a finding names.
 const NAMED: usize = 5;
 
 pub(super) fn check(
@@ -156,7 +156,7 @@ fn check_queue(
     }
 }
 
-/// Warns about waits for a target that refuses messages, and so loses none.
+/// Warns that the replay will wait for a target with `reject-publish`, which loses no messages.
 fn check_length(queue: &QueueFacts, summary: Option<&SelectionCounts>, found: &mut PreflightFindings) {
     let name = &queue.name;
     if !queue.rejects {

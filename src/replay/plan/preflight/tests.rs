@@ -95,12 +95,12 @@ fn exchange(alternate: Option<&str>, routes: &[&str]) -> TargetFacts {
 }
 
 #[test]
-fn nothing_speaks_against_a_queue_that_is_right() {
+fn correctly_configured_queues_have_no_findings() {
     assert_eq!(found(&facts()), []);
 }
 
 #[test]
-fn each_trap_of_the_origin_queue_is_found() {
+fn each_problem_of_the_replayed_queue_has_its_finding() {
     use PreflightSeverity::{Error, Info, Warning};
     let missing = PreflightFacts { from_queue: None, ..facts() };
     let cases: [(PreflightFacts, PreflightSeverity, &str); 13] = [
@@ -124,7 +124,7 @@ fn each_trap_of_the_origin_queue_is_found() {
 }
 
 #[test]
-fn a_classic_origin_has_no_delivery_limit_and_a_rejecting_one_drops_nothing() {
+fn classic_or_reject_publish_replayed_queue_has_no_findings() {
     let classic = |queue: &mut QueueFacts| {
         (queue.kind, queue.delivery_limit) = (QueueKind::Classic, None);
         queue.consumer_timeout = Some(Duration::from_secs(7_200));
@@ -135,7 +135,7 @@ fn a_classic_origin_has_no_delivery_limit_and_a_rejecting_one_drops_nothing() {
 }
 
 #[test]
-fn the_deadline_is_compared_with_the_consumers_timeout() {
+fn deadline_that_reaches_the_consumer_timeout_is_reported() {
     let old = |timeout| PreflightFacts {
         own_timeout: false,
         ..with_origin(|queue| queue.consumer_timeout = Some(Duration::from_secs(timeout)))
@@ -148,7 +148,7 @@ fn the_deadline_is_compared_with_the_consumers_timeout() {
 }
 
 #[test]
-fn each_trap_of_the_target_is_found() {
+fn each_problem_of_the_target_has_its_finding() {
     use PreflightSeverity::{Error, Warning};
     let target = |target| PreflightFacts { target, ..facts() };
     let internal = || {
@@ -190,13 +190,13 @@ fn each_trap_of_the_target_is_found() {
 }
 
 #[test]
-fn a_target_that_leads_back_is_refused() {
+fn target_that_routes_to_the_replayed_queue_is_refused() {
     let back = PreflightFacts { target: exchange(None, &["orders.dlq"]), ..facts() };
     assert_eq!(found(&back), [(PreflightSeverity::Error, "TargetIsOrigin")]);
 }
 
 #[test]
-fn an_alternate_exchange_hides_that_nothing_arrives() {
+fn unroutable_target_is_refused_despite_its_alternate_exchange() {
     let hidden = PreflightFacts { target: exchange(Some("unrouted"), &[]), ..facts() };
     let expected = [
         (PreflightSeverity::Error, "TargetUnroutable"),
@@ -206,7 +206,7 @@ fn an_alternate_exchange_hides_that_nothing_arrives() {
 }
 
 #[test]
-fn fanout_that_is_asked_for_is_told_only() {
+fn allowed_fanout_is_only_an_info_finding() {
     let asked = RequestedRun { allow_fanout: true, scan_limit: 1_000_000, ..asked() };
     let wide = PreflightFacts { target: exchange(None, &["a", "b"]), ..facts() };
     let findings = findings(&wide, &asked, &guard(), None);
@@ -216,21 +216,21 @@ fn fanout_that_is_asked_for_is_told_only() {
 }
 
 #[test]
-fn depth_counts_only_where_a_limit_is_set() {
+fn target_above_pause_above_target_depth_is_reported() {
     let guard = RunGuard { pause_above_target_depth: Some(99), ..guard() };
     let deep = findings(&facts(), &asked(), &guard, None);
     assert_eq!(deep.iter().map(|finding| finding.check).collect::<Vec<_>>(), ["TargetDepth"]);
 }
 
 #[test]
-fn a_run_without_need_of_consumers_does_not_ask_for_them() {
+fn target_without_consumers_is_not_reported_unless_they_are_required() {
     let guard = RunGuard { require_consumers: false, ..guard() };
     let idle = with_target(|queue| queue.consumers = Some(0));
     assert_eq!(findings(&idle, &asked(), &guard, None), []);
 }
 
 #[test]
-fn what_messages_have_against_it_is_counted() {
+fn findings_about_messages_include_their_counts() {
     let summary = SelectionCounts {
         examined: 50,
         matching: 40,
@@ -286,7 +286,7 @@ fn what_messages_have_against_it_is_counted() {
 }
 
 #[test]
-fn a_target_that_will_fill_up_is_told_beforehand() {
+fn target_that_the_selection_would_overfill_is_reported() {
     let nearly = with_target(|queue| (queue.max_length, queue.rejects) = (Some(120), true));
     let asks = |matching| {
         let summary = SelectionCounts { matching, ..SelectionCounts::default() };
@@ -299,7 +299,7 @@ fn a_target_that_will_fill_up_is_told_beforehand() {
 }
 
 #[test]
-fn headers_that_nearly_fill_a_frame_are_told() {
+fn headers_that_nearly_fill_a_frame_are_reported() {
     let asks = |largest_headers, frame_max| {
         let summary = SelectionCounts { largest_headers, ..SelectionCounts::default() };
         let facts = PreflightFacts { frame_max, ..facts() };

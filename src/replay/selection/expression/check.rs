@@ -8,7 +8,7 @@ use regex::RegexBuilder;
 
 use super::body_functions;
 
-/// What there is to read.
+/// The variables that an expression can read.
 const VARIABLES: [&str; 3] = ["headers", "properties", "body"];
 
 /// The fields of `properties`.
@@ -54,7 +54,7 @@ const MAX_BODIES: u64 = 8;
 /// The size of all compiled patterns of an expression. Each gets an equal share, and at most half.
 const PATTERN_BYTES: usize = 20 << 20;
 
-/// A place in the text, both from 1 on.
+/// A position in the source; both numbers count from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ExpressionPosition {
     /// The line.
@@ -90,11 +90,11 @@ pub(super) struct UsedFields {
     pub(super) body_form: BodyForm,
     pub(super) body_functions: bool,
     pub(super) loops: bool,
-    /// Its parts: what is evaluated once, or once for each turn of a loop.
+    /// The number of its syntax nodes. Each is evaluated once, or once per iteration of a loop.
     pub(super) parts: u64,
     /// How often headers or properties are named inside a loop.
     pub(super) inside: u64,
-    /// How often they are named elsewhere, or a loop's own variable is.
+    /// How often they are named outside a loop, plus the uses of a loop's own variables.
     pub(super) outside: u64,
     /// How often the body is named.
     pub(super) bodies: u64,
@@ -116,7 +116,7 @@ struct ExpressionCheck<'a> {
     program: &'a Program,
     allow_body: bool,
     uses: UsedFields,
-    /// The names of the loop that is being walked.
+    /// The variables of the loop that is being walked.
     bound: Vec<&'a str>,
 }
 
@@ -149,7 +149,7 @@ impl<'a> ExpressionCheck<'a> {
             self.uses.outside += 1;
             return Ok(());
         }
-        // What a loop iterates over is named once, whatever follows.
+        // A loop's range is evaluated only once, so it does not count as repeated.
         let is_repeated = !self.bound.is_empty();
         self.uses.inside += u64::from(is_repeated);
         self.uses.outside += u64::from(!is_repeated);
@@ -269,7 +269,7 @@ impl<'a> ExpressionCheck<'a> {
             return Err(self.found(node, message.to_owned()));
         }
         self.uses.loops = true;
-        // What it loops over counts as inside as well: a loop over a loop's result is none.
+        // The range counts as inside the loop too, so a loop over another loop's result is refused as nested.
         self.walk(&of.iter_range, true)?;
         self.walk(&of.accu_init, true)?;
         let names = [Some(&of.iter_var), of.iter_var2.as_ref(), Some(&of.accu_var)];
@@ -285,11 +285,11 @@ impl<'a> ExpressionCheck<'a> {
         ExpressionProblem { place: self.place(node), message }
     }
 
-    /// The first character of the node or of what it consists of.
+    /// The position of the node's first character.
     fn place(&self, node: &IdedExpr) -> ExpressionPosition {
         let info = self.program.source_info();
         let start = info.offset_for(node.id).map_or(0, |(start, _)| start as usize);
-        // In bytes, between two characters.
+        // `start` is a byte offset at a character boundary.
         let before = info.source.get(..start).unwrap_or_default();
         let line = before.matches('\n').count() + 1;
         let column = before.chars().rev().take_while(|c| *c != '\n').count() + 1;
@@ -318,7 +318,7 @@ fn reads_body(node: &IdedExpr) -> bool {
     node.references().has_variable("body") || node.references().has_function(body_functions::STRING)
 }
 
-/// What an expression gives that can be neither true nor false, as far as it shows.
+/// Describes the result of an expression that is visibly not a boolean; `None` if it may be one.
 fn other_than_truth(expr: &Expr) -> Option<&'static str> {
     match expr {
         Expr::Literal(LiteralValue::Boolean(_)) => None,

@@ -1,4 +1,4 @@
-//! A message in CEL's terms.
+//! Converts a message to CEL values.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -12,10 +12,9 @@ use super::check::BodyForm;
 use crate::replay::body::MAX_DECODED_BYTES;
 use crate::replay::message::{HeaderTable, HeaderValue, Message};
 
-/// Lists and tables inside each other beyond this are left out.
+/// Lists and tables that are nested deeper become null.
 const MAX_DEPTH: usize = 32;
 
-/// The headers.
 pub(super) fn headers(message: &Message) -> Cel {
     table(message.properties.headers.as_ref().unwrap_or(&HeaderTable::new()), 0)
 }
@@ -91,7 +90,7 @@ fn table(table: &HeaderTable, depth: usize) -> Cel {
     Cel::Map(Map { map: Arc::new(entries.collect()) })
 }
 
-/// Whole numbers become CEL's `int`, so that they compare with integer literals.
+/// Integers become CEL's `int`, so that they compare with integer literals.
 fn value(field: &HeaderValue, depth: usize) -> Cel {
     match field {
         HeaderValue::Bool(value) => Cel::Bool(*value),

@@ -1,14 +1,13 @@
-//! How much work an expression is at most on one message, known before it is evaluated.
+//! An upper bound for the work of an expression on one message, computed before evaluation.
 //!
-//! A step is one byte that one part of an expression reads or copies; a number counts as
-//! eight. Each part reads no more than what its own parts produce: the variables that are named
-//! in it, as often as they are named, and its constants. Inside a loop that is so for each turn,
-//! but for the loop's own variable, whose values are all of the list together.
+//! A step is one byte that one syntax node reads or copies; a number counts as eight. A node reads no more than its
+//! children produce: its constants, and each variable as often as it is named. Inside a loop that applies to each
+//! iteration, except for the loop's own variable, whose values add up to the list only once.
 
 use super::check::UsedFields;
 use crate::replay::message::{HeaderTable, HeaderValue, Message};
 
-/// The most steps on one message; where there could be more, the expression fails on it.
+/// The maximum number of steps on one message. The expression fails on a message that could need more.
 pub(super) const MAX_STEPS: u64 = 1 << 30;
 
 /// The cost of a value in addition to its text.
@@ -17,7 +16,7 @@ const VALUE_STEPS: u64 = 8;
 /// Properties that a loop could iterate over.
 const PROPERTIES: u64 = 16;
 
-/// The most steps that an expression of this length takes on this message.
+/// An upper bound for the steps that an expression of this length takes on this message.
 pub(super) fn steps(uses: &UsedFields, length: u64, message: &Message, body_bytes: usize) -> u64 {
     let (mut values, mut bytes) = (0, properties(message));
     if uses.headers {

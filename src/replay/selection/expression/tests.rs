@@ -63,7 +63,7 @@ fn headers_properties_and_bodies_can_be_compared() {
 }
 
 #[test]
-fn what_fails_on_a_message_neither_holds_nor_panics() {
+fn runtime_error_is_returned_and_does_not_panic() {
     for source in [
         "headers.missing == 1",
         "headers.retries > \"2\"",
@@ -101,7 +101,7 @@ fn compressed(encoding: &str, body: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn bodies_are_selected_by_text_and_by_json_field_also_when_compressed() {
+fn bodies_are_selected_by_text_and_json_field_even_if_compressed() {
     let json = br#"{"tenant": "acme", "order": {"lines": [{"amount": 12}]}}"#;
     let bodies = [
         (json.to_vec(), None),
@@ -126,7 +126,7 @@ fn bodies_are_selected_by_text_and_by_json_field_also_when_compressed() {
 }
 
 #[test]
-fn a_body_that_can_not_be_read_is_an_error_that_says_why() {
+fn unreadable_body_gives_an_error_with_the_reason() {
     let bomb = compressed("gzip", &vec![b' '; 8 << 20]);
     for (source, body, encoding, expected) in [
         ("body.a == 1", b"<a/>".as_slice(), None, "JSON"),
@@ -141,7 +141,7 @@ fn a_body_that_can_not_be_read_is_an_error_that_says_why() {
 }
 
 #[test]
-fn a_syntax_error_shows_its_place() {
+fn syntax_error_shows_its_line_and_column() {
     let text = refused("headers.retries == 3 &&\n  headers.share = 0.5");
     let lines: Vec<&str> = text.lines().collect();
     assert!(lines[0].starts_with("the expression is not valid CEL: "), "{text}");
@@ -153,7 +153,7 @@ fn a_syntax_error_shows_its_place() {
 }
 
 #[test]
-fn unknown_names_are_refused_with_what_there_is() {
+fn unknown_name_is_refused_with_the_valid_names() {
     let text = refused("header.retries == 3");
     assert!(text.contains(r#"there is no variable "header": there are headers, properties, body"#), "{text}");
     assert!(text.contains("(line 1, column 1)"), "{text}");
@@ -163,7 +163,7 @@ fn unknown_names_are_refused_with_what_there_is() {
         assert!(refused(source).contains("there is no function"), "{source}");
     }
     assert!(refused("Shop{a: 1} == 1").contains("there is no type"));
-    // A loop's own variable is known inside it alone.
+    // A loop's variable is visible only inside the loop.
     assert!(refused("headers.tags.all(x, x == \"a\") && x").contains(r#"there is no variable "x""#));
 }
 
@@ -176,7 +176,7 @@ fn bodies_are_read_only_where_the_pipeline_allows_it() {
 }
 
 #[test]
-fn what_could_take_long_is_refused() {
+fn expensive_constructs_are_refused_at_compile_time() {
     let long = format!("headers.a == \"{}\"", "x".repeat(MAX_BYTES));
     assert!(refused(&long).contains("at most 1024"));
     let cases = [
@@ -198,7 +198,7 @@ fn what_could_take_long_is_refused() {
     assert!(refused(&format!("{}true{}", "(".repeat(400), ")".repeat(400))).contains("not valid CEL"));
 }
 
-/// On the stack of a test's thread, which is as small as those of the runtime.
+/// A test's thread has as small a stack as the runtime's threads.
 #[test]
 fn the_deepest_expressions_that_fit_can_be_evaluated() {
     let deep = [
@@ -219,7 +219,7 @@ fn the_deepest_expressions_that_fit_can_be_evaluated() {
     }
 }
 
-/// As large as headers get in a frame: many values, and one long text.
+/// A message with about the largest headers that fit into a frame: many values, and one long string.
 fn full_of_headers() -> Message {
     let tags = HeaderValue::Array(vec![HeaderValue::I32(1); 10_000]);
     let headers = HeaderTable::from([
@@ -231,7 +231,7 @@ fn full_of_headers() -> Message {
 }
 
 #[test]
-fn a_loop_that_looks_at_each_value_once_is_no_great_work() {
+fn linear_loop_over_large_headers_is_within_the_cost_limit() {
     let asks = |source: &str| Expression::new(source, false).unwrap().evaluate(&full_of_headers()).ok();
     assert_eq!(asks("headers.tags.exists(tag, tag == 2)"), Some(false));
     assert_eq!(asks("headers.tags.all(tag, tag == 1) && headers.text.endsWith(\"a\")"), Some(true));
@@ -240,14 +240,14 @@ fn a_loop_that_looks_at_each_value_once_is_no_great_work() {
 
 /// Each of these would take many minutes on this one message.
 #[test]
-fn what_could_be_too_much_work_fails_instead_of_taking_long() {
+fn expression_above_the_cost_limit_fails_without_evaluation() {
     let compared = vec!["headers.tags == headers.tags"; 30].join(" && ");
     let searched = vec!["headers.text.contains(\"b\")"; 30].join(" || ");
     for source in [
         format!("headers.tags.all(tag, {compared})"),
         format!("headers.tags.exists(tag, {searched})"),
         "headers.tags.all(tag, tag in headers.tags)".to_owned(),
-        // No list of ten thousand texts of 60 kB, either.
+        // This would build a list of ten thousand strings of 60 kB.
         "size(headers.tags.map(tag, headers.text + \"b\")) == 1".to_owned(),
     ] {
         let expression = Expression::new(&source, false).unwrap();
@@ -256,7 +256,7 @@ fn what_could_be_too_much_work_fails_instead_of_taking_long() {
 }
 
 #[test]
-fn bodies_of_the_largest_messages_can_be_asked_about_but_not_copied_without_end() {
+fn large_body_can_be_searched_but_not_copied_many_times() {
     let message = Message { body: vec![b'a'; 16 << 20], ..Message::default() };
     let asks = |source: &str| Expression::new(source, true).unwrap().evaluate(&message).ok();
     assert_eq!(asks("size(body) > 65536"), Some(true));
@@ -266,20 +266,20 @@ fn bodies_of_the_largest_messages_can_be_asked_about_but_not_copied_without_end(
 }
 
 #[test]
-fn what_can_be_neither_true_nor_false_is_refused() {
+fn non_boolean_expression_is_refused() {
     for source in ["1", "\"a\"", "headers", "[true]", "{\"a\": 1}", "size(headers)", "1 + 2", "string(1)"] {
         assert!(refused(source).contains("true or false"), "{source}");
     }
 }
 
 #[test]
-fn an_expression_can_be_handed_to_another_thread() {
+fn expression_is_send_and_sync() {
     fn is_send<T: Send + Sync>(_: &T) {}
     is_send(&Expression::new("true", false).unwrap());
 }
 
 #[test]
-fn places_are_counted_in_characters() {
+fn error_columns_are_counted_in_characters() {
     let refused = Expression::new("headers.a == \"é€\" || nobody", false).unwrap_err();
     assert_eq!((refused.line, refused.column), (1, 22), "{refused}");
     let refused = Expression::new("headers.a == 1 ||\n\tnobody.b", false).unwrap_err();
@@ -293,7 +293,7 @@ mod any {
 
     use super::*;
 
-    /// Pieces that make sense together now and then.
+    /// Tokens whose random combinations are sometimes valid CEL.
     const PIECES: &str = r#"headers properties body . [ ] ( ) { } : , ? == != < && || ! - + * / % in has
         size string int matches exists map filter all x 1 0 1.5 9223372036854775807 0x 1u " ' "a" b"\xff"
         r"( \ null true type é @ ` tags raw place 1e999 // """"#;
@@ -306,7 +306,7 @@ mod any {
 
     proptest! {
         #[test]
-        fn no_text_makes_the_compiler_or_the_evaluation_panic(
+        fn arbitrary_source_never_panics_in_compilation_or_evaluation(
             pieces in prop::collection::vec(piece(), 0..14),
         ) {
             let source = pieces.concat();

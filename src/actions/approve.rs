@@ -61,7 +61,8 @@ pub(crate) async fn approve(
         plan_hash: plan.hash.clone(),
         comment: comment.map(str::to_owned),
     };
-    let (api, name) = (cluster.api::<DlqReplay>(), replay.name_any());
+    let api = cluster.api::<DlqReplay>();
+    let name = replay.name_any();
     let mut attempt = 1;
     loop {
         let current = api.get(&name).await?;
@@ -114,7 +115,8 @@ pub(crate) fn approvable<'a>(
     approver: &Approver,
 ) -> Result<&'a ReplayPlan, ActionError> {
     let conflict = |why: &str| Err(ActionError::Conflict(why.to_owned()));
-    let (status, noun) = (replay.status.as_ref(), replay.spec.operation().noun());
+    let status = replay.status.as_ref();
+    let noun = replay.spec.operation().noun();
     if let Some(summary) = status.and_then(|status| status.summary.as_ref()) {
         return conflict(&format!(
             "the {noun} has ended ({}: {}): create a new one",
@@ -130,7 +132,8 @@ pub(crate) fn approvable<'a>(
         ));
     }
     if let Some(approval) = &replay.spec.approval {
-        let (by, limit) = (&approval.approved_by, approval.max_messages);
+        let by = &approval.approved_by;
+        let limit = approval.max_messages;
         return conflict(&format!("{by} has already approved the {noun}, for at most {limit} messages"));
     }
     if has_unmapped_requester(replay) {

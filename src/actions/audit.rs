@@ -33,7 +33,8 @@ pub(crate) async fn read_records(
     mut visit: impl FnMut(&AuditRecord),
 ) -> Result<AuditCoverage, ActionError> {
     let uid = replay.and_then(|replay| replay.metadata.uid.as_ref());
-    let (mut records, mut own) = (0, 0);
+    let mut records = 0;
+    let mut own = 0;
     let mut count = |record: &AuditRecord| {
         records += 1;
         own += usize::from(uid == Some(&record.about.run.uid));

@@ -77,7 +77,8 @@ pub(crate) async fn change(
     action: ReplayAction,
 ) -> Result<DlqReplay, ActionError> {
     if replay.summary().is_some() {
-        let (noun, phase) = (replay.spec.operation().noun(), replay.describe_phase());
+        let noun = replay.spec.operation().noun();
+        let phase = replay.describe_phase();
         return Err(ActionError::Conflict(format!("the {noun} has already ended, {phase}")));
     }
     let (spec, is_change) = match action {

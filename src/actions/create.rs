@@ -31,7 +31,8 @@ pub(crate) async fn create(
     }
     // Required if no admission policy sets it. A policy sets the same name.
     replay.spec.requested_by = Some(cluster.own_name().await?);
-    let (api, name) = (cluster.api::<DlqReplay>(), replay.name_any());
+    let api = cluster.api::<DlqReplay>();
+    let name = replay.name_any();
     // The API server drops fields that its CRD lacks, and the replay would then select more messages, or lose its
     // requester's account.
     let mut dry_run = replay.spec.select.is_some() || replay.spec.requester_account.is_some();
@@ -81,7 +82,8 @@ fn require_account(sent: &DlqReplaySpec, stored: &DlqReplaySpec) -> Result<(), A
 
 /// Fails if the API server has dropped a field of the selection.
 fn require_selectors(sent: Option<&Selection>, stored: &Selection) -> Result<(), ActionError> {
-    let (sent, kept) = (json!(sent), json!(stored));
+    let sent = json!(sent);
+    let kept = json!(stored);
     let mut fields = sent.as_object().into_iter().flat_map(|fields| fields.keys());
     match fields.find(|field| kept.get(field).is_none()) {
         Some(field) => Err(ActionError::Invalid(format!(

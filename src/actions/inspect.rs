@@ -64,7 +64,8 @@ pub(crate) async fn inspect(
     let (scanner, queues) = scanner.read_routes(&readable.queues, &readable.name).await?;
     let now = Timestamp::now().as_millisecond().unsigned_abs();
     let queue = scanner.queue.as_ref().filter(|queue| queue.kind != QueueKind::Stream);
-    let (messages, is_unlocked) = (queue.and_then(|queue| queue.ready), queue.is_some() && !scanner.has_lock);
+    let messages = queue.and_then(|queue| queue.ready);
+    let is_unlocked = queue.is_some() && !scanner.has_lock;
     let mut counter = InspectionCounter::new(readable, queues, request, now);
     counter.report = InspectReport { messages, is_unlocked, ..counter.report };
     let scan = scanner.scan_with_coverage(counter.request.scan_limit, stop, counter).await;

@@ -82,7 +82,8 @@ fn replace_note(notes: &mut Vec<CauseNote>, note: &CauseNote, seen: &str) -> Res
         }
     }
     let stored = notes.iter().find(|stored| stored.cause == note.cause);
-    let (current, wanted) = (stored.map(revision).unwrap_or_default(), revision(note));
+    let current = stored.map(revision).unwrap_or_default();
+    let wanted = revision(note);
     // The second request of a double click finds its own change.
     if current != seen && current != wanted {
         let change = if stored.is_some() { "changed" } else { "removed" };
@@ -112,8 +113,8 @@ mod tests {
 
     #[test]
     fn outdated_form_neither_overwrites_nor_removes_a_note() {
-        let (seen, changed) =
-            (note("a", "first"), CauseNote { owner: "ann".to_owned(), ..note("a", "first") });
+        let seen = note("a", "first");
+        let changed = CauseNote { owner: "ann".to_owned(), ..note("a", "first") };
         let mut notes = vec![changed.clone()];
         for (text, seen) in [("second", revision(&seen)), ("", revision(&seen)), ("new", String::new())] {
             assert!(matches!(
@@ -136,7 +137,8 @@ mod tests {
     #[test]
     fn full_set_refuses_only_a_new_note() {
         let mut notes: Vec<_> = (0..MAX_NOTES).map(|cause| note(&cause.to_string(), "old")).collect();
-        let (new, seen) = (note("new", "text"), revision(&notes[0]));
+        let new = note("new", "text");
+        let seen = revision(&notes[0]);
         assert!(replace_note(&mut notes, &new, "").unwrap_err().to_string().contains("50 notes"));
         assert_eq!(replace_note(&mut notes, &note("1", "edited"), &seen), Ok(()));
         assert_eq!(replace_note(&mut notes, &note("2", ""), &seen), Ok(()));

@@ -41,7 +41,8 @@ pub(crate) async fn list_queues<'a>(
 ) -> (Vec<QueueOverview>, Vec<(&'a String, BrokerError)>) {
     let reads = stream::iter(vhosts).map(|vhost| read_vhost(management, facts, vhost));
     let reads: Vec<_> = reads.buffered(PARALLEL_VHOSTS).collect().await;
-    let (mut queues, mut errors) = (Vec::new(), Vec::new());
+    let mut queues = Vec::new();
+    let mut errors = Vec::new();
     for (vhost, read) in vhosts.iter().zip(reads) {
         match read {
             Ok(found) => queues.extend(found),

@@ -210,7 +210,9 @@ async fn forward(
     failure: watch::Sender<Option<String>>,
 ) {
     while let Ok((mut local, _)) = listener.accept().await {
-        let (pods, pod, failure) = (pods.clone(), pod.clone(), failure.clone());
+        let pods = pods.clone();
+        let pod = pod.clone();
+        let failure = failure.clone();
         tokio::spawn(async move {
             if let Some(why) = forward_connection(&mut local, &pods, &pod, port).await {
                 failure
@@ -226,7 +228,8 @@ async fn forward_connection(local: &mut TcpStream, pods: &Api<Pod>, pod: &str, p
         Ok(forwarder) => forwarder,
         Err(error) => return Some(error.to_string()),
     };
-    let (mut remote, error) = (forwarder.take_stream(port)?, forwarder.take_error(port)?);
+    let mut remote = forwarder.take_stream(port)?;
+    let error = forwarder.take_error(port)?;
     local.set_nodelay(true).ok()?;
     tokio::select! {
         biased;

@@ -103,7 +103,8 @@ impl ReadableQueue {
             cluster.api::<DlqReplay>().list(&ListParams::default()).await.map_err(ActionError::from)?;
         let reading: Vec<DlqReplay> = replays.into_iter().filter(is_reading).collect();
         if let Some(replay) = reading.iter().find(|replay| !replay.spec.is_adaptive()) {
-            let (replay, pipeline) = (replay.name_any(), pipeline.name_any());
+            let replay = replay.name_any();
+            let pipeline = pipeline.name_any();
             return Err(ActionError::Conflict(format!(
                 "the replay {replay} is reading the dead letters of {pipeline}: wait until it has ended, suspend it, or read its status.plan"
             ))

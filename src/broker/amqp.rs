@@ -89,7 +89,8 @@ pub(super) async fn connect_with(
     }
     let tls_connector = if endpoint.amqp.tls { Some(Arc::new(connector(endpoint)?)) } else { None };
     let properties = ConnectionProperties::default().with_connection_name(name.into());
-    let (guard, (backpressure, frame_max)) = (guard.clone(), reading.unzip());
+    let guard = guard.clone();
+    let (backpressure, frame_max) = reading.unzip();
     let backpressure = backpressure.unwrap_or_default();
     let open = Connection::connector(
         uri(endpoint, vhost, query),

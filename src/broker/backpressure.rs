@@ -160,7 +160,8 @@ impl Reactor for BackpressureReactor {
         &self,
         address: SocketAddr,
     ) -> impl Future<Output = io::Result<Self::TcpStream>> + Send + 'static {
-        let (connect, backpressure) = (self.tokio.tcp_connect_addr(address), self.backpressure.clone());
+        let connect = self.tokio.tcp_connect_addr(address);
+        let backpressure = self.backpressure.clone();
         async move { Ok(backpressure.limit(connect.await?)) }
     }
 }

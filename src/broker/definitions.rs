@@ -67,11 +67,13 @@ impl DefinitionsExport {
 
     /// The objects of a vhost. The export of one vhost applies to any name, as it does when a broker imports it.
     pub(crate) fn into_vhost(self, vhost: &str) -> Observed {
-        let (mut observed, mut arguments) = (Observed::default(), BindingArguments::default());
+        let mut observed = Observed::default();
+        let mut arguments = BindingArguments::default();
         observed.queues = rows(self.queues, vhost).filter_map(QueueRow::into_queue).collect();
         observed.exchanges = rows(self.exchanges, vhost).filter_map(ExchangeRow::into_exchange).collect();
         for (name, kind) in BUILT_IN_EXCHANGES {
-            let (kind, arguments) = (kind.to_owned(), Args::new());
+            let kind = kind.to_owned();
+            let arguments = Args::new();
             let exchange =
                 ObservedExchange { kind, durable: true, auto_delete: false, internal: false, arguments };
             observed.exchanges.insert(name.to_owned(), exchange);

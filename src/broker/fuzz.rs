@@ -45,7 +45,8 @@ pub(crate) fn management(input: &[u8]) {
 }
 
 fn split(input: &[u8], piece: usize) -> Option<Vec<Vec<u8>>> {
-    let (mut splitter, mut rows) = (RowSplitter::default(), Vec::new());
+    let mut splitter = RowSplitter::default();
+    let mut rows = Vec::new();
     let mut keep = |row: &[u8]| {
         rows.push(row.to_vec());
         Ok(())

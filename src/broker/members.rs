@@ -121,7 +121,8 @@ mod tests {
     #[test]
     fn queue_counts_as_never_elected_only_if_all_members_run_in_term_0() {
         let member = |state: &str, term: Value| json!({"Raft State": state, "Term": term});
-        let (new, down) = (member("follower", json!(0)), member("noconnection", json!("")));
+        let new = member("follower", json!(0));
+        let down = member("noconnection", json!(""));
         let stopped = member("noproc", json!(""));
         let leader = |version: u8, index: u8| json!({"Raft State": "leader", "Machine Version": version, "Last Log Index": index});
         for (members, expected) in [

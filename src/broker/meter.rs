@@ -71,7 +71,8 @@ impl BrokerMeter {
     }
 
     fn count(&self, broker: &str, method: &Method, path: &str, took: Duration, code: String) {
-        let (place, verb) = (("broker", broker.to_owned()), ("method", method.to_string()));
+        let place = ("broker", broker.to_owned());
+        let verb = ("method", method.to_string());
         let seconds = took.as_secs_f64();
         if *method != Method::GET && path.starts_with(POLICIES) {
             self.policies.get_or_create(&[("broker", broker.to_owned())]).observe(seconds);

@@ -281,7 +281,8 @@ impl<'a> MessageMover<'a> {
                 return Err(MoveFault::NotTaken);
             }
         }
-        (self.settled, self.waiting) = (Some(tag), self.waiting + 1);
+        self.settled = Some(tag);
+        self.waiting += 1;
         self.moved += 1;
         if self.waiting >= TOGETHER || self.under_way.is_empty() {
             self.acknowledge().await?;

@@ -58,7 +58,8 @@ impl ReadingConnection {
         name: &str,
         query: AMQPQueryString,
     ) -> Result<Self, BrokerError> {
-        let (backpressure, frame_max) = (Backpressure::default(), BrokerFrameMax::default());
+        let backpressure = Backpressure::default();
+        let frame_max = BrokerFrameMax::default();
         let reading = Some((backpressure.clone(), frame_max.clone()));
         let connection = amqp::connect_with(endpoint, guard, vhost, name, query, reading).await?;
         Ok(Self { connection, frame_max, backpressure })

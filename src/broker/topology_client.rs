@@ -85,8 +85,10 @@ impl TopologyClient {
         let Ok(_permit) = management.permit_write().await else { return false };
         let write = async {
             let channel = self.channel().await?;
-            let (to, from) = (binding.destination.name().into(), binding.source.as_str().into());
-            let (key, none) = (binding.routing_key.as_str().into(), FieldTable::default());
+            let to = binding.destination.name().into();
+            let from = binding.source.as_str().into();
+            let key = binding.routing_key.as_str().into();
+            let none = FieldTable::default();
             match (&binding.destination, is_bound) {
                 (Destination::Queue(_), true) => {
                     channel.queue_bind(to, from, key, QueueBindOptions::default(), none).await

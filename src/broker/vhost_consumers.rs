@@ -34,7 +34,8 @@ impl Management {
     /// # Errors
     /// [`BrokerError::NotFound`] for a missing vhost, and connection errors.
     pub async fn consumers(&self, vhost: &str) -> Result<VhostConsumers, BrokerError> {
-        let (mut users, mut counts) = (BTreeMap::new(), BTreeMap::new());
+        let mut users = BTreeMap::new();
+        let mut counts = BTreeMap::new();
         if !self.whoami().await?.sees_connections() {
             let mut is_told = false;
             let add = |row: CountRow| {

@@ -102,7 +102,8 @@ impl Management {
         for _ in 0..2 {
             let unique = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos();
             let body = Some(policy_body(policy, &format!("(?:{unique}){{0}}")));
-            let (path, about) = (policy_path(vhost, policy)?, policy_call(vhost, policy));
+            let path = policy_path(vhost, policy)?;
+            let about = policy_call(vhost, policy);
             let call = ManagementCall { method: Method::PUT, path, query: "", body, about };
             if !self.send(call, &[]).await?.is_repeated {
                 return Ok(());
@@ -123,7 +124,8 @@ impl Management {
     pub async fn detach_policy(&self, vhost: &str, name: &str) -> Result<(), BrokerError> {
         // No queue has an empty name, and a definition must have a key.
         let definition = [("queue-leader-locator".to_owned(), "client-local".into())].into();
-        let (name, pattern) = (name.to_owned(), "^$".to_owned());
+        let name = name.to_owned();
+        let pattern = "^$".to_owned();
         let policy = Policy { name, pattern, apply_to: ApplyTo::Queues, priority: 0, definition };
         self.put_provisional_policy(vhost, &policy).await
     }

@@ -122,7 +122,8 @@ async fn find_stream(arguments: &AuditArguments) -> Result<Stream, String> {
 }
 
 async fn show(arguments: &AuditArguments) -> Result<AuditCoverage, String> {
-    let (namespace, name) = (arguments.cluster.default_namespace()?.name, &arguments.name);
+    let namespace = arguments.cluster.default_namespace()?.name;
+    let name = &arguments.name;
     let read = async {
         Ok::<_, String>(
             arguments

@@ -77,7 +77,8 @@ async fn serve(arguments: &ConsoleArguments) -> Result<(), String> {
     if let Some(file) = &arguments.team_config {
         return team::serve(file, &arguments.cluster).await;
     }
-    let (source, port) = (source(arguments).await?, arguments.port.unwrap_or_default());
+    let source = source(arguments).await?;
+    let port = arguments.port.unwrap_or_default();
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
         .await
         .map_err(|error| format!("port {port} can't be opened: {error}: choose another --port"))?;

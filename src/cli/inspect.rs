@@ -154,7 +154,8 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
         return Err(with_gaps(error, &report));
     }
     if report.search.is_some() && report.shown() == 0 {
-        let (searched, gaps) = (report.without_match, text::not_searched(&report));
+        let searched = report.without_match;
+        let gaps = text::not_searched(&report);
         return Err(format!("--search: no match among {searched} messages\n{gaps}").trim_end().to_owned());
     }
     let commands = arguments.to_commands(&chosen, &report).await;
@@ -196,7 +197,8 @@ impl InspectArguments {
     }
 
     async fn to_commands(&self, chosen: &ChosenQueue, report: &InspectReport) -> InspectCommands {
-        let (has_pipeline, without_queue) = (chosen.pipeline.is_some(), report.without_return_queue.clone());
+        let has_pipeline = chosen.pipeline.is_some();
+        let without_queue = report.without_return_queue.clone();
         let work_queue = match has_pipeline || without_queue.is_empty() || report.causes_at_least {
             true => None,
             false => only_work_queue(&chosen.broker, &chosen.queue).await,

@@ -386,7 +386,8 @@ async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Endi
 }
 
 async fn follow_existing(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, String> {
-    let (pipeline_ref, justification) = (spec.pipeline_ref.clone(), manifest::NO_JUSTIFICATION.to_owned());
+    let pipeline_ref = spec.pipeline_ref.clone();
+    let justification = manifest::NO_JUSTIFICATION.to_owned();
     if spec != (DlqReplaySpec { pipeline_ref, justification, ..DlqReplaySpec::default() }) {
         return Err("--follow changes no replay: leave out the flags that describe a new one".to_owned());
     }

@@ -257,7 +257,8 @@ impl<'de> Visitor<'de> for NodeVisitor {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Node, A::Error> {
-        let (mut values, mut parts) = (Vec::new(), Vec::new());
+        let mut values = Vec::new();
+        let mut parts = Vec::new();
         while let Some(Spanned { value: node, referenced, .. }) = list.next_element::<Spanned<Node>>()? {
             let lines = Lines { line: line_number(referenced.line()), parts: node.parts };
             parts.push((Segment::Index(values.len()), lines));
@@ -267,7 +268,8 @@ impl<'de> Visitor<'de> for NodeVisitor {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Node, A::Error> {
-        let (mut map, mut parts) = (Map::new(), Vec::new());
+        let mut map = Map::new();
+        let mut parts = Vec::new();
         while let Some(Spanned { value: key, referenced, .. }) = entries.next_key::<Spanned<String>>()? {
             let node: Node = entries.next_value()?;
             // The key's line is more useful than the line on which its value begins.

@@ -35,7 +35,8 @@ pub(super) struct BrowserAccess {
 
 impl BrowserAccess {
     pub(super) fn new(port: u16, announce: fn(&str, bool)) -> io::Result<Self> {
-        let (key, cookie) = (secret()?, format!("redrive-{port}={}", secret()?));
+        let key = secret()?;
+        let cookie = format!("redrive-{port}={}", secret()?);
         announce(&address(port, &key), true);
         Ok(Self { port, key: Mutex::new(key), cookie, announce })
     }

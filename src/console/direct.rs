@@ -92,10 +92,13 @@ impl ConsoleReplay {
 
     /// Reports the counts and the files in the terminal, because a stopped console shows no page.
     fn report_result(&self, report: fn(&str)) {
-        let (state, spec) = (self.state().clone(), &self.request.spec);
-        let (queue, operation) = (&spec.pipeline_ref.name, spec.operation());
+        let state = self.state().clone();
+        let spec = &self.request.spec;
+        let queue = &spec.pipeline_ref.name;
+        let operation = spec.operation();
         for summary in state.parts.iter().filter_map(|part| part.borrow().summary().cloned()) {
-            let (count, message) = (summary.replayed, name_form_fields(&summary.message));
+            let count = summary.replayed;
+            let message = name_form_fields(&summary.message);
             report(&format!("{queue}: {count} {}: {message}", operation.participle()));
         }
         let Some(audit) = state.audit_file else { return };
@@ -206,7 +209,8 @@ impl ConsoleReplays {
         vhost: String,
         mut request: DlqReplay,
     ) -> Result<String, ActionError> {
-        let (mut recent, now) = (self.recent(), Timestamp::now());
+        let mut recent = self.recent();
+        let now = Timestamp::now();
         let key = (&vhost, &request.metadata.name, &request.spec);
         let mut open = recent.iter().filter(|one| !one.has_ended() && !one.cancel.is_cancelled());
         if let Some(same) =
@@ -220,9 +224,17 @@ impl ConsoleReplays {
             recent.remove(oldest);
         }
         request.metadata.creation_timestamp = Some(Time(now));
-        let (path, cancel) = (format!("/runs/{}", now.as_microsecond()), scans.stop.child_token());
-        let (directory, (confirmed, state)) = (self.directory.clone(), Default::default());
-        let replay = Arc::new(ConsoleReplay { path: path.clone(), vhost, request, cancel, confirmed, state });
+        let path = format!("/runs/{}", now.as_microsecond());
+        let cancel = scans.stop.child_token();
+        let directory = self.directory.clone();
+        let replay = Arc::new(ConsoleReplay {
+            path: path.clone(),
+            vhost,
+            request,
+            cancel,
+            confirmed: Default::default(),
+            state: Default::default(),
+        });
         recent.insert(0, replay.clone());
         let report = self.report;
         scans.reads.clone().spawn(async move {
@@ -238,7 +250,8 @@ impl ConsoleReplays {
                 Err(why) => (PreflightFailed, Some(why)),
             };
             let state = &mut *replay.state();
-            (state.stage, state.refusal) = (ConsoleReplayStage::Ended(result), refusal);
+            state.stage = ConsoleReplayStage::Ended(result);
+            state.refusal = refusal;
         });
         Ok(path)
     }

@@ -55,7 +55,9 @@ impl EditReads {
         recent.insert(0, (key, read.clone()));
         recent.truncate(MAX_READS);
         let cluster = Connected { client: cluster.client.clone(), namespace: cluster.namespace.clone() };
-        let (result, replay, stop) = (read.clone(), replay.clone(), scans.stop.clone());
+        let result = read.clone();
+        let replay = replay.clone();
+        let stop = scans.stop.clone();
         let turns = scans.other_turns.clone();
         scans.reads.spawn(async move {
             let _turn = turns.acquire().await;

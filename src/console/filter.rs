@@ -154,7 +154,8 @@ impl MessageFilter {
             )),
         });
         let list = |text: &str| text.split_terminator(',').map(str::to_owned).collect::<Vec<_>>();
-        let (causes, fingerprints) = (list(&self.cause), list(&self.fingerprint));
+        let causes = list(&self.cause);
+        let fingerprints = list(&self.fingerprint);
         if !causes.iter().all(|id| cause::is_id(id)) {
             return Err(NO_CAUSE_ID.to_owned());
         }

@@ -171,7 +171,8 @@ impl MessageIndex {
         self.row_bytes +=
             traits.values().flatten().map(|one| size_of_val(one) + one.description().len()).sum::<usize>();
         self.statistics = IndexStatistics::Finished(self.summaries(), traits);
-        (self.queue.queues.routes, self.recent_strings) = (None, HashSet::new());
+        self.queue.queues.routes = None;
+        self.recent_strings = HashSet::new();
         self.rows.shrink_to_fit();
         [&mut self.bodies, &mut self.fields, &mut self.details]
             .into_iter()
@@ -185,7 +186,8 @@ impl MessageIndex {
         cause: &Cause,
         variant: &CauseVariant,
     ) -> MessageRow {
-        let (cause_id, time) = (cause_of_id(&variant.id), failure::time(message));
+        let cause_id = cause_of_id(&variant.id);
+        let time = failure::time(message);
         let headers: Vec<_> =
             message.properties.headers.iter().flatten().filter(|(name, _)| self.has_header(name)).collect();
         let headers = headers.into_iter().filter_map(|(name, value)| {

@@ -278,7 +278,8 @@ impl QueueScan {
     /// Reads the depths and the replays, unless they are recent. A response that arrives too late is used by later
     /// pages. `source` is the current request's, because the user who started the scan may have lost their permissions.
     pub(super) async fn check_for_changes(self: &Arc<Self>, source: QueueSource) {
-        let (scan, now) = (self.clone(), Timestamp::now());
+        let scan = self.clone();
+        let now = Timestamp::now();
         let broker = {
             let mut progress = self.progress();
             let is_due = progress.checked.is_none_or(|time| now.duration_since(time) >= CHECK_INTERVAL);
@@ -290,7 +291,8 @@ impl QueueScan {
         let check = tokio::spawn(async move {
             let (depths, replays) = tokio::join!(scan.read_depths(&broker), source.replays());
             let mut progress = scan.progress();
-            (progress.depths, progress.checked) = (depths.unwrap_or_default(), Some(Timestamp::now()));
+            progress.depths = depths.unwrap_or_default();
+            progress.checked = Some(Timestamp::now());
             let by_depth =
                 progress.depth_change().filter(|_| now.duration_since(scan.started) >= STATISTICS_DELAY);
             progress.change = QueueChange::by_replays(&replays, scan.started).or(by_depth);
@@ -341,20 +343,20 @@ impl QueueScan {
                 "has too many messages to read all, and a partial read can reorder them",
             ),
         ];
-        let result = if let Some((_, why)) =
-            side_effect.into_iter().find(|(applies, _)| *applies && !is_requested)
-        {
-            Err(format!("the queue {why}: choose Read again to read it anyway"))
-        } else {
-            self.progress().previous = None;
-            scans.admit(self, MessageIndex::new(queue, self.id().unsigned_abs()));
-            {
-                let mut progress = self.progress();
-                (progress.in_queue, progress.is_unlocked) = (ready.unwrap_or_default(), !scanner.has_lock);
-            }
-            let scan = scanner.scan_with_coverage(SCAN_LIMIT, &scans.stop, self.clone()).await;
-            scan.map(|scan| self.progress().coverage = scan.coverage).map_err(|error| error.to_string())
-        };
+        let result =
+            if let Some((_, why)) = side_effect.into_iter().find(|(applies, _)| *applies && !is_requested) {
+                Err(format!("the queue {why}: choose Read again to read it anyway"))
+            } else {
+                self.progress().previous = None;
+                scans.admit(self, MessageIndex::new(queue, self.id().unsigned_abs()));
+                {
+                    let mut progress = self.progress();
+                    progress.in_queue = ready.unwrap_or_default();
+                    progress.is_unlocked = !scanner.has_lock;
+                }
+                let scan = scanner.scan_with_coverage(SCAN_LIMIT, &scans.stop, self.clone()).await;
+                scan.map(|scan| self.progress().coverage = scan.coverage).map_err(|error| error.to_string())
+            };
         scanner.close().await;
         result
     }
@@ -429,7 +431,8 @@ impl Scans {
             scan.end(Err(why.to_owned()), None);
             return scan;
         }
-        let (mut recent, now) = (self.lock(), Timestamp::now());
+        let mut recent = self.lock();
+        let now = Timestamp::now();
         let is_current = |scan: &Arc<QueueScan>| {
             let progress = scan.progress();
             // The team console runs for weeks, and a link in an alert must not show the scan of the previous incident.
@@ -445,7 +448,8 @@ impl Scans {
             .map(|position| recent.remove(position));
         let scan = last.clone().filter(is_current).unwrap_or_else(|| {
             let scan = QueueScan::new(source.clone(), now, last.as_ref());
-            let (running, scans) = (scan.clone(), self.clone());
+            let running = scan.clone();
+            let scans = self.clone();
             self.reads.spawn(async move {
                 let _turn = scans.turn.acquire().await;
                 running.end(running.read(is_requested, &scans).await, scans.limits);
@@ -469,7 +473,8 @@ impl Scans {
 
     /// Gives a scan its index, and drops other indexes to make room.
     fn admit(&self, scan: &Arc<QueueScan>, mut index: MessageIndex) {
-        let (recent, now) = (self.lock(), Timestamp::now());
+        let recent = self.lock();
+        let now = Timestamp::now();
         if let Some(limits) = self.limits {
             let others: Vec<_> = recent.iter().filter(|other| !Arc::ptr_eq(other, scan)).collect();
             let (limit, dropped) = memory::allot(
@@ -481,7 +486,8 @@ impl Scans {
                 let mut progress = other.progress();
                 if progress.index.take().is_some() {
                     let why = "their memory was needed for another queue. The console will read them again";
-                    (progress.result, progress.is_outdated) = (Some(Err(why.to_owned())), true);
+                    progress.result = Some(Err(why.to_owned()));
+                    progress.is_outdated = true;
                 }
             }
         } else {
@@ -533,7 +539,8 @@ mod tests {
             ..EndpointParts::default()
         };
         let broker = Arc::new(ReachedBroker::direct(Endpoint::new(parts).expect("an endpoint")));
-        let (vhost, queue) = ("/".to_owned(), "q".to_owned());
+        let vhost = "/".to_owned();
+        let queue = "q".to_owned();
         let index = MessageIndex::new(ReadableQueue::without_pipeline(vhost.clone(), queue.clone()), 0);
         let source = QueueSource::Broker { broker, vhost, queue, allows_unknown: false };
         let mut first = QueueScan::new(source.clone(), Timestamp::UNIX_EPOCH, None);

@@ -45,7 +45,8 @@ impl BrokerBudget {
     /// Queues a poll. It keeps its place while the caller does other work.
     pub(crate) fn request_turn(self: &Arc<Self>) -> oneshot::Receiver<PollTurn> {
         let (mut grant, granted) = oneshot::channel();
-        let (budget, requested) = (self.clone(), Instant::now());
+        let budget = self.clone();
+        let requested = Instant::now();
         tokio::spawn(async move {
             let _place = tokio::select! {
                 place = budget.await_turn() => place,
@@ -127,12 +128,11 @@ struct BudgetAccount {
 
 impl BudgetAccount {
     fn new(percent: u32, configured: Duration) -> Self {
-        let (next_poll, next_survey) = Default::default();
         Self {
             percent: percent.max(1),
             configured,
-            next_poll,
-            next_survey,
+            next_poll: Default::default(),
+            next_survey: Default::default(),
             interval: configured,
             stretched: None,
         }
@@ -191,13 +191,17 @@ mod tests {
         #[case] shares: (f64, f64),
     ) {
         let mut account = BudgetAccount::new(percent, 60 * SECOND);
-        let (mut now, mut polls, mut surveys) = (SAVINGS, Duration::ZERO, Duration::ZERO);
+        let mut now = SAVINGS;
+        let mut polls = Duration::ZERO;
+        let mut surveys = Duration::ZERO;
         while now < DAY {
             if let Some(took) = survey.filter(|_| account.next_survey <= now) {
-                (now, surveys) = (now + took, surveys + took);
+                now += took;
+                surveys += took;
                 account.charge_survey(took, now);
             } else if account.next_poll <= now {
-                (now, polls) = (now + 2 * SECOND, polls + 2 * SECOND);
+                now += 2 * SECOND;
+                polls += 2 * SECOND;
                 account.charge_poll(2 * SECOND, now);
             } else {
                 now += SECOND;
@@ -228,7 +232,8 @@ mod tests {
     async fn polls_of_an_unresponsive_broker_run_in_parallel() {
         let budget = Arc::new(BrokerBudget::new(5, 60 * SECOND));
         let first = budget.request_turn().await.unwrap();
-        let (mut second, third) = (budget.request_turn(), budget.request_turn());
+        let mut second = budget.request_turn();
+        let third = budget.request_turn();
         tokio::task::yield_now().await;
         assert!(second.try_recv().is_err());
         budget.record_silence();

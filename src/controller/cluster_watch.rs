@@ -82,7 +82,8 @@ async fn watch(client: &Client, namespace: Option<String>, wake: &ClusterWatch) 
 
 /// Waits until the kind is served and may be listed. A watch would log a warning at each attempt.
 async fn possible(api: &Api<DynamicObject>) {
-    let (mut wait, mut is_told) = (FIRST, false);
+    let mut wait = FIRST;
+    let mut is_told = false;
     loop {
         let asked = api.list_metadata(&ListParams::default().limit(1)).await;
         let why = match asked {

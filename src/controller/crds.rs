@@ -47,7 +47,8 @@ pub async fn check(client: &Client) -> Result<(), ControllerError> {
 /// Whether the kind is served and may be read in at least one of the namespaces, since permissions in another may
 /// be granted later.
 pub(super) async fn is_served(apis: &[Api<GuardedPipeline>]) -> Result<(), ControllerError> {
-    let (mut outcome, one) = (Ok(()), ListParams::default().limit(1));
+    let mut outcome = Ok(());
+    let one = ListParams::default().limit(1);
     for api in apis {
         match api.list_metadata(&one).await {
             Ok(_) => return Ok(()),
@@ -147,7 +148,8 @@ mod tests {
             "tiers": {"items": {"properties": {"delay": text, "queue": text}}},
             "labels": {"additionalProperties": {"properties": {"value": text}}},
         });
-        let (old, new) = (schema(&old), schema(&new));
+        let old = schema(&old);
+        let new = schema(&new);
         let found = lacking("Kind", &new, Some(&old));
         assert_eq!(found, ["Kind.spec.labels", "Kind.spec.mode", "Kind.spec.tiers.queue"]);
         assert_eq!(lacking("Kind", &old, Some(&new)), Vec::<String>::new(), "a later one may have more");

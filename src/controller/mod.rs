@@ -264,7 +264,8 @@ fn context(
 ) -> Arc<Context> {
     let OperatorProcess { client, term, metrics } = process;
     let WatchParts { store, triggers, replays, guard, broker_events, listed } = watched;
-    let (meter, convergence) = (BrokerMeter::default(), metrics::Convergence::default());
+    let meter = BrokerMeter::default();
+    let convergence = metrics::Convergence::default();
     metrics.register(|registry| {
         meter.register(registry);
         convergence.register(registry);

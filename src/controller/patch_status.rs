@@ -14,7 +14,8 @@ use super::api_server::{WriteError, written};
 
 /// The JSON patch operations from one status to another, by top-level keys; the keys in `others` are not changed.
 pub(super) fn steps(before: &impl Serialize, after: &impl Serialize, others: &[&str]) -> Vec<Value> {
-    let (before, after) = (as_map(before), as_map(after));
+    let before = as_map(before);
+    let after = as_map(after);
     let ours = |key: &&String| !others.contains(&key.as_str());
     let gone = before.keys().filter(ours).filter(|key| !after.contains_key(*key));
     let changed = after.iter().filter(|(key, value)| ours(key) && before.get(*key) != Some(*value));

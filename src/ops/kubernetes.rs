@@ -116,7 +116,9 @@ where
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
         let term = if is_read { Term::unlimited() } else { self.term.clone() };
-        let (calls, host, method) = (self.calls.clone(), self.host.clone(), request.method().to_string());
+        let calls = self.calls.clone();
+        let host = self.host.clone();
+        let method = request.method().to_string();
         let is_watch =
             request.uri().query().is_some_and(|query| query.split('&').any(|pair| pair == "watch=true"));
         let silence = if is_watch { WATCH_TIMEOUT } else { ANSWER_TIMEOUT };

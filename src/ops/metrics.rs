@@ -37,7 +37,8 @@ impl fmt::Debug for Metrics {
 impl Default for Metrics {
     fn default() -> Self {
         let mut registry = Registry::default();
-        let (calls, reconciles) = (Calls::default(), Reconciles::default());
+        let calls = Calls::default();
+        let reconciles = Reconciles::default();
         registry.register("rest_client_requests", "Requests to the API server", calls.0.clone());
         reconciles.register(&mut registry);
         let leads = Family::default();

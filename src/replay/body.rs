@@ -20,7 +20,8 @@ fn is_zlib(body: &[u8]) -> bool {
 
 /// Compresses `plain` in the format of `original`.
 pub(super) fn compress_like(original: &[u8], plain: &[u8]) -> Option<Vec<u8>> {
-    let (level, mut compressed) = (flate2::Compression::default(), Vec::new());
+    let level = flate2::Compression::default();
+    let mut compressed = Vec::new();
     let mut encoder: Box<dyn Read> = match original {
         [0x1f, 0x8b, ..] => Box::new(GzEncoder::new(plain, level)),
         _ if is_zlib(original) => Box::new(ZlibEncoder::new(plain, level)),

@@ -118,18 +118,17 @@ impl ReplayClassifier {
         wire: Wire,
         clock: TimeSource,
     ) -> Self {
-        let (unjudged, compatibility, incompatibility) = Default::default();
         Self {
             selection: selection.for_discard(matches!(target, ReplayTarget::Discard)),
             target,
             rewriting,
             wire,
             clock,
-            unjudged,
+            unjudged: Default::default(),
             replay_exchange: None,
-            compatibility,
+            compatibility: Default::default(),
             scope: None,
-            incompatibility,
+            incompatibility: Default::default(),
             edit: None,
             applied_edit: Cell::default(),
         }
@@ -499,7 +498,8 @@ mod tests {
         let to = |exchange: &str, key: &str| (exchange.to_owned(), key.to_owned());
         assert_eq!(went(with([died_at("shop", 1)])), to("back", "orders.created"));
         let read_with = |exchange: &str| {
-            let (exchange, routing_key) = (exchange.to_owned(), "orders.changed".to_owned());
+            let exchange = exchange.to_owned();
+            let routing_key = "orders.changed".to_owned();
             Message { exchange, routing_key, ..Message::default() }
         };
         assert_eq!(went(read_with("shop")), to("back", "orders.changed"));

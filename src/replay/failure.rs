@@ -62,7 +62,8 @@ impl Failure {
 /// The queue to which a replay without a pipeline returns a message. That is [`Failure::queue`], unless the message
 /// has only expired there, on the dead-letter route of the queue in which it failed.
 pub(crate) fn return_queue(message: &Message, queues: &PipelineQueues) -> Option<String> {
-    let (last, entries) = (Failure::of(message, queues).queue, death::deaths(message).entries);
+    let last = Failure::of(message, queues).queue;
+    let entries = death::deaths(message).entries;
     let before_delays = || {
         let routes =
             queues.routes.as_ref().filter(|_| entries.first().is_some_and(|newest| newest.queue == last))?;
@@ -220,14 +221,13 @@ mod tests {
                 ("x-dead-letter-routing-key".into(), next.into()),
             ]
             .into();
-            let (durable, auto_delete, exclusive, totals) = Default::default();
             let queue = ObservedQueue {
                 kind: QueueType::Classic,
-                durable,
-                auto_delete,
-                exclusive,
+                durable: Default::default(),
+                auto_delete: Default::default(),
+                exclusive: Default::default(),
                 arguments,
-                totals,
+                totals: Default::default(),
             };
             observed.queues.insert(name.to_owned(), queue);
         }

@@ -30,7 +30,8 @@ pub(crate) fn differences(before: &[u8], after: &[u8]) -> serde_json::Result<Vec
 /// A JSON Patch. It has no `test` operations, which would reveal the old values to all readers of a replay.
 pub(crate) fn to_patch(differences: &[JsonDifference]) -> String {
     let operations = differences.iter().map(|JsonDifference { path, before, after }| {
-        let (path, name) = (json!(path), if before.is_some() { "replace" } else { "add" });
+        let path = json!(path);
+        let name = if before.is_some() { "replace" } else { "add" };
         match after {
             Some(value) => format!(r#"{{"op":"{name}","path":{path},"value":{value}}}"#),
             None => format!(r#"{{"op":"remove","path":{path}}}"#),
@@ -41,7 +42,8 @@ pub(crate) fn to_patch(differences: &[JsonDifference]) -> String {
 
 /// Valid JSON without the white space between its tokens.
 pub(crate) fn compact(json: &str) -> String {
-    let (mut is_string, mut is_escaped) = (false, false);
+    let mut is_string = false;
+    let mut is_escaped = false;
     let is_kept = |letter: &char| {
         is_string ^= *letter == '"' && !is_escaped;
         is_escaped = *letter == '\\' && !is_escaped;
@@ -56,7 +58,8 @@ fn compare(
     after: Option<&RawValue>,
     found: &mut Vec<JsonDifference>,
 ) {
-    let (before, after) = (before.map(RawValue::get), after.map(RawValue::get));
+    let before = before.map(RawValue::get);
+    let after = after.map(RawValue::get);
     if before == after {
         return;
     }
@@ -85,7 +88,8 @@ fn compare(
 fn compare_items(path: &str, old: &[&RawValue], new: &[&RawValue], found: &mut Vec<JsonDifference>) {
     let common =
         old.iter().rev().zip(new.iter().rev()).take_while(|(old, new)| old.get() == new.get()).count();
-    let (old, new) = (&old[..old.len() - common], &new[..new.len() - common]);
+    let old = &old[..old.len() - common];
+    let new = &new[..new.len() - common];
     for index in (0..new.len()).chain((new.len()..old.len()).rev()) {
         compare(format!("{path}/{index}"), old.get(index).copied(), new.get(index).copied(), found);
     }

@@ -116,7 +116,8 @@ pub(super) fn by_framework(message: &Message) -> Option<Origin> {
 /// The first death, which an earlier replay may have recorded.
 pub(super) fn first_death(message: &Message) -> Option<Death> {
     let Some(Origin { routing_key, .. }) = by_redrive(message) else { return death::first(message) };
-    let (queue, reason) = (text(message, header::QUEUE), text(message, header::REASON));
+    let queue = text(message, header::QUEUE);
+    let reason = text(message, header::REASON);
     Some(Death { queue, reason, routing_keys: vec![routing_key], ..Death::default() })
 }
 

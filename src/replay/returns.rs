@@ -144,17 +144,16 @@ impl ReturnCounter {
         }
         let repeated = missing.iter().filter(|(_, count)| **count > 1).map(|(key, _)| *key).collect();
         let remembered = missing.values().copied().map(u64::from).sum();
-        let (suspected, returned, unidentified, with_other_id) = Default::default();
         Self {
             criteria,
             fence,
             earlier,
             missing,
             repeated,
-            suspected,
-            returned,
-            unidentified,
-            with_other_id,
+            suspected: Default::default(),
+            returned: Default::default(),
+            unidentified: Default::default(),
+            with_other_id: Default::default(),
             remembered,
         }
     }
@@ -300,7 +299,8 @@ mod tests {
     #[test]
     fn rejected_message_with_another_id_is_no_return_if_all_moved_messages_are_remembered() {
         let possible = |id: &str, header, moved| {
-            let (mut counter, mut new) = (counter(&[("a", 5)], 0), with_header("b", header, "rejected"));
+            let mut counter = counter(&[("a", 5)], 0);
+            let mut new = with_header("b", header, "rejected");
             new.properties.message_id = Some(id.to_owned());
             counter.add(new);
             counter.observation(None).count_possible_returns(moved)

@@ -121,7 +121,8 @@ impl PartialEq for TextSearch {
 
 impl SearchMatch {
     fn new(field: &str, text: &str, found: Range<usize>) -> Self {
-        let (before, after) = (&text[..found.start], &text[found.end..]);
+        let before = &text[..found.start];
+        let after = &text[found.end..];
         let start = before.char_indices().nth_back(CONTEXT_CHARACTERS - 1).map_or(0, |(start, _)| start);
         let end = truncate(after, CONTEXT_CHARACTERS).len();
         let line = |text: &str| text.replace(char::is_control, " ");
@@ -197,7 +198,8 @@ impl SearchableText {
     /// counters would match many numbers by chance.
     fn add_header(&mut self, name: &str, value: &HeaderValue) {
         let is_failure = is_failure_header(name);
-        let (mut pending, mut values) = (vec![value], Vec::new());
+        let mut pending = vec![value];
+        let mut values = Vec::new();
         while let Some(value) = pending.pop() {
             match value {
                 HeaderValue::Array(items) => pending.extend(items.iter().rev()),

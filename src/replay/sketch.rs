@@ -66,7 +66,8 @@ impl ValueSketch {
             return None;
         }
         let (error, evicted) = self.make_room().unzip();
-        let (error, name) = (error.unwrap_or_default(), Arc::<str>::from(value));
+        let error = error.unwrap_or_default();
+        let name = Arc::<str>::from(value);
         self.counters.insert(Arc::clone(&name), SketchCounter { count: error + 1, error });
         self.by_count.extend(self.replaced.then_some((error + 1, name)));
         evicted

@@ -107,15 +107,14 @@ impl MessageStatistics {
         let names =
             ["origin".to_owned()].into_iter().chain(headers.iter().map(|name| format!("header {name}")));
         let attributes = names.map(|name| (name, ValueSketch::default())).collect();
-        let (causes, oldest, parts) = Default::default();
         Self {
             queues,
             headers: headers.to_vec(),
             now,
-            causes,
+            causes: Default::default(),
             counts_variants: false,
-            oldest,
-            parts,
+            oldest: Default::default(),
+            parts: Default::default(),
             attributes,
         }
     }

@@ -80,7 +80,8 @@ mod tests {
             ("traceparent", "00-00000000000000000000000000000000-1d2c3b4a59687706-01", None),
             ("traceparent", "00-../../logout?a=1-1d2c3b4a59687706-01", None),
         ] {
-            let (mut message, bytes) = (Message::default(), value.replace("ID", id).into_bytes());
+            let mut message = Message::default();
+            let bytes = value.replace("ID", id).into_bytes();
             message.properties.headers =
                 Some(HeaderTable::from([(name.to_owned(), HeaderValue::Bytes(bytes))]));
             assert_eq!(trace_id(&message).as_deref(), wanted, "{name}: {value}");

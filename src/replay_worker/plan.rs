@@ -370,7 +370,8 @@ pub(super) struct PreflightResult {
 pub(crate) fn build_classifier(run: &ReplayRun, frame_max: u32) -> Result<ReplayClassifier, ExpressionError> {
     let selection = CompiledSelection::new(run.criteria.clone(), run.allow_body)?;
     let wire = Wire { frame_max, max_body: None };
-    let (target, rewriting) = (run.target.clone(), run.rewriting.clone());
+    let target = run.target.clone();
+    let rewriting = run.rewriting.clone();
     let classifier = ReplayClassifier::new(selection, target, rewriting, wire, Box::new(clock));
     Ok(classifier
         .through(run.replay_exchange.clone())

@@ -105,7 +105,9 @@ impl Progress {
     fn set_engine_counts(&self, progress: &mut ReplayProgress, counts: &Counts) {
         set_counts(progress, counts);
         if self.checklist.is_some() {
-            (progress.disappeared, progress.uncounted, progress.stayed_because) = Default::default();
+            progress.disappeared = None;
+            progress.uncounted = None;
+            progress.stayed_because.clear();
         }
     }
 
@@ -177,7 +179,8 @@ impl Progress {
         if Some(&progress) == written.progress.as_ref() {
             return Ok(());
         }
-        (written.at, written.progress) = (Instant::now(), None);
+        written.at = Instant::now();
+        written.progress = None;
         self.store.save_progress(&progress).await?;
         written.progress = Some(progress);
         Ok(())
@@ -205,7 +208,8 @@ fn checkpoint_of(progress: &ReplayProgress) -> Option<Checkpoint> {
         disappeared: number(progress.disappeared.unwrap_or_default()),
     };
     let started = progress.started.as_ref().map(|time| to_epoch_millis(time.0));
-    let (under_way, in_flight) = (number(progress.under_way), number(progress.in_flight));
+    let under_way = number(progress.under_way);
+    let in_flight = number(progress.in_flight);
     Some(Checkpoint { fence, counts, started, under_way, in_flight })
 }
 
@@ -281,7 +285,9 @@ mod tests {
         set_counts(&mut progress, &counts());
         let json = serde_json::to_value(&progress).unwrap();
         let back: ReplayProgress = serde_json::from_value(json).unwrap();
-        let (started, under_way, in_flight) = (Some(1_800_000_001_000), 12, 13);
+        let started = Some(1_800_000_001_000);
+        let under_way = 12;
+        let in_flight = 13;
         let checkpoint = Checkpoint { fence, counts: counts(), started, under_way, in_flight };
         assert_eq!(checkpoint_of(&back), Some(checkpoint));
         assert_eq!(back.failed, 11);

@@ -71,7 +71,8 @@ impl MessageClassifier for RoundClassifier {
 pub(super) fn controls_of(round: Option<&ReplayRound>, mut controls: ReplayControls) -> ReplayControls {
     if let Some(round) = round {
         let ReplayControls { pace, guard, .. } = &mut controls;
-        (pace.per_second, pace.ramp) = (pace.per_second.min(round.per_second), None);
+        pace.per_second = pace.per_second.min(round.per_second);
+        pace.ramp = None;
         guard.min_returns = u32::MAX;
         guard.pause_above_target_depth =
             Some(guard.pause_above_target_depth.unwrap_or(u64::MAX).min(round.max_target_depth));

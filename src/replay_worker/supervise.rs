@@ -25,9 +25,14 @@ impl ReplaySupervision {
     pub(super) fn new(run: &ReplayRun, first: Option<Directive>) -> Self {
         let planned =
             ReplayControls { pace: run.pace.clone(), guard: run.guard.clone(), pause: None, cancel: false };
-        let (test_requests, ended, requested_end) = Default::default();
         let controls = watch::Sender::new(planned.clone());
-        let supervision = Self { controls, test_requests, ended, requested_end, operation: run.operation() };
+        let supervision = Self {
+            controls,
+            test_requests: Default::default(),
+            ended: Default::default(),
+            requested_end: Default::default(),
+            operation: run.operation(),
+        };
         supervision.apply(first.unwrap_or(Directive::Go(planned)));
         supervision
     }

@@ -101,8 +101,8 @@ impl ReplayTask {
         let checklist = messages.as_ref().map(|all| {
             PlanChecklist::new(all, run.limits.messages, moved).after_crash(saved.under_way.unsigned_abs())
         });
-        let (work_queue, mut draining) =
-            (&run.rewriting.work_queue, BTreeSet::from_iter(shown.routes.clone()));
+        let work_queue = &run.rewriting.work_queue;
+        let mut draining = BTreeSet::from_iter(shown.routes.clone());
         if reaches_work_queue(run, &shown.routes) {
             draining.extend(plan.retry_queues.iter().chain([work_queue]).cloned());
         }
@@ -235,7 +235,8 @@ impl ReplayTask {
             Ok(classifier) => RoundClassifier::new(classifier, round, self.target.clone()),
             Err(error) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(error.to_string()))),
         };
-        let (WorkerPlan { from, run, shown, .. }, checkpoint) = (&self.plan, progress.checkpoint_so_far());
+        let WorkerPlan { from, run, shown, .. } = &self.plan;
+        let checkpoint = progress.checkpoint_so_far();
         let extent = match (&shown.exact, &shown.cut_off) {
             (Some(_), _) => ReadExtent::WholeQueue,
             (None, Some(_)) => ReadExtent::AtPlan,

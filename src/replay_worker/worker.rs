@@ -212,7 +212,8 @@ impl Worker<'_> {
         round: Option<&ReplayRound>,
     ) -> Result<RunEnd, BrokerError> {
         let (sender, mut reports) = watch::channel(RunReport::default());
-        let (mut requested, stop) = (self.supervision.controls.subscribe(), self.stop.child_token());
+        let mut requested = self.supervision.controls.subscribe();
+        let stop = self.stop.child_token();
         let (applied, controls) = watch::channel(controls_of(round, requested.borrow_and_update().clone()));
         let test_requests = self.supervision.test_requests.clone();
         let steering = EngineSteering { round, controls, test_requests, stop: stop.clone() };
@@ -335,7 +336,8 @@ impl Worker<'_> {
                 tracing::warn!(why, "the replay waits");
             }
             progress.queue_released = is_suspended;
-            (progress.rate, progress.eta) = (None, None);
+            progress.rate = None;
+            progress.eta = None;
         });
     }
 }

@@ -66,7 +66,8 @@ fn queue(pipeline: &Pipeline) -> SizeShare {
 
 fn retry(pipeline: &Pipeline) -> SizeShare {
     let application = pipeline.spec.mode == Mode::Application;
-    let (mut bytes, mut count) = (0, 0);
+    let mut bytes = 0;
+    let mut count = 0;
     for tier in &pipeline.tiers {
         for name in tier.shards.iter().map(|shard| tier.queue(1, shard)) {
             count += 1;

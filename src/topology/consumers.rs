@@ -411,7 +411,8 @@ impl QueueHistory {
         let gave_back = counts.given_back > 0 || (redelivers && !may_be_retries);
         // A consumer that crashes leaves its messages in the queue.
         if has_stayed || !self.may_restart() || counts.messages == 0 {
-            (self.restarts, self.possible_restarts) = (0, 0);
+            self.restarts = 0;
+            self.possible_restarts = 0;
         } else if counts.delivered > before.counts.delivered {
             self.restarts += u32::from(gave_back);
             self.possible_restarts += u32::from(gave_back || redelivers);

@@ -361,8 +361,8 @@ impl<'a> DiffBuilder<'a> {
             steps.extend(repairs::for_publishers(&self.plan.steps, &steps));
             steps.extend(repairs::of_markers(self.context, &self.plan.steps));
             self.withhold(steps);
-            let (blocked, steps) =
-                (std::mem::take(&mut self.plan.blocked), std::mem::take(&mut self.plan.steps));
+            let blocked = std::mem::take(&mut self.plan.blocked);
+            let steps = std::mem::take(&mut self.plan.steps);
             self.plan = Plan { blocked, ..recreation.plan(&mut self.inventory, steps) };
         } else if edit_refused
             || conflict

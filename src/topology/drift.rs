@@ -310,7 +310,8 @@ fn is_bare(object: &Destination, desired: &Desired, observed: &Observed) -> bool
         binding.destination == *object || *object == Destination::Exchange(binding.source.clone())
     };
     let is_slot = |slots: &desired::Slots| {
-        let (both, name) = ([&slots.head, &slots.alternate], object.name());
+        let both = [&slots.head, &slots.alternate];
+        let name = object.name();
         // Normally only one of the two slots is bound.
         let is_lost = both.iter().all(|slot| observed.bindings_from(slot).next().is_none());
         matches!(object, Destination::Exchange(_)) && is_lost && both.iter().any(|slot| *slot == name)

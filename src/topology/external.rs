@@ -44,7 +44,8 @@ pub(crate) fn dead_letter_senders<'a>(
 
 /// The exchanges from which bindings lead to a queue, and the default exchange.
 fn exchanges_before<'a>(queue: &str, observed: &'a Observed) -> Vec<&'a str> {
-    let (mut exchanges, mut open) = (vec![""], vec![Destination::Queue(queue.to_owned())]);
+    let mut exchanges = vec![""];
+    let mut open = vec![Destination::Queue(queue.to_owned())];
     while let Some(destination) = open.pop() {
         for source in observed.bindings_to(&destination).map(|binding| binding.source.as_str()) {
             if source != OWNER_EXCHANGE && !exchanges.contains(&source) {

@@ -36,7 +36,8 @@ impl UnsafePolicyKey {
             |wanted: &&DesiredQueue| matches!(wanted.role, QueuePurpose::Source | QueuePurpose::Retry { .. });
         // An earlier generation of a queue may still pass messages on.
         let was_classic = |source: &DesiredQueue| {
-            let (name, retries) = (&source.queue.name, format!("{}.retry.", source.queue.name));
+            let name = &source.queue.name;
+            let retries = format!("{}.retry.", source.queue.name);
             let mut existing =
                 observed.queues.range(name.clone()..).take_while(|(other, _)| other.starts_with(name));
             existing.any(|(other, found)| {

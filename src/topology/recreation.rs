@@ -161,14 +161,16 @@ impl Recreation<'_> {
     /// Diverts incoming messages to the temporary queue.
     fn divert(&self, plan: &mut Plan) {
         let ComparisonInput { pipeline, observed, .. } = self.context;
-        let (names, source) = (pipeline.names(), &pipeline.spec.source.queue);
+        let names = pipeline.names();
+        let source = &pipeline.spec.source.queue;
         let temporary_queue = Destination::Queue(names::temporary_queue(source, 1));
         let to_temporary_queue = fanout(&names.aside(), temporary_queue);
         if !observed.has_binding(&to_temporary_queue) {
             plan.push(Stage::Fallback, Step::Bind(to_temporary_queue));
         }
         let to_source = fanout(&names.divert(), Destination::Queue(source.clone()));
-        let (is_open, inflow) = (observed.has_binding(&to_source), self.inflow().collect::<Vec<_>>());
+        let is_open = observed.has_binding(&to_source);
+        let inflow = self.inflow().collect::<Vec<_>>();
         if !is_open && !inflow.is_empty() {
             plan.push(Stage::Return, Step::Bind(to_source.clone()));
         }
@@ -244,7 +246,8 @@ impl Recreation<'_> {
 /// restored.
 pub(super) fn rejoin(context: &ComparisonInput<'_>, plan: &mut Plan) {
     let ComparisonInput { pipeline, observed, .. } = context;
-    let (names, source) = (pipeline.names(), Destination::Queue(pipeline.spec.source.queue.clone()));
+    let names = pipeline.names();
+    let source = Destination::Queue(pipeline.spec.source.queue.clone());
     let divert = Destination::Exchange(names.divert());
     if !observed.exchanges.contains_key(divert.name()) || !is_owned(context, &divert) {
         return;

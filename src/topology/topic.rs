@@ -28,7 +28,8 @@ impl Pattern {
     #[must_use]
     pub fn matches(&self, key: &str) -> bool {
         let key: Vec<&str> = words(key).collect();
-        let (mut at, mut word) = (0, 0);
+        let mut at = 0;
+        let mut word = 0;
         let mut retry: Option<(usize, usize)> = None;
         while word < key.len() {
             match self.0.get(at) {
@@ -41,7 +42,8 @@ impl Pattern {
                 _ => match retry {
                     Some((any, taken)) => {
                         retry = Some((any, taken + 1));
-                        (at, word) = (any + 1, taken + 1);
+                        at = any + 1;
+                        word = taken + 1;
                     }
                     None => return false,
                 },

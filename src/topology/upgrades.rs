@@ -31,7 +31,8 @@ pub(super) fn imitate_default_limit(context: &ComparisonInput<'_>, desired: &mut
     if !is_default || source.queue.kind != QueueType::Quorum {
         return;
     }
-    let (name, limit) = (&source.queue.name, Arg::from(DEFAULT_DELIVERY_LIMIT));
+    let name = &source.queue.name;
+    let limit = Arg::from(DEFAULT_DELIVERY_LIMIT);
     let argument = observed.queues.get(name).and_then(|found| found.arguments.get(LIMIT_ARGUMENT));
     if pipeline.spec.settings == SettingsSpec::Arguments {
         if argument == Some(&limit) {

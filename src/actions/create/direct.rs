@@ -103,7 +103,8 @@ impl DirectReplay {
         spec: &DlqReplaySpec,
         stop: &CancellationToken,
     ) -> Result<Self, DirectReplayError> {
-        let (endpoint, guard) = (broker.endpoint.clone(), broker.guard.clone());
+        let endpoint = broker.endpoint.clone();
+        let guard = broker.guard.clone();
         let stem = queue.name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
         let mut direct = Self {
             name: generated_name(&stem, Timestamp::now()).trim_start_matches('-').to_owned(),
@@ -137,7 +138,8 @@ impl DirectReplay {
         whole: ReplayRun,
         stop: &CancellationToken,
     ) -> Result<(), DirectReplayError> {
-        let (management, dlq) = (scanner.preflight().management, &whole.from);
+        let management = scanner.preflight().management;
+        let dlq = &whole.from;
         let observed = management.declarations(&self.from.vhost).await?;
         routes::refuse_managed_queue(&observed, dlq)?;
         // The same queues as in `redrive inspect --queue`, so that the cause ids are the same.
@@ -156,7 +158,8 @@ impl DirectReplay {
         self.examples = assignment.edit.map(|collector| collector.examples);
         let spec = DlqReplaySpec { requested_by: Some(management.whoami().await?.name), ..spec.clone() };
         for (target, messages) in assignment.targets.into_iter().filter(|(_, all)| all.within_limit > 0) {
-            let (causes, work_queues) = (messages.causes(), messages.work_queues_finding(&target));
+            let causes = messages.causes();
+            let work_queues = messages.work_queues_finding(&target);
             let variants = messages.variants(&causes);
             let (mut replay, run) = self.part(&spec, &target, messages)?;
             let lacks_exchange = !routes::has_replay_exchange(&observed, &target);
@@ -216,7 +219,8 @@ impl DirectReplay {
         let mut pipeline =
             RetryPipeline::new("direct", external).to_pipeline().map_err(InvalidRun::Pipeline)?;
         // Existing queues may have names that a manifest would refuse, or read as a template.
-        (pipeline.spec.source.queue, pipeline.dlq) = (work_queue.to_owned(), self.from.queue.clone());
+        pipeline.dlq = self.from.queue.clone();
+        pipeline.spec.source.queue = work_queue.to_owned();
         pipeline.shares_dlq = true;
         let policy = ReplayPolicy {
             max_rate: Some(i32::MAX),

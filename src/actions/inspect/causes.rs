@@ -84,14 +84,16 @@ pub(crate) struct TraitReport {
 impl VariantReport {
     fn new(VariantSummary { id, label, count, times, example, .. }: VariantSummary) -> Self {
         let (first, last) = times.unzip();
-        let (first_failure, last_failure) = (first.and_then(timestamp), last.and_then(timestamp));
+        let first_failure = first.and_then(timestamp);
+        let last_failure = last.and_then(timestamp);
         Self { id, count, label, first_failure, last_failure, example, replay_command: String::new() }
     }
 }
 
 impl TraitReport {
     pub(super) fn new(counted: &TraitCount) -> Self {
-        let (description, expression) = (counted.description(), counted.body_trait.expression());
+        let description = counted.description();
+        let expression = counted.body_trait.expression();
         Self { count: counted.count, description, expression, replay_command: String::new() }
     }
 }
@@ -107,7 +109,8 @@ impl CauseReport {
 
     pub(super) fn new(summary: CauseSummary, counted: u64) -> Self {
         let CauseSummary { id, cause, count, times, attempts, example, shared_values } = summary;
-        let ((first, last), (min_attempts, max_attempts)) = (times.unzip(), attempts.unzip());
+        let (first, last) = times.unzip();
+        let (min_attempts, max_attempts) = attempts.unzip();
         let report = Self {
             ids: vec![id.clone()],
             id,

@@ -129,7 +129,8 @@ impl ReplayEdit {
 
     /// Repeats the rules of the CRD for replays without a cluster, and parses the patch.
     pub(crate) fn compile(&self) -> Result<MessageEdit, Vec<Problem>> {
-        let (mut edit, mut problems) = (MessageEdit::default(), Vec::new());
+        let mut edit = MessageEdit::default();
+        let mut problems = Vec::new();
         let mut add = |field: &str, message| problems.push(Problem { field: field.to_owned(), message });
         if self.set_headers.is_empty() && self.remove_headers.is_empty() && self.patch.is_none() {
             add("to.edited", rules::EMPTY_EDIT.to_owned());

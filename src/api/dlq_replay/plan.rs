@@ -88,7 +88,8 @@ impl ReplayPlan {
 
     /// Limits the plan by its time instead of its messages, with a finding that ends with `why`.
     pub(crate) fn use_cut_off(&mut self, why: &str) {
-        (self.exact, self.cut_off) = (None, Some(self.made.clone()));
+        self.exact = None;
+        self.cut_off = Some(self.made.clone());
         let message = format!(
             "the plan covers the matching messages up to its cut-off, {}. It does not name each of them, because {why}",
             self.made.0
@@ -192,7 +193,8 @@ mod tests {
 
     #[test]
     fn plan_without_fingerprints_gets_a_cut_off_unless_it_discards() {
-        let (replay, discard) = (bound("Replay", None), bound("Discard", None));
+        let replay = bound("Replay", None);
+        let discard = bound("Discard", None);
         assert_eq!((replay.cut_off, replay.findings[0].severity), (Some(replay.made), Severity::Warning));
         assert_eq!((discard.cut_off, discard.findings[0].severity), (None, Severity::Error));
     }

@@ -101,7 +101,8 @@ impl DlqReplay {
     pub(crate) fn to_run(&self, pipeline: &RetryPipeline) -> Result<ReplayRun, InvalidRun> {
         let checked = pipeline.to_pipeline().map_err(InvalidRun::Pipeline)?;
         let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
-        let (namespace, uid) = (self.namespace().unwrap_or_default(), self.uid().unwrap_or_default());
+        let namespace = self.namespace().unwrap_or_default();
+        let uid = self.uid().unwrap_or_default();
         let name = RunName { namespace: &namespace, name: &self.name_any(), uid: &uid };
         self.spec.to_run(name, &checked, &pipeline.dead_letter_queues(), &policy).map_err(InvalidRun::Replay)
     }

@@ -107,7 +107,8 @@ fn error_names_a_key_that_is_missing_or_not_utf8() {
 
 #[test]
 fn tls_keys_accept_pem_and_count_as_absent_when_empty() {
-    let (certificate, key) = (pem("CERTIFICATE"), pem("PRIVATE KEY"));
+    let certificate = pem("CERTIFICATE");
+    let key = pem("PRIVATE KEY");
     let endpoint =
         secret(&[("ca.crt", &certificate.repeat(2)), ("tls.crt", &certificate), ("tls.key", &key)]).unwrap();
     assert!(endpoint.ca.is_some() && endpoint.identity.is_some());
@@ -119,7 +120,8 @@ fn tls_keys_accept_pem_and_count_as_absent_when_empty() {
 
 #[test]
 fn debug_output_has_no_secret() {
-    let (certificate, key) = (pem("CERTIFICATE"), pem("PRIVATE KEY"));
+    let certificate = pem("CERTIFICATE");
+    let key = pem("PRIVATE KEY");
     let endpoint = secret(&[("tls.crt", &certificate), ("tls.key", &key)]).unwrap();
     let text = format!("{endpoint:?}");
     assert!(!text.contains("pass-word") && !text.contains("MAA"), "{text}");

@@ -104,7 +104,8 @@ impl<J: MessageClassifier> ClassifierThread<J> {
                 None,
             )
         };
-        let (mut position, mut is_above_limit) = (None, false);
+        let mut position = None;
+        let mut is_above_limit = false;
         if let Some(mut checklist) = self.checklist.as_ref().map(SharedChecklist::lock) {
             let Some(found) = checklist.find(fingerprint, tag.pass) else {
                 // The plan's read has flagged all earlier messages as redelivered.
@@ -112,7 +113,8 @@ impl<J: MessageClassifier> ClassifierThread<J> {
                 let unplanned = if has_overtaken { KeptReason::BehindFence } else { KeptReason::NotSelected };
                 return leave(arrived_later(&message, &self.request, fence).unwrap_or(unplanned));
             };
-            (position, is_above_limit) = (Some(found), !checklist.is_within_limit(found));
+            position = Some(found);
+            is_above_limit = !checklist.is_within_limit(found);
         }
         let original = self.keeps_records.then(|| {
             Arc::new(match &self.audit_headers {

@@ -409,9 +409,11 @@ impl<R: Journal> Driver<R> {
     }
 
     fn flush(&mut self, number: CommandNumber) {
-        let (requeues, from) = (std::mem::take(&mut self.requeues), self.parts.from.clone());
+        let requeues = std::mem::take(&mut self.requeues);
+        let from = self.parts.from.clone();
         self.spawn_in_session(|session| {
-            let (channels, counter) = (session.channels.clone(), Arc::clone(&session.queue_counter));
+            let channels = session.channels.clone();
+            let counter = Arc::clone(&session.queue_counter);
             async move {
                 channels.flush().await.map_err(|error| {
                     amqp::classify_error(&from.endpoint, &from.vhost, "acknowledge messages", error)
@@ -454,13 +456,16 @@ impl<R: Journal> Driver<R> {
         let stop = self.scan.insert(CancellationToken::new()).clone();
         let (session, connection) =
             self.session.as_ref().map(|session| (session.number, session.reading())).unzip();
-        let (from, returns, fence) =
-            (self.parts.from.clone(), self.parts.returns.clone(), self.parts.engine.fence());
+        let from = self.parts.from.clone();
+        let returns = self.parts.returns.clone();
+        let fence = self.parts.engine.fence();
         let earlier = fence.map(|fence| left_in_queue(fence, self.parts.engine.counts()));
         let released = self.parts.opening.released();
         let count = async move {
             released.await;
-            let (connection, mut fence, earlier) = (connection?, fence?, earlier?);
+            let connection = connection?;
+            let mut fence = fence?;
+            let earlier = earlier?;
             fence.time = fence.time.max(u64::try_from(since.as_millis()).ok()?);
             let count = async {
                 returns.observe(&Scanner::over(&from, connection).await?, fence, earlier, &stop).await
@@ -498,7 +503,8 @@ impl<R: Journal> Driver<R> {
 
     fn report(&mut self) {
         self.last_report = Some(Instant::now());
-        let (engine, now) = (&self.parts.engine, self.parts.clock.now());
+        let engine = &self.parts.engine;
+        let now = self.parts.clock.now();
         let activity = engine.activity(now);
         match &activity {
             _ if activity == self.parts.reports.borrow().activity => {}

@@ -131,9 +131,14 @@ pub async fn run<J: MessageClassifier, R: Journal>(
     stop: CancellationToken,
 ) -> Result<RunEnd, BrokerError> {
     let search = ReturnSearch { request: assignment.request.clone(), scan_limit: assignment.limits.scan };
-    let (engine, checklist, audit_headers, test_requests, target) = Default::default();
-    let options =
-        RunOptions { engine, returns: search.to_tracker(), checklist, audit_headers, test_requests, target };
+    let options = RunOptions {
+        engine: Default::default(),
+        returns: search.to_tracker(),
+        checklist: Default::default(),
+        audit_headers: Default::default(),
+        test_requests: Default::default(),
+        target: Default::default(),
+    };
     run_with(assignment, options, controls, reports, journal, stop).await
 }
 
@@ -174,11 +179,12 @@ pub(crate) async fn run_with<J: MessageClassifier, R: Journal>(
         delivery_count,
     };
     let thread = tokio::task::spawn_blocking(move || thread.run(classifier_input, &classifier_output));
-    let (queue, clock) = (from.queue.clone(), WallClock::start());
+    let queue = from.queue.clone();
+    let clock = WallClock::start();
     let opening = SessionOpening::new(settings, checkpoint.is_some());
     let setup = Setup { limits, controls: controls.borrow().clone(), checkpoint, planned };
-    let (engine, journal) =
-        (Engine::new(setup, clock.now()).with_options(options, clock.now()), Arc::new(journal));
+    let engine = Engine::new(setup, clock.now()).with_options(options, clock.now());
+    let journal = Arc::new(journal);
     let target = watch.map(TargetCheck::new);
     let driver = Driver::new(DriverParts {
         engine,

@@ -62,14 +62,18 @@ impl SessionOpening {
 
     /// Starts to open the queue, and reuses `session` if there is one.
     pub(super) fn begin(&mut self, session: Option<Session>, expected: u64) {
-        (self.expected, self.delay) = (expected, Duration::ZERO);
+        self.expected = expected;
+        self.delay = Duration::ZERO;
         self.start_attempt(session);
     }
 
     fn start_attempt(&mut self, session: Option<Session>) {
         self.sessions += 1;
-        let (number, settings, expected) = (self.sessions, self.settings.clone(), self.expected);
-        let (released, delay) = (self.released.clone(), self.delay);
+        let number = self.sessions;
+        let settings = self.settings.clone();
+        let expected = self.expected;
+        let released = self.released.clone();
+        let delay = self.delay;
         let attempt = async move {
             released.await;
             sleep(delay).await;
@@ -112,7 +116,8 @@ impl SessionOpening {
     }
 
     pub(super) fn unlock(&mut self, session: &Session) {
-        let (connection, queue) = (session.reading(), self.settings.from.queue.clone());
+        let connection = session.reading();
+        let queue = self.settings.from.queue.clone();
         self.release_with(async move { lock::unlock(&connection, &queue).await });
     }
 

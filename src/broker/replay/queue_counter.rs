@@ -71,8 +71,14 @@ impl QueueCounter {
         from: ReplayedQueue,
         target: Option<String>,
     ) -> Self {
-        let (channel, management, forbidden) = Default::default();
-        Self { connection, channel, from, target, management, forbidden }
+        Self {
+            connection,
+            channel: Default::default(),
+            from,
+            target,
+            management: Default::default(),
+            forbidden: Default::default(),
+        }
     }
 
     /// Ready messages in the replayed queue, once there are at least `expected`, or after ten seconds: the broker may

@@ -214,7 +214,8 @@ impl QueueRead<'_> {
         held: &mut Vec<HeldChannel>,
         sink: &mut impl MessageSink,
     ) -> Result<(), ScanError> {
-        let (mut read, mut bytes) = (0, 0);
+        let mut read = 0;
+        let mut bytes = 0;
         let mut portion = FIRST_PORTION;
         // Each portion takes a channel, so a minimum size keeps huge bodies from exhausting the channels. One channel
         // is reserved for overtaken messages.
@@ -223,7 +224,8 @@ impl QueueRead<'_> {
         while read < wanted {
             let most = portion.max(least).min(wanted - read).min(u16::MAX.into());
             let last = self.portion(held, most, std::future::pending(), sink).await?;
-            (read, bytes) = (read + last.messages, bytes + last.bytes);
+            read += last.messages;
+            bytes += last.bytes;
             // Unread messages that an earlier reader has requeued would end up in front of those that were read.
             let keeps_order = !(self.appends_requeued && last.ends_with_requeued);
             // A short portion means that another client took the rest.

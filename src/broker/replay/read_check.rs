@@ -64,7 +64,8 @@ impl Management {
         needs_exact_size: bool,
     ) -> Result<Option<(ReadFacts, Observed)>, BrokerError> {
         let until = Instant::now() + STATISTICS_TIMEOUT;
-        let (mut fewest, mut was_counted) = (i64::MAX, None);
+        let mut fewest = i64::MAX;
+        let mut was_counted = None;
         loop {
             let mut found = self.reported_read_facts(overview, vhost, queue).await?;
             let Some((facts, observed)) = &mut found else { return Ok(None) };

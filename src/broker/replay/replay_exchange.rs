@@ -21,7 +21,8 @@ impl ReplayExchange {
     /// `None` unless the target is a queue and the exchange has a name.
     pub(super) fn new(name: Option<String>, target: &ReplayTarget) -> Option<Self> {
         let ReplayTarget::Queue(queue) = target else { return None };
-        let (name, queue) = (convert::short(name?).ok()?, convert::short(queue.clone()).ok()?);
+        let name = convert::short(name?).ok()?;
+        let queue = convert::short(queue.clone()).ok()?;
         Some(Self { name, queue, is_gone: Arc::default() })
     }
 

@@ -38,7 +38,8 @@ impl ReturnSearch {
     }
 
     pub(super) fn to_tracker(&self) -> ReturnTracker {
-        let (request, queues) = (self.request.clone(), PipelineQueues::default());
+        let request = self.request.clone();
+        let queues = PipelineQueues::default();
         ReturnTracker::new(ReturnCriteria { request, queues, may_drop_headers: false }, self.scan_limit)
     }
 }

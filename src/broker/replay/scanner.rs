@@ -234,7 +234,8 @@ impl Scanner {
         visitor: V,
     ) -> Result<(V, ReadCounts), ScanError> {
         let ReplayedQueue { endpoint, vhost, queue, .. } = &self.from;
-        let (stop, delivery_count) = (&stop.child_token(), &self.delivery_count);
+        let stop = &stop.child_token();
+        let delivery_count = &self.delivery_count;
         let mut sink = VisitorThread {
             visitor: Some(visitor),
             batch: Vec::new(),

@@ -114,7 +114,8 @@ impl Session {
             memory: Arc::new(Semaphore::new(UNCLASSIFIED_BYTES as usize)),
         };
         let mut tasks = JoinSet::new();
-        let (signals, connection) = (settings.senders.signals.clone(), Arc::clone(&reading));
+        let signals = settings.senders.signals.clone();
+        let connection = Arc::clone(&reading);
         tasks.spawn(
             async move {
                 let error = reader.run(commands).await;
@@ -126,7 +127,8 @@ impl Session {
             }
             .in_current_span(),
         );
-        let (signals, shared) = (settings.senders.signals.clone(), settings.clone());
+        let signals = settings.senders.signals.clone();
+        let shared = settings.clone();
         tasks.spawn(
             async move {
                 if let Err(error) = publisher.run(to_publish, number, signals.clone()).await {

@@ -25,8 +25,10 @@ impl GivenAddress {
                 let advice = if text.contains('@') { ", and percent-encode / ? # in a password" } else { "" };
                 format!("{flag} is not a URL: write one such as {scheme}://USER@HOST:{port}{advice}")
             })?;
-        let (user, password) = (decode(url.username()), url.password().and_then(decode));
-        let (mut vhost, mut queue) = (None, None);
+        let user = decode(url.username());
+        let password = url.password().and_then(decode);
+        let mut vhost = None;
+        let mut queue = None;
         if is_amqp(&url) {
             vhost = url.path().strip_prefix('/').and_then(decode);
             url.set_path("");
@@ -68,8 +70,8 @@ impl GivenAddress {
     }
 
     pub(in crate::cli) fn management_advice(&self) -> String {
-        let (scheme, host) =
-            (self.url.scheme().replace("amqp", "http"), self.url.host_str().unwrap_or_default());
+        let scheme = self.url.scheme().replace("amqp", "http");
+        let host = self.url.host_str().unwrap_or_default();
         format!("pass this URL as --amqp, and the management UI as --broker {scheme}://{host}:PORT")
     }
 

@@ -62,7 +62,8 @@ pub(super) async fn check(
     broker: &ReachedBroker,
     pipeline: &RetryPipeline,
 ) -> Result<ConsumersReport, String> {
-    let (vhost, queue) = (pipeline.spec.vhost(), pipeline.spec.source.queue.name.as_str());
+    let vhost = pipeline.spec.vhost();
+    let queue = pipeline.spec.source.queue.name.as_str();
     let read = async {
         let management = Management::new(&broker.endpoint, broker.guard.clone())?;
         let default_type = management.default_queue_type(vhost).await?;

@@ -132,7 +132,8 @@ async fn operators(cluster: &Connected) -> Vec<CheckedPart> {
 }
 
 fn operator(deployment: &Deployment) -> CheckedPart {
-    let (namespace, name) = (deployment.namespace().unwrap_or_default(), deployment.name_any());
+    let namespace = deployment.namespace().unwrap_or_default();
+    let name = deployment.name_any();
     let ready = deployment.status.as_ref().and_then(|status| status.ready_replicas).unwrap_or(0);
     let wanted = deployment.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(1);
     let message = format!("{namespace}/{name}: {ready} of {wanted} pods are ready");

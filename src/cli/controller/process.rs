@@ -64,9 +64,11 @@ pub(super) async fn serve(
     stop_on_signals(shutdown.clone())?;
     // No read timeout: an idle watch is not an error, and the controller sets timeouts on its own calls.
     let config = cluster.config().await?;
-    let (version, api_server) = (env!("CARGO_PKG_VERSION"), &config.cluster_url);
+    let version = env!("CARGO_PKG_VERSION");
+    let api_server = &config.cluster_url;
     tracing::info!(version, %api_server, ?settings, "the operator starts");
-    let (metrics, health) = (Metrics::default(), Health::default());
+    let metrics = Metrics::default();
+    let health = Health::default();
     arguments.answer(&metrics, &health, &shutdown).await?;
     let client = kubernetes::client_of_term(config.clone(), Term::unlimited(), metrics.calls.clone());
     let client = client.map_err(|error| chain(&error))?;
@@ -102,7 +104,8 @@ impl ProcessArguments {
             let served = admin::serve_health(address, health.clone(), shutdown.clone());
             served.await.map_err(|error| describe(address, error))?;
         }
-        let (health, shutdown) = (health.clone(), shutdown.clone());
+        let health = health.clone();
+        let shutdown = shutdown.clone();
         tokio::spawn(async move {
             shutdown.cancelled().await;
             health.reach(ProcessStage::Stopping);

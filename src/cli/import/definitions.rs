@@ -27,7 +27,8 @@ fn parse(text: &str, vhost: Option<String>) -> Result<(String, BrokerFacts, Obse
              Export definitions in the management UI"
         )
     })?;
-    let (vhosts, version) = (export.vhosts(), export.version());
+    let vhosts = export.vhosts();
+    let version = export.version();
     let choice = || format!("set --vhost to one of {}", listed(&vhosts));
     let vhost = match (vhost, vhosts.first()) {
         (Some(vhost), _) => vhost,

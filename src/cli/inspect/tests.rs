@@ -82,10 +82,8 @@ fn cause_shows_traits_headers_and_trace_as_far_as_the_pipeline_permits() {
 #[test]
 fn many_variants_fit_one_screen_and_the_command_selects_only_the_first() {
     let failed = |number: usize| {
-        let (error_type, text) = (
-            format!("Error{}", "X".repeat(number % 8)),
-            format!("({}, 'the query has failed')", 1200 + number % 5),
-        );
+        let error_type = format!("Error{}", "X".repeat(number % 8));
+        let text = format!("({}, 'the query has failed')", 1200 + number % 5);
         message(
             &[("x-error-type", &error_type), ("x-error-message", &text), ("version", &text.repeat(9))],
             &json!({}),

@@ -57,7 +57,8 @@ pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_shor
 }
 
 fn totals(report: &InspectReport) -> String {
-    let (queue, read) = (&report.queue, count(report.read));
+    let queue = &report.queue;
+    let read = count(report.read);
     let mut out = match report.messages {
         Some(1) => format!("{queue}: 1 message, {read} read\n"),
         Some(messages) => format!("{queue}: {} messages, {read} of them read\n", count(messages)),

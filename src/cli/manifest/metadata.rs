@@ -25,7 +25,9 @@ pub(super) fn read(
             None
         }
     };
-    let (own_namespace, name, uid) = (text("namespace"), text("name"), text("uid"));
+    let own_namespace = text("namespace");
+    let name = text("name");
+    let uid = text("uid");
     let DefaultNamespace { name: namespace, is_required } = place.namespace;
     if let Some(own) = own_namespace.as_ref().filter(|own| *is_required && *own != namespace) {
         let message = format!("is {own}, but --namespace is {namespace}: remove one of them");

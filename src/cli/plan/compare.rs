@@ -132,7 +132,8 @@ pub(super) fn pipeline(
     check_broker(&pipeline, broker_state)?;
 
     let assumed = broker_state.address.is_none().then(|| assume(&pipeline));
-    let (known, observed) = (observed, assumed.as_ref().unwrap_or(observed));
+    let known = observed;
+    let observed = assumed.as_ref().unwrap_or(observed);
     let policies = PolicyIndex::of(observed);
     let mut diff = difference(manifest, &pipeline, broker_state, observed, &policies, &inventory);
     let taken = claims.claim_names(

@@ -173,7 +173,8 @@ impl<'a> DeclaredPipeline<'a> {
         let broker_state = read(endpoint, std::slice::from_ref(self.manifest)).await?;
         let observed = broker_state.vhost(vhost)?;
         let removal = self.removal(observed);
-        let (plan, left) = (plan(&removal), removal.left_over());
+        let plan = plan(&removal);
+        let left = removal.left_over();
         let steps = plan.steps.len();
         write_plan(endpoint, vhost, plan, observed).await.map_err(|error| error.to_string())?;
         Ok((steps, left))

@@ -44,7 +44,8 @@ impl LocalArguments {
             Manifests::read(&self.files, &self.cluster.default_namespace().map_err(one)?);
         for manifest in &mut pipelines {
             // A manifest exported from a cluster can have a UID and a consent. Both apply only to its operator.
-            (manifest.uid, manifest.consent) = (None, None);
+            manifest.uid = None;
+            manifest.consent = None;
         }
         if !problems.is_empty() {
             return Err(problems.iter().map(ToString::to_string).collect());

@@ -95,7 +95,8 @@ impl<'a> Notes<'a> {
     /// How a consumer rejects a message that failed, and where the message goes.
     fn failure(&mut self) {
         let pipeline = self.pipeline();
-        let (source, dlq) = (&pipeline.spec.source.queue, &pipeline.dlq);
+        let source = &pipeline.spec.source.queue;
+        let dlq = &pipeline.dlq;
         let delays: Vec<String> = pipeline.tiers.iter().map(|tier| span(tier.delay)).collect();
         let delays = delays.join(", ");
         let text = match pipeline.spec.mode {

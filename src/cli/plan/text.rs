@@ -183,7 +183,8 @@ mod tests {
 
     #[test]
     fn command_is_quoted_and_not_wrapped() {
-        let (mut out, vhost) = (String::new(), "a  $b".repeat(20));
+        let mut out = String::new();
+        let vhost = "a  $b".repeat(20);
         super::paragraph(&mut out, "", &default_type_advice(QueueType::Quorum, &vhost));
         let command = format!("  rabbitmqctl update_vhost_metadata '{vhost}' --default-queue-type quorum");
         assert_eq!(out.lines().last(), Some(command.as_str()));

@@ -156,7 +156,8 @@ impl ReplayBatch {
         self.plan(pipelines, &spec).await?;
         print(&self.plans());
         let ready = || self.members.iter().filter(|member| member.has_work());
-        let (replays, messages) = (ready().count(), ready().filter_map(BatchMember::planned).sum());
+        let replays = ready().count();
+        let messages = ready().filter_map(BatchMember::planned).sum();
         if replays > 0 && !spec.dry_run {
             let operation = spec.operation();
             let action = format!("{} in {replays} pipelines", text::action(operation, messages));
@@ -189,7 +190,8 @@ impl ReplayBatch {
                 .push(BatchMember { replay: create(&cluster, replay, true).await?, is_started: false });
         }
         let is_planning = |member: &BatchMember| !member.has_ended() && member.planned().is_none();
-        let (mut planning, mut since) = (self.members.len(), Instant::now());
+        let mut planning = self.members.len();
+        let mut since = Instant::now();
         while planning > 0 && since.elapsed() < PLAN_PATIENCE {
             self.refresh(is_planning).await?;
             let before =
@@ -284,7 +286,8 @@ impl ReplayBatch {
         for member in
             self.members.iter().filter(|member| !member.is_started && member.replay.admission().is_none())
         {
-            let (api, name) = (member.cluster(&self.client).api::<DlqReplay>(), member.replay.name_any());
+            let api = member.cluster(&self.client).api::<DlqReplay>();
+            let name = member.replay.name_any();
             match api.delete(&name, &DeleteParams::default()).await.map_err(ActionError::from) {
                 Ok(_) | Err(ActionError::NotFound(_)) => {}
                 Err(error) => result = Err(format!("delete the suspended replay {name} yourself: {error}")),

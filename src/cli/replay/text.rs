@@ -151,7 +151,8 @@ pub(super) fn dry_run(operation: ReplayOperation) -> String {
 }
 
 fn overview(replay: &DlqReplay, plan: &ReplayPlan) -> String {
-    let (operation, most) = (replay.spec.operation(), most(replay, plan));
+    let operation = replay.spec.operation();
+    let most = most(replay, plan);
     let mut out = head(replay);
     out.push('\n');
     row(&mut out, "Operation", &action(operation, most));
@@ -177,7 +178,8 @@ fn overview(replay: &DlqReplay, plan: &ReplayPlan) -> String {
 }
 
 fn plan_at(replay: &DlqReplay, plan: &ReplayPlan, now: Timestamp) -> String {
-    let (operation, mut out) = (replay.spec.operation(), overview(replay, plan));
+    let operation = replay.spec.operation();
+    let mut out = overview(replay, plan);
     if plan.colliding_ids > 0 {
         row(&mut out, "Same id", &format!("{}, indistinguishable", number(plan.colliding_ids)));
     }

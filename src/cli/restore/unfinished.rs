@@ -39,7 +39,9 @@ impl UnfinishedArchiveArguments {
     /// The numbers of the lines to skip; `None` if no audit file applies. It reads the whole file, so that a continued
     /// restore skips the same lines.
     pub(super) fn undeleted_lines(&self, file: &mut ExportFile) -> Result<Option<BTreeSet<u64>>, String> {
-        let (mut current, mut recorded, mut skipped) = (None, HashMap::new(), BTreeSet::new());
+        let mut current = None;
+        let mut recorded = HashMap::new();
+        let mut skipped = BTreeSet::new();
         while let Some(line) = file.next_line().map_err(unreadable)? {
             let Ok(UnfinishedArchiveLine { fingerprint, unfinished_discard }) = serde_json::from_slice(&line)
             else {

@@ -20,7 +20,8 @@ impl MessageIndex {
         let mut searches = self.searches.borrow_mut();
         let known = searches.iter().position(|(known, _)| known == query);
         let mut matches = known.map(|known| searches.remove(known).1).unwrap_or_default();
-        let (mut bodies, mut fields) = (self.bodies.reader(), self.fields.reader());
+        let mut bodies = self.bodies.reader();
+        let mut fields = self.fields.reader();
         for (position, row) in self.rows.iter().enumerate().skip(matches.len()) {
             let has_trait = query.body_trait.as_ref().is_none_or(|wanted| {
                 row.has_whole_body && bodies.get(position).is_some_and(|body| wanted.matches(body))
@@ -41,7 +42,8 @@ impl MessageIndex {
         &self,
         positions: impl Iterator<Item = usize>,
     ) -> impl Iterator<Item = SearchableText> {
-        let (mut bodies, mut fields) = (self.bodies.reader(), self.fields.reader());
+        let mut bodies = self.bodies.reader();
+        let mut fields = self.fields.reader();
         positions.map(move |position| match bodies.get(position).zip(fields.get(position)) {
             Some((body, fields)) => SearchableText {
                 body: body.to_vec(),

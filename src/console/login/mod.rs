@@ -190,7 +190,8 @@ async fn finish_login(
     let Some(pending) = login.cookies.login(&headers, &query.state) else {
         return LoginNotice::UnknownLogin.render("/");
     };
-    let (used, page) = (login.cookies.remove_login(&pending), login.own_address(&pending.return_to));
+    let used = login.cookies.remove_login(&pending);
+    let page = login.own_address(&pending.return_to);
     match login.create_session(query, &pending).await {
         Ok(id) => {
             // Ends the replaced session now, because signing out can't end it once its cookie is gone.

@@ -21,7 +21,8 @@ impl Person {
     /// `sources` starts with the ID token, and the first source that has a claim wins. The error is a message for the
     /// user.
     pub(super) fn from_claims(sources: &[Value], settings: &TeamSettings) -> Result<Self, String> {
-        let (name_claim, groups_claim) = (&settings.oidc.username_claim, &settings.oidc.groups_claim);
+        let name_claim = &settings.oidc.username_claim;
+        let groups_claim = &settings.oidc.groups_claim;
         let claim = |name: &str| sources.iter().map(|claims| &claims[name]).find(|value| !value.is_null());
         let missing = |claim: &str, setting: &str| {
             format!(

@@ -104,7 +104,8 @@ impl IdentityProvider {
             let groups = supported.filter(|scope| *scope == self.settings.groups_claim);
             scopes = ["email", "profile"].into_iter().chain(groups).map(str::to_owned).collect();
         }
-        let (state, nonce) = (CsrfToken::new(login.state()), Nonce::new(login.nonce()));
+        let state = CsrfToken::new(login.state());
+        let nonce = Nonce::new(login.nonce());
         let challenge =
             PkceCodeChallenge::from_code_verifier_sha256(&PkceCodeVerifier::new(login.secret.clone()));
         let (url, ..) = self

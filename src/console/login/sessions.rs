@@ -56,7 +56,9 @@ mod tests {
 
     #[test]
     fn many_logins_of_one_user_displace_only_that_users_sessions() {
-        let (mut sessions, now, hour) = (LoginSessions::default(), Instant::now(), Duration::from_secs(3600));
+        let mut sessions = LoginSessions::default();
+        let now = Instant::now();
+        let hour = Duration::from_secs(3600);
         for id in 0..=MAX_SESSIONS {
             let subject = if id == 0 { "ann" } else { "bob" }.to_owned();
             let account = OidcAccount { subject, ..OidcAccount::default() };

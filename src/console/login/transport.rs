@@ -49,7 +49,8 @@ impl ProviderTransport {
         let _permit = self.calls.acquire().await;
         let mut received = self.client.execute(request).await.map_err(io::Error::other)?;
         let mut response = HttpResponse::default();
-        (*response.status_mut(), *response.headers_mut()) = (received.status(), received.headers().clone());
+        *response.status_mut() = received.status();
+        *response.headers_mut() = received.headers().clone();
         while let Some(chunk) = received.chunk().await.map_err(io::Error::other)? {
             if response.body().len() + chunk.len() > MAX_RESPONSE_BYTES {
                 return Err(io::Error::other(format!(

@@ -29,7 +29,8 @@ pub(super) struct FormattedBody {
 impl FormattedBody {
     /// `declared` has the content type and the content encoding.
     pub(super) fn new(bytes: &[u8], declared: &str, is_complete: bool) -> Self {
-        let (mut notes, encoding) = (Vec::new(), encoding(bytes, declared));
+        let mut notes = Vec::new();
+        let encoding = encoding(bytes, declared);
         let (decoded, is_malformed) = encoding.decode_with_bom_removal(bytes);
         let is_binary = !is_printable(&decoded);
         let is_protobuf = is_binary || declared.contains("proto") && !bytes.is_empty();
@@ -97,7 +98,10 @@ fn new_line(depth: usize) -> String {
 }
 
 fn indent_json(text: &str) -> String {
-    let (mut out, mut depth, mut is_string, mut is_escaped) = (String::new(), 0_usize, false, false);
+    let mut out = String::new();
+    let mut depth = 0_usize;
+    let mut is_string = false;
+    let mut is_escaped = false;
     for letter in text.chars() {
         match letter {
             _ if is_string => {
@@ -133,7 +137,9 @@ fn indent_xml(text: &str) -> String {
     let is_tag = |token: &str| token.starts_with('<') && !token.starts_with("<![");
     let is_start =
         |token: &str| is_tag(token) && !token[1..].starts_with(['/', '!', '?']) && !token.ends_with("/>");
-    let (mut out, mut depth, mut previous) = (String::new(), 0_usize, "");
+    let mut out = String::new();
+    let mut depth = 0_usize;
+    let mut previous = "";
     for token in XML_TOKEN.find_iter(text).map(|token| token.as_str()) {
         let is_end = token.starts_with("</");
         depth = depth.saturating_sub(usize::from(is_end));

@@ -92,7 +92,8 @@ fn surveyed(search: &QueueSearch, notes: &ShownNotes<'_>) -> Markup {
 
 /// A notice if the page shows only part of its cause, because the search form that shows the filter is far below.
 fn restriction(search: &QueueSearch, index: &MessageIndex, count: usize) -> Markup {
-    let (filter, variant) = (&search.filter, index.variant(&search.filter.cause));
+    let filter = &search.filter;
+    let variant = index.variant(&search.filter.cause);
     let body_trait =
         filter.body.parse().ok().map(|body_trait| TraitCount { body_trait, count: count as u64 });
     let rest =

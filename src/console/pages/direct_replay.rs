@@ -34,12 +34,15 @@ pub(in crate::console) async fn show(
     Query(query): Query<ReplayPageQuery>,
 ) -> PageResult {
     let replay = find(&console, &page)?;
-    let (state, spec) = (replay.state().clone(), &replay.request.spec);
+    let state = replay.state().clone();
+    let spec = &replay.request.spec;
     let parts: Vec<DlqReplay> =
         state.parts.iter().map(|part| with_renamed_fields(&part.borrow(), name_form_fields)).collect();
     let total: i64 = parts.iter().filter_map(|part| Some(sections::expected(part, part.plan()?))).sum();
     let counts = query.shown.zip(usize::try_from(total).ok()).filter(|(chosen, planned)| planned > chosen);
-    let (operation, queue, title) = (spec.operation(), &spec.pipeline_ref.name, title(&replay));
+    let operation = spec.operation();
+    let queue = &spec.pipeline_ref.name;
+    let title = title(&replay);
     let stage = stage(console.own_replays()?, &replay, &state);
     let queue_path = console.queue_path(&replay.vhost, queue);
     let (class, verb) = match operation {
@@ -96,7 +99,8 @@ fn stage_badge(state: &ConsoleReplayState) -> Markup {
 
 /// The current stage of the replay, and its audit and archive files.
 fn stage(replays: &ConsoleReplays, replay: &ConsoleReplay, state: &ConsoleReplayState) -> Markup {
-    let (operation, queue) = (replay.request.spec.operation(), &replay.request.spec.pipeline_ref.name);
+    let operation = replay.request.spec.operation();
+    let queue = &replay.request.spec.pipeline_ref.name;
     let is_discard = operation == ReplayOperation::Discard;
     let restores: Vec<String> = (state.parts.iter().zip(&state.archives))
         .filter(|(part, _)| part.borrow().summary().is_some_and(|summary| summary.replayed > 0))
@@ -130,8 +134,8 @@ fn stage(replays: &ConsoleReplays, replay: &ConsoleReplay, state: &ConsoleReplay
 
 fn progress(part: &DlqReplay) -> Markup {
     let Some(plan) = part.plan() else { return html! {} };
-    let (total, message) =
-        (sections::expected(part, plan), part.succeeded().map(|condition| &condition.message));
+    let total = sections::expected(part, plan);
+    let message = part.succeeded().map(|condition| &condition.message);
     let message = part.summary().map(|summary| &summary.message).or(message);
     html! { section.card {
         h2 { (counted(total, "message")) @if !plan.routes.is_empty() { " to " (plan.routes.join(", ")) } }

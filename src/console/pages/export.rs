@@ -48,7 +48,9 @@ pub(in crate::console) async fn download(
         .map_err(|_| ActionError::Conflict(busy.to_owned()))?;
     let (queue, broker) = source.open().await.map_err(ActionError::Conflict)?;
     let (sender, mut receiver) = mpsc::channel::<Result<Vec<u8>, String>>(BUFFERED_LINES);
-    let (lines, runtime, stop) = (sender.clone(), Handle::current(), console.scans.stop.clone());
+    let lines = sender.clone();
+    let runtime = Handle::current();
+    let stop = console.scans.stop.clone();
     let export = MessageExport::new(&queue, &select, move |message: &ExportedMessage| {
         let line = [serde_json::to_vec(message)?, b"\n".to_vec()].concat();
         runtime

@@ -50,7 +50,8 @@ pub(super) fn causes(
     notes: &ShownNotes<'_>,
 ) -> Markup {
     order.sort(&mut groups, index);
-    let (total, summaries) = (groups.iter().map(|group| group.rows.len()).sum::<usize>(), index.summaries());
+    let total = groups.iter().map(|group| group.rows.len()).sum::<usize>();
+    let summaries = index.summaries();
     let since = chart_start(groups.iter().flat_map(MessageGroup::times), now());
     let start = search.filter.cause_start.filter(|start| *start < groups.len()).unwrap_or_default();
     let end = groups.len().min(start + PAGE_SIZE);
@@ -102,7 +103,8 @@ pub(super) fn causes(
 
 /// Links to the largest variants and body traits of one cause.
 fn subgroups(search: &QueueSearch, index: &MessageIndex, group: &MessageGroup<'_>) -> Markup {
-    let (variants, filter) = (group.parts(index), group_filter(search, group));
+    let variants = group.parts(index);
+    let filter = group_filter(search, group);
     let traits = body_traits(index, &filter);
     let count = variants.len() + traits.len();
     let variants = variants.iter().map(|variant| {

@@ -150,7 +150,8 @@ fn headers(details: &MessageDetails) -> Markup {
 }
 
 fn body(index: &MessageIndex, details: &MessageDetails) -> Markup {
-    let (body, properties) = (&details.message["body"], &details.message["properties"]);
+    let body = &details.message["body"];
+    let properties = &details.message["properties"];
     let binary = || base64::engine::general_purpose::STANDARD.decode(body["base64"].as_str()?).ok();
     let bytes = body.as_str().map(Vec::from).or_else(binary);
     let declared =

@@ -125,7 +125,9 @@ async fn render(
     let is_direct = !console.has_cluster();
     let may_create =
         is_direct || is_permitted(&console.cluster_for(&queue.scope, &queue.name)?, "create", None).await?;
-    let (select, policy, is_edit) = (form.selection()?, policy(queue), form.edit.is_present());
+    let select = form.selection()?;
+    let policy = policy(queue);
+    let is_edit = form.edit.is_present();
     let limits = policy.as_ref().map(ReplayPolicy::resolved);
     let kind = target(console, filter, "")?.map_or(TargetKind::WorkQueue, |to| to.kind());
     let keeps_originals = policy.as_ref().is_some_and(|policy| policy.keep_originals);
@@ -191,7 +193,8 @@ fn policy_refusal(
     is_edit: bool,
 ) -> Option<Markup> {
     let policy = policy(queue)?;
-    let (targets, lacks_edit) = (policy.resolved().allowed_targets, is_edit && !policy.allow_edit);
+    let targets = policy.resolved().allowed_targets;
+    let lacks_edit = is_edit && !policy.allow_edit;
     let lacks_queue = is_edit && filter.from == "parking-lot" && policy.originals_queue.is_none();
     (lacks_edit || lacks_queue || !targets.contains(&kind)).then(|| html! { section.card.form {
         p { b { "The pipeline " (queue.name) " does not allow this." } " Its owner can add these settings to the spec of the RetryPipeline:" }

@@ -123,7 +123,8 @@ impl<'a> NotePage<'a> {
         if !is_id(id) {
             return Err(PageError::invalid(NO_CAUSE_ID));
         }
-        let (path, filter) = (console.queue_path(namespace, pipeline), filter.cleared());
+        let path = console.queue_path(namespace, pipeline);
+        let filter = filter.cleared();
         let cause_address = filter.address(&format!("{path}/causes/{id}"));
         Ok(Self { pipeline, id, queue_address: filter.address(&path), cause_address, may_write: true })
     }

@@ -64,7 +64,8 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
 /// The number of dead letters of all pipelines. A shared queue counts once.
 fn total(pipelines: &[RetryPipeline]) -> i64 {
     let depths = pipelines.iter().filter_map(|pipeline| {
-        let (status, queue) = (pipeline.status.as_ref()?, dead_letter_queue(pipeline)?);
+        let status = pipeline.status.as_ref()?;
+        let queue = dead_letter_queue(pipeline)?;
         let reference =
             || (pipeline.namespace(), status.effective.as_ref().map(|effective| &effective.broker));
         Some((

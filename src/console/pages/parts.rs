@@ -156,7 +156,8 @@ pub(super) fn chart_start(times: impl Iterator<Item = u64>, now: u64) -> Option<
 
 /// A bar chart of the failure times from `start` until now.
 pub(super) fn chart(times: impl Iterator<Item = u64>, start: u64) -> Markup {
-    let (mut counts, span) = ([0_u64; BARS], now().saturating_sub(start).max(1));
+    let mut counts = [0_u64; BARS];
+    let span = now().saturating_sub(start).max(1);
     let (earlier, times): (Vec<u64>, Vec<u64>) = times.partition(|time| *time < start);
     for time in times {
         let bar = time.saturating_sub(start).min(span) * BARS as u64 / span;

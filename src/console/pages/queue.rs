@@ -27,7 +27,8 @@ pub(in crate::console) async fn show(
     let search = QueueSearch::open(&console, scope, name, filter).await?;
     let replays = open_replays(&search).await;
     let notes = ShownNotes::read(&search).await;
-    let (queue, progress) = (&search.queue, search.scan.progress());
+    let queue = &search.queue;
+    let progress = search.scan.progress();
     let pipeline = queue.source.pipeline();
     let owner = pipeline.and_then(|pipeline| pipeline.spec.owner.as_ref());
     let content = html! {

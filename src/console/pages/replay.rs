@@ -53,7 +53,8 @@ pub(in crate::console) async fn show(
 ) -> PageResult {
     let cluster = console.cluster_for(&namespace, &name)?;
     let replay = cluster.api::<DlqReplay>().get(&name).await?;
-    let (flags, pipeline) = (console.flags(&namespace), &replay.spec.pipeline_ref.name);
+    let flags = console.flags(&namespace);
+    let pipeline = &replay.spec.pipeline_ref.name;
     let pipeline_path = console.queue_path(&namespace, pipeline);
     let is_open = replay.summary().is_none();
     let buttons = if is_open {
@@ -111,7 +112,8 @@ async fn edit_preview(console: &Console, cluster: &Connected, replay: &DlqReplay
 
 /// The queue of an edit in the team console. Fails unless the user may see its examples.
 async fn granted_queue(console: &Console, replay: &DlqReplay) -> Result<Option<QueueSource>, PageError> {
-    let (spec, namespace) = (&replay.spec, replay.namespace().unwrap_or_default());
+    let spec = &replay.spec;
+    let namespace = replay.namespace().unwrap_or_default();
     if console.team().is_none() || spec.edit().is_none() {
         return Ok(None);
     }

@@ -71,8 +71,11 @@ pub(super) fn selection(select: Option<&Selection>) -> Markup {
 }
 
 pub(super) fn progress(replay: &DlqReplay) -> Markup {
-    let (plan, progress, summary) = (replay.plan(), replay.progress(), replay.summary());
-    let (operation, total) = (replay.spec.operation(), plan.map_or(0, |plan| expected(replay, plan)));
+    let plan = replay.plan();
+    let progress = replay.progress();
+    let summary = replay.summary();
+    let operation = replay.spec.operation();
+    let total = plan.map_or(0, |plan| expected(replay, plan));
     let is_unstarted =
         replay.spec.suspend && replay.phase() == Some(ReplayReason::Paused) && replay.admission().is_none();
     let steps = [
@@ -106,7 +109,8 @@ pub(super) fn bar(replay: &DlqReplay, progress: &ReplayProgress, total: i64) -> 
 }
 
 pub(super) fn figures(replay: &DlqReplay, progress: &ReplayProgress, total: i64) -> Markup {
-    let (operation, unknown) = (replay.spec.operation(), || "–".to_owned());
+    let operation = replay.spec.operation();
+    let unknown = || "–".to_owned();
     let if_any = |label: &str, count: Option<i64>| html! { @if let Some(count @ 1..) = count { (figure(label, number(count))) } };
     html! { div.figures {
         (figure(&format!("{}, of {}", capitalized(operation.participle()), number(total)), number(progress.replayed)))
@@ -241,7 +245,8 @@ fn edit_record(edit: &EditRecord) -> Markup {
 
 /// The first audit records in the status. Records in an audit stream are not shown: they need the stream's credentials.
 pub(super) async fn records(replay: &DlqReplay, flags: &str) -> Result<Markup, PageError> {
-    let (mut records, name) = (Vec::new(), replay.name_any());
+    let mut records = Vec::new();
+    let name = replay.name_any();
     let coverage =
         read_records((&replay.namespace().unwrap_or_default(), &name), Some(replay), None, |record| {
             records.extend((records.len() < MAX_RECORDS).then(|| record.clone()));

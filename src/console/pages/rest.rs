@@ -9,7 +9,9 @@ use crate::console::filter::ShownSelection;
 
 /// `None` unless the replay has completed at its limit, and the form for a new replay can express its settings.
 pub(super) fn after_test(test: &DlqReplay) -> Option<ShownSelection> {
-    let (spec, plan, summary) = (&test.spec, test.plan()?, test.summary()?);
+    let spec = &test.spec;
+    let plan = test.plan()?;
+    let summary = test.summary()?;
     let select = spec.select.as_ref().filter(|select| select.limit.is_some())?;
     let options = json!([
         spec.guard,

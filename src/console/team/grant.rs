@@ -57,7 +57,8 @@ impl RecentReads {
     fn is_first(&self, read: String, now: Timestamp) -> bool {
         let (minute, reads) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if *minute != now.as_second() / 60 || reads.len() >= MAX_RECENT_READS {
-            (*minute, *reads) = (now.as_second() / 60, HashSet::new());
+            *minute = now.as_second() / 60;
+            *reads = HashSet::new();
         }
         reads.insert(read)
     }
@@ -70,7 +71,8 @@ impl QueueAccess {
         pipeline: &RetryPipeline,
         from: &ReplayFrom,
     ) -> Result<Self, ActionError> {
-        let (user, name) = (TeamUser::current()?, pipeline.name_any());
+        let user = TeamUser::current()?;
+        let name = pipeline.name_any();
         let cluster = Connected { client: user.client, namespace: pipeline.namespace().unwrap_or_default() };
         let has_verb = |verb| is_permitted_on::<RetryPipeline>(&cluster, verb, Some(&name));
         // A read lists the replays, and its result can name one.
@@ -119,8 +121,9 @@ impl QueueAccess {
     pub(in crate::console) fn log_read(&self, view: &'static str, fingerprint: Option<Fingerprint>) {
         let Self::Granted(grant) = self else { return };
         let ReadGrant { team, user, namespace, pipeline, scope, .. } = &**grant;
-        let (queue, bodies, fingerprint) =
-            (&scope.queue, scope.with_bodies, fingerprint.map(|one| one.to_string()));
+        let queue = &scope.queue;
+        let bodies = scope.with_bodies;
+        let fingerprint = fingerprint.map(|one| one.to_string());
         let read = format!("{:?}", (user, namespace, pipeline, queue, bodies, view, &fingerprint));
         if view == "export" || team.recent_reads.is_first(read, Timestamp::now()) {
             tracing::info!(user, namespace, pipeline, queue, bodies, view, fingerprint, "messages are read");

@@ -32,7 +32,8 @@ impl TeamUser {
     pub(in crate::console) fn new(team: &TeamCluster, person: &Person) -> Option<Self> {
         let Person { account, name, groups } = person;
         let groups: Vec<_> = groups.iter().map(|group| format!("{GROUP_PREFIX}{group}")).collect();
-        let (mut headers, own_client) = (impersonation_headers(name, &groups)?, team.own_client.clone());
+        let mut headers = impersonation_headers(name, &groups)?;
+        let own_client = team.own_client.clone();
         let names = match team.names {
             ApprovalNames::Unset => None,
             ApprovalNames::SameAsCluster => Some("SameAsCluster"),

@@ -24,7 +24,8 @@ const CHECK: Duration = Duration::from_secs(30);
 /// Listens until it is aborted.
 pub(super) async fn run(wanted: EventSource, place: Arc<ListenedBroker>, guard: AddressGuard) {
     let address = wanted.endpoint.amqp.to_string();
-    let (mut wait, mut silent_since) = (FIRST, Instant::now());
+    let mut wait = FIRST;
+    let mut silent_since = Instant::now();
     let mut logged = None;
     loop {
         let why = match EventConsumer::open(&wanted.endpoint, &guard, &wanted.vhost).await {
@@ -32,7 +33,9 @@ pub(super) async fn run(wanted: EventSource, place: Arc<ListenedBroker>, guard: 
                 tracing::info!(broker = address, vhost = wanted.vhost, "reading the broker's events");
                 place.connected();
                 let why = listen(&mut events, &place).await;
-                (wait, silent_since, logged) = (FIRST, Instant::now(), None);
+                wait = FIRST;
+                silent_since = Instant::now();
+                logged = None;
                 why
             }
             Err(why) => why,

@@ -232,8 +232,8 @@ mod tests {
     #[test]
     fn feed_receives_only_events_of_its_broker_and_vhost() {
         let broker_events = BrokerEvents::default();
-        let (here, other_vhost) =
-            (broker_events.change_feed("a", "/"), broker_events.change_feed("a", "/shop"));
+        let here = broker_events.change_feed("a", "/");
+        let other_vhost = broker_events.change_feed("a", "/shop");
         let other_broker = broker_events.change_feed("b", "/");
         broker_events.expect_listener("a").connected();
         for feed in [&here, &other_vhost] {
@@ -255,7 +255,8 @@ mod tests {
     fn own_write_triggers_no_feed_of_the_vhost() {
         let broker_events = BrokerEvents::default();
         broker_events.expect_listener("a").connected();
-        let (one, another) = (broker_events.change_feed("a", "/"), broker_events.change_feed("a", "/"));
+        let one = broker_events.change_feed("a", "/");
+        let another = broker_events.change_feed("a", "/");
         for feed in [&one, &another] {
             feed.set_pipeline_objects("orders", PipelineObjects::default());
         }

@@ -16,7 +16,8 @@ const FIELDS: [&str; 4] = ["suspend", "cancel", "pace", "guard"];
 
 /// Records the changes since the last status write.
 pub(super) fn record(object: &DlqReplay, status: &mut DlqReplayStatus, now: &Time) {
-    let (settings, changes) = (settings(&object.spec), &mut status.changes);
+    let settings = settings(&object.spec);
+    let changes = &mut status.changes;
     if changes.last().is_some_and(|last| last.settings == settings) {
         return;
     }

@@ -69,11 +69,13 @@ pub(super) fn set_conditions(
     status.observed_generation = generation;
     let ReplayConditionUpdate { phase, reason, message, approved } = update;
     let mut set = |condition: ReplayCondition, state: &str, reason: ReplayReason, message: &str| {
-        let (kind, reason) = (condition.as_str(), reason.as_str());
+        let kind = condition.as_str();
+        let reason = reason.as_str();
         put(&mut status.conditions, kind, state, reason, message.to_owned(), generation);
     };
     let is_good = *reason == ReplayReason::Completed;
-    let (ended, moving) = (*phase == ReplayPhase::Ended, *phase == ReplayPhase::Moving);
+    let ended = *phase == ReplayPhase::Ended;
+    let moving = *phase == ReplayPhase::Moving;
     let truth = |holds: bool| if holds { "True" } else { "False" };
     let succeeded = if ended { truth(is_good) } else { "Unknown" };
     set(ReplayCondition::Succeeded, succeeded, *reason, message);
@@ -94,7 +96,8 @@ pub(super) fn set_conditions(
     // The condition Approved keeps its value until a new one is set.
     let approved = approved.clone().or_else(|| (!known).then_some(unknown));
     if let Some((state, reason, message)) = approved {
-        let (kind, reason) = (ReplayCondition::Approved.as_str(), reason.as_str());
+        let kind = ReplayCondition::Approved.as_str();
+        let reason = reason.as_str();
         put(&mut status.conditions, kind, state, reason, message, generation);
     }
 }

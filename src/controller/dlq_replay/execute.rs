@@ -32,7 +32,9 @@ pub(super) async fn execute(
     facts: &ReplayFacts<'_>,
     context: &Arc<Context>,
 ) -> Result<Recheck, ReplayError> {
-    let (replay, replays, client) = (&facts.replay, &context.replays, &context.client);
+    let replay = &facts.replay;
+    let replays = &context.replays;
+    let client = &context.client;
     match step {
         ReplayStep::AddFinalizer => drop(finalizer::add(client, replay).await?),
         ReplayStep::TakeTurn => replays.claims.claim(replay, &decoded(&replays.all())),
@@ -80,7 +82,8 @@ pub(super) async fn execute(
 
 fn start_plan(facts: &ReplayFacts<'_>, shared: &Arc<Context>) {
     let Some(pipeline) = facts.pipeline.clone() else { return };
-    let (replay, context) = (facts.replay.clone(), shared.clone());
+    let replay = facts.replay.clone();
+    let context = shared.clone();
     let failed_before = facts.planning.failed.is_some();
     let lock = Box::pin(lock_between_rounds(replay.clone(), pipeline.clone(), context.clone()));
     let make =
@@ -120,7 +123,8 @@ async fn run_worker(
 }
 
 async fn ensure_worker(facts: &ReplayFacts<'_>, context: &Context) -> Result<(), ReplayError> {
-    let (replay, replays) = (&facts.replay, &context.replays);
+    let replay = &facts.replay;
+    let replays = &context.replays;
     let Some(pipeline) = &facts.pipeline else { return Ok(()) };
     let input = WorkerInput {
         client: context.client.clone(),
@@ -140,7 +144,8 @@ async fn ensure_worker(facts: &ReplayFacts<'_>, context: &Context) -> Result<(),
 /// Makes this process responsible for a run whose worker was killed, so that the kill is counted once.
 async fn adopt_run(kills: Option<i64>, facts: &ReplayFacts<'_>, context: &Context) -> Result<(), WriteError> {
     save(&facts.replay, &ReplayConditionUpdate::starting(), context, |status| {
-        (status.operator_kills, status.killed_generation) = (kills, None);
+        status.operator_kills = kills;
+        status.killed_generation = None;
     })
     .await?;
     if let Some(tasks) = context.replays.workers.in_process() {
@@ -155,7 +160,8 @@ async fn clean_up(
     facts: &ReplayFacts<'_>,
     context: &Context,
 ) -> Result<Recheck, ReplayError> {
-    let (replay, replays) = (&facts.replay, &context.replays);
+    let replay = &facts.replay;
+    let replays = &context.replays;
     replays.plans.forget(&uid(replay));
     if let Some(record) = record {
         history::remember(&context.client, replay, &record).await?;

@@ -34,7 +34,8 @@ pub(super) async fn gather<'a>(
 }
 
 async fn before_start(facts: &mut ReplayFacts<'_>, context: &Context) -> Result<(), ReplayError> {
-    let (replays, replay) = (&context.replays, &facts.replay);
+    let replays = &context.replays;
+    let replay = &facts.replay;
     let stored = replays.all();
     let all = decoded(&stored);
     facts.planning = replays.plans.state(&uid(replay));

@@ -172,7 +172,9 @@ mod tests {
     #[test]
     fn claim_blocks_only_its_pipeline_until_it_is_released() {
         let claims = TurnClaims::default();
-        let (a, b, c) = (new("a"), new("b"), replay("c", "carts", json!({})));
+        let a = new("a");
+        let b = new("b");
+        let c = replay("c", "carts", json!({}));
         let all = [&a, &b, &c];
         claims.claim(&a, &all);
         claims.claim(&b, &all);
@@ -185,7 +187,8 @@ mod tests {
 
     #[test]
     fn an_admitted_replay_has_the_turn_until_its_pipeline_records_it() {
-        let (claims, b) = (TurnClaims::default(), new("b"));
+        let claims = TurnClaims::default();
+        let b = new("b");
         let mut status = admitted("Budget", 10);
         assert_eq!(claims.turn(&b, &[&replay("a", "orders", status.clone())]), taken_by("a"));
         status["summary"] = json!({
@@ -201,7 +204,9 @@ mod tests {
 
     #[test]
     fn adaptive_replay_keeps_its_turn_and_permits_one_plan_at_a_time() {
-        let (claims, b, c) = (TurnClaims::default(), new("b"), new("c"));
+        let claims = TurnClaims::default();
+        let b = new("b");
+        let c = new("c");
         let mut running = replay("a", "orders", admitted("Budget", 5));
         assert_eq!(claims.plan_turn(&b, &[&running]), taken_by("a"));
         running.spec.adaptive_pace = true;
@@ -213,7 +218,8 @@ mod tests {
 
     #[test]
     fn a_paused_replay_gives_up_its_turn_and_keeps_its_budget() {
-        let (claims, b) = (TurnClaims::default(), new("b"));
+        let claims = TurnClaims::default();
+        let b = new("b");
         claims.claim(&new("a"), &[]);
         let released = ReplayProgress { queue_released: true, ..ReplayProgress::default() };
         for (field, value) in [("progress", json!(released)), ("killedGeneration", json!(1))] {

@@ -95,7 +95,8 @@ impl Replays {
 
     /// Returns a callback that triggers a reconciliation of the replay.
     fn wake(&self, object: &DlqReplay) -> impl FnOnce() + Send + 'static {
-        let (due, reference) = (self.due.clone(), reference(object));
+        let due = self.due.clone();
+        let reference = reference(object);
         // If the channel is full, the next recheck reconciles the replay.
         move || drop(due.try_send(reference))
     }
@@ -156,7 +157,8 @@ pub(crate) async fn reconcile(
         Err(ReplayError::Write(WriteError::Gone)) => Ok(forget(object, &context)),
         Err(ReplayError::Write(WriteError::Conflict)) => Ok(Action::requeue(Duration::from_millis(200))),
         Err(error) => {
-            let (namespace, name) = (object.namespace(), object.name_any());
+            let namespace = object.namespace();
+            let name = object.name_any();
             tracing::warn!(namespace, name, %error, "the replay can't be reconciled; retrying later");
             Ok(Action::requeue(context.backoff.next(&uid(object))))
         }

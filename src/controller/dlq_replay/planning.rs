@@ -107,7 +107,8 @@ impl Plans {
         planning.is_running = true;
         // The replay has waited for something else since its last attempt.
         planning.failed.take_if(|failed| now().0.duration_since(failed.last.0) > FAILURE_MEMORY);
-        let (plans, stop) = (self.clone(), stop.clone());
+        let plans = self.clone();
+        let stop = stop.clone();
         tokio::spawn(async move {
             let attempt = async {
                 let prepared = stop.run_until_cancelled(prepare).await?;
@@ -135,7 +136,8 @@ impl Plans {
     /// The queue can change while a replay waits, so a plan that is not saved yet is made again.
     pub(super) fn on_wait(&self, uid: &str) {
         if let Some((planning, _)) = self.lock().get_mut(uid) {
-            (planning.is_fresh, planning.plan) = (false, None);
+            planning.is_fresh = false;
+            planning.plan = None;
         }
     }
 

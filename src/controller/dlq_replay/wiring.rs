@@ -106,7 +106,8 @@ fn drop_unused_fields(object: &mut GuardedReplay) {
 /// The replay that a Job works for, by its labels.
 fn replay_of(job: Job) -> Option<ObjectRef<GuardedReplay>> {
     let labels = job.labels();
-    let (namespace, name) = (labels.get(job::LABEL_NAMESPACE)?, labels.get(job::LABEL_NAME)?);
+    let namespace = labels.get(job::LABEL_NAMESPACE)?;
+    let name = labels.get(job::LABEL_NAME)?;
     Some(ObjectRef::new(name).within(namespace))
 }
 

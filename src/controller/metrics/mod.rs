@@ -113,8 +113,8 @@ impl Collector for Resources {
             families.add("redrive_broker_up", "Whether the last read of a vhost succeeded", labels, flag(up));
         }
         for (broker, interval) in context.vhosts.poll_intervals() {
-            let (labels, help) =
-                (MetricLabels(vec![("broker", broker)]), "The time between two polls of a vhost");
+            let labels = MetricLabels(vec![("broker", broker)]);
+            let help = "The time between two polls of a vhost";
             families.add("redrive_broker_poll_interval_seconds", help, labels, interval.as_secs_f64());
         }
         for (broker, connected) in context.broker_events.listening() {

@@ -104,7 +104,8 @@ fn follow(
     facts: &RecoveryFacts<'_>,
     last: &RecoveryStatus,
 ) -> (RecoveryStep, RecoveryStatus) {
-    let (name, pipeline) = (replay.name_any(), facts.pipeline);
+    let name = replay.name_any();
+    let pipeline = facts.pipeline;
     let can_not_start = replay.admission().is_none() && by_pipeline(pipeline).is_some();
     let is_overtaken = can_not_start || !replay.follows_rule(pipeline) || by_user(facts).is_some();
     let step = if is_overtaken && !replay.spec.cancel {
@@ -253,7 +254,8 @@ fn create(
     facts: &RecoveryFacts<'_>,
     last: &RecoveryStatus,
 ) -> (RecoveryStep, RecoveryStatus) {
-    let (pipeline, name) = (facts.pipeline, facts.pipeline.name_any());
+    let pipeline = facts.pipeline;
+    let name = facts.pipeline.name_any();
     // In mode Application a consumer acknowledges each message that it retries.
     let others_succeed = others_succeed && pipeline.spec.mode() != RetryMode::Application;
     let observed = ReplayRecovery {

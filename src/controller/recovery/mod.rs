@@ -29,7 +29,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs the tasks until the shutdown.
 pub(super) async fn run(context: Arc<Context>, shutdown: &CancellationToken) {
-    let (mut tasks, mut running) = (JoinSet::new(), HashSet::new());
+    let mut tasks = JoinSet::new();
+    let mut running = HashSet::new();
     let limits = Arc::new(RecoveryLimits::default());
     while shutdown.run_until_cancelled(sleep(CHECK_INTERVAL)).await.is_some() {
         while let Some(Ok(ended)) = tasks.try_join_next() {

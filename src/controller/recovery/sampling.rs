@@ -27,7 +27,8 @@ impl SampleTurns {
     pub(super) async fn wait(&self, pipeline: &RetryPipeline) {
         let broker = pipeline.status.as_ref().and_then(|status| status.broker_id.clone());
         let turn = {
-            let (mut turns, now) = (self.0.lock().unwrap_or_else(PoisonError::into_inner), Instant::now());
+            let mut turns = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let now = Instant::now();
             let next = turns.entry(broker).or_insert(now);
             std::mem::replace(next, now.max(*next) + SAMPLE_SPACING)
         };

@@ -157,7 +157,9 @@ impl RecoveryTask {
         self.breaker.set_failed_tests(self.timing.failed_tests(moved, clock()));
         self.timing
             .set_budget(self.context.vhosts.budget_of(&self.uid).is_none_or(|budget| budget.may_survey()));
-        let (timing, usual, failure) = (&self.timing, &self.usual, self.failure.as_ref());
+        let timing = &self.timing;
+        let usual = &self.usual;
+        let failure = self.failure.as_ref();
         let (step, status) = decide(&RecoveryFacts {
             pipeline: &pipeline,
             replays: &replays,
@@ -254,8 +256,8 @@ impl RecoveryTask {
         let before = std::mem::replace(&mut self.replay, running.map(|replay| replay.name_any()));
         let Some(name) = before.filter(|_| self.replay.is_none()) else { return };
         let ended = replays.iter().find(|replay| replay.name_any() == name);
-        let (summary, result) =
-            (ended.and_then(|replay| replay.summary()), ended.and_then(|replay| result_of(replay)));
+        let summary = ended.and_then(|replay| replay.summary());
+        let result = ended.and_then(|replay| result_of(replay));
         tracing::info!(pipeline = ?self.name, replay = name, ?result, "an automatic replay has ended");
         self.timing.on_replay_ended(result.unwrap_or_default(), clock());
         let has_cancelled = std::mem::take(&mut self.has_cancelled);
@@ -326,7 +328,8 @@ impl RecoveryTask {
 
     /// Creates the replay with the operator as its requester, which the admission policies require.
     async fn create(&self, mut replay: DlqReplay) -> Result<DlqReplay, kube::Error> {
-        let (reviews, params) = (Api::all(self.context.client.clone()), PostParams::default());
+        let reviews = Api::all(self.context.client.clone());
+        let params = PostParams::default();
         let review = reviews.create(&params, &SelfSubjectReview::default()).await?;
         replay.spec.requested_by = review.status.and_then(|status| status.user_info?.username);
         self.api.create(&params, &replay).await
@@ -346,9 +349,11 @@ impl RecoveryTask {
         if self.traffic.last().is_some_and(|sample| sample.dead_letters == 0) {
             return self.timing.on_count(RecoveryCount::default(), Duration::ZERO, clock());
         }
-        let (context, limits, stop) =
-            (self.context.clone(), self.limits.clone(), self.shutdown.child_token());
-        let (token, excused_since) = (stop.clone(), self.timing.excused_since());
+        let context = self.context.clone();
+        let limits = self.limits.clone();
+        let stop = self.shutdown.child_token();
+        let token = stop.clone();
+        let excused_since = self.timing.excused_since();
         let read = async move {
             let _turn = stop.run_until_cancelled(limits.counts.acquire()).await;
             count(&pipeline, excused_since, &context, &stop).await
@@ -383,7 +388,8 @@ impl RecoveryTask {
 }
 
 fn result_of(replay: &DlqReplay) -> Option<AttemptResult> {
-    let (progress, planned) = (replay.progress()?, replay.plan()?.matching);
+    let progress = replay.progress()?;
+    let planned = replay.plan()?.matching;
     let returned = progress.returned.unwrap_or_default();
     let succeeded = progress.replayed - returned - progress.unfinished.unwrap_or_default();
     Some(AttemptResult {

@@ -21,7 +21,8 @@ fn keys(entry: &InventoryEntry) -> impl Iterator<Item = ObjectKey> {
     };
     let bound = |routing_key: &String| {
         let exchange = entry.exchange.clone()?;
-        let (routing_key, arguments) = (routing_key.clone(), Args::from(&entry.arguments));
+        let routing_key = routing_key.clone();
+        let arguments = Args::from(&entry.arguments);
         Some(ObjectKey::Binding(BindingSpec { exchange, routing_key, arguments }))
     };
     entry.names.iter().filter_map(named).chain(entry.routing_keys.iter().filter_map(bound))

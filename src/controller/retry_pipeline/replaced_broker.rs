@@ -24,7 +24,8 @@ pub(super) async fn forget_replaced_broker(
 ) -> Result<Arc<RetryPipeline>, WriteError> {
     let mut next = object.status.clone().unwrap_or_default();
     let text = if let Some(uid) = resolve::another_cluster(&object, context).await {
-        (next.broker_id, next.cluster_uid) = (None, Some(uid));
+        next.broker_id = None;
+        next.cluster_uid = Some(uid);
         let name = resource_of(&object).unwrap_or_default();
         format!("the RabbitmqCluster {name} was created again: Redrive declares everything on it")
     } else if let Some(id) = accepted_broker(&object, context).await {
@@ -33,7 +34,9 @@ pub(super) async fn forget_replaced_broker(
     } else {
         return Ok(object);
     };
-    (next.applied_generation, next.applied_spec, next.inventory_uid) = (None, None, None);
+    next.applied_generation = None;
+    next.applied_spec = None;
+    next.inventory_uid = None;
     next.inventory.clear();
     next.queues.clear();
     update_status::set_conditions(

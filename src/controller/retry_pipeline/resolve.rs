@@ -107,7 +107,8 @@ impl ResolvedBroker {
         context: &Context,
     ) {
         if let Some(cluster) = &self.cluster {
-            let (key, vhost) = (cluster.key.clone(), cluster.events_vhost.clone());
+            let key = cluster.key.clone();
+            let vhost = cluster.events_vhost.clone();
             context.event_sources.add(&super::uid(object), key, endpoint, vhost);
         }
     }

@@ -45,7 +45,9 @@ fn hash(object: &RetryPipeline) -> Option<String> {
 /// Parses `CLUSTER/NAMESPACE/NAME`; a cluster id may contain a slash.
 fn parse_owner(owner: &str) -> Option<[String; 3]> {
     let mut parts = owner.trim().rsplitn(3, '/').map(str::to_owned);
-    let (name, namespace, cluster) = (parts.next()?, parts.next()?, parts.next()?);
+    let name = parts.next()?;
+    let namespace = parts.next()?;
+    let cluster = parts.next()?;
     Some([cluster, namespace, name])
 }
 

@@ -130,7 +130,8 @@ impl Reconciliation<'_> {
         if !self.has_intact_queues(state, vhost) {
             return;
         }
-        let (pipeline, known) = (&self.pipeline.pipeline, std::mem::take(&mut self.unlisted));
+        let pipeline = &self.pipeline.pipeline;
+        let known = std::mem::take(&mut self.unlisted);
         let present = unlisted(pipeline, desired, &vhost.observed);
         self.unlisted = routes(known, &present, pipeline, &vhost.observed, vhost.only.is_none());
         let restorable = if may_restore(&self.pipeline.object) { present } else { Vec::new() };

@@ -55,7 +55,8 @@ pub(super) async fn run(context: Arc<Context>, shutdown: &CancellationToken) {
 }
 
 async fn check(pipeline: &RetryPipeline, context: &Context, shutdown: &CancellationToken) {
-    let (uid, interval) = (uid(pipeline), context.settings.survey_interval);
+    let uid = uid(pipeline);
+    let interval = context.settings.survey_interval;
     match decision::decide(pipeline, context.queue_metrics.dlq_depth(&uid), interval, now().0) {
         SurveyStep::Clear => write(pipeline, None, context).await,
         SurveyStep::Read(depth) if context.survey_times.may_begin(&uid) => {
@@ -67,7 +68,8 @@ async fn check(pipeline: &RetryPipeline, context: &Context, shutdown: &Cancellat
                 return;
             }
             context.survey_times.begin(&uid);
-            let (stop, began) = (shutdown.child_token(), Instant::now());
+            let stop = shutdown.child_token();
+            let began = Instant::now();
             let result = tokio::select! {
                 result = survey(pipeline, context, &stop) => result,
                 never = yield_to_replays(&users, context, &stop) => never,

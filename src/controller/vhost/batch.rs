@@ -193,7 +193,8 @@ impl VhostWorker {
         let worker_context = &self.shared.worker_context;
         self.proofs.forget_missing(&state.observed);
         let queues = requests.iter().flat_map(|request| &request.queues).cloned().collect();
-        let (endpoint, guard) = (&self.endpoint, &worker_context.guard);
+        let endpoint = &self.endpoint;
+        let guard = &worker_context.guard;
         let unused = requests.iter().flat_map(|request| &request.unused).cloned().collect();
         let found = self.proofs.check(&queues, &unused, state, endpoint, guard, &self.key.vhost).await;
         let moves = requests.iter().flat_map(|request| {
@@ -211,7 +212,8 @@ impl VhostWorker {
     }
 
     fn writer(&self) -> Writer {
-        let (endpoint, guard) = (self.endpoint.clone(), self.shared.worker_context.guard.clone());
+        let endpoint = self.endpoint.clone();
+        let guard = self.shared.worker_context.guard.clone();
         let facts = self.broker.as_ref().map(|broker| &broker.facts);
         Writer::new(
             self.management.clone(),

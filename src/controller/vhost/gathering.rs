@@ -46,7 +46,8 @@ impl Arrivals {
     pub(super) fn record(&mut self, is_new: bool, now: Instant) {
         self.last = Some(now);
         if is_new {
-            (self.burst, self.last_new) = (self.burst_at(now) + 1, Some(now));
+            self.burst = self.burst_at(now) + 1;
+            self.last_new = Some(now);
         }
     }
 
@@ -127,7 +128,8 @@ mod tests {
 
     #[test]
     fn only_a_burst_of_new_pipelines_in_other_vhosts_lengthens_the_pause() {
-        let (mut arrivals, now) = (Arrivals::default(), Instant::now());
+        let mut arrivals = Arrivals::default();
+        let now = Instant::now();
         (0..100).for_each(|_| arrivals.record(false, now));
         assert_eq!(arrivals.pause(1, now), Duration::ZERO);
         (0..100).for_each(|_| arrivals.record(true, now));

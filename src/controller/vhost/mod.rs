@@ -276,7 +276,8 @@ impl SharedByWorkers {
     }
 
     fn budget(&self, endpoint: &Endpoint) -> Arc<BrokerBudget> {
-        let (mut budgets, address) = (lock(&self.budgets), endpoint.management.to_string());
+        let mut budgets = lock(&self.budgets);
+        let address = endpoint.management.to_string();
         if let Some(budget) = budgets.get(&address).and_then(Weak::upgrade) {
             return budget;
         }

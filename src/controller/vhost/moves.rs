@@ -93,7 +93,9 @@ impl Moves {
             if opposite > 0 || self.running.len() >= AT_ONCE || self.under_way.contains_key(&moved) {
                 continue;
             }
-            let (endpoint, guard, vhost) = (Arc::clone(endpoint), guard.clone(), vhost.to_owned());
+            let endpoint = Arc::clone(endpoint);
+            let guard = guard.clone();
+            let vhost = vhost.to_owned();
             let stop = self.stop.child_token();
             self.under_way.insert(moved.clone(), (stop.clone(), Instant::now()));
             self.running.spawn(async move {
@@ -176,7 +178,8 @@ mod tests {
     use crate::broker::BrokerError;
 
     fn refused(status: u16) -> MoveError {
-        let (action, reason) = ("move from queue \"a\"".to_owned(), "no".to_owned());
+        let action = "move from queue \"a\"".to_owned();
+        let reason = "no".to_owned();
         MoveError::Broker(BrokerError::Refused { action, status, reason })
     }
 

@@ -61,7 +61,8 @@ impl Observation {
     pub(crate) async fn prove_empty(&self, queues: BTreeSet<String>, moves: Vec<Move>) -> EmptinessProof {
         let (reply, answer) = oneshot::channel();
         let unused = queues.iter().filter(|queue| self.state.observed.has_never_held_messages(queue));
-        let (uid, unused) = (self.turn.uid.clone(), unused.cloned().collect());
+        let uid = self.turn.uid.clone();
+        let unused = unused.cloned().collect();
         self.turn.send(ReaderAnswer::Prove(ProofRequest { uid, queues, unused, moves, reply }));
         answer.await.unwrap_or_default()
     }
@@ -186,7 +187,9 @@ impl ObserveRequest {
         (management, vhost): (&Management, &str),
         decisions: mpsc::UnboundedSender<ReaderAnswer>,
     ) {
-        let (uid, management, vhost) = (self.reader.uid, management.clone(), vhost.to_owned());
+        let uid = self.reader.uid;
+        let management = management.clone();
+        let vhost = vhost.to_owned();
         let turn = WritePermit { uid, management, vhost, decisions: Some(decisions) };
         // If the reconciliation was cancelled, the send fails and drops the permit.
         let _ = self.reply.send(Ok(Observation { state, turn }));

@@ -13,7 +13,8 @@ impl VhostWorker {
     /// Reads the vhost, and returns those of its pipelines that must be reconciled. Their reconciliations get the same
     /// read, or its error.
     pub(super) async fn poll(&mut self, members: Vec<(String, PipelineName)>) -> Vec<(String, PipelineName)> {
-        let (before, began) = (self.seen.take(), std::time::Instant::now());
+        let before = self.seen.take();
+        let began = std::time::Instant::now();
         let state = match self.read_vhost().await {
             Ok(state) => state,
             Err(error) => {

@@ -149,7 +149,8 @@ impl Writer {
     }
 
     async fn step(&self, step: &Step) -> Result<(), VhostError> {
-        let (management, vhost) = (&self.management, self.vhost.as_str());
+        let management = &self.management;
+        let vhost = self.vhost.as_str();
         match step {
             Step::CreateQueue { queue, marker } => {
                 self.changes.expect_write(step);
@@ -199,7 +200,8 @@ impl Writer {
     /// Declares a queue, and verifies that it has a leader before its marker is written. A queue without one stays
     /// unmarked, so that the next comparison verifies and recreates it.
     async fn declare_queue(&self, queue: &Queue) -> Result<Declared, VhostError> {
-        let (management, vhost) = (&self.management, self.vhost.as_str());
+        let management = &self.management;
+        let vhost = self.vhost.as_str();
         let declared = match management.put_queue(vhost, queue).await {
             // The snapshot had no such queue: the failed call may have declared it.
             Err(error) if error.is_transient() => {

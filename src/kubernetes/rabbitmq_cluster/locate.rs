@@ -60,7 +60,8 @@ pub(crate) fn needs(facts: &ClusterFacts) -> Result<ClusterReferences, ClusterEr
     // Both are trusted: the cluster operator verifies clients with `caSecretName` (`ssl_options.cacertfile` in its
     // `internal/resource/configmap.go`), which need not have signed the server's certificate.
     let mut secrets = facts.tls.iter().flat_map(|tls| [&tls.ca_secret, &tls.secret]).flatten().cloned();
-    let (authority, certificate) = (secrets.next(), secrets.next());
+    let authority = secrets.next();
+    let certificate = secrets.next();
     let service = match &facts.service {
         _ if facts.uri.is_some() && facts.amqp_uri.is_some() => None,
         Some(service) => Some(own(facts, service)?),

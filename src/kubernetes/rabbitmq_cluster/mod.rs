@@ -76,7 +76,8 @@ impl ClusterMemory {
         if known.facts.as_deref() == shown {
             return false;
         }
-        (known.read, known.endpoint) = (None, None);
+        known.read = None;
+        known.endpoint = None;
         self.changes += 1;
         true
     }

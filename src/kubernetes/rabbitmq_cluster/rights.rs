@@ -56,7 +56,8 @@ pub(crate) fn check_names(
 }
 
 fn sentence(facts: &ClusterFacts, namespace: &str, vhost: &str, missing: &Missing) -> String {
-    let (key, remedy) = (&facts.key, missing.remedy(namespace, vhost));
+    let key = &facts.key;
+    let remedy = missing.remedy(namespace, vhost);
     if missing.vhost {
         return format!(
             "the RabbitmqCluster {key} grants the namespace {namespace:?} nothing on the vhost {vhost:?}: ask its \

@@ -124,7 +124,8 @@ fn forbidden(replay: &DlqReplay, pipeline: &RetryPipeline, has_stream: bool) -> 
     if replay.spec.edit().is_some_and(|edit| edit.why_forbidden(&policy).is_some()) {
         return Some("the pipeline's replayPolicy no longer allows its edit");
     }
-    let (policy, to) = (policy.resolved(), replay.spec.to());
+    let policy = policy.resolved();
+    let to = replay.spec.to();
     if !policy.allowed_targets.contains(&to.kind()) {
         return Some("the pipeline's replayPolicy.allowedTargets no longer lists its target");
     }
@@ -256,7 +257,8 @@ mod tests {
 
     #[test]
     fn a_suspended_replay_or_pipeline_pauses_the_run() {
-        let (plain, free) = (replay(json!({}), json!({})), pipeline(json!({})));
+        let plain = replay(json!({}), json!({}));
+        let free = pipeline(json!({}));
         assert!(controls(&replay(json!({"suspend": true}), json!({})), &free).pause.is_some());
         let mut suspended = free.clone();
         suspended.spec.suspend = true;
@@ -266,7 +268,8 @@ mod tests {
 
     #[test]
     fn cancellation_or_deletion_ends_the_run() {
-        let (plain, free) = (replay(json!({}), json!({})), pipeline(json!({})));
+        let plain = replay(json!({}), json!({}));
+        let free = pipeline(json!({}));
         assert_eq!(
             end(Some(&replay(json!({"cancel": true}), json!({}))), Some(&free)),
             ReplayReason::Cancelled

@@ -80,8 +80,8 @@ mod tests {
     #[test]
     fn connection_round_trips_through_files() {
         let key = rcgen::generate_simple_self_signed(["rabbit".to_owned()]).unwrap();
-        let (certificate, private) =
-            (key.cert.pem().into_bytes(), key.signing_key.serialize_pem().into_bytes());
+        let certificate = key.cert.pem().into_bytes();
+        let private = key.signing_key.serialize_pem().into_bytes();
         let secret = BTreeMap::from([
             ("uri".to_owned(), b"https://rabbit:15671/prefix".to_vec()),
             ("amqpUri".to_owned(), b"amqps://[::1]:5671".to_vec()),

@@ -62,7 +62,8 @@ impl ReplayStore for KubernetesStore {
     }
 
     fn directives(&self) -> BoxStream<'static, Directive> {
-        let (Self { replay, pipeline, .. }, has_stream) = (self, self.has_stream);
+        let Self { replay, pipeline, .. } = self;
+        let has_stream = self.has_stream;
         let (seen_replay, replays) = watch::channel(Some(replay.clone()));
         let (seen_pipeline, pipelines) = watch::channel(pipeline.clone());
         // Both tasks end when the stream is dropped.
@@ -76,8 +77,8 @@ impl ReplayStore for KubernetesStore {
                     changed = replays.changed() => changed.ok()?,
                     changed = pipelines.changed() => changed.ok()?,
                 }
-                let (replay, pipeline) =
-                    (replays.borrow_and_update().clone(), pipelines.borrow_and_update().clone());
+                let replay = replays.borrow_and_update().clone();
+                let pipeline = pipelines.borrow_and_update().clone();
                 let test = before.zip(replay.as_ref()).filter(|(before, after)| requests_test(before, after));
                 let next = [
                     Some(directive(replay.as_deref(), pipeline.as_deref(), has_stream)),

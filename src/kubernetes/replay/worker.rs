@@ -131,9 +131,10 @@ impl WorkerInput {
             DlqReplay { spec: in_force(&replay.spec, &policy), ..replay.clone() }.to_run(pipeline)?;
         run.limits.messages = replay.message_limit().map(|limit| limit.max(0).unsigned_abs());
         run.limits.resources = ReadResources::with_memory(self.memory);
-        let (endpoint, guard) = (self.endpoint.clone(), self.guard.clone());
-        let (about, required) =
-            (audit_subject(replay, pipeline, &run), policy.audit == Some(AuditLevel::Required));
+        let endpoint = self.endpoint.clone();
+        let guard = self.guard.clone();
+        let about = audit_subject(replay, pipeline, &run);
+        let required = policy.audit == Some(AuditLevel::Required);
         let trail = AuditTrail::new(about, self.stream.clone(), guard.clone(), required, self.print_records);
         let queues = pipeline.status.iter().flat_map(|status| &status.queues);
         let skips_retries = pipeline.spec.mode() == RetryMode::Broker
@@ -186,6 +187,7 @@ fn audit_subject(replay: &DlqReplay, pipeline: &RetryPipeline, run: &ReplayRun) 
 }
 
 fn audited(resource: &impl ResourceExt) -> AuditedResource {
-    let (namespace, uid) = (resource.namespace().unwrap_or_default(), resource.uid().unwrap_or_default());
+    let namespace = resource.namespace().unwrap_or_default();
+    let uid = resource.uid().unwrap_or_default();
     AuditedResource { namespace, name: resource.name_any(), uid }
 }

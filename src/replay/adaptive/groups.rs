@@ -195,7 +195,8 @@ impl MessageGroups {
         *most = *copies;
         // A return before the first round belongs to an earlier worker.
         let Some(last) = self.last_moved else { return };
-        let (key, groups) = (message.return_key, &mut self.groups);
+        let key = message.return_key;
+        let groups = &mut self.groups;
         let sources = self.moved.range_mut((key, 0, 0)..(key, u16::MAX, 0)).filter(|(_, count)| **count > 0);
         let source = sources
             .max_by_key(|((_, group, _), _)| groups[usize::from(*group)].key.cause == message.group.cause);
@@ -240,7 +241,8 @@ impl MessageGroups {
     pub(super) fn end_round(&mut self, has_successes: bool) -> (u64, u64) {
         let mut total = (0, 0);
         for group in &mut self.groups {
-            let (sent, returned) = (group.sent - group.judged.0, group.returned - group.judged.1);
+            let sent = group.sent - group.judged.0;
+            let returned = group.returned - group.judged.1;
             if group.sent_at_success > 0 {
                 total = (total.0 + sent, total.1 + returned);
             }

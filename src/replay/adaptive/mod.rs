@@ -233,7 +233,8 @@ impl AdaptivePace {
 
     /// Evaluates the open round, or returns how long to wait for its result.
     fn await_result(&mut self, target: TargetCounts, pace: &RunPace, now: Duration) -> Option<Duration> {
-        let (round, settings) = (self.round.as_mut()?, self.settings);
+        let round = self.round.as_mut()?;
+        let settings = self.settings;
         let waited = now.saturating_sub(round.ended);
         let outstanding = (round.messages.len() as u64).saturating_sub(self.groups.new_returns());
         let unfinished = round.in_target(target).min(outstanding);
@@ -255,7 +256,8 @@ impl AdaptivePace {
             (0, _) => self.rate.raise(),
             (sent, returned) => self.rate.update(sent, returned + if is_behind { unfinished } else { 0 }),
         }
-        (self.round, self.unfinished) = (None, if is_behind { unfinished } else { 0 });
+        self.round = None;
+        self.unfinished = if is_behind { unfinished } else { 0 };
         None
     }
 
@@ -282,10 +284,12 @@ impl AdaptivePace {
 
     /// The messages of the next round, and whether all are test messages.
     fn choose_messages(&mut self, size: usize, now: Duration) -> (Vec<WaitingMessage>, bool) {
-        let (AdaptiveSettings { others_succeed, searches_all, .. }, groups) = (self.settings, &self.groups);
+        let AdaptiveSettings { others_succeed, searches_all, .. } = self.settings;
+        let groups = &self.groups;
         let succeeding = groups.in_state(GroupState::Succeeding);
         let mut messages = Vec::from_iter(succeeding.into_iter().flat_map(MessageGroup::messages).take(size));
-        let (is_test, successes) = (messages.is_empty(), groups.successes());
+        let is_test = messages.is_empty();
+        let successes = groups.successes();
         messages.extend(self.choose_tests(successes));
         if !messages.is_empty() || now > *self.search_began.get_or_insert(now) + MAX_SEARCH {
             return (messages, is_test);

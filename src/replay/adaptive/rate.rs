@@ -46,7 +46,9 @@ impl AdaptiveRate {
 
     /// Adjusts the rate to the result of a round.
     pub(super) fn update(&mut self, sent: u64, lost: u64) {
-        let (rate, sent, loss) = (self.per_second.round(), sent as f64, lost.min(sent) as f64 / sent as f64);
+        let loss = lost.min(sent) as f64 / sent as f64;
+        let sent = sent as f64;
+        let rate = self.per_second.round();
         let (usual, weight) = &mut self.usual_loss;
         // Below the rate at which messages have succeeded, overload explains no return.
         let is_safe = rate <= self.overload.map_or(0.0, |(_, successes)| successes).max(MIN_RATE);

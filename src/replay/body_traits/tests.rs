@@ -32,7 +32,9 @@ fn order(number: usize) -> Value {
         "tenant": format!("t{}", number % 20), "address": {"country": "DE"}, "note": null,
     });
     if number.is_multiple_of(3) {
-        (order["coupon"], order["note"], order["total"]) = (json!({"code": 1}), json!("gift"), json!(1.5));
+        order["coupon"] = json!({"code": 1});
+        order["note"] = json!("gift");
+        order["total"] = json!(1.5);
     }
     order
 }

@@ -30,7 +30,10 @@ impl<'a> ExceptionChain<'a> {
     pub(super) fn parse(trace: &'a str) -> Self {
         let format = trace.lines().find_map(format_of_line).unwrap_or(TraceFormat::At);
         let trace = without_cut_line(trace, format);
-        let (mut sections, mut start, mut end, mut groups) = (Vec::new(), 0, 0, 0);
+        let mut sections = Vec::new();
+        let mut start = 0;
+        let mut end = 0;
+        let mut groups = 0;
         for line in trace.split_inclusive('\n') {
             let text = unindent(line);
             if sections.len() == MAX_EXCEPTIONS || text.starts_with("---> (Inner Exception #1)") {

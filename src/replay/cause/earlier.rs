@@ -23,7 +23,8 @@ pub(in crate::replay) fn earlier_id(message: &Message, queues: &PipelineQueues) 
     {
         return None;
     }
-    let (properties, routing_key) = (message.properties.clone(), message.routing_key.clone());
+    let properties = message.properties.clone();
+    let routing_key = message.routing_key.clone();
     let mut reduced = Message { properties, routing_key, ..Message::default() };
     let headers = reduced.properties.headers.get_or_insert_default();
     headers.retain(|name, _| name != SNEAKERS_INFO && !name.starts_with("X-Message-Stamp-"));

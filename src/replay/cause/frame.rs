@@ -107,7 +107,8 @@ fn at_frame(line: &str) -> Option<StackFrame<'_>> {
     // Java puts the module or class loader before the package.
     let function = function.rsplit('/').next()?;
     let mut names = function.split('.');
-    let (first, second) = (names.next()?, names.next()?);
+    let first = names.next()?;
+    let second = names.next()?;
     let has_library_domain = LIBRARY_DOMAINS.contains(first);
     let package = if has_library_domain || first == "com" { second } else { first };
     // .NET has the source paths of the application, and seldom those of libraries.

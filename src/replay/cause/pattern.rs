@@ -25,7 +25,8 @@ const BEFORE_INPUT: [&str; 9] =
 
 /// The message with ids, numbers, addresses, times and quoted inputs replaced, and with single spaces.
 pub(super) fn pattern(message: &str) -> String {
-    let (mut pattern, mut rest) = (String::new(), message.trim());
+    let mut pattern = String::new();
+    let mut rest = message.trim();
     while !rest.is_empty() && pattern.len() < 4 * MAX_CHARACTERS {
         let (length, is_variable) = next_token(&pattern, rest);
         let (token, after) = rest.split_at(length);
@@ -124,7 +125,8 @@ fn input_length(before: &str, text: &str) -> Option<usize> {
     };
     let ends_here = |(index, _): &(usize, &str)| !text[index + 2..].starts_with(char::is_alphanumeric);
     let (end, _) = text[1..].match_indices(closing).find(ends_here)?;
-    let (quoted, after) = (&text[1..=end], &text[end + 2..]);
+    let quoted = &text[1..=end];
+    let after = &text[end + 2..];
     let is_last = before.ends_with(": ") && (after.is_empty() || after.starts_with('\n'));
     let is_name =
         quoted.chars().nth(1).is_some() && !quoted.contains([' ', '/']) && !after.starts_with("...");

@@ -60,7 +60,8 @@ impl<'a> ReasonParts<'a> {
 
     /// The parts, with `…` in place of the words between them.
     pub(super) fn to_text(&self) -> String {
-        let (mut text, mut end) = (String::new(), 0);
+        let mut text = String::new();
+        let mut end = 0;
         for part in &self.parts {
             let start = part.as_ptr().addr() - self.message.as_ptr().addr();
             text.push_str(match &self.message[end..start] {

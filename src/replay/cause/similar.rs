@@ -52,7 +52,8 @@ pub(crate) fn group_similar(causes: &[&Cause]) -> Vec<SimilarCauses> {
 fn without_names(cause: &Cause) -> Option<Cause> {
     let Cause::Error { error_type, pattern: Some(pattern) } = cause else { return None };
     let is_validation = words(pattern).any(|word| VALIDATION_WORDS.contains(word));
-    let (mut template, mut end) = (String::new(), 0);
+    let mut template = String::new();
+    let mut end = 0;
     while let Some(token) = next_token(pattern, end) {
         template.push_str(&pattern[end..token.start]);
         end = token.end;
@@ -77,8 +78,8 @@ fn next_token(text: &str, from: usize) -> Option<Range<usize>> {
     };
     let start = from + text[from..].find(|letter| letter != '.' && is_inside(letter))?;
     let first = word_at(start);
-    let (mut end, can_continue) =
-        (start + first.len(), start > 0 && is_capitalized(first) && !BEFORE_DATA_NAME.contains(first));
+    let mut end = start + first.len();
+    let can_continue = start > 0 && is_capitalized(first) && !BEFORE_DATA_NAME.contains(first);
     while can_continue && text[end..].starts_with(' ') && is_capitalized(word_at(end + 1)) {
         end += 1 + word_at(end + 1).len();
     }

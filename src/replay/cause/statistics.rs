@@ -151,7 +151,8 @@ impl MajorityVote {
     fn add(&mut self, value: Option<&str>) {
         let value = value.map(|value| truncate(value, MAX_VALUE));
         if self.value.as_deref() == value {
-            (self.lead, self.count) = (self.lead + 1, self.count + 1);
+            self.lead += 1;
+            self.count += 1;
         } else if self.lead > 0 {
             self.lead -= 1;
         } else {
@@ -172,14 +173,16 @@ impl VariantCounts {
     /// `all` is the number of counted variants of all causes, apart from the first of each.
     fn add(&mut self, variant: CauseVariant, time: Option<u64>, example: CauseExample, all: &mut usize) {
         if let Some(known) = self.counted.iter_mut().find(|known| known.id == variant.id) {
-            (known.count, known.times) = (known.count + 1, widen(known.times, time));
+            known.count += 1;
+            known.times = widen(known.times, time);
             return;
         }
         let is_further = !self.counted.is_empty();
         self.is_full |= self.counted.len() == MAX_VARIANTS || (is_further && *all == MAX_ALL_VARIANTS);
         if !self.is_full {
             *all += usize::from(is_further);
-            let (label, inner_type) = (variant.label(), variant.inner_type().map(str::to_owned));
+            let label = variant.label();
+            let inner_type = variant.inner_type().map(str::to_owned);
             let times = widen(None, time);
             self.counted.push(VariantSummary { id: variant.id, label, inner_type, count: 1, times, example });
         }
@@ -203,12 +206,15 @@ impl CauseStatistics {
             self.further_variants -= variants.counted.len().saturating_sub(1);
         }
         let (summary, votes, variants) = self.causes.entry(id).or_insert_with_key(|id| {
-            let (id, example, shared_values) = (id.clone(), example.clone(), Vec::new());
+            let id = id.clone();
+            let example = example.clone();
+            let shared_values = Vec::new();
             let summary =
                 CauseSummary { id, cause, count: 0, times: None, attempts: None, example, shared_values };
             (summary, vec![MajorityVote::default(); attributes.len()], VariantCounts::default())
         });
-        (self.total, summary.count) = (self.total + 1, summary.count + 1);
+        self.total += 1;
+        summary.count += 1;
         summary.times = widen(summary.times, time);
         summary.attempts = widen(summary.attempts, attempts);
         votes.iter_mut().zip(attributes).for_each(|(vote, value)| vote.add(value.as_deref()));

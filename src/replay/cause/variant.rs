@@ -56,7 +56,8 @@ impl CauseVariant {
                 || truncate(message.trim(), MAX_SEARCHED) != truncate(text, MAX_SEARCHED)
         });
         let (inner_type, inner_text) = inner.map_or(("", ""), |(name, message)| (class_name(name), message));
-        let (outer_reason, inner_reason) = (ReasonParts::of(text, false), ReasonParts::of(inner_text, true));
+        let outer_reason = ReasonParts::of(text, false);
+        let inner_reason = ReasonParts::of(inner_text, true);
 
         let messages = exceptions.iter().map(|(_, message)| *message).chain([text, inner_type]);
         let mut searched = String::with_capacity(MAX_SEARCHED);

@@ -77,7 +77,8 @@ impl JsonPatch {
 
 impl WrittenOperation {
     fn check(self) -> Result<(Vec<String>, PatchOperation), String> {
-        let (op, path) = (self.op.as_str(), parse_pointer(&self.path)?);
+        let op = self.op.as_str();
+        let path = parse_pointer(&self.path)?;
         let operation = match (op, self.value, self.from.as_deref().map(parse_pointer).transpose()?) {
             ("remove", ..) if path.is_empty() => Err("the whole body can't be removed: use replace".into()),
             ("move", _, Some(from)) if path.len() > from.len() && path.starts_with(&from) => {
@@ -181,7 +182,9 @@ impl JsonText {
         if !is_object && !self.0[parent..].starts_with('[') {
             return Err(MISSING);
         }
-        let (mut members, mut named, mut position) = (Vec::new(), None, parent + 1);
+        let mut members = Vec::new();
+        let mut named = None;
+        let mut position = parent + 1;
         while let Some(mut value) = self.next_value(position) {
             let start = value.start;
             if is_object {

@@ -89,7 +89,8 @@ fn patch_applies_to_the_message_in_an_error_envelope() {
 
 #[test]
 fn signed_body_changes_only_together_with_its_signature() {
-    let (mut signed, mut edit) = (message(r#"{"a": 1}"#), patch(SET_A));
+    let mut signed = message(r#"{"a": 1}"#);
+    let mut edit = patch(SET_A);
     signed.properties.headers = Some([("x-signature".to_owned(), "abc".into())].into());
     assert_eq!(edit.apply(&mut signed), Err(EditFailure::Signed));
     edit.headers.insert("x-signature".to_owned(), None);

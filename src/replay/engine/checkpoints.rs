@@ -47,7 +47,8 @@ impl Checkpoints {
 
     /// Requires a new checkpoint before the next publish, because the saved one no longer covers it.
     pub(super) fn revoke(&mut self) {
-        (self.saved.messages, self.saving) = (0, None);
+        self.saved.messages = 0;
+        self.saving = None;
     }
 
     /// The maximum number of unsettled messages. A wider window applies only after the next checkpoint.

@@ -99,7 +99,8 @@ impl Flow {
     }
 
     pub(super) fn on_unblocked(&mut self, now: Duration) {
-        (self.is_blocked, self.unblocked_at) = (false, now);
+        self.is_blocked = false;
+        self.unblocked_at = now;
     }
 
     /// Holds the messages whose confirm is overdue, and returns their number. They may have reached the target.

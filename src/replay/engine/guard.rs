@@ -114,8 +114,8 @@ impl ReturnGuard {
 
     /// Sets the usual rate of dead letters, from two counts before any message has moved.
     pub(super) fn set_usual_arrivals(&mut self, planned: RunFence, fence: RunFence) {
-        let (arrived, millis) =
-            (fence.count.saturating_sub(planned.count), fence.time.saturating_sub(planned.time));
+        let arrived = fence.count.saturating_sub(planned.count);
+        let millis = fence.time.saturating_sub(planned.time);
         if millis > 0 {
             self.breaker = CircuitBreaker::new(arrived as f64 * 1_000.0 / millis as f64);
         }
@@ -133,7 +133,8 @@ impl ReturnGuard {
     pub(super) fn restore_pause(&mut self, PendingTest { at, returned }: PendingTest, now: Duration) {
         let why = "too many of the moved messages came back".to_owned();
         self.state = GuardState::Waiting { until: at.as_duration().unsigned_abs(), why };
-        (self.count_since, self.total_returned) = (now, returned);
+        self.count_since = now;
+        self.total_returned = returned;
     }
 
     pub(super) fn next_test(&self) -> Option<Duration> {
@@ -203,7 +204,8 @@ impl ReturnGuard {
 
     fn wait_for_test(&mut self, why: String, guard: &RunGuard, now: Duration) {
         self.state = GuardState::Waiting { until: now + guard.canary.after, why };
-        (self.count_since, self.returned) = (now, 0);
+        self.count_since = now;
+        self.returned = 0;
     }
 
     fn repeat_test(&mut self, now: Duration) {
@@ -232,7 +234,8 @@ impl ReturnGuard {
                 if !outbox.is_due(test.until, now) {
                     return GuardDemand::Watch;
                 }
-                (self.state, self.failed_tests) = (GuardState::Open, 0);
+                self.state = GuardState::Open;
+                self.failed_tests = 0;
                 self.breaker.forget();
                 self.recent_counts.clear();
             }

@@ -293,7 +293,8 @@ impl Engine {
     }
 
     fn on_opened(&mut self, ready: u64, now: Duration) {
-        (self.flags.has_lock, self.flags.connection_problem) = (true, None);
+        self.flags.has_lock = true;
+        self.flags.connection_problem = None;
         if self.phase != EnginePhase::Opening {
             return;
         }
@@ -509,8 +510,8 @@ impl Engine {
     }
 
     fn depth_state(&self, now: Duration) -> DepthCheck {
-        let (held, expected) =
-            (self.pass.ledger.unacked(), self.pass.ready.saturating_sub(self.pass.counts.acked));
+        let held = self.pass.ledger.unacked();
+        let expected = self.pass.ready.saturating_sub(self.pass.counts.acked);
         DepthCheck { ready: 0, held, expected, moved: self.progress.moved(), time: now }
     }
 
@@ -554,7 +555,8 @@ impl Engine {
             return false;
         }
         if self.rate.between_batches() {
-            let (state, lasts) = (self.depth_state(now), self.rate.batch_lasts(now));
+            let state = self.depth_state(now);
+            let lasts = self.rate.batch_lasts(now);
             let may_begin = self.outbox.is_due(self.rate.due(now), now)
                 && self.checks.permit_batch(state, lasts, &mut self.outbox)
                 && self.has_checkpoint(now);

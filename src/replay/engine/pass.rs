@@ -76,8 +76,10 @@ pub(super) struct Pass {
 impl Pass {
     /// The pass after this one, over a queue with `ready` messages.
     pub(super) fn next(&self, ready: u64, progress: &mut RunProgress, now: Duration) -> Self {
-        let (moved, remaining) = (progress.moved(), progress.remaining());
-        let (scan, mut to_fence) = (progress.limits.scan.saturating_sub(moved), ready);
+        let moved = progress.moved();
+        let remaining = progress.remaining();
+        let scan = progress.limits.scan.saturating_sub(moved);
+        let mut to_fence = ready;
         if progress.extent != ReadExtent::WholeQueue {
             to_fence = remaining.min(ready);
             progress.estimate.begin_pass(ready, remaining);
@@ -126,7 +128,9 @@ impl Pass {
         let is_selected = !matches!(action, MessageAction::Leave { .. });
         let mut is_wanted = is_moving && self.counts.read < self.limit;
         if is_wanted && is_selected && !self.memory.reserve(tag, bytes, &mut progress.limits.resources) {
-            (self.limit, self.is_out_of_memory, is_wanted) = (self.counts.read, true, false);
+            self.limit = self.counts.read;
+            self.is_out_of_memory = true;
+            is_wanted = false;
         }
         if !is_wanted {
             self.ledger.insert(tag, LedgerSlot::new(MessageState::Held));
@@ -158,7 +162,8 @@ impl Pass {
             let limit = self.limit + self.counts.newer - self.counts.overtaking;
             let scan = scan.saturating_sub(self.moved_before);
             self.is_scan_limited |= limit > scan;
-            (self.limit, self.counts.overtaking) = (limit.min(scan), self.counts.newer);
+            self.limit = limit.min(scan);
+            self.counts.overtaking = self.counts.newer;
         }
     }
 
@@ -208,7 +213,8 @@ impl Pass {
         if self.consumer.state != ConsumerState::Active {
             return;
         }
-        let (channel, prefetch) = (self.consumer.channel, u64::from(self.consumer.prefetch));
+        let channel = self.consumer.channel;
+        let prefetch = u64::from(self.consumer.prefetch);
         if (is_settled || self.is_read()) && self.can_cancel_in_order(progress.requeued) {
             self.cancel(outbox);
         } else if self.consumer.held >= prefetch && self.ledger.held_on(channel) >= prefetch {
@@ -243,7 +249,8 @@ impl Pass {
     }
 
     fn consume(&mut self, progress: &RunProgress, window: u32, outbox: &mut Outbox) {
-        let (resources, channel) = (progress.limits.resources, self.consumer.channel);
+        let resources = progress.limits.resources;
+        let channel = self.consumer.channel;
         let mean_size = self.counts.received_bytes / self.counts.received.max(1);
         let unread = self.limit.max(progress.requeued).saturating_sub(self.counts.received);
         let prefetch = prefetch::for_window(window, resources)
@@ -297,11 +304,14 @@ mod tests {
 
     #[test]
     fn pass_over_the_whole_queue_ends_with_it_although_a_return_precedes_an_undated_message() {
-        let (deadline, resources) = (Duration::MAX, ReadResources::default());
+        let deadline = Duration::MAX;
+        let resources = ReadResources::default();
         let limits =
             Limits { messages: None, unselected: 0, scan: 100, deadline, consumer_timeout: None, resources };
-        let (mut progress, mut outbox) = (RunProgress::new(limits, None, Duration::ZERO), Outbox::default());
-        (progress.extent, progress.fence) = (ReadExtent::WholeQueue, Some(RunFence { count: 1, time: 0 }));
+        let mut progress = RunProgress::new(limits, None, Duration::ZERO);
+        let mut outbox = Outbox::default();
+        progress.extent = ReadExtent::WholeQueue;
+        progress.fence = Some(RunFence { count: 1, time: 0 });
         let mut pass = Pass::default().next(3, &mut progress, Duration::ZERO);
         pass.start(&progress, 10, &mut outbox);
         for (number, why) in

@@ -100,7 +100,8 @@ impl QueueChecks {
 
     /// Ignores the answer to a pending check, whose numbers are outdated.
     pub(super) fn discard_pending(&mut self) {
-        (self.pending, self.last_request) = (None, None);
+        self.pending = None;
+        self.last_request = None;
     }
 
     /// The completed check, or `None` for an outdated answer.

@@ -73,7 +73,8 @@ pub(crate) fn without_stamps(body: &[u8], class: &str) -> Option<Vec<u8>> {
         }
     }
     edits.sort_by_key(|(range, _)| range.start);
-    let (mut output, mut position) = (Vec::with_capacity(input.len()), 0);
+    let mut output = Vec::with_capacity(input.len());
+    let mut position = 0;
     for (range, text) in edits {
         output.extend_from_slice(&input[position..range.start]);
         output.extend(text.bytes());
@@ -120,7 +121,8 @@ impl PhpValue<'_> {
                 Some(HeaderValue::Text(unescaped.collect()))
             }
             _ => {
-                let (date, zone) = (self.field("date")?.text, self.field("timezone")?.text);
+                let date = self.field("date")?.text;
+                let zone = self.field("timezone")?.text;
                 Some(HeaderValue::Text([date, if zone == b"UTC" { b"Z" } else { zone }].concat()))
             }
         }
@@ -197,7 +199,8 @@ impl<'a> PhpParser<'a> {
         if depth > MAX_DEPTH || self.kept + self.references.len() > MAX_KEPT_VALUES {
             return None;
         }
-        let (kind, first) = (self.read_kind()?, self.values + 1);
+        let kind = self.read_kind()?;
+        let first = self.values + 1;
         let mut value = PhpValue { kind, ..PhpValue::default() };
         // A reference to a variable has no number of its own, unlike a repeated object.
         self.values += usize::from(kind != b'R');
@@ -228,7 +231,8 @@ impl<'a> PhpParser<'a> {
         parent.count = digits;
         self.skip(b":{")?;
         for _ in 0..count {
-            let (start, kind) = (self.position, self.read_kind()?);
+            let start = self.position;
+            let kind = self.read_kind()?;
             let key = self.read_scalar(kind)?;
             // The application's message is only validated.
             let is_message = depth == 0 && !key.ends_with(b"stamps");

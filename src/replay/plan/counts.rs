@@ -90,8 +90,17 @@ impl SelectionCounter {
     pub fn new(classifier: ReplayClassifier, _run: &str, fence: RunFence, headers: &[String]) -> Self {
         let statistics =
             MessageStatistics::new(classifier.queues().clone(), headers, fence.time).with_variants();
-        let (counts, ids, movable, staying, outgoing) = Default::default();
-        Self { classifier, fence, counts, ids, movable, staying, statistics, failure_route: None, outgoing }
+        Self {
+            classifier,
+            fence,
+            counts: Default::default(),
+            ids: Default::default(),
+            movable: Default::default(),
+            staying: Default::default(),
+            statistics,
+            failure_route: None,
+            outgoing: Default::default(),
+        }
     }
 
     /// Also checks where each message would be routed if it fails again.
@@ -106,7 +115,8 @@ impl SelectionCounter {
         self.classifier.prepare(&mut message);
         let values = self.statistics.values(&message);
         let properties = &message.properties;
-        let (headers, body) = (size::header_frame(properties), message.body.len());
+        let headers = size::header_frame(properties);
+        let body = message.body.len();
         let expires = properties.expiration.is_some()
             || framework::values(&message, |row| row.deadline).any(|time| time.as_time().is_some());
         let is_amqp10 = is_amqp10(properties);

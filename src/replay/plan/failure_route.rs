@@ -79,7 +79,8 @@ impl FailureRoute {
     /// The finding for the worst destination of the checked messages.
     #[must_use]
     pub fn finding(&self) -> Option<PreflightFinding> {
-        let ((destination, own_key), dlq) = (self.worst.as_ref()?, &self.dlq);
+        let (destination, own_key) = self.worst.as_ref()?;
+        let dlq = &self.dlq;
         let (exchange, key) = self.route.clone().unwrap_or_default();
         let key = key.as_ref().unwrap_or(own_key);
         let (severity, check, message) = match destination {

@@ -197,7 +197,8 @@ mod tests {
 
     #[test]
     fn stored_plan_keeps_its_digest_unless_it_is_edited() {
-        let (messages, bytes) = (plan(&[7, u64::MAX]), plan(&[7, u64::MAX]).to_bytes());
+        let messages = plan(&[7, u64::MAX]);
+        let bytes = plan(&[7, u64::MAX]).to_bytes();
         assert_eq!(PlannedMessages::from_bytes(&bytes), messages);
         assert_ne!(PlannedMessages::from_bytes(&bytes[..15]).digest(), messages.digest());
         assert_ne!(plan(&[u64::MAX, 7]).digest(), messages.digest());

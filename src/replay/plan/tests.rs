@@ -33,8 +33,8 @@ fn classifier(criteria: Criteria) -> ReplayClassifier {
         keep_expiration: false,
         on_failure: FailureHandling::DeadLetter,
     };
-    let (selection, target) =
-        (CompiledSelection::new(criteria, false).unwrap(), ReplayTarget::Queue("target".to_owned()));
+    let selection = CompiledSelection::new(criteria, false).unwrap();
+    let target = ReplayTarget::Queue("target".to_owned());
     ReplayClassifier::new(
         selection,
         target,

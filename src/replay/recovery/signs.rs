@@ -64,7 +64,8 @@ impl OutageSigns {
         let windows = now.saturating_sub(*last_growth) as f64 / WINDOW as f64;
         if *mean <= (NOISE.max(4 * growth)) as f64 {
             let proven = mean.clamp(growth.saturating_sub(by_test) as f64, growth as f64);
-            (*mean, *last_growth) = (*mean + (proven - *mean) * (windows / 2.0).min(0.5), now);
+            *mean = *mean + (proven - *mean) * (windows / 2.0).min(0.5);
+            *last_growth = now;
             return false;
         }
         let has_stopped = *mean * (1.0 + windows) >= (MISSED_DEAD_LETTERS + by_test) as f64;
@@ -127,9 +128,12 @@ mod tests {
 
     #[test]
     fn acknowledged_copies_of_test_messages_do_not_end_an_outage() {
-        let (mut traffic, mut signs) = (TrafficHistory::default(), OutageSigns::default());
+        let mut traffic = TrafficHistory::default();
+        let mut signs = OutageSigns::default();
         for (step, acknowledged, has_ended) in [(0, 0, false), (1, 0, false), (2, 20, false), (3, 80, true)] {
-            let (time, delivered, dead_letters) = (step * WINDOW, step * 200, step * 100);
+            let time = step * WINDOW;
+            let delivered = step * 200;
+            let dead_letters = step * 100;
             traffic.add(TrafficSample { time, delivered, acknowledged, held: 0, dead_letters });
             assert_eq!((signs.observe(&traffic, 20), signs.others_succeed()), (has_ended, has_ended));
         }

@@ -107,9 +107,12 @@ impl RecoveryTiming {
             _ => 0,
         };
         if self.signs.observe(traffic, returns) {
-            (self.pause, self.confirmations_left, self.last_activity) = (0, CONFIRMATIONS, sample.time);
+            self.pause = 0;
+            self.confirmations_left = CONFIRMATIONS;
+            self.last_activity = sample.time;
         } else if sample.time > self.last_activity + 2 * LONGEST_PAUSE {
-            (self.pause, self.confirmations_left) = (FIRST_PAUSE, 0);
+            self.pause = FIRST_PAUSE;
+            self.confirmations_left = 0;
         }
         if let Some(last) = &mut self.last_count
             && (last.new_depth.is_some() || last.count.depth != sample.dead_letters)
@@ -140,7 +143,8 @@ impl RecoveryTiming {
         let is_excusing = self.excused_since().is_some();
         self.doubtful.take_if(|doubtful| doubtful.has_success && !is_excusing);
         self.doubtful.get_or_insert(DoubtfulReturns { since: now, has_success: false });
-        (self.is_replaying, self.others_succeeded) = (true, self.signs.others_succeed());
+        self.is_replaying = true;
+        self.others_succeeded = self.signs.others_succeed();
         self.on_attempt(now);
     }
 
@@ -168,8 +172,10 @@ impl RecoveryTiming {
         };
         self.failed_tests = if result.succeeded == 0 { result.returned } else { 0 };
         self.left_since = result.has_left_messages.then(|| self.left_since.unwrap_or(now));
-        (self.last_replay, self.last_activity) = ((now, result.returned), now);
-        (self.is_replaying, self.last_count) = (false, None);
+        self.last_replay = (now, result.returned);
+        self.last_activity = now;
+        self.is_replaying = false;
+        self.last_count = None;
     }
 
     /// Resets the timing, because a user or an edit has changed what is due. With `continues_soon` the pause is short.

@@ -68,7 +68,8 @@ impl ObservedWindow {
     /// `attempts` is the number of deliveries that precede a dead letter.
     fn between(first: &StoredSample, last: &StoredSample, attempts: u64) -> Self {
         let (retrying_before, retrying) = first.retrying.zip(last.retrying).unwrap_or_default();
-        let (first, last) = (&first.counters, &last.counters);
+        let first = &first.counters;
+        let last = &last.counters;
         let estimate = TrafficWindow::between(first, last);
         let acknowledged = last.acknowledged - first.acknowledged;
         // A consumer that publishes its failures to the DLQ acknowledges the last attempt of each. Any other ratio of

@@ -77,7 +77,8 @@ fn hidden_parts_are_counted_and_never_match() {
 
 #[test]
 fn undeclared_gzip_is_decoded_or_counted() {
-    let (plain, mut gzip) = ("€".repeat(1_000), Vec::new());
+    let plain = "€".repeat(1_000);
+    let mut gzip = Vec::new();
     flate2::read::GzEncoder::new(plain.as_bytes(), flate2::Compression::fast())
         .read_to_end(&mut gzip)
         .unwrap();

@@ -79,7 +79,8 @@ impl MessageAttempts {
     /// The record after one more replay.
     #[must_use]
     pub fn after_replay(&self, rule: AttemptRule<'_>) -> Self {
-        let (is_excused, evidence) = (self.is_excused(rule), u64::from(rule.others_succeed));
+        let is_excused = self.is_excused(rule);
+        let evidence = u64::from(rule.others_succeed);
         // Before the last delay, an outage of one tenant looks the same as poison.
         let most = POISON_REPLAYS - u64::from(self.used() < rule.delays.len() as u64);
         Self {

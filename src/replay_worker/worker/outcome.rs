@@ -29,7 +29,8 @@ pub(super) fn outcome_of(
     requested_end: Option<RequestedEnd>,
     plan: &WorkerPlan,
 ) -> ProgressOutcome {
-    let (noun, moved) = (plan.run.operation().noun(), plan.run.operation().participle());
+    let noun = plan.run.operation().noun();
+    let moved = plan.run.operation().participle();
     match ended {
         ReplayOutcome::Completed => match plan.limit().filter(|limit| plan.shown.matching > *limit) {
             Some(limit) => outcome(
@@ -85,10 +86,8 @@ pub(super) fn at_end(
     plan: &WorkerPlan,
     progress: &mut ReplayProgress,
 ) -> ProgressOutcome {
-    let (shortfall, refused) = (
-        plan.total() - progress.moved() - progress.uncounted.unwrap_or_default(),
-        progress.failed + progress.skipped,
-    );
+    let shortfall = plan.total() - progress.moved() - progress.uncounted.unwrap_or_default();
+    let refused = progress.failed + progress.skipped;
     // The engine also reports missing messages that were never planned. After a crash it may have noticed a purge.
     let has_failures = ended != ReplayOutcome::Completed && (progress.uncounted.is_some() || refused > 0);
     if plan.shown.exact.is_none() {

@@ -80,7 +80,9 @@ impl Worker<'_> {
                 progress.state = Some(ProgressState::Running);
                 progress.message =
                     Some("counting the planned messages that are still in the queue".to_owned());
-                (progress.rate, progress.eta, progress.next_test) = (None, None, None);
+                progress.rate = None;
+                progress.eta = None;
+                progress.next_test = None;
             });
             found = self.find_remaining(checklist, checkpoint.fence, stop).await;
         }
@@ -99,7 +101,8 @@ impl Worker<'_> {
         fence: RunFence,
         stop: &CancellationToken,
     ) -> Result<FoundMessages, ScanError> {
-        let (from, limit) = (&self.task.plan.from, self.task.plan.run.limits.scan);
+        let from = &self.task.plan.from;
+        let limit = self.task.plan.run.limits.scan;
         let scanner = self.open_scanner(from, stop).await?;
         let scan = async {
             let Some(queue) = &scanner.queue else {

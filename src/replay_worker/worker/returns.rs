@@ -212,7 +212,8 @@ impl Worker<'_> {
                 "no more messages move"
             };
             progress.message = Some(shortened(format!("{state}; {text}")));
-            (progress.rate, progress.eta) = (None, None);
+            progress.rate = None;
+            progress.eta = None;
         });
     }
 

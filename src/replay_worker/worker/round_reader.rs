@@ -104,14 +104,16 @@ impl RoundReader {
                 .iter()
                 .any(|rule| rule.is_suspect(message, criteria, self.fence.time)),
         };
-        let (id, return_key) = (Fingerprint::of(message).0, ReturnKey::of(message).0);
+        let id = Fingerprint::of(message).0;
+        let return_key = ReturnKey::of(message).0;
         PacedMessage { id, return_key, replays: replays(message), group }
     }
 }
 
 impl MessageVisitor for RoundReader {
     fn visit(&mut self, mut message: Message) {
-        let (is_planned, has_returned) = (self.is_planned(&message), self.has_returned(&message));
+        let is_planned = self.is_planned(&message);
+        let has_returned = self.has_returned(&message);
         self.classifier.prepare(&mut message);
         let replayed_at = message.properties.header(header::AT).and_then(read_integer);
         if !is_planned && !has_returned && replayed_at.is_none() {

@@ -149,7 +149,9 @@ impl Worker<'_> {
                     progress.state.take_if(|state| *state == ProgressState::Paused);
                     progress.state.get_or_insert(ProgressState::Running);
                     progress.message = Some("waiting for the result of the moved messages".to_owned());
-                    (progress.rate, progress.eta, progress.queue_released) = (None, None, false);
+                    progress.rate = None;
+                    progress.eta = None;
+                    progress.queue_released = false;
                 }),
                 None => {}
             }
@@ -174,7 +176,8 @@ impl Worker<'_> {
         parts: &RunParts<'_>,
         began: Instant,
     ) -> Result<RoundReader, ScanError> {
-        let (task, last) = (&self.task, self.progress.checkpoint_so_far());
+        let task = &self.task;
+        let last = self.progress.checkpoint_so_far();
         let mut reader = RoundReader::new(pace, task, parts.checked.frame_max, last.as_ref())?;
         let others =
             task.failure_queues().filter(|from| last.is_some() && from.queue != task.plan.from.queue);

@@ -12,7 +12,9 @@ impl Builder<'_> {
         let names = self.pipeline.names();
         let generation = self.generations.chain;
         let named = |base: String| names::generation(&base, generation);
-        let (head, alternate, fallback) = (names.head(), names.alternate(), names.fallback());
+        let head = names.head();
+        let alternate = names.alternate();
+        let fallback = names.fallback();
         self.exchange(Stage::Fallback, fallback.clone(), "fanout", None, 1);
         self.bind(Stage::Fallback, &fallback, self.dlq(), Args::new());
 
@@ -22,7 +24,9 @@ impl Builder<'_> {
         self.bind(Stage::Rest, &rest, self.dlq(), Args::new());
         let mut next = rest.clone();
         if self.pipeline.spec.mode == Mode::Broker {
-            let (first, guard, ladder) = (named(names.first()), named(names.guard()), named(names.ladder()));
+            let first = named(names.first());
+            let guard = named(names.guard());
+            let ladder = named(names.ladder());
             self.exchange(Stage::First, first.clone(), "headers", Some(&rest), generation);
             self.exchange(Stage::Guard, guard.clone(), "headers", Some(&first), generation);
             self.exchange(Stage::Ladder, ladder.clone(), "headers", Some(&guard), generation);

@@ -116,7 +116,8 @@ impl<'a> DiffBuilder<'a> {
         let source = &self.context.pipeline.spec.source;
         let limits_bytes = found.key == "x-overflow" && source.max_length.is_none() && source.is_limited();
         let field = argument_field(role, if limits_bytes { "x-max-length-bytes" } else { &found.key })?;
-        let (from, to) = (value(&found.key, &found.found)?, value(&found.key, &found.wanted)?);
+        let from = value(&found.key, &found.found)?;
+        let to = value(&found.key, &found.wanted)?;
         Some(match self.moved_settings(role, found) {
             Some((before, after)) if is_setting(role, &found.key) => {
                 EditedField::new("settings", before, after)
@@ -245,7 +246,8 @@ impl<'a> DiffBuilder<'a> {
 
     /// The field whose edit renames a client's queue. With `{delay}` in the template the queue is kept.
     fn renamed(&self, key: &ObjectKey) -> Option<EditedField> {
-        let (spec, tiers) = (&self.context.pipeline.spec, &self.context.pipeline.tiers);
+        let spec = &self.context.pipeline.spec;
+        let tiers = &self.context.pipeline.tiers;
         if spec.retry_template.contains("{delay}") {
             return None;
         }

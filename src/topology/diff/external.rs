@@ -13,7 +13,8 @@ const MISSING: &str = "does not exist: let its application declare it, or correc
 pub(super) fn compare(context: &ComparisonInput<'_>) -> Diff {
     let ComparisonInput { pipeline, facts, observed, inventory, contested, .. } = *context;
     let desired = desired::build(pipeline, facts, &Generations::default());
-    let (mut plan, mut recorded) = (Plan::default(), Inventory::new());
+    let mut plan = Plan::default();
+    let mut recorded = Inventory::new();
     for key in desired.queues.iter().map(|wanted| ObjectKey::Queue(wanted.queue.name.clone())) {
         if let Some(who) = contested.get(&key) {
             plan.blocked.push(blocked(
@@ -47,16 +48,15 @@ pub(super) fn compare(context: &ComparisonInput<'_>) -> Diff {
         recorded.clone_from(inventory);
     }
     plan.sort();
-    let (forgotten, missing, undeleted) = Default::default();
     Diff {
         desired,
         plan,
         inventory: recorded,
-        forgotten,
-        missing,
+        forgotten: Default::default(),
+        missing: Default::default(),
         keeps_applied: false,
         recreates: false,
-        undeleted,
+        undeleted: Default::default(),
     }
 }
 

@@ -73,7 +73,8 @@ impl Diff {
         if queues.is_empty() {
             return;
         }
-        (self.plan, self.inventory) = (Plan::default(), context.inventory.clone());
+        self.plan = Plan::default();
+        self.inventory = context.inventory.clone();
         self.forgotten.clear();
         for name in queues {
             self.plan.push(Stage::RemoveQueue, Step::DeleteQueue(name.clone()));

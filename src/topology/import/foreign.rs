@@ -53,7 +53,8 @@ impl<'a> QueueGraph<'a> {
         if !untimed.is_empty() {
             return Err(UnfitReason::Untimed(retries::shown(&untimed)));
         }
-        let (route, error_queue) = (self.dead_letter_routes.get(name), self.error_queue(name));
+        let route = self.dead_letter_routes.get(name);
+        let error_queue = self.error_queue(name);
         let dlq = route.map(|route| self.dlq(name, route)).transpose()?.or(error_queue);
         if let Some(reason) = self.published_reason(name).filter(|_| dlq.is_none()) {
             return Err(reason);
@@ -86,12 +87,7 @@ impl<'a> QueueGraph<'a> {
         spec.dead_letter.template =
             dlq.map_or_else(|| "{queue}.dlq".to_owned(), |dlq| naming::of_queue(name, dlq));
         fill_holding(&mut spec, holding);
-        spec.delays = Delays::List(retries.delays);
-        spec.jitter = retries.jitter;
-        (spec.retry_type, spec.retry_group_size) = (retries.kind, retries.group_size);
-        if let Some(naming) = retries.naming {
-            (spec.retry_template, spec.number_from) = (naming.template, naming.number_from);
-        }
+        set_retries(&mut spec, retries);
         let mut remarks = reasons::remarks(name, managed, dlq.is_some(), policy);
         if route.is_none() {
             remarks.extend(reasons::drops(input, name, queue));
@@ -195,6 +191,17 @@ impl<'a> QueueGraph<'a> {
         };
         let exists = !self.targets(name).is_empty();
         Some(UnfitReason::Unclaimed { to, exists }.sentences(name))
+    }
+}
+
+fn set_retries(spec: &mut PipelineSpec, retries: retries::FoundRetries) {
+    spec.delays = Delays::List(retries.delays);
+    spec.jitter = retries.jitter;
+    spec.retry_type = retries.kind;
+    spec.retry_group_size = retries.group_size;
+    if let Some(naming) = retries.naming {
+        spec.retry_template = naming.template;
+        spec.number_from = naming.number_from;
     }
 }
 

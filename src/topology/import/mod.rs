@@ -206,7 +206,8 @@ impl ImportState<'_> {
         for (queue, dlq) in pairs {
             by_work_queue.entry(queue).or_default().push(dlq);
         }
-        let (marked, sources) = (self.taken.described.clone(), graph.sources());
+        let marked = self.taken.described.clone();
+        let sources = graph.sources();
         for (queue, dlqs) in by_work_queue {
             let owner = self.fresh(queue);
             let guess = match dlqs.iter().chain([&queue]).find(|name| marked.contains(**name)) {

@@ -74,7 +74,8 @@ pub(super) fn gives(template: &str, queue: &str, tier: &RetryQueueName) -> bool 
 fn by_number(queue: &str, tiers: &[RetryQueueName], first: Option<u32>) -> Option<RetryQueueNaming> {
     let one = tiers.first()?;
     digit_runs(&one.name).into_iter().find_map(|(begin, end)| {
-        let (before, after) = (&one.name[..begin], &one.name[end..]);
+        let before = &one.name[..begin];
+        let after = &one.name[end..];
         let number = |tier: &RetryQueueName| {
             let digits = tier.name.strip_prefix(before)?.strip_suffix(after)?;
             digits.parse::<u32>().ok()

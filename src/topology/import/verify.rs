@@ -135,7 +135,8 @@ fn difference(input: &ImportInput<'_>, pipeline: &Pipeline) -> Diff {
 }
 
 fn effect(plan: &Plan, pipeline: &Pipeline) -> AdoptionEffect {
-    let (replays, failed) = (pipeline.names().replays(), pipeline.names().failed());
+    let replays = pipeline.names().replays();
+    let failed = pipeline.names().failed();
     let is_for_clients = |exchange: &String| replays.as_ref() == Some(exchange) || *exchange == failed;
     let is_addition = |step: &Step| match step {
         Step::Mark(_) | Step::Unmark(_) => true,

@@ -32,7 +32,8 @@ fn add_queue(observed: &mut Observed, name: &str, kind: QueueType, settings: &Va
         totals,
     };
     observed.queues.insert(name.to_owned(), queue);
-    let (name, pattern) = (format!("for-{name}"), format!("^{name}$"));
+    let pattern = format!("^{name}$");
+    let name = format!("for-{name}");
     observed.policies.push(Policy {
         name,
         pattern,

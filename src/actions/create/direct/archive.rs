@@ -32,14 +32,16 @@ pub(super) fn reduce_archive(
         (&*reduced).write_all((serde_json::to_string(&line)? + "\n").as_bytes())
     };
     let mut replace = || {
-        let (mut kept, mut pending) = (0, None);
+        let mut kept = 0;
+        let mut pending = None;
         for line in BufReader::new(File::open(path)?).lines() {
             let line: ArchivedLine = serde_json::from_str(&line?)?;
             let fingerprint: &str =
                 serde_json::from_str(line.get("fingerprint").map_or("", |raw| raw.get()))?;
             if let Some(left @ 1..) = recorded.get_mut(fingerprint) {
                 write(pending.replace(line), kept, false)?;
-                (*left, kept) = (*left - 1, kept + 1);
+                *left -= 1;
+                kept += 1;
             }
         }
         write(pending, kept, true)?;

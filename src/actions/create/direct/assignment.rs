@@ -147,20 +147,20 @@ impl TargetAssignment {
         existing_queues: BTreeSet<String>,
         limit: Option<u64>,
     ) -> Self {
-        let (targets, work_queues, assigned, unplanned) = Default::default();
         let selection = selection.for_discard(matches!(to, ReplayTo::Discard {}));
-        let (fence, limit) = (RunFence::at(0, Timestamp::now()), limit.unwrap_or(u64::MAX));
+        let fence = RunFence::at(0, Timestamp::now());
+        let limit = limit.unwrap_or(u64::MAX);
         Self {
-            targets,
-            work_queues,
+            targets: Default::default(),
+            work_queues: Default::default(),
             edit: None,
             selection,
             to,
             existing_queues,
             fence,
             limit,
-            assigned,
-            unplanned,
+            assigned: Default::default(),
+            unplanned: Default::default(),
         }
     }
 

@@ -61,7 +61,8 @@ fn pipeline_command(name: &str, namespace: &str, queue: &str) -> String {
 pub(super) fn refuse_managed_queue(observed: &Observed, dlq: &str) -> Result<(), DirectReplayError> {
     let mut owners = observed.bindings_to(&Destination::Queue(dlq.to_owned())).filter_map(owner_of);
     let Some(owner) = owners.find(|owner| owner.cluster != WITHOUT_OPERATOR) else { return Ok(()) };
-    let (name, namespace) = (&owner.name, &owner.namespace);
+    let name = &owner.name;
+    let namespace = &owner.namespace;
     Err(DirectReplayError::HasPipeline(PipelineRefusal {
         reason: format!(
             "{dlq:?} belongs to the pipeline {namespace}/{name}, which has its own rules for replays."
@@ -151,7 +152,8 @@ impl DirectReplay {
             arguments: Args::new(),
         };
         management.put_exchange(vhost, &exchange).await?;
-        let (destination, routing_key) = (Destination::Queue(queue.to_owned()), DIRECT_REPLAY_KEY.to_owned());
+        let destination = Destination::Queue(queue.to_owned());
+        let routing_key = DIRECT_REPLAY_KEY.to_owned();
         management
             .bind(vhost, &Binding { source: exchange.name, destination, routing_key, arguments: Args::new() })
             .await?;

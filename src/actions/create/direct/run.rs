@@ -83,7 +83,8 @@ impl DirectReplay {
         let controls =
             ReplayControls { pace: run.pace.clone(), guard: run.guard.clone(), pause: None, cancel: false };
         let store = Arc::new(MemoryStore { state, controls, cancel: cancel.clone() });
-        let (admitted, recorded) = (Timestamp::now(), Arc::new(Mutex::default()));
+        let admitted = Timestamp::now();
+        let recorded = Arc::new(Mutex::default());
         // A worker that has lost its connection ends without an outcome.
         let (result, message) = loop {
             let plan = WorkerPlan {

@@ -305,7 +305,8 @@ const EDITED: &str = "to:\n  edited: ";
 
 #[test]
 fn edit_is_refused_with_its_remedy() {
-    let (header, all) = ("{removeHeaders: [a]}", "{allowEdit: true, allowBody: true}");
+    let header = "{removeHeaders: [a]}";
+    let all = "{allowEdit: true, allowBody: true}";
     for (edit, policy, remedy) in [
         (header, "{allowBody: true}", "set replayPolicy.allowEdit"),
         (
@@ -389,7 +390,8 @@ fn string_headers_are_no_edit_and_are_hashed_only_if_they_are_set() {
 #[test]
 fn edit_that_a_released_crd_has_pruned_is_no_valid_replay() {
     let released = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/f263f3a/crd-fields.tsv");
-    let (fields, mut spec) = (std::fs::read_to_string(released).unwrap(), replay(""));
+    let fields = std::fs::read_to_string(released).unwrap();
+    let mut spec = replay("");
     spec.set_edit(from_yaml("{removeHeaders: [a]}")).unwrap();
     let mut pruned = serde_json::json!(spec);
     pruned.as_object_mut().unwrap().retain(|name, _| fields.contains(&format!(" spec.{name}\t")));

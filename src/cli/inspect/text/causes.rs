@@ -93,7 +93,8 @@ fn blocks(cause: &CauseReport, is_short: bool) -> Vec<(BlockPriority, Vec<String
 }
 
 fn variant_lines(cause: &CauseReport, max_items: usize, is_short: bool) -> Vec<String> {
-    let (mut lines, mut rest) = (Vec::new(), cause.count);
+    let mut lines = Vec::new();
+    let mut rest = cause.count;
     let width = cause.variants.first().map_or(0, |largest| count(largest.count).len());
     for VariantReport { id, count: messages, label, example, .. } in cause.variants.iter().take(max_items) {
         lines.push(format!("{id}  {:>width$}  {label}", count(*messages)));

@@ -11,7 +11,8 @@ use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 
 impl Notes<'_> {
     pub(super) fn recovery(&mut self) {
-        let (spec, pipeline) = (self.circumstances.spec, self.pipeline());
+        let spec = self.circumstances.spec;
+        let pipeline = self.pipeline();
         let Some(rule) = &spec.recovery else { return };
         let max_rate = spec.replay_policy.clone().unwrap_or_default().resolved().max_rate;
         let limit = match rule.pace.as_ref().and_then(|pace| pace.messages_per_second) {

@@ -199,7 +199,8 @@ impl Notes<'_> {
     /// How an application may declare the work queue.
     fn declaration(&mut self) {
         let source = &self.pipeline().spec.source;
-        let (name, kind) = (&source.queue, source.kind);
+        let name = &source.queue;
+        let kind = source.kind;
         let existing = self.circumstances.observed.and_then(|observed| observed.queues.get(name));
         // The broker would refuse a declaration that follows the spec.
         if existing.is_some_and(|queue| queue.kind != kind) {

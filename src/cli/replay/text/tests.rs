@@ -66,7 +66,8 @@ fn a_plan_shows_what_an_approver_needs() {
 #[test]
 fn adaptive_plan_shows_a_minimum_duration_and_no_circuit_breaker() {
     let mut plan = made();
-    (plan["histogram"], plan["findings"]) = (Value::Null, json!([]));
+    plan["histogram"] = Value::Null;
+    plan["findings"] = json!([]);
     assert_golden(
         "plan-adaptive.txt",
         &plan_of(&replay(json!({"adaptivePace": true}), json!({"plan": plan}))),

@@ -45,8 +45,8 @@ pub(super) fn end_if_plan_has_expired(facts: &ReplayFacts) -> Decision {
 
 fn time_until_expiry(facts: &ReplayFacts) -> Option<Duration> {
     let replay = &facts.replay;
-    let (plan, mut lasts) =
-        (replay.plan()?, replay.spec.plan_expires_after.filter(|_| replay.spec.suspend)?.to_std());
+    let plan = replay.plan()?;
+    let mut lasts = replay.spec.plan_expires_after.filter(|_| replay.spec.suspend)?.to_std();
     if facts.pipeline.as_ref().is_some_and(|pipeline| involves_approver(facts, pipeline, plan)) {
         lasts = lasts.max(facts.settings.approval_lasts);
     }
@@ -94,7 +94,8 @@ fn is_accepted(replay: &DlqReplay) -> bool {
 /// Ends a replay that has run before, is invalid, or is forbidden by the pipeline or the broker's grants.
 pub(super) fn end_if_refused(facts: &ReplayFacts, pipeline: &RetryPipeline) -> Decision {
     let replay = &facts.replay;
-    let (name, hash) = (replay.name_any(), history::spec_hash(&replay.spec));
+    let name = replay.name_any();
+    let hash = history::spec_hash(&replay.spec);
     let recorded = pipeline.status.as_ref().and_then(|status| history::has_run(status, &name, &hash));
     end_if(recorded.map(|text| (ReplayReason::AlreadyRun, text)))?;
     end_if(refusal::recovery(replay, pipeline))?;
@@ -145,7 +146,8 @@ pub(super) fn plan_again_unless_reviewed(facts: &ReplayFacts, plan: &ReplayPlan)
 
 /// Plans the replay, unless its status has a current plan.
 pub(super) fn await_plan<'a>(facts: &'a ReplayFacts, pipeline: &RetryPipeline) -> Decision<&'a ReplayPlan> {
-    let (replay, planning) = (&facts.replay, &facts.planning);
+    let replay = &facts.replay;
+    let planning = &facts.planning;
     if let Some(plan) = current_plan(facts, pipeline) {
         return Continue(plan);
     }

@@ -36,7 +36,8 @@ fn pipeline(patch: &Value) -> RetryPipeline {
 
 /// The decision while consumers succeed and seven messages are due.
 fn decided(pipeline: &RetryPipeline, replays: &[DlqReplay]) -> (RecoveryStep, Option<RecoveryStatus>) {
-    let (mut traffic, mut timing) = (TrafficHistory::default(), RecoveryTiming::default());
+    let mut traffic = TrafficHistory::default();
+    let mut timing = RecoveryTiming::default();
     for (time, count) in [(NOW - 10_000, 0), (NOW, 50)] {
         traffic.add(TrafficSample { time, delivered: count, acknowledged: count, held: 0, dead_letters: 9 });
     }
@@ -170,7 +171,8 @@ fn recovery_waits_for_the_approval_of_a_discard_or_an_edit(#[case] spec: Value, 
 #[case::pace(json!({"recovery": {"pace": {"messagesPerSecond": 3}}}), 3)]
 #[case::max_rate(json!({"replayPolicy": {"maxRate": 25}}), 25)]
 fn rate_limit_follows_the_traffic_within_the_configured_limits(#[case] spec: Value, #[case] expected: i32) {
-    let (pipeline, mut usual) = (pipeline(&json!({"spec": spec})), UsualTraffic::default());
+    let pipeline = pipeline(&json!({"spec": spec}));
+    let mut usual = UsualTraffic::default();
     (0..).zip([20.0, 900.0, 0.0]).for_each(|(minute, rate)| usual.add(rate, minute * 60_000));
     let timing = &RecoveryTiming::default();
     let facts =
@@ -183,7 +185,8 @@ fn rate_limit_follows_the_traffic_within_the_configured_limits(#[case] spec: Val
 
 #[test]
 fn slow_read_is_repeated_later_without_a_budget() {
-    let (mut traffic, mut timing) = (TrafficHistory::default(), RecoveryTiming::default());
+    let mut traffic = TrafficHistory::default();
+    let mut timing = RecoveryTiming::default();
     timing.on_count(RecoveryCount::default(), Duration::from_secs(8), NOW);
     for time in [NOW, NOW + 10_000] {
         traffic.add(TrafficSample { time, dead_letters: 1, ..TrafficSample::default() });
@@ -237,7 +240,8 @@ fn due_is_absent_if_the_count_is_outdated(
     #[case] next_due: u64,
     #[case] expected: Option<i64>,
 ) {
-    let (mut traffic, mut timing) = (TrafficHistory::default(), RecoveryTiming::default());
+    let mut traffic = TrafficHistory::default();
+    let mut timing = RecoveryTiming::default();
     timing.on_count(
         RecoveryCount { depth: 9, due: 0, given_up: 0, next_due: Some(next_due) },
         Duration::ZERO,

@@ -158,7 +158,8 @@ fn inventory(parts: [&Desired; 2]) -> Inventory {
 
 /// The status that the controller builds, with every externally supplied field at its maximum length.
 fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
-    let (before, desired) = (wanted(task, 1), wanted(task, 99));
+    let before = wanted(task, 1);
+    let desired = wanted(task, 99);
     let totals = Totals { messages: Some(i64::MAX), ready: Some(i64::MAX), unacknowledged: None };
     let depth = |wanted: &desired::DesiredQueue| (wanted.role.clone(), wanted.queue.name.clone(), totals);
     let found = PipelineState {

@@ -44,7 +44,8 @@ fn plain(base: &str) -> (String, String, bool) {
 fn a_plain_cluster_is_found_at_its_service() {
     assert_eq!(shown(json!({}), &found(&PLAIN)), plain("http://rmq.messaging.svc:15672"));
     let endpoint = located(json!({}), &found(&PLAIN)).unwrap();
-    let (user, password) = (endpoint.credentials.username, endpoint.credentials.password);
+    let user = endpoint.credentials.username;
+    let password = endpoint.credentials.password;
     assert_eq!((user.as_str(), password.as_str(), endpoint.ca), ("default_user_x", "secret", None));
 }
 

@@ -266,7 +266,8 @@ mod tests {
         let pod = "{metadata: {labels: {team: a}}, spec: {containers: [{name: worker, resources: {limits: {cpu: 1}}}]}}";
         let template = JobTemplate { pod: pod.parse().unwrap(), host_network: true, ..template() };
         let job = json!(manifest(&template, &replay(), None).unwrap());
-        let (labels, pod) = (&job["metadata"]["labels"], &job["spec"]["template"]["spec"]);
+        let labels = &job["metadata"]["labels"];
+        let pod = &job["spec"]["template"]["spec"];
         assert_eq!((&labels["team"], &labels[LABEL_NAME]), (&json!("a"), &json!("r")));
         assert_eq!(pod["containers"][0]["resources"]["limits"], json!({"cpu": "1", "memory": "512Mi"}));
         assert_eq!(

@@ -126,7 +126,8 @@ fn each_problem_of_the_replayed_queue_has_its_finding() {
 #[test]
 fn classic_or_reject_publish_replayed_queue_has_no_findings() {
     let classic = |queue: &mut QueueFacts| {
-        (queue.kind, queue.delivery_limit) = (QueueKind::Classic, None);
+        queue.kind = QueueKind::Classic;
+        queue.delivery_limit = None;
         queue.consumer_timeout = Some(Duration::from_secs(7_200));
     };
     assert_eq!(found(&with_origin(classic)), []);

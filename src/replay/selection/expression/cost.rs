@@ -18,7 +18,8 @@ const PROPERTIES: u64 = 16;
 
 /// An upper bound for the steps that an expression of this length takes on this message.
 pub(super) fn steps(uses: &UsedFields, length: u64, message: &Message, body_bytes: usize) -> u64 {
-    let (mut values, mut bytes) = (0, properties(message));
+    let mut values = 0;
+    let mut bytes = properties(message);
     if uses.headers {
         message.properties.headers.iter().for_each(|headers| add_table(headers, &mut values, &mut bytes));
     }

@@ -90,7 +90,8 @@ fn compressed(encoding: &str, body: &[u8]) -> Vec<u8> {
     use std::io::Read;
 
     use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};
-    let (level, mut bytes) = (flate2::Compression::fast(), Vec::new());
+    let level = flate2::Compression::fast();
+    let mut bytes = Vec::new();
     match encoding {
         "gzip" => GzEncoder::new(body, level).read_to_end(&mut bytes),
         "zlib" => ZlibEncoder::new(body, level).read_to_end(&mut bytes),

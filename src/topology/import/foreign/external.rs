@@ -40,7 +40,8 @@ impl<'a> QueueGraph<'a> {
         let (dlq, additional) = dlqs.split_first()?;
         let mut spec: PipelineSpec = bare(name, kind(name)?);
         spec.source.ownership = SourceOwnership::External;
-        (spec.dead_letter.is_external, spec.dead_letter.kind) = (true, kind(dlq)?);
+        spec.dead_letter.is_external = true;
+        spec.dead_letter.kind = kind(dlq)?;
         spec.dead_letter.template = naming::of_queue(name, dlq);
         let mut remarks: Vec<String> = self.shared_dlq(name, dlq).into_iter().collect();
         for other in additional {

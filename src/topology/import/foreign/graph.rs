@@ -221,7 +221,8 @@ impl<'a> QueueGraph<'a> {
             .collect();
         let mut found: BTreeSet<&str> =
             self.observed.queues.keys().map(String::as_str).filter(|name| wanted(name)).collect();
-        let (mut before, mut after) = (found.clone(), found.clone());
+        let mut before = found.clone();
+        let mut after = found.clone();
         found.extend(after.iter().filter_map(|name| self.error_queue(name)));
         found.extend(after.iter().filter_map(|name| self.named_dlqs.get(name)).flatten());
         for _ in 0..2 {

@@ -28,7 +28,8 @@ impl<'a> DeadLetterTargets<'a> {
 
     /// Follows the keys with which messages reach the queue. `None` if a key is unknown or leads to no queue.
     fn follow_own_keys(&mut self, queue: &'a str, exchange: &'a str) -> Option<Vec<&'a str>> {
-        let (observed, destination) = (self.input.observed, Destination::Queue(queue.to_owned()));
+        let observed = self.input.observed;
+        let destination = Destination::Queue(queue.to_owned());
         let mut keys = Vec::new();
         for binding in observed.bindings_to(&destination) {
             let kind = observed.exchanges.get(&binding.source)?.kind.as_str();
@@ -53,7 +54,9 @@ impl<'a> DeadLetterTargets<'a> {
 /// Includes the queues behind alternate exchanges, and behind every binding of an exchange that ignores the key.
 fn possible_queues<'a>(input: &ImportInput<'a>, exchange: &str, key: Option<&str>) -> Vec<&'a str> {
     let ImportInput { observed, policies, .. } = *input;
-    let (mut queues, mut passed, mut open) = (BTreeSet::new(), BTreeSet::new(), vec![exchange.to_owned()]);
+    let mut queues = BTreeSet::new();
+    let mut passed = BTreeSet::new();
+    let mut open = vec![exchange.to_owned()];
     while let Some(start) = open.pop() {
         let reached = routes::follow(observed, policies, &start, key);
         queues.extend(reached.queues);

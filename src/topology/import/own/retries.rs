@@ -225,7 +225,8 @@ fn delays(steps: &[FoundTier]) -> Option<(Vec<i64>, Option<JitterSpec>)> {
 
 /// The delay that the jitter spreads to exactly the observed TTLs.
 fn middle(step: &FoundTier, jitter: Option<JitterSpec>) -> Option<i64> {
-    let (shortest, longest) = (step.delays.first()?, step.delays.last()?);
+    let shortest = step.delays.first()?;
+    let longest = step.delays.last()?;
     let middle = shortest.checked_add(*longest)? / 2;
     // The shortest TTL is clamped to 1 ms.
     let spreads = |delay: &i64| {

@@ -5,22 +5,23 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use crate::api::duration::{Duration, PATTERN};
+use crate::brokers::rabbitmq;
 use crate::replay::message::{HeaderTable, HeaderValue, Message, Properties};
 use crate::replay::selection::expression::Expression;
-use crate::{broker, cli, replay};
+use crate::{cli, replay};
 
 /// The target with the name of a directory in `tests/fuzz/seeds`.
 #[must_use]
 pub fn target(name: &str) -> Option<fn(&[u8])> {
     Some(match name {
         "addresses" => cli::fuzz::addresses,
-        "bodies" => broker::fuzz::bodies,
+        "bodies" => rabbitmq::fuzz::bodies,
         "duration" => duration,
-        "event" => broker::fuzz::event,
+        "event" => rabbitmq::fuzz::event,
         "exports" => replay::fuzz::exports,
         "expression" => expression,
-        "headers" => broker::fuzz::headers,
-        "management" => broker::fuzz::management,
+        "headers" => rabbitmq::fuzz::headers,
+        "management" => rabbitmq::fuzz::management,
         "manifests" => cli::fuzz::manifests,
         "patches" => replay::fuzz::patches,
         "patterns" => replay::fuzz::patterns,

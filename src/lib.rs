@@ -8,16 +8,17 @@
 
 mod actions;
 pub mod api;
-pub mod broker;
+mod brokers;
 pub mod cli;
 mod console;
 pub mod controller;
-#[doc(hidden)]
-mod deprecated;
 #[cfg(any(test, fuzzing))]
 pub mod fuzz;
 mod kubernetes;
 pub mod ops;
+mod released;
 pub mod replay;
 mod replay_worker;
 pub mod topology;
+
+pub use self::released::broker;

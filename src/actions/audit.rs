@@ -1,8 +1,9 @@
 //! Reads the audit records of a replay, from the audit stream and from its status.
 
 use crate::api::{DlqReplay, ReplayProgress};
-use crate::broker::AddressGuard;
-use crate::replay_worker::audit::{self, AuditRecord, Stream, stored_records};
+use crate::brokers::address_guard::AddressGuard;
+use crate::replay_worker::audit;
+use crate::replay_worker::audit::{AuditRecord, Stream, stored_records};
 
 use super::error::ActionError;
 

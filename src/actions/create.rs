@@ -1,7 +1,5 @@
 //! Creates a replay in the name of the user.
 
-pub(crate) mod direct;
-
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::PostParams;

@@ -9,7 +9,7 @@ use kube::Api;
 use super::cluster::Connected;
 use super::error::{ActionError, chain};
 use crate::api::{Broker, RetryPipeline};
-use crate::broker::Endpoint;
+use crate::brokers::rabbitmq::Endpoint;
 use crate::kubernetes::rabbitmq_cluster::{Clusters, resource_of};
 
 /// The endpoint of one of a pipeline's brokers. For a RabbitmqCluster it has the credentials of the default user.

@@ -11,7 +11,7 @@ use super::error::ActionError;
 use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
 use crate::api::{DlqReplay, DlqReplaySpec, Expiration, ReplayEdit, RetryPipeline};
-use crate::broker::replay::scanner::MessageVisitor;
+use crate::brokers::rabbitmq::replay::scanner::MessageVisitor;
 use crate::replay::edit::{EditFailure, EditPreview, MessageEdit};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::json_difference::{compact, differences};

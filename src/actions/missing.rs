@@ -6,7 +6,8 @@ use super::cluster::Connected;
 use super::error::ActionError;
 use super::list;
 use crate::api::RetryPipeline;
-use crate::broker::{BrokerError, Management};
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::Management;
 
 /// The minimum similarity of a suggested name, from 0 to 1.
 const MIN_SIMILARITY: f64 = 0.6;

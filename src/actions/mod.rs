@@ -9,6 +9,7 @@ pub(crate) mod cluster;
 pub(crate) mod control;
 pub(crate) mod create;
 pub(crate) mod credentials;
+pub(crate) mod direct_replay;
 pub(crate) mod edit_examples;
 pub(crate) mod error;
 pub(crate) mod export;

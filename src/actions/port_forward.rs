@@ -16,9 +16,10 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::cluster::Connected;
 use super::error::ActionError;
-use crate::broker::connection::BrokerAddress;
-use crate::broker::replay::queue_read::ScanError;
-use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::interface::{BrokerError, ScanError};
+use crate::brokers::rabbitmq::connection::BrokerAddress;
+use crate::brokers::rabbitmq::{Endpoint, Management};
 
 /// How long a direct connection may take before the port is forwarded.
 const DIRECT_TIMEOUT: Duration = Duration::from_secs(3);

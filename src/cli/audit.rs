@@ -13,7 +13,7 @@ use crate::actions::audit::{AuditCoverage, needs_stream, read_records};
 use crate::actions::credentials::from_secret;
 use crate::actions::error::ActionError;
 use crate::api::DlqReplay;
-use crate::broker::AddressGuard;
+use crate::brokers::address_guard::AddressGuard;
 use crate::replay_worker::audit::Stream;
 
 const AFTER_HELP: &str = "\

@@ -16,8 +16,9 @@ use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::{credentials, missing};
 use crate::api::{Broker, RetryPipeline};
-use crate::broker::connection::EndpointParts;
-use crate::broker::{BrokerError, Endpoint, EndpointError};
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::connection::EndpointParts;
+use crate::brokers::rabbitmq::{Endpoint, EndpointError};
 
 /// The variable with the password of the broker user.
 const PASSWORD: &str = "REDRIVE_BROKER_PASSWORD";

@@ -4,7 +4,8 @@ use super::confirm::{confirm, require_terminal};
 use super::escape::clean;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::broker::{BrokerError, Management};
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::Management;
 use crate::topology::read_safety::{DELIVERY_LIMIT_CHECK, read_refusals};
 
 /// Writes the policy if the limit is the only obstacle, and the flag or the user's answer permits it. In all other

@@ -10,7 +10,7 @@ use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer, Registry, fmt};
 
-use crate::broker::is_loggable;
+use crate::brokers::rabbitmq::is_loggable;
 use crate::ops::traces::Traces;
 
 /// The variable with the log filter.

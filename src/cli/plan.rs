@@ -27,7 +27,7 @@ use super::manifest::{Manifest, ManifestProblem, Manifests};
 use super::output::{OutputFormat, print_json};
 use super::units::{Days, MessageRate, Percent, Size, Version};
 use super::{CommandOutcome, fail};
-use crate::broker::Endpoint;
+use crate::brokers::rabbitmq::Endpoint;
 use compare::{DeclaredNames, PlanBroker};
 use report::PlanReport;
 

@@ -12,7 +12,7 @@ use super::suggested_command::SuggestedCommand;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
 use crate::api::{Category, ReplayFrom, RetryPipeline, TargetQueue};
-use crate::broker::replay::queue_read::ScanError;
+use crate::brokers::interface::ScanError;
 
 const NO_QUEUE: &str = "name a pipeline, or a queue with --broker and --queue: `redrive status` lists them";
 

@@ -12,7 +12,7 @@ use super::log::{self, LOG, LOG_FORMAT, LogFormat};
 use super::signals::stop_on_signals;
 use super::{CommandOutcome, fail};
 use crate::actions::error::chain;
-use crate::broker::AddressGuard;
+use crate::brokers::address_guard::AddressGuard;
 use crate::controller::api_server_addresses;
 use crate::kubernetes::replay::{INTERRUPTED, MEMORY, WorkerInput, files, job, work};
 use crate::ops::kubernetes;

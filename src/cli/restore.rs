@@ -26,8 +26,8 @@ use super::replay::text::clean;
 use super::signals::stop_on_signals;
 use super::{CommandOutcome, fail, print};
 use crate::api::AcceptedLoss;
-use crate::broker::queue_writer::{QueueWriteError, QueueWriter};
-use crate::broker::replay::QueueLock;
+use crate::brokers::rabbitmq::queue_writer::{QueueWriteError, QueueWriter};
+use crate::brokers::rabbitmq::replay::QueueLock;
 use crate::replay::export::ExportReader;
 
 const AFTER_HELP: &str = "\

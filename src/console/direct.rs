@@ -10,12 +10,13 @@ use tokio_util::sync::CancellationToken;
 
 use super::filter::replay_flags;
 use super::scans::{QueueSource, Scans};
-use crate::actions::create::direct::flag_names::name_form_fields;
-use crate::actions::create::direct::{DirectReplay, DirectReplayError};
+use crate::actions::direct_replay::flag_names::name_form_fields;
+use crate::actions::direct_replay::{DirectReplay, DirectReplayError};
 use crate::actions::edit_examples::EditExample;
 use crate::actions::error::ActionError;
+use crate::api::conditions::ReplayReason;
 use crate::api::conditions::ReplayReason::{
-    self, Cancelled, Completed, CompletedWithFailures, MessagesReturned, PreflightFailed,
+    Cancelled, Completed, CompletedWithFailures, MessagesReturned, PreflightFailed,
 };
 use crate::api::{DlqReplay, ReplayEdit, Time};
 use crate::replay::json_difference::compact;

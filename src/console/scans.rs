@@ -21,8 +21,8 @@ use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::{credentials, list};
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
-use crate::broker::Management;
-use crate::broker::replay::scanner::MessageVisitor;
+use crate::brokers::rabbitmq::Management;
+use crate::brokers::rabbitmq::replay::scanner::MessageVisitor;
 use crate::replay::coverage::ReadCoverage;
 use crate::replay::message::Message;
 
@@ -528,7 +528,7 @@ mod tests {
 
     use super::*;
     use crate::api::{ReplayProgress, Time};
-    use crate::broker::connection::{Endpoint, EndpointParts};
+    use crate::brokers::rabbitmq::connection::{Endpoint, EndpointParts};
 
     #[test]
     fn last_rows_are_shown_and_marked_while_later_scans_wait_or_fail() {

@@ -14,7 +14,7 @@ pub(super) use self::grant::{QueueAccess, ReadScope};
 pub(super) use self::user::TeamUser;
 pub(super) use self::visibility::MessageData;
 use super::settings::{ApprovalNames, TeamSettings};
-use crate::broker::AddressGuard;
+use crate::brokers::address_guard::AddressGuard;
 
 pub(crate) struct TeamCluster {
     pub(super) name: String,

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};
 
-use crate::broker::{Endpoint, EndpointError};
+use crate::brokers::rabbitmq::{Endpoint, EndpointError};
 
 /// Why a Secret gives no endpoint.
 #[derive(Debug, thiserror::Error)]

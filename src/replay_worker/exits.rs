@@ -1,9 +1,9 @@
 //! Finds the exits of a replay's target, for its plan and for its worker.
 
 use crate::api::{AcceptedLoss, ReplayOperation, ReplayRun};
-use crate::broker::BrokerError;
-use crate::broker::replay::TargetWatch;
-use crate::broker::replay::preflight::PreflightReader;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::replay::TargetWatch;
+use crate::brokers::rabbitmq::replay::preflight::PreflightReader;
 use crate::replay::exits::{ExitQuery, ORIGINALS_CHECK, OutgoingMessages, RunDepth, TargetUse};
 use crate::replay::plan::exit_findings::exit_findings;
 use crate::replay::plan::preflight::PreflightFinding;

@@ -8,9 +8,10 @@ use tokio::time::Instant;
 
 use super::audit::{AuditRecord, StatusLog};
 use super::store::{ReplayStore, StoreError};
+use crate::api;
 use crate::api::conditions::{cut, now, shortened};
-use crate::api::{self, ByteString, ProgressOutcome, ProgressState, ReplayProgress, Time};
-use crate::broker::replay::{RunReport, SharedChecklist};
+use crate::api::{ByteString, ProgressOutcome, ProgressState, ReplayProgress, Time};
+use crate::brokers::rabbitmq::replay::{RunReport, SharedChecklist};
 use crate::replay::outcome::{Activity, Checkpoint, Counts};
 use crate::replay::run::{RunFence, from_epoch_millis, to_epoch_millis};
 

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use crate::broker::replay::TargetWatch;
+use crate::brokers::rabbitmq::replay::TargetWatch;
 use crate::replay::adaptive::ReplayRound;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
 use crate::replay::edit::AppliedEdit;

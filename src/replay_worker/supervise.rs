@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::store::{Directive, RequestedEnd};
 use crate::api::{ReplayOperation, ReplayRun};
-use crate::broker::replay::ReplayControls;
+use crate::brokers::rabbitmq::replay::ReplayControls;
 
 /// The current controls of a worker.
 pub(super) struct ReplaySupervision {

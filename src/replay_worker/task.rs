@@ -14,13 +14,13 @@ use super::plan::{
 use super::progress::Progress;
 use super::round::RoundClassifier;
 use crate::api::{AcceptedLoss, ReplayPlan, ReplayProgress, ReplayRun};
-use crate::broker::replay::queue_read::ScanError;
-use crate::broker::replay::returns::ReturnTracker;
-use crate::broker::replay::scanner::{LockPolicy, Scanner};
-use crate::broker::replay::{
-    self, Assignment, Journal, ReplayedQueue, RunOptions, RunReport, SharedChecklist, TargetWatch,
+use crate::brokers::interface::{BrokerError, ScanError};
+use crate::brokers::rabbitmq::replay::returns::ReturnTracker;
+use crate::brokers::rabbitmq::replay::scanner::{LockPolicy, Scanner};
+use crate::brokers::rabbitmq::replay::{
+    Assignment, Journal, ReplayedQueue, RunOptions, RunReport, SharedChecklist, TargetWatch,
 };
-use crate::broker::{BrokerError, Management, ObjectNames};
+use crate::brokers::rabbitmq::{Management, ObjectNames, replay};
 use crate::replay::adaptive::{ReplayRound, TargetCounts};
 use crate::replay::classifier::{PlanScope, ReplayClassifier};
 use crate::replay::engine::{EngineOptions, PendingTest, ReadExtent};

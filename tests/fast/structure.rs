@@ -82,7 +82,7 @@ fn channels_are_opened_through_open_channel() {
         .filter(|path| path.extension() == Some("rs".as_ref()) && !path.starts_with(root.join("cli/client")))
         .filter(|path| code_lines(path).iter().any(|(_, line)| line.contains("create_channel(")))
         .collect();
-    assert_eq!(callers, [root.join("broker/amqp.rs")]);
+    assert_eq!(callers, [root.join("brokers/rabbitmq/amqp.rs")]);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::broker::definitions::DefinitionsExport;
+use crate::brokers::rabbitmq::definitions::DefinitionsExport;
 use crate::cli::input_files::{SizeLimit, read_text};
 use crate::cli::replay::text::clean;
 use crate::topology::model::Destination;

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::io::Write as _;
 
 use super::ImportRequest;
-use crate::broker::{BrokerError, Management};
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::Management;
 use crate::topology::import::{QueueClients, QueueTraffic, related_queues};
 use crate::topology::observed::{BrokerFacts, Observed};
 

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::compare::PlanBroker;
-use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::{Endpoint, Management};
 use crate::cli::manifest::Manifest;
 use crate::topology::model::QueueType;
 use crate::topology::observed::Observed;

@@ -6,19 +6,19 @@ use super::cost::Cost;
 use super::notes::{self, NoteContext};
 use super::ownership;
 use super::report::{BrokerReport, PlannedPipeline};
-use crate::broker::Overview;
+use crate::brokers::rabbitmq::Overview;
 use crate::cli::manifest::Manifest;
 use crate::cli::units::Version;
-use crate::topology::diff::{self, ComparisonInput, Diff};
+use crate::topology::diff::{ComparisonInput, Diff};
 use crate::topology::effective::PolicyIndex;
-use crate::topology::model::PRIORITIES;
-use crate::topology::model::{Args, ObjectKey};
+use crate::topology::model::{Args, ObjectKey, PRIORITIES};
 use crate::topology::observed::{BrokerFacts, Observed, ObservedExchange, ObservedQueue, Totals};
 use crate::topology::ownership::Inventory;
 use crate::topology::plan::{Blocked, BlockedBy};
 use crate::topology::spec::SourceOwnership;
-use crate::topology::validate::{self, Pipeline, Unsupported};
+use crate::topology::validate::{Pipeline, Unsupported};
 use crate::topology::warnings::warnings;
+use crate::topology::{diff, validate};
 
 /// A broker and the objects in its vhosts: read with `--broker`, or else assumed to be empty.
 pub(super) struct PlanBroker {

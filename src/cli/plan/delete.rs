@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use super::compare::PlanBroker;
 use super::{broker, local, ownership};
-use crate::broker::Endpoint;
+use crate::brokers::rabbitmq::Endpoint;
 use crate::cli::manifest::Manifest;
 use crate::cli::{CommandOutcome, fail, print};
 use crate::controller::vhost::write_plan;

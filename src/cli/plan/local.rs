@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::io::{IsTerminal as _, Write as _};
 
 use super::compare::PlanBroker;
-use crate::broker::{AddressGuard, Endpoint, amqp};
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::rabbitmq::{Endpoint, amqp};
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
 use crate::cli::input_files::InputFiles;

@@ -6,7 +6,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::flags::Header;
 use crate::actions::cluster::Connected;
-use crate::actions::create::direct::flag_names::name_flags;
+use crate::actions::direct_replay::flag_names::name_flags;
 use crate::actions::edit_examples::{EditExample, read_examples};
 use crate::api::{DlqReplay, DlqReplaySpec, EditedHeader, ReplayEdit};
 use crate::cli::escape::clean;

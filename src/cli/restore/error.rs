@@ -2,10 +2,9 @@
 
 use std::io;
 
-use crate::actions::create::direct::flag_names::name_flags;
-use crate::broker::BrokerError;
-use crate::broker::queue_writer::{QueueWriteError, UnpublishableMessage};
-use crate::broker::replay::queue_read::ScanError;
+use crate::actions::direct_replay::flag_names::name_flags;
+use crate::brokers::interface::{BrokerError, ScanError};
+use crate::brokers::rabbitmq::queue_writer::{QueueWriteError, UnpublishableMessage};
 use crate::replay::export::ExportLineError;
 
 #[derive(Debug, thiserror::Error)]

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::error::RestoreError;
 use super::file::ExportFile;
-use crate::broker::queue_writer::{PreparedMessage, QueueWriter};
-use crate::broker::replay::ReplayedQueue;
+use crate::brokers::rabbitmq::queue_writer::{PreparedMessage, QueueWriter};
+use crate::brokers::rabbitmq::replay::ReplayedQueue;
 use crate::replay::export::{ExportReader, LineIntegrity, ParsedExportLine};
 use crate::replay::message::Properties;
 use crate::replay::relocate;

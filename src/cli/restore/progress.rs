@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::broker::queue_writer::WriteOutcome;
+use crate::brokers::rabbitmq::queue_writer::WriteOutcome;
 
 pub(super) struct RestoreProgress {
     total: u64,

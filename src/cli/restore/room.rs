@@ -7,9 +7,9 @@ use tokio::time::{Instant, sleep};
 use super::error::RestoreError;
 use super::messages::RestoreTotals;
 use crate::api::AcceptedLoss;
-use crate::broker::Management;
-use crate::broker::replay::preflight::PreflightReader;
-use crate::broker::replay::{QueueLock, ReplayedQueue, TargetWatch};
+use crate::brokers::rabbitmq::Management;
+use crate::brokers::rabbitmq::replay::preflight::PreflightReader;
+use crate::brokers::rabbitmq::replay::{QueueLock, ReplayedQueue, TargetWatch};
 use crate::replay::exits::{
     ExitEffect, ExitQuery, MessageSize, OutgoingMessages, RunDepth, TargetExit, TargetPermit,
 };

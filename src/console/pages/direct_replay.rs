@@ -13,7 +13,7 @@ use super::layout::{PageLayout, PageRefresh};
 use super::parts::{ago, badge, capitalized, command, counted, facts, phase_badge, plain_text, seconds};
 use super::replay::ReplayPageQuery;
 use super::{ConsoleState, PageResult, edit, replay_sections as sections};
-use crate::actions::create::direct::flag_names::{name_form_fields, with_renamed_fields};
+use crate::actions::direct_replay::flag_names::{name_form_fields, with_renamed_fields};
 use crate::actions::error::ActionError;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayOperation};

@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use super::body::FormattedBody;
 use super::parts::capitalized;
-use crate::actions::create::direct::flag_names::name_form_fields;
+use crate::actions::direct_replay::flag_names::name_form_fields;
 use crate::actions::edit_examples::{EditExample, describe_edit};
 use crate::api::{EditedHeader, ReplayEdit, ReplayPolicy};
 use crate::console::index::MessageDetails;

@@ -7,8 +7,8 @@ use tokio::time::MissedTickBehavior;
 
 use super::EventSource;
 use super::registry::ListenedBroker;
-use crate::broker::AddressGuard;
-use crate::broker::events::{EventConsumer, EventsError};
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::rabbitmq::events::{EventConsumer, EventsError};
 use crate::controller::backoff::jittered;
 
 /// The delay before the first reconnect; it doubles up to `LONGEST`.

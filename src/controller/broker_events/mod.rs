@@ -33,7 +33,8 @@ pub(crate) use sources::EventSources;
 
 use super::backoff::jittered;
 use super::secrets::{self, SecretKey, Secrets};
-use crate::broker::{AddressGuard, Endpoint};
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::rabbitmq::Endpoint;
 
 /// How broker events are read.
 #[derive(Clone, Debug, PartialEq, Eq)]

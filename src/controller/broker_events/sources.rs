@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
 
 use super::{DEFAULT_VHOST, EventSource};
-use crate::broker::Endpoint;
+use crate::brokers::rabbitmq::Endpoint;
 use crate::kubernetes::rabbitmq_cluster::ClusterName;
 
 /// The clusters whose events are read.

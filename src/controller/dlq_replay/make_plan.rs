@@ -9,12 +9,13 @@ use super::planning::PlanFailure;
 use super::{decoded, line, resolve};
 use crate::api::conditions::{ReplayReason, cut};
 use crate::api::{DlqReplay, Finding, MAX_FINDING, RetryPipeline, Severity};
-use crate::broker::replay::queue_read::ScanError;
-use crate::broker::replay::scanner::{LockPolicy, Scanner};
+use crate::brokers::interface::ScanError;
+use crate::brokers::rabbitmq::replay::scanner::{LockPolicy, Scanner};
 use crate::controller::Context;
 use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
 use crate::replay::error_text::is_error_text;
-use crate::replay_worker::plan::{self, NewPlan};
+use crate::replay_worker::plan;
+use crate::replay_worker::plan::NewPlan;
 use crate::topology::read_safety::ReaderOptions;
 
 /// How long one attempt waits for the end of a round.

@@ -42,7 +42,7 @@ use super::Context;
 use super::api_server::WriteError;
 use super::retry_pipeline::ResolveError;
 use crate::api::DlqReplay;
-use crate::broker::AddressGuard;
+use crate::brokers::address_guard::AddressGuard;
 use crate::kubernetes::replay::job;
 use crate::ops::metrics::ReconcileResult;
 

@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 use super::stored_plans::StoredPlans;
 use super::workers::ReplayWorkers;
 use super::{GuardedReplay, Replays, WorkerMode, line, on_error, planning, reconcile};
-use crate::broker::AddressGuard;
+use crate::brokers::address_guard::AddressGuard;
 use crate::controller::{Context, OperatorSettings, watching};
 use crate::kubernetes::replay::{in_process, job};
 

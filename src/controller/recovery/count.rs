@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
 use crate::api::{ReplayRun, RetryPipeline};
-use crate::broker::replay::queue_read::ScanError;
-use crate::broker::replay::scanner::{MessageVisitor, Scanner};
+use crate::brokers::interface::ScanError;
+use crate::brokers::rabbitmq::replay::scanner::{MessageVisitor, Scanner};
 use crate::controller::Context;
 use crate::controller::dlq_replay::resolve;
 use crate::controller::retry_pipeline::uid;

@@ -7,7 +7,8 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 use crate::api::{QueueRole, RetryPipeline};
-use crate::broker::{BrokerError, Management};
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::Management;
 use crate::replay::recovery::signs::UsualTraffic;
 use crate::replay::recovery::traffic::TrafficSample;
 use crate::replay_worker::plan::clock;

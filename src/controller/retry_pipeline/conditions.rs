@@ -7,7 +7,7 @@ use super::obstacle::Obstacle;
 use super::state::PipelineState;
 use crate::api::conditions::{PipelineCondition, PipelineReason, put, shortened};
 use crate::api::{Condition, RetryPipeline};
-use crate::broker::BrokerError;
+use crate::brokers::interface::BrokerError;
 use crate::controller::vhost::VhostError;
 use crate::topology::consumers::{ConsumerMistake, ConsumerVerdict};
 use crate::topology::plan::{Blocked, BlockedBy, Move};

@@ -49,7 +49,7 @@ use super::pipeline_name::PipelineName;
 use super::vhost::{Observation, OwnObjects, VhostError, VhostReader, VhostState};
 use super::{Context, GuardedPipeline};
 use crate::api::RetryPipeline;
-use crate::broker::Endpoint;
+use crate::brokers::rabbitmq::Endpoint;
 use crate::ops::metrics::ReconcileResult;
 use crate::topology::changes::PipelineObjects;
 use crate::topology::desired::Desired;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::compare::Comparison;
 use super::prepared::PreparedPipeline;
-use crate::broker::ObjectNames;
+use crate::brokers::rabbitmq::ObjectNames;
 use crate::topology::generations;
 use crate::topology::model::ObjectKey;
 use crate::topology::names::OWNER_EXCHANGE;

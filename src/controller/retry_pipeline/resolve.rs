@@ -8,9 +8,10 @@ use super::super::Context;
 use super::super::secrets::{self, SecretKey};
 use crate::api::conditions::PipelineReason;
 use crate::api::{Broker, RetryPipeline};
-use crate::broker::Endpoint;
+use crate::brokers::rabbitmq::Endpoint;
+use crate::kubernetes::rabbitmq_cluster;
 use crate::kubernetes::rabbitmq_cluster::{
-    self, ClusterFacts, ClusterName, check_names, check_namespace, resource_of,
+    ClusterFacts, ClusterName, check_names, check_namespace, resource_of,
 };
 use crate::topology::rights::{UsedName, uses};
 use crate::topology::validate::Pipeline;

@@ -47,7 +47,9 @@ use super::broker_budget::BrokerBudget;
 use super::broker_events::BrokerEvents;
 use super::claims::QueueClaims;
 use super::pipeline_name::PipelineName;
-use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, WriteSupervision};
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::{Endpoint, Management, WriteSupervision};
 use crate::topology::ownership::ExistingPipelines;
 
 /// The maximum number of requests in one batch.

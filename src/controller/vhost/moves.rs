@@ -8,8 +8,9 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use crate::broker::moving::{self, MoveError, move_all};
-use crate::broker::{AddressGuard, Endpoint};
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::rabbitmq::moving::{MoveError, move_all};
+use crate::brokers::rabbitmq::{Endpoint, moving};
 use crate::topology::plan::{Blocked, BlockedBy, Move};
 
 /// The maximum number of concurrent moves of one vhost worker.
@@ -175,7 +176,7 @@ impl Moves {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::broker::BrokerError;
+    use crate::brokers::interface::BrokerError;
 
     fn refused(status: u16) -> MoveError {
         let action = "move from queue \"a\"".to_owned();

@@ -10,7 +10,7 @@ use super::VhostError;
 use super::moves::MoveReport;
 use super::proof::Emptiness;
 use super::state::VhostState;
-use crate::broker::{Management, ObjectNames};
+use crate::brokers::rabbitmq::{Management, ObjectNames};
 use crate::controller::pipeline_name::PipelineName;
 use crate::topology::changes::PipelineObjects;
 use crate::topology::observed::BrokerFacts;

@@ -3,7 +3,7 @@
 
 use super::polled::{PolledRead, PolledVhost};
 use super::worker::VhostWorker;
-use crate::broker::BrokerError;
+use crate::brokers::interface::BrokerError;
 use crate::controller::pipeline_name::PipelineName;
 
 /// The number of queues with changed counts above which reconciling all pipelines is just as fast.

@@ -6,7 +6,7 @@ use std::hash::{Hash, Hasher};
 use std::time::{Duration, Instant};
 
 use super::state::VhostState;
-use crate::broker::BrokerError;
+use crate::brokers::interface::BrokerError;
 
 /// The time for which triggered pipelines reuse a poll's result. A pipeline may be late, for example because its Secret
 /// could not be read before.

@@ -8,8 +8,10 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::{Duration, Instant};
 
 use super::state::VhostState;
-use crate::broker::management::IN_FLIGHT;
-use crate::broker::{AddressGuard, BrokerError, Endpoint, amqp};
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::management::IN_FLIGHT;
+use crate::brokers::rabbitmq::{Endpoint, amqp};
 use crate::topology::observed::Observed;
 
 /// After this time a first check no longer counts towards a second one: the queue

@@ -12,7 +12,8 @@ use super::polled::PolledRead;
 use super::state::{KnownBroker, VhostState};
 use super::worker::VhostWorker;
 use super::{SharedByWorkers, VhostError};
-use crate::broker::{BrokerError, ObjectNames};
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::ObjectNames;
 use crate::topology::effective::PolicyIndex;
 use crate::topology::observed::{BrokerFacts, Observed};
 

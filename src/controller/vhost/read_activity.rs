@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use super::queue_activity::{QueueActivity, WatchedQueues};
 use super::worker::VhostWorker;
-use crate::broker::{self, BrokerError};
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq;
 use crate::topology::consumers::{QueueCounts, WorkQueue};
 use crate::topology::observed::Observed;
 use crate::topology::queue_troubles::QueueFindings;
@@ -21,7 +22,7 @@ const REPORT_UNAVAILABLE_AFTER: Duration = Duration::from_secs(30);
 /// What a poll reads of queues, in addition to the objects of the vhost.
 pub(super) struct ActivityReading {
     pipelines: Vec<WatchedQueues>,
-    consumers: Result<broker::VhostConsumers, BrokerError>,
+    consumers: Result<rabbitmq::VhostConsumers, BrokerError>,
     /// `None` in the first read, which delays the startup. Consumers are evaluated by the change between two reads.
     counts: Option<Result<BTreeMap<String, QueueCounts>, BrokerError>>,
 }
@@ -38,7 +39,7 @@ impl VhostWorker {
         let consumers = async {
             match pipelines.iter().any(|queues| queues.has_tiers || queues.has_external_dlq) {
                 true => self.management.consumers(&self.key.vhost).await,
-                false => Ok(broker::VhostConsumers::default()),
+                false => Ok(rabbitmq::VhostConsumers::default()),
             }
         };
         let counts = async {
@@ -95,18 +96,18 @@ impl VhostWorker {
     /// The consuming users and the number of consumers of each queue. After an error, the last known values.
     fn update_consumers(
         &mut self,
-        consumers: Result<broker::VhostConsumers, BrokerError>,
-    ) -> broker::VhostConsumers {
+        consumers: Result<rabbitmq::VhostConsumers, BrokerError>,
+    ) -> rabbitmq::VhostConsumers {
         match consumers {
-            Ok(broker::VhostConsumers { mut users, counts }) => {
+            Ok(rabbitmq::VhostConsumers { mut users, counts }) => {
                 // Ignores the consumers of Redrive's own moves.
                 users.retain(|queue, _| !self.moves.consumes_from(queue));
-                broker::VhostConsumers { users: self.activity.consumers.update(users), counts }
+                rabbitmq::VhostConsumers { users: self.activity.consumers.update(users), counts }
             }
             Err(error) => {
                 log_unread(&error);
                 let known = &self.activity.current;
-                broker::VhostConsumers {
+                rabbitmq::VhostConsumers {
                     users: known.seen.consumers.clone(),
                     counts: known.consumers.clone(),
                 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::queue_activity::QueueActivity;
-use crate::broker::ObjectNames;
+use crate::brokers::rabbitmq::ObjectNames;
 use crate::controller::broker_events::ChangeFeed;
 use crate::topology::effective::PolicyIndex;
 use crate::topology::observed::{BrokerFacts, Observed};

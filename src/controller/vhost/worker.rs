@@ -15,7 +15,7 @@ use super::proof::Proofs;
 use super::queue_activity::ActivityWatch;
 use super::state::KnownBroker;
 use super::{SharedByWorkers, VhostWorkerContext, WorkerKey};
-use crate::broker::{Endpoint, Management};
+use crate::brokers::rabbitmq::{Endpoint, Management};
 use crate::controller::backoff::jittered;
 use crate::controller::broker_budget::BrokerBudget;
 use crate::controller::broker_events::{ChangeFeed, ChangedPipelines};

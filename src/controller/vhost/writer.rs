@@ -6,8 +6,10 @@ use std::sync::{Arc, Mutex};
 use futures::StreamExt;
 use tokio::sync::{OnceCell, Semaphore};
 
-use crate::broker::management::IN_FLIGHT;
-use crate::broker::{AddressGuard, BrokerError, Declared, Endpoint, Management, TopologyClient};
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::management::IN_FLIGHT;
+use crate::brokers::rabbitmq::{Declared, Endpoint, Management, TopologyClient};
 use crate::topology::changes::BrokerChange;
 use crate::topology::model::{Binding, Destination, Exchange, ObjectKey, Queue, QueueType};
 use crate::topology::names::OWNER_EXCHANGE;

@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::facts::ClusterName;
 use crate::api::conditions::PipelineReason;
-use crate::broker::EndpointError;
+use crate::brokers::rabbitmq::EndpointError;
 
 /// Why the broker of a RabbitmqCluster can't be resolved.
 #[derive(Debug, thiserror::Error)]

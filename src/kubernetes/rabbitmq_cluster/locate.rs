@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::error::{ClusterError, Role};
 use super::facts::{ClusterFacts, Reference};
-use crate::broker::connection::EndpointParts;
-use crate::broker::{Endpoint, EndpointError};
+use crate::brokers::rabbitmq::connection::EndpointParts;
+use crate::brokers::rabbitmq::{Endpoint, EndpointError};
 
 /// The data of a Secret.
 pub(crate) type SecretData = BTreeMap<String, Vec<u8>>;

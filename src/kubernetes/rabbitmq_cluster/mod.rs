@@ -25,7 +25,7 @@ use locate::{ClusterData, ClusterReferences, SecretData};
 pub(crate) use rights::{check_names, check_namespace};
 
 use crate::api::{Broker, RetryPipeline};
-use crate::broker::Endpoint;
+use crate::brokers::rabbitmq::Endpoint;
 
 /// The cluster that a pipeline refers to, if it refers to one.
 pub(crate) fn resource_of(object: &RetryPipeline) -> Option<ClusterName> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::broker::{Credentials, Endpoint, EndpointError};
+use crate::brokers::rabbitmq::{Credentials, Endpoint, EndpointError};
 
 /// The keys of a connection, which are the names of its files too.
 pub(super) const KEYS: [&str; 8] =

@@ -13,13 +13,15 @@ use crate::api::conditions::ReplayReason;
 use crate::api::{
     AdmittedBy, AuditLevel, DlqReplay, InvalidRun, OnFailure, QueueRole, ReplayRun, RetryMode, RetryPipeline,
 };
-use crate::broker::replay::ReplayedQueue;
-use crate::broker::{AddressGuard, Endpoint};
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::rabbitmq::Endpoint;
+use crate::brokers::rabbitmq::replay::ReplayedQueue;
 use crate::replay::plan::messages::PlannedMessages;
 use crate::replay::run::ReadResources;
+use crate::replay_worker;
 use crate::replay_worker::audit::{AuditSubject, AuditTrail, AuditedResource, Stream};
 use crate::replay_worker::store::{Directive, RequestedEnd};
-use crate::replay_worker::{self, WorkerEnd, WorkerError, WorkerPlan};
+use crate::replay_worker::{WorkerEnd, WorkerError, WorkerPlan};
 use crate::topology::read_safety::ReaderOptions;
 
 /// The maximum number of reads while the worker waits for the operator to check an edit of the pipeline.

@@ -4,7 +4,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::record::AuditRecord;
 use super::trail::{STREAM, Stream};
-use crate::broker::{AddressGuard, ReadingConnection, amqp, stream};
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::rabbitmq::{ReadingConnection, amqp, stream};
 use crate::replay::message::Message;
 
 /// Passes each record of a replay to `see`, the oldest first.

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 
 use crate::api::ReplayOperation;
 use crate::api::conditions::cut;
-use crate::broker::replay::MovedMessage;
+use crate::brokers::rabbitmq::replay::MovedMessage;
 use crate::replay::edit::EditRecord;
 use crate::replay::message::{HeaderTable, HeaderValue};
 use crate::replay::run::from_epoch_millis;

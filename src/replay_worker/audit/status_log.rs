@@ -82,7 +82,7 @@ mod tests {
 
     use super::super::record::AuditSubject;
     use super::*;
-    use crate::broker::replay::MovedMessage;
+    use crate::brokers::rabbitmq::replay::MovedMessage;
     use crate::replay::message::Message;
 
     /// A record with two random ids.

@@ -13,8 +13,10 @@ use lapin::{BasicProperties, Channel, Confirmation, Connection};
 use tokio::sync::Mutex;
 
 use super::record::{AuditRecord, AuditSubject};
-use crate::broker::replay::MovedMessage;
-use crate::broker::{AddressGuard, BrokerError, Endpoint, amqp};
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::replay::MovedMessage;
+use crate::brokers::rabbitmq::{Endpoint, amqp};
 
 /// The stream's name in its vhost.
 pub(super) const STREAM: &str = "redrive.audit";

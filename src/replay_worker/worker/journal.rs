@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::api::conditions::shortened;
-use crate::broker::replay::{Journal, MovedMessage};
+use crate::brokers::rabbitmq::replay::{Journal, MovedMessage};
 use crate::replay::outcome::Checkpoint;
 use crate::replay_worker::audit::{AuditTrail, Recorded};
 use crate::replay_worker::progress::Progress;

@@ -8,9 +8,9 @@ use tokio_util::sync::CancellationToken;
 use super::accounting::{FoundMessages, RemainingMessages, account};
 use super::{RETRY_DELAY, Worker};
 use crate::api::ProgressState;
-use crate::broker::replay::queue_read::ScanError;
-use crate::broker::replay::scanner::{LockPolicy, MessageVisitor, Scanner};
-use crate::broker::replay::{ReplayedQueue, SharedChecklist, count_remaining};
+use crate::brokers::interface::ScanError;
+use crate::brokers::rabbitmq::replay::scanner::{LockPolicy, MessageVisitor, Scanner};
+use crate::brokers::rabbitmq::replay::{ReplayedQueue, SharedChecklist, count_remaining};
 use crate::replay::message::Message;
 use crate::replay::run::RunFence;
 

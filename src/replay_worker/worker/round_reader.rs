@@ -4,7 +4,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use jiff::Timestamp;
 
-use crate::broker::replay::scanner::MessageVisitor;
+use crate::brokers::rabbitmq::replay::scanner::MessageVisitor;
 use crate::replay::adaptive::{AdaptivePace, GroupKey, PacedMessage};
 use crate::replay::cause::Cause;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier};

@@ -36,7 +36,7 @@ mod tests {
     use rstest::rstest;
 
     use super::*;
-    use crate::actions::create::direct::flag_names::REPLACEMENTS;
+    use crate::actions::direct_replay::flag_names::REPLACEMENTS;
 
     #[rstest]
     #[case("--dry-run --to discard --archive a --limit 3", " --dry-run --to discard --limit 3")]

@@ -13,7 +13,7 @@ use super::{CleanupNext, CleanupStop, since};
 use crate::api::annotations::RELEASE;
 use crate::api::conditions::{PipelineReason, now, shortened};
 use crate::api::{Cleanup, CleanupStage, RetryPipeline};
-use crate::broker::BrokerError;
+use crate::brokers::interface::BrokerError;
 
 /// The time between two checks of queues that hold messages.
 const RECHECK: Duration = Duration::from_secs(15);

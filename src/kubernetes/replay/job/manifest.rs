@@ -213,7 +213,7 @@ fn secret_projection(directory: &str, secret: &str, files: &[&str], optional: bo
 mod tests {
     use super::super::stream;
     use super::*;
-    use crate::broker::Endpoint;
+    use crate::brokers::rabbitmq::Endpoint;
 
     fn replay() -> DlqReplay {
         serde_json::from_value(json!({

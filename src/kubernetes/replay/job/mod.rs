@@ -24,7 +24,7 @@ use self::manifest::{PLAN_FILE, key_of, manifest};
 pub use self::pod_template::WorkerPodTemplate;
 use super::{WorkerInput, WorkerState, files};
 use crate::api::{DlqReplay, ProgressState};
-use crate::broker::Endpoint;
+use crate::brokers::rabbitmq::Endpoint;
 use crate::replay_worker::audit::Stream;
 
 /// The label selector of all workers' Jobs.

@@ -1,0 +1,232 @@
+//! Assigns each selected message to its target queue.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+
+use crate::actions::edit_examples::EditExampleCollector;
+use crate::api::conditions::cut;
+use crate::api::{CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity, VariantCount};
+use crate::brokers::rabbitmq::replay::scanner::MessageVisitor;
+use crate::replay::cause::{Cause, CauseStatistics, CauseSummary, CauseValues};
+use crate::replay::coverage::{CoverageGap, ReadCoverage};
+use crate::replay::edit::EditFailure;
+use crate::replay::failure::{Failure, return_queue};
+use crate::replay::fingerprint::Fingerprint;
+use crate::replay::message::Message;
+use crate::replay::plan::messages::MAX_EXACT_PLAN;
+use crate::replay::plan::preflight::SUPERSEDED_ADVICE;
+use crate::replay::run::RunFence;
+use crate::replay::selection::{CompiledSelection, SelectionAnswer};
+
+/// The maximum number of work queues that a finding names.
+const MAX_NAMED_QUEUES: usize = 5;
+
+/// Messages that the user may expect to move, and that no plan covers.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct UnplannedMessages {
+    /// Messages whose work queue is unknown or no longer exists.
+    pub(crate) without_queue: u64,
+    /// Messages to which the selection can't be applied.
+    pub(crate) unjudged: u64,
+    /// Messages beyond `MAX_EXACT_PLAN`.
+    pub(crate) too_many: u64,
+    /// Messages beyond the scan limit.
+    pub(crate) unread: u64,
+    /// Messages that other clients hold unacknowledged.
+    held: u64,
+    /// Messages that left the queue during the read.
+    gone: u64,
+    pub(crate) missing_fingerprints: u64,
+    superseded: u64,
+    /// The number of messages to which the edit does not apply, and the reason for the first one.
+    uneditable: Option<(u64, EditFailure)>,
+}
+
+impl UnplannedMessages {
+    pub(crate) fn warnings(self) -> impl Iterator<Item = String> {
+        let Self {
+            without_queue,
+            unjudged,
+            too_many,
+            unread,
+            held,
+            gone,
+            missing_fingerprints,
+            superseded,
+            uneditable,
+        } = self;
+        let reasons = [
+            (
+                without_queue,
+                "stay, because their work queue is unknown or deleted: replay the others first, or select these with --cause, and then use --to queue:NAME",
+            ),
+            (unjudged, "stay, because they lack the time, reason or value that the selection needs"),
+            (too_many, "stay, because they don't fit into one plan: run the command again"),
+            (unread, "were not read: raise --scan-limit"),
+            (held, "were not read, because another client holds them unacknowledged: stop that client"),
+            (gone, "were not read, because they expired or another client took them"),
+            (missing_fingerprints, "with the listed fingerprints are not in the queue"),
+            (superseded, SUPERSEDED_ADVICE),
+        ];
+        let reasons = reasons.into_iter().filter(|(count, _)| *count > 0);
+        let uneditable = uneditable.map(|(count, why)| {
+            format!("some messages can't be edited, and stay ({count} in all): in the first, {why}")
+        });
+        reasons.map(|(count, why)| format!("some messages {why} ({count} in all)")).chain(uneditable)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct AssignedMessages {
+    pub(super) fingerprints: Vec<Fingerprint>,
+    /// This target's share of the replay's message limit.
+    pub(super) within_limit: usize,
+    causes: CauseStatistics,
+    by_work_queue: BTreeMap<Option<String>, u64>,
+}
+
+impl AssignedMessages {
+    /// The causes with the ids of `redrive inspect --queue`, and with their error text, as no cluster stores this plan.
+    pub(super) fn causes(&self) -> Vec<CauseCount> {
+        let with_text = |found: &CauseSummary| {
+            let mut count = CauseCount::from(found);
+            if let Cause::Error { error_type, pattern: Some(text) } = &found.cause {
+                count.summary =
+                    error_type.as_ref().map_or_else(|| text.clone(), |name| format!("{name}: {text}"));
+            }
+            count
+        };
+        self.causes.largest(MAX_PLAN_ITEMS, &[]).0.iter().map(with_text).collect()
+    }
+
+    pub(super) fn variants(&self, causes: &[CauseCount]) -> Vec<VariantCount> {
+        let variants = causes.iter().flat_map(|cause| self.causes.variants(&cause.id));
+        variants
+            .map(|variant| VariantCount { label: Some(variant.label.clone()), ..(&variant).into() })
+            .collect()
+    }
+
+    /// Names the queues in which the messages have failed, unless all have failed in `target`.
+    pub(super) fn work_queues_finding(&self, target: &str) -> Option<Finding> {
+        self.by_work_queue.keys().find(|queue| queue.as_deref() != Some(target))?;
+        let mut queues = Vec::from_iter(&self.by_work_queue);
+        queues.sort_by_key(|(_, count)| Reverse(**count));
+        let named = queues.iter().take(MAX_NAMED_QUEUES).map(|(queue, count)| match queue {
+            Some(queue) => format!("{queue:?} ({count})"),
+            None => format!("an unknown queue ({count})"),
+        });
+        let more = (queues.len() > MAX_NAMED_QUEUES).then(|| "and other queues".to_owned());
+        let message =
+            format!("the selected messages have failed in {}", Vec::from_iter(named.chain(more)).join(", "));
+        let severity = if queues.len() > 1 { Severity::Warning } else { Severity::Info };
+        Some(Finding { severity, check: "WorkQueues".to_owned(), message })
+    }
+}
+
+pub(super) struct TargetAssignment {
+    /// The messages by target queue. A discard uses the empty name.
+    pub(super) targets: BTreeMap<String, AssignedMessages>,
+    /// The queues in which selected messages have failed; `None` for an unknown one.
+    pub(super) work_queues: BTreeSet<Option<String>>,
+    pub(super) edit: Option<EditExampleCollector>,
+    selection: CompiledSelection,
+    to: ReplayTo,
+    existing_queues: BTreeSet<String>,
+    fence: RunFence,
+    limit: u64,
+    assigned: u64,
+    unplanned: UnplannedMessages,
+}
+
+impl TargetAssignment {
+    pub(super) fn new(
+        selection: CompiledSelection,
+        to: ReplayTo,
+        existing_queues: BTreeSet<String>,
+        limit: Option<u64>,
+    ) -> Self {
+        let selection = selection.for_discard(matches!(to, ReplayTo::Discard {}));
+        let fence = RunFence::at(0, Timestamp::now());
+        let limit = limit.unwrap_or(u64::MAX);
+        Self {
+            targets: Default::default(),
+            work_queues: Default::default(),
+            edit: None,
+            selection,
+            to,
+            existing_queues,
+            fence,
+            limit,
+            assigned: Default::default(),
+            unplanned: Default::default(),
+        }
+    }
+
+    pub(super) fn unplanned(&self, coverage: &ReadCoverage) -> UnplannedMessages {
+        let mut unplanned = self.unplanned;
+        for gap in coverage.gaps().iter().filter(|_| self.assigned < self.limit) {
+            match *gap {
+                CoverageGap::BeyondScanLimit(count) => unplanned.unread = count.unwrap_or_default(),
+                CoverageGap::Held(count) => unplanned.held = count,
+                CoverageGap::ExpiredOrTaken(count) => unplanned.gone = count,
+                // The plan has a finding for other consumers.
+                CoverageGap::OtherConsumers | CoverageGap::HeldNotReported => {}
+            }
+        }
+        UnplannedMessages {
+            too_many: self.assigned.min(self.limit).saturating_sub(MAX_EXACT_PLAN as u64),
+            missing_fingerprints: self.selection.missing_fingerprints(),
+            ..unplanned
+        }
+    }
+
+    fn assign(&mut self, message: &Message, fingerprint: Fingerprint) {
+        let recorded = return_queue(message, self.selection.queues());
+        let failed_in = recorded.clone().filter(|queue| self.existing_queues.contains(queue));
+        self.work_queues.insert(failed_in.clone());
+        // A queue in which the message has only expired can belong to a pipeline too.
+        let last = Failure::of(message, self.selection.queues()).queue;
+        self.work_queues.extend(last.filter(|queue| self.existing_queues.contains(queue)).map(Some));
+        let target = match (&self.to, failed_in) {
+            (ReplayTo::WorkQueue {}, None) => {
+                self.unplanned.without_queue += 1;
+                return;
+            }
+            (ReplayTo::WorkQueue {}, Some(queue)) => queue,
+            (ReplayTo::Queue(queue), _) => queue.name.clone(),
+            _ => String::new(),
+        };
+        if !matches!(self.to, ReplayTo::Discard {}) && self.selection.criteria().leaves_superseded(message) {
+            self.unplanned.superseded += 1;
+            return;
+        }
+        if let Some(why) = self.edit.as_mut().and_then(|collector| collector.add(message, fingerprint)) {
+            self.unplanned.uneditable.get_or_insert((0, why)).0 += 1;
+            return;
+        }
+        self.assigned += 1;
+        // The plan of a discard lists no messages beyond its limit.
+        let is_surplus = self.assigned > self.limit && matches!(self.to, ReplayTo::Discard {});
+        if self.assigned <= MAX_EXACT_PLAN as u64 && !is_surplus {
+            let messages = self.targets.entry(target).or_default();
+            messages.fingerprints.push(fingerprint);
+            messages.causes.add(CauseValues::of(message, self.selection.queues()).with_variant(message), &[]);
+            *messages.by_work_queue.entry(recorded.map(|queue| cut(&queue, MAX_PLAN_VALUE))).or_default() +=
+                1;
+            messages.within_limit += usize::from(self.assigned <= self.limit);
+        }
+    }
+}
+
+impl MessageVisitor for TargetAssignment {
+    fn visit(&mut self, message: Message) {
+        let fingerprint = Fingerprint::of(&message);
+        match self.selection.select_next(&message, fingerprint, self.fence) {
+            SelectionAnswer::Yes => self.assign(&message, fingerprint),
+            SelectionAnswer::Unjudged(_) => self.unplanned.unjudged += 1,
+            SelectionAnswer::No | SelectionAnswer::OtherQueue => {}
+        }
+    }
+}

@@ -1,0 +1,5 @@
+//! The brokers: the [`interface`] that replays and commands use, and one implementation for each product.
+
+pub(crate) mod address_guard;
+pub(crate) mod interface;
+pub(crate) mod rabbitmq;

@@ -1,0 +1,100 @@
+//! The lock on a replayed queue: an exclusive queue that lives as long as the reading connection.
+//!
+//! It prevents a second replay of the same queue from any cluster. It also proves that the messages of a crashed
+//! worker were requeued, since closing that worker's connection releases both.
+
+use std::time::Duration;
+
+use lapin::options::{QueueDeclareOptions, QueueDeleteOptions};
+use lapin::types::FieldTable;
+use lapin::{Connection, ErrorKind};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::replayed_queue::ReplayedQueue;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::http::REQUEST_TIMEOUT;
+use crate::brokers::rabbitmq::{Endpoint, amqp};
+pub(super) use crate::topology::names::replay_lock as name;
+
+/// The reply code if the queue is exclusive to another connection.
+const RESOURCE_LOCKED: u16 = 405;
+/// Shorter than the gap between two rounds of a replay.
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Tries to take the lock, and returns whether this connection has it. Idempotent.
+async fn take(connection: &Connection, queue: &str) -> lapin::Result<bool> {
+    let channel = amqp::open_channel(connection).await?;
+    let options = QueueDeclareOptions { exclusive: true, ..QueueDeclareOptions::default() };
+    match channel.queue_declare(name(queue).into(), options, FieldTable::default()).await {
+        Ok(_) => channel.close(200, "OK".into()).await.map(|()| true),
+        Err(error) if is_locked(&error) => Ok(false),
+        Err(error) => Err(error),
+    }
+}
+
+/// Deletes the lock queue. After a closed connection the broker would delete it only a moment later.
+async fn release(connection: &Connection, queue: &str) -> lapin::Result<()> {
+    let channel = amqp::open_channel(connection).await?;
+    channel.queue_delete(name(queue).into(), QueueDeleteOptions::default()).await?;
+    Ok(())
+}
+
+/// Takes the lock, within the request timeout. It is held until the connection closes.
+///
+/// # Errors
+/// [`BrokerError::InUse`] if another reader in any cluster has it, and connection errors.
+pub async fn acquire(
+    connection: &Connection,
+    endpoint: &Endpoint,
+    vhost: &str,
+    queue: &str,
+) -> Result<(), BrokerError> {
+    match timeout(REQUEST_TIMEOUT, take(connection, queue)).await {
+        Ok(Ok(true)) => Ok(()),
+        Ok(Ok(false)) => Err(BrokerError::InUse {
+            action: format!("read the queue {queue:?}: another replay, plan or inspection reads it"),
+        }),
+        Ok(Err(error)) => Err(amqp::classify_error(endpoint, vhost, &format!("lock queue {queue:?}"), error)),
+        Err(_) => Err(amqp::late(endpoint)),
+    }
+}
+
+/// As [`acquire`], but waits up to `wait` for another reader.
+pub(super) async fn acquire_within(
+    connection: &Connection,
+    from: &ReplayedQueue,
+    wait: Duration,
+) -> Result<(), BrokerError> {
+    let began = Instant::now();
+    loop {
+        match acquire(connection, &from.endpoint, &from.vhost, &from.queue).await {
+            Err(BrokerError::InUse { .. }) if began.elapsed() < wait => sleep(RETRY_INTERVAL).await,
+            result => return result,
+        }
+    }
+}
+
+/// Releases the lock immediately; closing the connection would release it a moment later. A failure is only logged,
+/// since the connection is about to close anyway.
+pub async fn unlock(connection: &Connection, queue: &str) {
+    let released = timeout(REQUEST_TIMEOUT, release(connection, queue)).await;
+    if !matches!(released, Ok(Ok(()))) {
+        tracing::debug!(?released, queue, "the lock is released only with its connection");
+    }
+}
+
+fn is_locked(error: &lapin::Error) -> bool {
+    matches!(error.kind(), ErrorKind::ProtocolError(reply) if reply.get_id() == RESOURCE_LOCKED)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lock_name_is_stable_distinct_per_queue_and_of_fixed_length() {
+        assert_eq!(name("orders.dlq"), name("orders.dlq"));
+        assert_ne!(name("orders.dlq"), name("orders.dlq2"));
+        assert_eq!(name(&"x".repeat(255)).len(), "redrive.lock.".len() + 32);
+    }
+}

@@ -1,0 +1,47 @@
+//! Checks the queue that keeps the originals of edited messages.
+
+use super::PreflightReader;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::ObjectNames;
+use crate::replay::exits::{
+    ExitKind, ExitQuery, OutgoingMessages, REFUSING_LIMIT_CHECK, VhostState, list_exits,
+};
+use crate::topology::model::{Destination, QueueType};
+use crate::topology::ownership::owner_of;
+
+const TEMPORARY: &str =
+    "is temporary or a stream: use a durable classic or quorum queue that does not expire";
+
+impl PreflightReader<'_> {
+    /// Why the queue can't keep the originals, with the remedy. The string follows the words "the queue".
+    pub(crate) async fn originals_queue_problem(
+        &self,
+        name: &str,
+        is_own: bool,
+    ) -> Result<Option<&'static str>, BrokerError> {
+        let names = ObjectNames { queues: [name.to_owned()].into(), ..ObjectNames::default() };
+        let observed = self.management.read_objects(self.vhost, &names).await?;
+        let Some(queue) = observed.queues.get(name) else {
+            return Ok(Some("does not exist: declare it, as a replay creates no queues"));
+        };
+        let has_owner =
+            observed.bindings_to(&Destination::Queue(name.to_owned())).any(|one| owner_of(one).is_some());
+        if has_owner && !is_own {
+            return Ok(Some(
+                "belongs to a pipeline: declare a separate queue for replayPolicy.originalsQueue",
+            ));
+        }
+        if queue.kind == QueueType::Stream {
+            return Ok(Some(TEMPORARY));
+        }
+        let vhost = VhostState::new(observed, None);
+        let listed = list_exits(&vhost, &ExitQuery::for_storage(name), &OutgoingMessages::default());
+        // A reject-publish limit loses nothing: a refused original is published again.
+        let mut exits = listed.exits.iter().filter(|exit| exit.check != REFUSING_LIMIT_CHECK);
+        Ok(exits.next().map(|exit| match exit.kind {
+            ExitKind::QueueDeletion => TEMPORARY,
+            ExitKind::Overflow => "drops messages when it is full: set its overflow to reject-publish",
+            _ => "lets messages expire: remove its message-ttl and expires",
+        }))
+    }
+}

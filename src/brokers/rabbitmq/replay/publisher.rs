@@ -1,0 +1,225 @@
+//! The publishing connection: mandatory publishes with confirms, many in flight.
+//!
+//! One task alternates between publishing and handling confirms, because a confirm can be evaluated only if every
+//! earlier publish is known (see `confirms`). While the connection is blocked, lapin buffers the publishes.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use futures::future::join_all;
+use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
+use lapin::types::ShortString;
+use lapin::{Channel, Confirmation, Connection};
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
+
+use super::confirms::{Confirms, PendingPublishes, PublishResult};
+use super::replay_exchange::ReplayExchange;
+use super::signals::{BATCH_DELAY, OutgoingPublish, Published, SessionSignal};
+use super::size_limit::MessageSizeLimit;
+use crate::brokers::rabbitmq::amqp;
+use crate::replay::engine::Tag;
+
+/// How long to wait for an unconfirmed publish to report why the channel was closed.
+const CLOSE_REASON_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The maximum number of publishes that are taken from the input at a time.
+const MAX_BATCH: usize = 256;
+/// With this many unconfirmed publishes, confirms are handled in batches.
+const BATCH_DELAY_FROM: usize = 64;
+
+/// Opens the channel and publishes its input until that ends or the channel is closed.
+pub(super) struct Publisher {
+    channel: Arc<Channel>,
+    confirms: Confirms,
+    results: PendingPublishes,
+    publishes: HashMap<u64, Sent>,
+    last: u64,
+    size_limit: MessageSizeLimit,
+    replay_exchange: Option<ReplayExchange>,
+}
+
+/// An unconfirmed publish.
+struct Sent {
+    tag: Tag,
+    outgoing: Arc<OutgoingPublish>,
+    /// Whether it went through the replay exchange.
+    keeps_key: bool,
+}
+
+impl Publisher {
+    pub(super) async fn open(
+        connection: &Connection,
+        size_limit: MessageSizeLimit,
+        replay_exchange: Option<ReplayExchange>,
+    ) -> lapin::Result<Self> {
+        let channel = amqp::open_channel(connection).await?;
+        channel.confirm_select(ConfirmSelectOptions::default()).await?;
+        Ok(Self {
+            channel: Arc::new(channel),
+            confirms: Confirms::default(),
+            results: PendingPublishes::default(),
+            publishes: HashMap::new(),
+            last: 0,
+            size_limit,
+            replay_exchange,
+        })
+    }
+
+    /// Runs until the input channel is closed.
+    ///
+    /// # Errors
+    /// If the channel or its connection is closed. Unconfirmed messages may have reached the target.
+    pub(super) async fn run(
+        mut self,
+        publishes: mpsc::Receiver<(Tag, Arc<OutgoingPublish>)>,
+        session: u32,
+        signals: mpsc::Sender<(u32, SessionSignal)>,
+    ) -> lapin::Result<()> {
+        let error = match self.work(publishes, session, signals).await {
+            Ok(()) => return Ok(()),
+            Err(error) => error,
+        };
+        let error = self.reason(error).await;
+        self.size_limit.learn(&error);
+        Err(error)
+    }
+
+    /// Why the channel was closed. Only the unconfirmed publishes get the broker's reply.
+    async fn reason(&mut self, error: lapin::Error) -> lapin::Error {
+        let reply = async {
+            while !self.confirms.is_empty() {
+                match self.confirms.take() {
+                    Err(error) if amqp::reply(&error).is_some() => return Some(error),
+                    Err(_) => {}
+                    Ok(_) => self.confirms.wait_for_confirm().await,
+                }
+            }
+            None
+        };
+        match amqp::reply(&error) {
+            Some(_) => error,
+            None => timeout(CLOSE_REASON_TIMEOUT, reply).await.ok().flatten().unwrap_or(error),
+        }
+    }
+
+    async fn work(
+        &mut self,
+        mut publishes: mpsc::Receiver<(Tag, Arc<OutgoingPublish>)>,
+        session: u32,
+        signals: mpsc::Sender<(u32, SessionSignal)>,
+    ) -> lapin::Result<()> {
+        let mut batch = Vec::with_capacity(MAX_BATCH);
+        loop {
+            tokio::select! {
+                () = self.confirms.wait_for_confirm() => {}
+                count = publishes.recv_many(&mut batch, MAX_BATCH) => {
+                    if count == 0 {
+                        return Ok(());
+                    }
+                }
+            }
+            while let Some(outgoing) = room(&batch).then(|| publishes.try_recv().ok()).flatten() {
+                batch.push(outgoing);
+            }
+            let mut settled = self.keep_originals(&mut batch).await?;
+            self.publish(&mut batch);
+            settled.extend(self.handle_confirms()?);
+            if !settled.is_empty()
+                && signals.send((session, SessionSignal::Published(settled))).await.is_err()
+            {
+                return Ok(());
+            }
+            if self.publishes.len() >= BATCH_DELAY_FROM {
+                sleep(BATCH_DELAY).await;
+            }
+        }
+    }
+
+    /// Publishes the originals of a batch, and waits for their confirms. A message whose original is not kept
+    /// leaves the batch as refused. Returns these results, and those of earlier publishes.
+    async fn keep_originals(
+        &mut self,
+        batch: &mut Vec<(Tag, Arc<OutgoingPublish>)>,
+    ) -> lapin::Result<Vec<Published>> {
+        let pending = |outgoing: &OutgoingPublish| {
+            outgoing.original.clone().filter(|one| !one.is_kept.load(Ordering::Relaxed))
+        };
+        let originals: Vec<_> = batch.iter().filter_map(|(_, outgoing)| pending(outgoing)).collect();
+        let mut settled = Vec::new();
+        let Some(queue) = originals.first().map(|one| one.routing_key.clone()) else { return Ok(settled) };
+        // A confirm can carry the return of any message in flight (see `confirms`), so only originals may be in flight.
+        while !self.confirms.is_empty() {
+            self.confirms.wait_for_confirm().await;
+            settled.extend(self.handle_confirms()?);
+        }
+        let publishes = originals
+            .iter()
+            .map(|one| publish(self.channel.clone(), one.clone(), ("".into(), queue.clone())));
+        let confirms =
+            join_all(Vec::from_iter(publishes)).await.into_iter().collect::<lapin::Result<Vec<_>>>()?;
+        let is_routed =
+            confirms.iter().all(|one| matches!(one, Confirmation::Ack(None) | Confirmation::Nack(None)));
+        for (original, confirm) in originals.iter().zip(&confirms) {
+            original.is_kept.store(is_routed && confirm.is_ack(), Ordering::Relaxed);
+        }
+        if !is_routed || !confirms.iter().all(Confirmation::is_ack) {
+            tracing::warn!(%queue, "the queue for the originals is full or missing");
+        }
+        let refused = batch.extract_if(.., |(_, outgoing)| pending(outgoing).is_some());
+        settled.extend(refused.map(|(tag, outgoing)| Published::Refused(tag, outgoing)));
+        Ok(settled)
+    }
+
+    fn handle_confirms(&mut self) -> lapin::Result<Vec<Published>> {
+        let came = self.confirms.take()?;
+        let results = if came.is_empty() { Vec::new() } else { self.results.handle_confirms(came) };
+        let settled = results.into_iter().filter_map(|(number, result)| {
+            let Sent { tag, outgoing, keeps_key } = self.publishes.remove(&number)?;
+            Some(match (result, &self.replay_exchange) {
+                // The exchange has lost its binding: the next attempt bypasses it.
+                (PublishResult::Unroutable, Some(exchange)) if keeps_key => {
+                    exchange.give_up();
+                    Published::Refused(tag, outgoing)
+                }
+                // A discard waits for the queue of originals, as a replay does.
+                (PublishResult::Unroutable, _) if outgoing.is_original => Published::Refused(tag, outgoing),
+                (PublishResult::Confirmed, _) => Published::Confirmed(tag),
+                (PublishResult::Unroutable, _) => Published::Unroutable(tag),
+                (PublishResult::Refused, _) => Published::Refused(tag, outgoing),
+            })
+        });
+        Ok(settled.collect())
+    }
+
+    /// Adds publishes to those in flight; lapin gets them, in this order, at the next poll for confirms.
+    fn publish(&mut self, batch: &mut Vec<(Tag, Arc<OutgoingPublish>)>) {
+        for (tag, outgoing) in batch.drain(..) {
+            self.last += 1;
+            self.results.add(self.last, outgoing.id.clone());
+            let exchange = self.replay_exchange.as_ref();
+            let keeps_key = exchange.is_some_and(|exchange| exchange.carries(&outgoing.exchange));
+            let detour = exchange.and_then(|exchange| exchange.detour(&outgoing.exchange));
+            let address = detour.unwrap_or_else(|| (outgoing.exchange.clone(), outgoing.routing_key.clone()));
+            self.confirms.add(self.last, publish(Arc::clone(&self.channel), Arc::clone(&outgoing), address));
+            self.publishes.insert(self.last, Sent { tag, outgoing, keeps_key });
+        }
+    }
+}
+
+/// Publishes, and waits for the confirm.
+async fn publish(
+    channel: Arc<Channel>,
+    outgoing: Arc<OutgoingPublish>,
+    (exchange, routing_key): (ShortString, ShortString),
+) -> lapin::Result<Confirmation> {
+    let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
+    let properties = outgoing.properties.clone();
+    channel.basic_publish(exchange, routing_key, options, &outgoing.body, properties).await?.await
+}
+
+fn room(batch: &[(Tag, Arc<OutgoingPublish>)]) -> bool {
+    batch.len() < MAX_BATCH
+}

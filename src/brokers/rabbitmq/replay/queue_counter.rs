@@ -1,0 +1,243 @@
+//! How many messages are ready, in the replayed queue and in the target.
+
+use crate::brokers::rabbitmq::convert;
+use std::collections::BTreeSet;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use lapin::Channel;
+use lapin::options::BasicGetOptions;
+use tokio::sync::Mutex;
+use tokio::time::{Instant, sleep};
+
+use super::lock;
+use super::reader::Channels;
+use super::replayed_queue::ReplayedQueue;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::amqp::PassiveDeclaration;
+use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp};
+use crate::replay::engine::TargetQueueState;
+use crate::replay::exits::{QueueDepth, QueueDepths};
+
+/// How long the broker may take to requeue the unacknowledged messages of a lost connection.
+const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The interval between two counts while waiting for requeued messages.
+const COUNT_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The number of ready messages, counted under the lock; 0 if the queue was deleted. Waits some seconds for the count
+/// to reach `expected`.
+pub(crate) async fn count_remaining(from: &ReplayedQueue, expected: u64) -> Result<u64, BrokerError> {
+    let ReplayedQueue { endpoint, guard, vhost, queue } = from;
+    let connection =
+        Arc::new(ReadingConnection::open(endpoint, guard, vhost, "redrive end of a replay").await?);
+    lock::acquire(&connection, endpoint, vhost, queue).await?;
+    let counted = QueueCounter::new(connection.clone(), from.clone(), None).proven(expected).await;
+    lock::unlock(&connection, queue).await;
+    match counted {
+        Err(BrokerError::NotFound { .. }) => Ok(0),
+        counted => counted,
+    }
+}
+
+/// Whether a queue has a consumer, or is missing.
+pub(crate) async fn may_have_consumers(from: &ReplayedQueue, queue: &str) -> Result<bool, BrokerError> {
+    let ReplayedQueue { endpoint, guard, vhost, .. } = from;
+    let connection = amqp::connect(endpoint, guard, vhost, "redrive end of a replay").await?;
+    Ok(amqp::declared(&connection, endpoint, vhost, queue)
+        .await?
+        .is_none_or(|declared| declared.consumers > 0))
+}
+
+enum CountedQueue {
+    Counted(QueueDepth),
+    Missing,
+    /// Its node is down, or the statistics lack it.
+    Unknown,
+}
+
+/// Counts by passive declarations, on a dedicated channel, because a missing queue closes the channel.
+pub(super) struct QueueCounter {
+    connection: Arc<ReadingConnection>,
+    channel: Mutex<Option<Channel>>,
+    from: ReplayedQueue,
+    target: Option<String>,
+    /// Counts the queues whose passive declaration the broker has refused.
+    management: OnceLock<Management>,
+    forbidden: Mutex<BTreeSet<String>>,
+}
+
+impl QueueCounter {
+    pub(super) fn new(
+        connection: Arc<ReadingConnection>,
+        from: ReplayedQueue,
+        target: Option<String>,
+    ) -> Self {
+        Self {
+            connection,
+            channel: Default::default(),
+            from,
+            target,
+            management: Default::default(),
+            forbidden: Default::default(),
+        }
+    }
+
+    /// Ready messages in the replayed queue, once there are at least `expected`, or after ten seconds: the broker may
+    /// take a moment to requeue held messages.
+    ///
+    /// # Errors
+    /// [`BrokerError::NotFound`] if the queue does not exist, and connection errors.
+    pub(super) async fn settled(&self, expected: u64) -> Result<u64, BrokerError> {
+        self.settled_within(expected, REQUEUE_TIMEOUT).await
+    }
+
+    pub(super) async fn settled_within(&self, expected: u64, wait: Duration) -> Result<u64, BrokerError> {
+        let until = Instant::now() + wait;
+        loop {
+            let ready = self.ready().await?;
+            if ready >= expected {
+                return Ok(ready);
+            }
+            if Instant::now() >= until {
+                tracing::info!(ready, expected, waited = ?wait, "the queue has fewer messages than expected");
+                return Ok(ready);
+            }
+            sleep(COUNT_INTERVAL).await;
+        }
+    }
+
+    /// As [`Self::settled`], but an unexpected count of 0 is verified with `basic.get`: a quorum queue without a leader
+    /// also reports 0.
+    async fn proven(&self, expected: u64) -> Result<u64, BrokerError> {
+        let ready = self.settled(expected).await?;
+        if ready > 0 || expected == 0 {
+            return Ok(ready);
+        }
+        let read = async {
+            let channel = amqp::open_channel(&self.connection).await?;
+            let first =
+                channel.basic_get(self.from.queue.as_str().into(), BasicGetOptions::default()).await?;
+            channel.close(200, "OK".into()).await?;
+            Ok(first.map_or(0, |first| u64::from(first.message_count) + 1))
+        };
+        self.from.call(&format!("read the queue {:?}", self.from.queue), read).await
+    }
+
+    /// Requeues the messages channel by channel. To keep their order, a channel is closed only once the messages of the
+    /// previous one are ready.
+    ///
+    /// # Errors
+    /// As [`Self::settled`].
+    pub(super) async fn requeue(
+        &self,
+        channels: &Channels,
+        held: Vec<(u16, u64)>,
+    ) -> Result<(), BrokerError> {
+        for (channel, messages) in held {
+            let before = self.ready().await?;
+            self.from.call("requeue messages", channels.close(channel)).await?;
+            self.settled(before + messages).await?;
+        }
+        Ok(())
+    }
+
+    /// Ready messages in the replayed queue, and the state of the target queue, if known.
+    ///
+    /// # Errors
+    /// As [`Self::settled`].
+    pub(super) async fn count_queues(&self) -> Result<(u64, Option<TargetQueueState>), BrokerError> {
+        let ready = self.ready().await?;
+        let Some(target) = &self.target else { return Ok((ready, None)) };
+        let state = match self.count_any(target).await? {
+            CountedQueue::Counted(QueueDepth { ready, consumers, .. }) => {
+                TargetQueueState { ready, consumers }
+            }
+            CountedQueue::Missing => TargetQueueState::MISSING,
+            CountedQueue::Unknown => {
+                tracing::warn!(target, "the target can't be counted, and is treated as having no consumer");
+                TargetQueueState { ready: 0, consumers: 0 }
+            }
+        };
+        Ok((ready, Some(state)))
+    }
+
+    /// The counts of the queues that exist and can be counted.
+    pub(super) async fn depths(&self, queues: &BTreeSet<String>) -> Result<QueueDepths, BrokerError> {
+        let mut depths = QueueDepths::new();
+        for queue in queues {
+            if let CountedQueue::Counted(depth) = self.count_any(queue).await? {
+                depths.insert(queue.clone(), depth);
+            }
+        }
+        Ok(depths)
+    }
+
+    /// Counts a queue on which the user may have no permission.
+    async fn count_any(&self, queue: &str) -> Result<CountedQueue, BrokerError> {
+        let is_forbidden = self.forbidden.lock().await.contains(queue);
+        if !is_forbidden {
+            match self.count(queue).await {
+                Ok(Some((ready, consumers))) => {
+                    return Ok(CountedQueue::Counted(QueueDepth { ready, consumers, is_delayed: false }));
+                }
+                Ok(None) => return Ok(CountedQueue::Missing),
+                Err(error @ BrokerError::Forbidden { .. }) => {
+                    tracing::info!(%error, queue, "counting the queue through the management API");
+                    self.forbidden.lock().await.insert(queue.to_owned());
+                }
+                Err(error) if is_node_down(&error) => return Ok(CountedQueue::Unknown),
+                Err(error) => return Err(error),
+            }
+        }
+        let management = match self.management.get() {
+            Some(management) => management,
+            None => {
+                let management = Management::new(&self.from.endpoint, self.from.guard.clone())?;
+                self.management.get_or_init(|| management)
+            }
+        };
+        let listed = management.listed_counts(&self.from.vhost, queue).await?;
+        Ok(listed.map_or(CountedQueue::Unknown, |PassiveDeclaration { ready, consumers }| {
+            CountedQueue::Counted(QueueDepth {
+                ready: ready.into(),
+                consumers: consumers.into(),
+                is_delayed: true,
+            })
+        }))
+    }
+
+    async fn ready(&self) -> Result<u64, BrokerError> {
+        let queue = &self.from.queue;
+        let found = self.count(queue).await?;
+        let missing = || BrokerError::NotFound {
+            action: format!("count the queue {queue:?}"),
+            reason: format!("there is no queue {queue:?} in vhost {:?}", self.from.vhost),
+        };
+        found.map(|(ready, _)| ready).ok_or_else(missing)
+    }
+
+    async fn count(&self, queue: &str) -> Result<Option<(u64, u64)>, BrokerError> {
+        let Ok(name) = convert::short(queue.to_owned()) else { return Ok(None) };
+        let mut kept = self.channel.lock().await;
+        let verb = format!("count the queue {queue:?}");
+        let counted = self.from.call(&verb, async {
+            let channel = match kept.take() {
+                Some(channel) => channel,
+                None => amqp::open_channel(&self.connection).await?,
+            };
+            match amqp::count(&channel, name).await {
+                Ok(PassiveDeclaration { ready, consumers }) => {
+                    *kept = Some(channel);
+                    Ok(Some((ready.into(), consumers.into())))
+                }
+                Err(error) if amqp::is_missing_queue(&error) => Ok(None),
+                Err(error) => Err(error),
+            }
+        });
+        counted.await
+    }
+}
+
+fn is_node_down(error: &BrokerError) -> bool {
+    matches!(error, BrokerError::Refused { status: amqp::code::NOT_FOUND, .. })
+}

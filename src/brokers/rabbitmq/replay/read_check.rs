@@ -1,0 +1,175 @@
+//! Observes a queue for `topology::read_safety`, and lifts its delivery limit on request.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
+
+use lapin::Connection;
+use serde_json::Value;
+use tokio::time::{Instant, sleep};
+
+use super::ReplayedQueue;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::refusal::bounded;
+use crate::brokers::rabbitmq::{Management, ObjectNames, Overview, amqp};
+use crate::replay::message::{HeaderValue, Message};
+use crate::topology::effective::PolicyIndex;
+use crate::topology::model::Policy;
+use crate::topology::observed::Observed;
+use crate::topology::read_safety::{
+    ReadFacts, ReadVhost, ReaderOptions, RefusalBasis, ReportedQueue, read_refusals,
+};
+
+const COLUMNS: &str = "?columns=type,messages,message_bytes,delivery_limit,effective_policy_definition";
+
+/// How long a check waits for statistics that reflect a new queue or policy. Queues emit them every five seconds.
+const STATISTICS_TIMEOUT: Duration = Duration::from_secs(20);
+const STATISTICS_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The broker collects a queue's count and its size separately, each every five seconds.
+const SIZE_DELAY: Duration = Duration::from_secs(6);
+
+/// The priority of a user policy that must yield to all policies that are written later.
+const LOWEST_PRIORITY: i64 = -1_000;
+
+/// The highest delivery count that a reader has seen. Clones share it.
+#[derive(Clone, Default)]
+pub(super) struct HighestDeliveryCount(Arc<AtomicI64>);
+
+impl HighestDeliveryCount {
+    pub(super) fn record(&self, message: &Message) {
+        // On a first delivery the header is the publisher's.
+        let header = message.properties.header("x-delivery-count").filter(|_| message.redelivered);
+        self.0.fetch_max(
+            header.and_then(HeaderValue::as_count).unwrap_or_default().cast_signed(),
+            Ordering::Relaxed,
+        );
+    }
+
+    pub(super) fn get(&self) -> i64 {
+        self.0.load(Ordering::Relaxed)
+    }
+}
+
+impl Management {
+    /// The facts that decide whether a queue may be read, and the objects that they were derived from. `None` for a
+    /// missing queue.
+    ///
+    /// If the queue drops messages above a size, this waits until the statistics cover the messages that it has now.
+    /// The size can lag behind the count, so `needs_exact_size` always waits for one more collection.
+    pub(crate) async fn read_facts(
+        &self,
+        overview: &Overview,
+        ReplayedQueue { endpoint, vhost, queue, .. }: &ReplayedQueue,
+        connection: &Connection,
+        needs_exact_size: bool,
+    ) -> Result<Option<(ReadFacts, Observed)>, BrokerError> {
+        let until = Instant::now() + STATISTICS_TIMEOUT;
+        let mut fewest = i64::MAX;
+        let mut was_counted = None;
+        loop {
+            let mut found = self.reported_read_facts(overview, vhost, queue).await?;
+            let Some((facts, observed)) = &mut found else { return Ok(None) };
+            let can_count = !facts.is_exclusive && !observed.unavailable.contains(queue);
+            if facts.max_bytes.and(facts.bytes).is_none() || !can_count {
+                return Ok(found);
+            }
+            let ready =
+                amqp::ready_count(connection, endpoint, vhost, queue).await?.unwrap_or_default().into();
+            fewest = fewest.min(ready);
+            facts.extrapolate_to(ready);
+            let is_counted = facts.sized_messages >= fewest && facts.bytes.is_some();
+            let is_sized = was_counted.unwrap_or(!needs_exact_size && (ready == 0 || facts.bytes != Some(0)));
+            if (is_counted && is_sized) || Instant::now() >= until {
+                return Ok(found);
+            }
+            was_counted = Some(is_counted);
+            let delay = if is_counted { SIZE_DELAY } else { STATISTICS_INTERVAL };
+            tracing::info!(?delay, "waiting for the current size of the queue");
+            sleep(delay).await;
+        }
+    }
+
+    async fn reported_read_facts(
+        &self,
+        overview: &Overview,
+        vhost: &str,
+        queue: &str,
+    ) -> Result<Option<(ReadFacts, Observed)>, BrokerError> {
+        let until = Instant::now() + STATISTICS_TIMEOUT;
+        loop {
+            let found = self.read_facts_once(overview, vhost, queue).await?;
+            let reader = ReaderOptions { allows_unknown: true, is_periodic: false };
+            let refusals = found.as_ref().map(|(facts, _)| read_refusals(facts, reader)).unwrap_or_default();
+            let is_final =
+                refusals.is_empty() || refusals.iter().any(|one| one.basis == RefusalBasis::Settings);
+            if is_final || overview.statistics_disabled || Instant::now() >= until {
+                return Ok(found);
+            }
+            tracing::info!(delay = ?STATISTICS_INTERVAL, "waiting for current statistics of the queue");
+            sleep(STATISTICS_INTERVAL).await;
+        }
+    }
+
+    /// The facts for a caller without an AMQP connection. The size can be some seconds old.
+    pub(crate) async fn current_read_facts(
+        &self,
+        vhost: &str,
+        queue: &str,
+    ) -> Result<Option<ReadFacts>, BrokerError> {
+        Ok(self.reported_read_facts(&self.overview().await?, vhost, queue).await?.map(|(facts, _)| facts))
+    }
+
+    async fn read_facts_once(
+        &self,
+        overview: &Overview,
+        name: &str,
+        queue: &str,
+    ) -> Result<Option<(ReadFacts, Observed)>, BrokerError> {
+        let names = ObjectNames { queues: [queue.to_owned()].into(), ..ObjectNames::default() };
+        let observed = self.read_objects(name, &names).await?;
+        let Some(columns) = self.queue_columns(name, queue, COLUMNS).await? else { return Ok(None) };
+        let reported = to_reported_queue(overview, &columns);
+        let policies = PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref())
+            .for_broker(&overview.facts);
+        let vhost = ReadVhost { name, broker: &overview.facts, observed: &observed, policies: &policies };
+        let mut facts = vhost.facts(queue, &reported);
+        let limit = facts.as_ref().and_then(|facts| facts.delivery_limit.as_ref());
+        if limit.is_some_and(|limit| vhost.depends_on_senders(limit.deliveries)) {
+            facts = ReadVhost { observed: &self.snapshot(name).await?, ..vhost }.facts(queue, &reported);
+        }
+        Ok(facts.map(|facts| (facts, observed)))
+    }
+
+    /// Writes `policy` as an operator policy, and returns the kind of policy that it has written. Only administrators
+    /// may write operator policies, and some brokers forbid it. `may_be_user_policy` allows a fallback to a user
+    /// policy.
+    pub(crate) async fn lift_delivery_limit(
+        &self,
+        vhost: &str,
+        policy: &Policy,
+        may_be_user_policy: bool,
+    ) -> Result<&'static str, BrokerError> {
+        match self.put_operator_policy(vhost, policy).await {
+            Err(error) if may_be_user_policy && !error.is_transient() => {
+                let definition = [("delivery-limit".to_owned(), (-1).into())].into_iter().collect();
+                let policy = Policy { priority: LOWEST_PRIORITY, definition, ..policy.clone() };
+                self.put_policy(vhost, &policy).await.map(|_| "policy")
+            }
+            written => written.map(|_| "operator policy"),
+        }
+    }
+}
+
+fn to_reported_queue(overview: &Overview, columns: &Value) -> ReportedQueue {
+    let definition = columns["effective_policy_definition"].as_object().into_iter().flatten();
+    ReportedQueue {
+        other_product: overview.other_product().map(str::to_owned),
+        queue_type: columns["type"].as_str().map(bounded),
+        messages: columns["messages"].as_i64().unwrap_or_default(),
+        bytes: columns["message_bytes"].as_i64(),
+        // A queue without a limit reports "unlimited". Without statistics the broker only repeats the settings.
+        delivery_limit: columns["delivery_limit"].as_i64().filter(|_| !overview.statistics_disabled),
+        definition: definition.map(|(key, value)| (key.clone(), value.clone().into())).collect(),
+    }
+}

@@ -1,0 +1,51 @@
+//! The exchange through which messages keep their routing key. If it breaks while a replay runs, messages go to the
+//! queue through the default exchange.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use lapin::types::ShortString;
+
+use crate::brokers::rabbitmq::convert;
+use crate::replay::run::ReplayTarget;
+
+/// Shared by all connections of a run.
+#[derive(Clone, Debug)]
+pub(super) struct ReplayExchange {
+    name: ShortString,
+    queue: ShortString,
+    is_gone: Arc<AtomicBool>,
+}
+
+impl ReplayExchange {
+    /// `None` unless the target is a queue and the exchange has a name.
+    pub(super) fn new(name: Option<String>, target: &ReplayTarget) -> Option<Self> {
+        let ReplayTarget::Queue(queue) = target else { return None };
+        let name = convert::short(name?).ok()?;
+        let queue = convert::short(queue.clone()).ok()?;
+        Some(Self { name, queue, is_gone: Arc::default() })
+    }
+
+    /// Whether `exchange` is the replay exchange, and is not bypassed.
+    pub(super) fn carries(&self, exchange: &ShortString) -> bool {
+        *exchange == self.name && !self.is_gone.load(Ordering::Relaxed)
+    }
+
+    /// Exchange and routing key for a message addressed to this exchange, if it has to bypass it.
+    pub(super) fn detour(&self, exchange: &ShortString) -> Option<(ShortString, ShortString)> {
+        let is_past = *exchange == self.name && self.is_gone.load(Ordering::Relaxed);
+        is_past.then(|| (ShortString::default(), self.queue.clone()))
+    }
+
+    /// Bypasses the exchange for all later messages.
+    pub(super) fn give_up(&self) {
+        if !self.is_gone.swap(true, Ordering::Relaxed) {
+            tracing::warn!(exchange = %self.name, "the replay exchange is missing or unbound: messages get the queue's name as routing key");
+        }
+    }
+
+    /// Whether the broker's error text names this exchange.
+    pub(super) fn is_refused(&self, reason: &str) -> bool {
+        reason.contains(self.name.as_str())
+    }
+}

@@ -1,0 +1,51 @@
+//! Reads the routes by which the messages in an application's dead-letter queue are attributed.
+
+use std::sync::Arc;
+
+use super::preflight::PreflightReader;
+use super::scanner::Scanner;
+use crate::brokers::interface::BrokerError;
+use crate::replay::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use crate::replay::vhost_routes::VhostRoutes;
+
+impl PreflightReader<'_> {
+    /// `queues` with the routes of the vhost, unless Redrive has declared the DLQ.
+    pub(crate) async fn with_routes(
+        &self,
+        queues: &PipelineQueues,
+        dlq: &str,
+    ) -> Result<PipelineQueues, BrokerError> {
+        let has_pipeline = queues.work_queue.is_some();
+        if has_pipeline && queues.dead_letter_queue == DeadLetterQueueUse::Managed {
+            return Ok(queues.clone());
+        }
+        let routes = match self.management.declarations(self.vhost).await {
+            Ok(observed) => Some(Arc::new(VhostRoutes::new(observed, dlq))),
+            // Without the routes, a pipeline could mistake another queue's messages for its own.
+            Err(error) if has_pipeline => return Err(error),
+            Err(error) => {
+                tracing::warn!(%error, "the routes of the vhost can't be read");
+                None
+            }
+        };
+        Ok(PipelineQueues { routes, ..queues.clone() })
+    }
+}
+
+impl Scanner {
+    /// As [`PreflightReader::with_routes`]. An error closes the scanner, which releases its lock.
+    pub(crate) async fn read_routes(
+        self,
+        queues: &PipelineQueues,
+        dlq: &str,
+    ) -> Result<(Self, PipelineQueues), BrokerError> {
+        let result = self.preflight().with_routes(queues, dlq).await;
+        match result {
+            Ok(queues) => Ok((self, queues)),
+            Err(error) => {
+                self.close().await;
+                Err(error)
+            }
+        }
+    }
+}

@@ -1,11 +1,10 @@
 //! Reads the audit records of a replay, from the audit stream and from its status.
 
 use crate::api::{DlqReplay, ReplayProgress};
-use crate::brokers::address_guard::AddressGuard;
-use crate::replay_worker::audit;
-use crate::replay_worker::audit::{AuditRecord, Stream, stored_records};
+use crate::replay_worker::audit::{AuditRecord, read_stream, stored_records};
 
 use super::error::ActionError;
+use crate::brokers::interface::RecordStream;
 
 /// How complete the records of a replay are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,10 +27,11 @@ fn progress(replay: Option<&DlqReplay>) -> Option<&ReplayProgress> {
 /// Passes each record to `visit`: first those in the stream, which include earlier replays of the same name, then those
 /// in the status.
 pub(crate) async fn read_records(
-    (namespace, name): (&str, &str),
+    namespace: &str,
+    name: &str,
     replay: Option<&DlqReplay>,
-    stream: Option<(&Stream, &AddressGuard)>,
-    mut visit: impl FnMut(&AuditRecord),
+    stream: Option<&dyn RecordStream>,
+    mut visit: impl FnMut(&AuditRecord) + Send,
 ) -> Result<AuditCoverage, ActionError> {
     let uid = replay.and_then(|replay| replay.metadata.uid.as_ref());
     let mut records = 0;
@@ -41,8 +41,9 @@ pub(crate) async fn read_records(
         own += usize::from(uid == Some(&record.about.run.uid));
         visit(record);
     };
-    if let Some((stream, guard)) = stream {
-        audit::read(stream, guard, (namespace, name), &mut count).await.map_err(ActionError::Unavailable)?;
+    if let Some(stream) = stream {
+        let read = read_stream(stream, namespace, name, &mut count).await;
+        read.map_err(|error| ActionError::Unavailable(error.to_string()))?;
     }
     let progress = progress(replay);
     let stored = progress.and_then(|progress| progress.audit_records.as_ref());

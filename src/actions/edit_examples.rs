@@ -11,7 +11,7 @@ use super::error::ActionError;
 use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
 use crate::api::{DlqReplay, DlqReplaySpec, Expiration, ReplayEdit, RetryPipeline};
-use crate::brokers::rabbitmq::replay::scanner::MessageVisitor;
+use crate::brokers::interface::MessageVisitor;
 use crate::replay::edit::{EditFailure, EditPreview, MessageEdit};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::json_difference::{compact, differences};
@@ -191,20 +191,17 @@ pub(crate) async fn scan_examples(
     stop: &CancellationToken,
 ) -> Result<Vec<EditExample>, String> {
     let plan = replay.plan().ok_or("there is no plan")?;
-    let run = replay.to_run(pipeline).map_err(|error| error.to_string())?;
+    let run = replay.to_settings(pipeline).map_err(|error| error.to_string())?;
     let mut selection =
         CompiledSelection::new(run.criteria, run.allow_body).map_err(|error| error.to_string())?;
-    let scanner = queue.open(broker, "redrive examples of an edit", stop).await;
-    let scanner = scanner.map_err(|error| broker.explain(error))?;
-    let (scanner, queues) =
-        scanner.read_routes(&queue.queues, &queue.name).await.map_err(|error| error.to_string())?;
-    selection.set_queues(queues.clone());
-    queue.queues = queues;
+    let open = queue.open_with_routes(&*broker.client(), "redrive examples of an edit", stop).await;
+    let open = open.map_err(|error| broker.explain(error))?;
+    selection.set_queues(queue.queues.clone());
     let collector = EditExampleCollector::new(&replay.spec, &queue).ok_or("the replay has no valid edit")?;
     let scan = EditExampleScan { selection, fence: RunFence::at(0, plan.made.0), collector };
-    let scan = scanner.scan(run.limits.scan, stop, scan).await;
-    scanner.close().await;
-    Ok(scan.map_err(|error| error.to_string())?.collector.examples)
+    let scan = open.scan(run.limits.scan, stop, scan).await;
+    open.close().await;
+    Ok(scan.map_err(|error| error.to_string())?.visitor.collector.examples)
 }
 
 #[cfg(test)]

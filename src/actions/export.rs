@@ -9,11 +9,9 @@ use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::error::ActionError;
-use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
 use crate::api::{MAX_SELECTED_FINGERPRINTS, Selection};
-use crate::brokers::interface::ScanError;
-use crate::brokers::rabbitmq::replay::scanner::{CoveredScan, MessageVisitor};
+use crate::brokers::interface::{Broker, CoveredScan, MessageVisitor, ScanError};
 use crate::replay::cause::Cause;
 use crate::replay::coverage::{ReadCounts, ReadCoverage};
 use crate::replay::export::{ExportRules, ExportedMessage};
@@ -112,19 +110,16 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
     /// Reads at most `scan_limit` messages. `stop` cancels the scan without reordering the queue.
     pub(crate) async fn run(
         mut self,
-        readable: &ReadableQueue,
         scan_limit: u64,
-        broker: &ReachedBroker,
+        broker: &dyn Broker,
         stop: &CancellationToken,
     ) -> Result<ExportSummary, ScanError> {
-        let scanner = readable.open(broker, "redrive export", stop).await?;
-        let (scanner, queues) = scanner.read_routes(&readable.queues, &readable.name).await?;
-        self.selection.set_queues(queues.clone());
-        self.queue.queues = queues;
-        let is_unlocked = !scanner.has_lock;
+        let open = self.queue.open_with_routes(broker, "redrive export", stop).await?;
+        self.selection.set_queues(self.queue.queues.clone());
+        let is_unlocked = !open.has_lock();
         let output = self.output.clone();
-        let export = scanner.scan_with_coverage(scan_limit, stop, self).await;
-        scanner.close().await;
+        let export = open.scan(scan_limit, stop, self).await;
+        open.close().await;
         let is_complete = export.is_ok();
         let flush = move || output.lock().unwrap_or_else(PoisonError::into_inner).flush(is_complete);
         let flushed = spawn_blocking(flush).await.unwrap_or_else(|error| Err(error.into()));

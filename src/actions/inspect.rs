@@ -5,7 +5,6 @@ mod details;
 mod report;
 mod sample;
 
-use k8s_openapi::jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::causes::{CauseReport, TraitReport, VariantReport};
@@ -14,10 +13,8 @@ use self::report::SearchReport;
 pub(crate) use self::report::{CountsBy, InspectReport};
 use self::sample::MatchedField;
 pub(crate) use self::sample::MessageSample;
-use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
-use crate::brokers::interface::ScanError;
-use crate::brokers::rabbitmq::replay::scanner::MessageVisitor;
+use crate::brokers::interface::{Broker, MessageVisitor, ScanError};
 use crate::replay::cause::{Cause, CauseVariant, cause_of_id};
 use crate::replay::coverage::ReadCoverage;
 use crate::replay::export::ExportRules;
@@ -25,11 +22,11 @@ use crate::replay::failure::Failure;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::plan::facts::QueueKind;
 use crate::replay::search::{SearchGaps, SearchMatch, SearchableText, TextSearch};
 use crate::replay::statistics::MessageStatistics;
 use crate::replay::trace_link::TraceUrl;
 use crate::replay::{death, failure, framework};
+use crate::replay_worker::clock::epoch_millis;
 
 const MAX_CAUSES_WITHOUT_QUEUE: usize = 1_000;
 
@@ -57,19 +54,17 @@ pub(crate) struct InspectRequest {
 pub(crate) async fn inspect(
     readable: &ReadableQueue,
     request: InspectRequest,
-    broker: &ReachedBroker,
+    broker: &dyn Broker,
     stop: &CancellationToken,
 ) -> Result<InspectReport, ScanError> {
-    let scanner = readable.open(broker, "redrive inspect", stop).await?;
-    let (scanner, queues) = scanner.read_routes(&readable.queues, &readable.name).await?;
-    let now = Timestamp::now().as_millisecond().unsigned_abs();
-    let queue = scanner.queue.as_ref().filter(|queue| queue.kind != QueueKind::Stream);
-    let messages = queue.and_then(|queue| queue.ready);
-    let is_unlocked = queue.is_some() && !scanner.has_lock;
-    let mut counter = InspectionCounter::new(readable, queues, request, now);
-    counter.report = InspectReport { messages, is_unlocked, ..counter.report };
-    let scan = scanner.scan_with_coverage(counter.request.scan_limit, stop, counter).await;
-    scanner.close().await;
+    let mut readable = readable.clone();
+    let open = readable.open_with_routes(broker, "redrive inspect", stop).await?;
+    let queue = open.state().filter(|queue| !queue.is_stream);
+    let mut counter = InspectionCounter::new(&readable, readable.queues.clone(), request, epoch_millis());
+    counter.report.messages = queue.and_then(|queue| queue.ready);
+    counter.report.is_unlocked = queue.is_some() && !open.has_lock();
+    let scan = open.scan(counter.request.scan_limit, stop, counter).await;
+    open.close().await;
     let scan = scan?;
     let report = scan.visitor.into_report(scan.coverage);
     Ok(InspectReport { requeue_warning: scan.counts.requeue_warning(), ..report })

@@ -6,8 +6,7 @@ use super::cluster::Connected;
 use super::error::ActionError;
 use super::list;
 use crate::api::RetryPipeline;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::Management;
+use crate::brokers::interface::{Broker, BrokerError};
 
 /// The minimum similarity of a suggested name, from 0 to 1.
 const MIN_SIMILARITY: f64 = 0.6;
@@ -40,23 +39,19 @@ pub(crate) async fn explain_pipeline(cluster: &Connected, name: &str, error: Act
 }
 
 /// The text of an error, with the nearest name if a vhost is missing.
-pub(crate) async fn explain_vhost(management: &Management, error: &BrokerError) -> String {
+pub(crate) async fn explain_vhost(broker: &dyn Broker, error: &BrokerError) -> String {
     let BrokerError::VhostNotFound { vhost } = error else { return error.to_string() };
-    format!("{error}{}", suggest_nearest(vhost, management.list_vhosts().await.unwrap_or_default()))
+    format!("{error}{}", suggest_nearest(vhost, broker.vhosts().await.unwrap_or_default()))
 }
 
 /// Fails if the queue is not in this vhost. Other errors are left to the later read or write.
-pub(crate) async fn require_queue(
-    management: &Management,
-    vhost: &str,
-    name: &str,
-) -> Result<(), ActionError> {
-    let error = match management.queue_totals(vhost, name).await {
-        Ok(None) => None,
+pub(crate) async fn require_queue(broker: &dyn Broker, vhost: &str, name: &str) -> Result<(), ActionError> {
+    let error = match broker.has_queue(vhost, name).await {
+        Ok(false) => None,
         Err(error @ (BrokerError::VhostNotFound { .. } | BrokerError::Forbidden { .. })) => Some(error),
         _ => return Ok(()),
     };
-    let all = management.list_queues().await.unwrap_or_default();
+    let all = broker.list_queues().await.unwrap_or_default();
     let (here, elsewhere): (Vec<_>, Vec<_>) = all.into_iter().partition(|queue| queue.vhost == vhost);
     let mut advice = suggest_nearest(name, here.into_iter().map(|queue| queue.name));
     let namesakes = elsewhere.iter().filter(|queue| queue.name == name && advice.is_empty());
@@ -67,7 +62,7 @@ pub(crate) async fn require_queue(
         None => format!("there is no queue {name:?} in vhost {vhost:?}{advice}"),
         Some(error) if !advice.is_empty() => format!("{error}{advice}"),
         Some(BrokerError::Forbidden { .. }) => return Ok(()),
-        Some(error) => explain_vhost(management, &error).await,
+        Some(error) => explain_vhost(broker, &error).await,
     }))
 }
 

@@ -1,96 +1,48 @@
 //! Queues and pipelines with their dead letters, worst first, for `redrive status` and the console's start page.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 
 use futures::{StreamExt, stream};
 use kube::ResourceExt;
-use serde::Serialize;
 
-use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, QueueDepth, QueueRole, RetryPipeline};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::Management;
-use crate::topology::effective::PolicyIndex;
-use crate::topology::import::{ImportInput, QueueClients, dead_letter_queues};
-use crate::topology::names::is_replay_lock;
-use crate::topology::observed::BrokerFacts;
+use crate::brokers::interface::{Broker, BrokerError, DiscoveredQueue};
 
 /// The maximum number of vhosts that are read in parallel.
 const PARALLEL_VHOSTS: usize = 3;
 
-/// A queue of a broker.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct QueueOverview {
-    pub(crate) vhost: String,
-    pub(crate) name: String,
-    /// `None` if the queue is unavailable.
-    pub(crate) messages: Option<i64>,
-    pub(crate) is_dead_letter_queue: bool,
-    /// The queues that dead-letter into this queue.
-    pub(crate) work_queues: Vec<String>,
+/// The queues of several vhosts.
+#[derive(Default)]
+pub(crate) struct BrokerOverview<'a> {
+    /// The largest DLQ comes first.
+    pub(crate) queues: Vec<DiscoveredQueue>,
+    /// The vhosts that can't be read.
+    pub(crate) errors: Vec<(&'a String, BrokerError)>,
 }
 
-/// The queues of these vhosts, the largest DLQ first, and the vhosts that can't be read.
-pub(crate) async fn list_queues<'a>(
-    management: &Management,
-    facts: &BrokerFacts,
-    vhosts: &'a [String],
-) -> (Vec<QueueOverview>, Vec<(&'a String, BrokerError)>) {
-    let reads = stream::iter(vhosts).map(|vhost| read_vhost(management, facts, vhost));
+pub(crate) async fn list_queues<'a>(broker: &dyn Broker, vhosts: &'a [String]) -> BrokerOverview<'a> {
+    let reads = stream::iter(vhosts).map(|vhost| broker.discover(vhost));
     let reads: Vec<_> = reads.buffered(PARALLEL_VHOSTS).collect().await;
-    let mut queues = Vec::new();
-    let mut errors = Vec::new();
+    let mut overview = BrokerOverview::default();
     for (vhost, read) in vhosts.iter().zip(reads) {
         match read {
-            Ok(found) => queues.extend(found),
-            Err(error) => errors.push((vhost, error)),
+            Ok(found) => overview.queues.extend(found),
+            Err(error) => overview.errors.push((vhost, error)),
         }
     }
-    queues.sort_by_key(|queue| {
+    overview.queues.sort_by_key(|queue| {
         (!queue.is_dead_letter_queue, queue.messages == Some(0), Reverse(queue.messages))
     });
-    (queues, errors)
+    overview
 }
 
 /// The work queue of a DLQ, if the overview lists exactly one. It may be inferred from the names, so it is only advice.
-pub(crate) async fn only_work_queue(broker: &ReachedBroker, dlq: &ReadableQueue) -> Option<String> {
-    let management = broker.management().ok()?;
-    let queues = read_vhost(&management, &management.overview().await.ok()?.facts, &dlq.vhost).await.ok()?;
+pub(crate) async fn only_work_queue(broker: &dyn Broker, dlq: &ReadableQueue) -> Option<String> {
+    let queues = broker.discover(&dlq.vhost).await.ok()?;
     let [only] = queues.into_iter().find(|queue| queue.name == dlq.name)?.work_queues.try_into().ok()?;
     Some(only)
-}
-
-async fn read_vhost(
-    management: &Management,
-    facts: &BrokerFacts,
-    vhost: &str,
-) -> Result<Vec<QueueOverview>, BrokerError> {
-    let observed = management.snapshot(vhost).await?;
-    let consumers = management.consumers(vhost).await?.counts.unwrap_or_default();
-    let input = ImportInput {
-        observed: &observed,
-        facts,
-        policies: &PolicyIndex::of(&observed),
-        namespace: "",
-        cluster: "",
-        clients: &QueueClients { consumers, ..QueueClients::default() },
-        work_queues: &BTreeSet::new(),
-        prefers_external: true,
-    };
-    let mut dlqs = dead_letter_queues(&input);
-    let queues =
-        observed.queues.iter().filter(|(name, _)| !is_replay_lock(name)).map(|(name, queue)| QueueOverview {
-            vhost: vhost.to_owned(),
-            name: name.clone(),
-            messages: queue.totals.messages,
-            is_dead_letter_queue: dlqs.contains_key(name.as_str()),
-            work_queues: dlqs.remove(name.as_str()).into_iter().flatten().collect(),
-        });
-    Ok(queues.collect())
 }
 
 /// Pipelines that are not Ready come first, then those with the most dead letters.

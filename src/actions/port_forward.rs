@@ -1,7 +1,7 @@
 //! Reaches a broker that only pods can reach, through the API server, as `kubectl port-forward` does.
 
 use std::net::Ipv4Addr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{Pod, Service};
@@ -17,9 +17,9 @@ use tokio_util::task::AbortOnDropHandle;
 use super::cluster::Connected;
 use super::error::ActionError;
 use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::{BrokerError, ScanError};
+use crate::brokers::interface::{Broker, BrokerError, ScanError};
 use crate::brokers::rabbitmq::connection::BrokerAddress;
-use crate::brokers::rabbitmq::{Endpoint, Management};
+use crate::brokers::rabbitmq::{Endpoint, Management, RabbitMq};
 
 /// How long a direct connection may take before the port is forwarded.
 const DIRECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -31,6 +31,7 @@ const USE_AMQP_FLAG: &str = "use --amqp. Without that flag Redrive assumes the s
 pub(crate) struct ReachedBroker {
     pub(crate) endpoint: Arc<Endpoint>,
     pub(crate) guard: AddressGuard,
+    client: OnceLock<Arc<dyn Broker>>,
     forwarders: Vec<AbortOnDropHandle<()>>,
     /// Why the last forwarding has failed. A client sees only a closed connection.
     failure: watch::Sender<Option<String>>,
@@ -42,6 +43,7 @@ impl ReachedBroker {
         Self {
             endpoint: Arc::new(endpoint),
             guard: AddressGuard::new(true, []),
+            client: OnceLock::new(),
             forwarders: Vec::new(),
             failure: watch::Sender::new(None),
         }
@@ -69,6 +71,12 @@ impl ReachedBroker {
         }
     }
 
+    /// The broker behind the interface of all brokers. It works only while `self` exists.
+    pub(crate) fn client(&self) -> Arc<dyn Broker> {
+        self.client.get_or_init(|| RabbitMq::client(self.endpoint.clone(), self.guard.clone())).clone()
+    }
+
+    /// For commands that concern RabbitMQ's topology.
     pub(crate) fn management(&self) -> Result<Management, BrokerError> {
         Management::new(&self.endpoint, self.guard.clone())
     }

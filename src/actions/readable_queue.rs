@@ -8,12 +8,11 @@ use tokio_util::sync::CancellationToken;
 
 use super::cluster::Connected;
 use super::error::ActionError;
-use super::port_forward::ReachedBroker;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
-use crate::brokers::interface::{BrokerError, ScanError};
-use crate::brokers::rabbitmq::replay::scanner::{LockPolicy, Scanner};
-use crate::brokers::rabbitmq::replay::{QueueLock, ReplayedQueue};
+use crate::brokers::interface::{
+    Broker, BrokerError, DeadLetterQueue, LockPolicy, OpenOptions, QueueLock, ScanError,
+};
 use crate::replay::export::ExportRules;
 use crate::replay::failure::Failure;
 use crate::replay::message::Message;
@@ -143,38 +142,54 @@ impl ReadableQueue {
         ExportRules { headers: self.headers.clone(), with_bodies: self.allows_bodies }
     }
 
-    pub(crate) fn on_broker(&self, broker: &ReachedBroker) -> ReplayedQueue {
-        ReplayedQueue {
-            endpoint: broker.endpoint.clone(),
-            guard: broker.guard.clone(),
-            vhost: self.vhost.clone(),
-            queue: self.name.clone(),
-        }
-    }
-
-    /// Connects and waits for the lock. `command` is the connection name that the broker shows.
+    /// Connects, and waits for the lock. The broker shows the connection as `command`.
     pub(crate) async fn open(
         &self,
-        broker: &ReachedBroker,
+        broker: &dyn Broker,
         command: &str,
         stop: &CancellationToken,
-    ) -> Result<Scanner, ScanError> {
-        let from = self.on_broker(broker);
-        let open_within = |wait| Box::pin(Scanner::open_within(&from, command, self.lock_policy, wait));
-        Ok(self.wait_for_lock(open_within, stop).await?.for_reader(self.reader))
+    ) -> Result<Box<dyn DeadLetterQueue>, ScanError> {
+        self.wait_for_lock(
+            |wait| broker.open(&self.vhost, &self.name, self.open_options(command, wait)),
+            stop,
+        )
+        .await
+    }
+
+    /// As [`Self::open`], and adds the routes of the vhost to [`Self::queues`].
+    pub(crate) async fn open_with_routes(
+        &mut self,
+        broker: &dyn Broker,
+        command: &str,
+        stop: &CancellationToken,
+    ) -> Result<Box<dyn DeadLetterQueue>, ScanError> {
+        let open = self.open(broker, command, stop).await?;
+        match open.with_routes(&self.queues).await {
+            Ok(queues) => self.queues = queues,
+            Err(error) => {
+                open.close().await;
+                return Err(error.into());
+            }
+        }
+        Ok(open)
     }
 
     /// As [`Self::open`], for a command that publishes to the queue and does not read it.
     pub(crate) async fn lock(
         &self,
-        broker: &ReachedBroker,
+        broker: &dyn Broker,
         command: &str,
         stop: &CancellationToken,
-    ) -> Result<QueueLock, ScanError> {
-        let target = self.on_broker(broker);
-        let acquire_within =
-            |wait| Box::pin(QueueLock::acquire_within(&target, command, self.lock_policy, wait));
-        self.wait_for_lock(acquire_within, stop).await
+    ) -> Result<Box<dyn QueueLock>, ScanError> {
+        self.wait_for_lock(
+            |wait| broker.lock(&self.vhost, &self.name, self.open_options(command, wait)),
+            stop,
+        )
+        .await
+    }
+
+    fn open_options<'a>(&self, command: &'a str, lock_wait: Duration) -> OpenOptions<'a> {
+        OpenOptions { lock_policy: self.lock_policy, lock_wait, ..OpenOptions::new(command, self.reader) }
     }
 
     async fn wait_for_lock<T, F: Future<Output = Result<T, BrokerError>>>(

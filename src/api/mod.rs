@@ -35,6 +35,9 @@ pub use retry_pipeline::*;
 pub(crate) use selection::MAX_SELECTED_FINGERPRINTS;
 pub use selection::Selection;
 
+#[doc(hidden)]
+pub use crate::released::replay_run::ReplayRun;
+
 /// The API group of all resources.
 pub const GROUP: &str = "redrive.dev";
 /// The version of all resources.

@@ -14,7 +14,7 @@ use crate::actions::credentials::from_secret;
 use crate::actions::error::ActionError;
 use crate::api::DlqReplay;
 use crate::brokers::address_guard::AddressGuard;
-use crate::replay_worker::audit::Stream;
+use crate::brokers::rabbitmq::audit_stream::AuditStreamAddress;
 
 const AFTER_HELP: &str = "\
 Prints the records, oldest first, and warns if some are missing. They are in the
@@ -97,11 +97,11 @@ fn missing_records(missing: usize) -> String {
 }
 
 /// The audit stream that the flags name, or else the stream of the only operator that has one.
-async fn find_stream(arguments: &AuditArguments) -> Result<Stream, String> {
+async fn find_stream(arguments: &AuditArguments) -> Result<AuditStreamAddress, String> {
     const INSTEAD: &str = "name the stream with --audit-vhost and --broker";
     let access = arguments.broker.clone().or_environment();
     if let Some(vhost) = arguments.audit_vhost.clone() {
-        return Ok(Stream {
+        return Ok(AuditStreamAddress {
             endpoint: Arc::new(access.with_amqp_port(access.required_endpoint()?).await),
             vhost,
         });
@@ -118,7 +118,7 @@ async fn find_stream(arguments: &AuditArguments) -> Result<Stream, String> {
         Some(endpoint) => access.with_amqp_port(endpoint).await,
         None => from_secret(&cluster, namespace, secret).await.map_err(with_advice)?,
     };
-    Ok(Stream { endpoint: Arc::new(endpoint), vhost: vhost.clone() })
+    Ok(AuditStreamAddress { endpoint: Arc::new(endpoint), vhost: vhost.clone() })
 }
 
 async fn show(arguments: &AuditArguments) -> Result<AuditCoverage, String> {
@@ -144,8 +144,8 @@ async fn show(arguments: &AuditArguments) -> Result<AuditCoverage, String> {
     };
     // Loopback is allowed: the caller typed the address. The address check is for Secrets of other users.
     let guard = AddressGuard::new(true, []);
-    let stream = stream.as_ref().map(|stream| (stream, &guard));
-    Ok(read_records((&namespace, name), replay.as_ref(), stream, |record| {
+    let stream = stream.map(|stream| stream.to_client(&guard));
+    Ok(read_records(&namespace, name, replay.as_ref(), stream.as_deref(), |record| {
         let _ = print(&arguments.output.encode(record));
     })
     .await?)

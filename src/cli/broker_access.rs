@@ -126,8 +126,7 @@ impl BrokerAccess {
         let access = self.clone().or_environment();
         let vhost = vhost.map(str::to_owned).or_else(|| access.vhost()).unwrap_or_else(|| "/".to_owned());
         let broker = access.connect().await?;
-        missing::require_queue(&broker.management().map_err(|error| error.to_string())?, &vhost, queue)
-            .await?;
+        missing::require_queue(&*broker.client(), &vhost, queue).await?;
         Ok((broker, vhost))
     }
 

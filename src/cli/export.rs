@@ -58,7 +58,7 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, String> {
     let chosen = arguments.queue.choose(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
     let export =
         MessageExport::new(&chosen.queue, &select, write_line)?.with_search(arguments.select.to_search());
-    let summary = export.run(&chosen.queue, scan_limit(&select), &chosen.broker, &chosen.stop).await;
+    let summary = export.run(scan_limit(&select), &*chosen.broker.client(), &chosen.stop).await;
     let summary = summary.map_err(|error| chosen.explain(&error, &arguments.broker))?;
     eprintln!("{}: {}", clean(&chosen.queue.name), totals(&summary));
     if summary.of_other_queues > 0 {

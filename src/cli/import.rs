@@ -231,10 +231,11 @@ fn load(arguments: ImportArguments) -> Result<(ImportSettings, BrokerFacts, Obse
         vhost.ok_or("--vhost is missing: name a vhost of --broker, or read a definitions export with -f")?;
     let settings = ImportSettings::new(arguments, vhost)?;
     let read = async {
-        let management = access.connect().await?.management().map_err(|error| error.to_string())?;
+        let broker = access.connect().await?;
+        let management = broker.management().map_err(|error| error.to_string())?;
         match read::vhost(&management, &settings.wanted).await {
             Ok(found) => Ok(found),
-            Err(error) => Err(explain_vhost(&management, &error).await),
+            Err(error) => Err(explain_vhost(&*broker.client(), &error).await),
         }
     };
     let (facts, observed, clients) = super::block_on(read)?;

@@ -137,7 +137,7 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
     let is_short =
         arguments.output == OutputFormat::Text && !arguments.details && std::io::stdout().is_terminal();
     let request = arguments.to_request(&chosen, is_short)?;
-    let report = inspect::inspect(&chosen.queue, request, &chosen.broker, &chosen.stop).await;
+    let report = inspect::inspect(&chosen.queue, request, &*chosen.broker.client(), &chosen.stop).await;
     let mut report = report.map_err(|error| chosen.explain(&error, &arguments.broker))?;
     for warning in report.redelivery_warning.iter().chain(&report.requeue_warning) {
         eprintln!("warning: {warning}");
@@ -201,7 +201,7 @@ impl InspectArguments {
         let without_queue = report.without_return_queue.clone();
         let work_queue = match has_pipeline || without_queue.is_empty() || report.causes_at_least {
             true => None,
-            false => only_work_queue(&chosen.broker, &chosen.queue).await,
+            false => only_work_queue(&*chosen.broker.client(), &chosen.queue).await,
         };
         // Without the same scan limit, the replay's search would find messages that this inspection has not read.
         let scan_limit = (self.search.is_some() && report.coverage.has_reached_scan_limit())

@@ -93,7 +93,7 @@ impl Manifest {
     /// Validates the spec and returns the pipeline with this identity.
     pub(super) fn pipeline(&self, identity: Identity) -> Result<Pipeline, Vec<validate::Problem>> {
         let pipeline = validate::validate(identity, self.spec.to_topology())?;
-        self.spec.recovery_run(&pipeline)?;
+        self.spec.recovery_settings(&pipeline)?;
         Ok(Pipeline { pauses_retries: self.spec.breaker_mode() == Some(BreakerMode::ForceOpen), ..pipeline })
     }
 }

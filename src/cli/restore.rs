@@ -26,8 +26,7 @@ use super::replay::text::clean;
 use super::signals::stop_on_signals;
 use super::{CommandOutcome, fail, print};
 use crate::api::AcceptedLoss;
-use crate::brokers::rabbitmq::queue_writer::{QueueWriteError, QueueWriter};
-use crate::brokers::rabbitmq::replay::QueueLock;
+use crate::brokers::interface::{QueueLock, QueueWriteError, QueueWriter};
 use crate::replay::export::ExportReader;
 
 const AFTER_HELP: &str = "\
@@ -94,7 +93,7 @@ pub(super) struct RestoreArguments {
 /// A restore whose file has passed its check.
 struct QueueRestore<'a> {
     messages: ExportMessages<'a>,
-    writer: QueueWriter<'a>,
+    writer: Box<dyn QueueWriter>,
     remaining: RestoreTotals,
     progress: RestoreProgress,
 }
@@ -117,13 +116,14 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, String>
     let (mut queue, broker, pipeline) =
         arguments.queue.find(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
     queue.on_wait = report_lock_wait;
-    let target = queue.on_broker(&broker);
     let chosen = ChosenQueue { queue, broker, stop: CancellationToken::new(), pipeline };
     let explain = |error| match error {
         RestoreError::Broker(error) => chosen.explain(&error, &arguments.broker),
         error => clean(&error.to_string()),
     };
-    let writer = QueueWriter::open(&target, COMMAND).await.map_err(|error| explain(error.into()))?;
+    let target = &chosen.queue;
+    let writer = chosen.broker.client().open_writer(&target.vhost, &target.name, COMMAND).await;
+    let writer = writer.map_err(|error| explain(error.into()))?;
 
     let skip_lines = BTreeSet::from_iter(arguments.skip_lines.iter().copied());
     let mut messages = ExportMessages {
@@ -132,9 +132,9 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, String>
             .allowing_edits(arguments.allow_edited),
         from_line: arguments.from_line,
         skipped_lines: skip_lines.iter().chain(undeleted_lines.iter().flatten()).copied().collect(),
-        target: &target,
+        queue: &target.name,
     };
-    let checked = match messages.check(&writer) {
+    let checked = match messages.check(&*writer) {
         Ok(checked) => checked,
         Err(error) => {
             writer.close().await;
@@ -150,7 +150,7 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, String>
     let result = restore.publish_under_lock(&chosen, &to_accepted_losses(&arguments.accept_loss)).await;
     restore.writer.close().await;
     match result {
-        Ok(()) => Ok(print(&format!("{}: {total} of {total} messages restored\n", clean(&target.queue)))),
+        Ok(()) => Ok(print(&format!("{}: {total} of {total} messages restored\n", clean(&target.name)))),
         Err(RestoreError::Write(QueueWriteError::Deleted)) => {
             Err("the queue was deleted with the restored messages: declare it, and restore the whole file"
                 .to_owned())
@@ -179,11 +179,11 @@ impl QueueRestore<'_> {
         chosen: &ChosenQueue,
         accepted: &[AcceptedLoss],
     ) -> Result<(), RestoreError> {
-        let lock = chosen.queue.lock(&chosen.broker, COMMAND, &chosen.stop).await?;
-        if !lock.is_taken {
+        let lock = chosen.queue.lock(&*chosen.broker.client(), COMMAND, &chosen.stop).await?;
+        if !lock.is_taken() {
             eprintln!("{UNLOCKED}");
         }
-        let result = self.publish_all(chosen, &lock, accepted).await;
+        let result = self.publish_all(chosen, &*lock, accepted).await;
         lock.release().await;
         result
     }
@@ -191,11 +191,10 @@ impl QueueRestore<'_> {
     async fn publish_all(
         &mut self,
         chosen: &ChosenQueue,
-        lock: &QueueLock,
+        lock: &dyn QueueLock,
         accepted: &[AcceptedLoss],
     ) -> Result<(), RestoreError> {
-        let management = chosen.broker.management()?;
-        let read = RestoreTarget::read(self.messages.target, &management, lock, self.remaining, accepted);
+        let read = RestoreTarget::read(&chosen.queue, lock, self.remaining, accepted);
         let target =
             chosen.stop.run_until_cancelled(Box::pin(read)).await.ok_or(RestoreError::Interrupted)??;
         for warning in target.warnings() {
@@ -215,7 +214,7 @@ impl QueueRestore<'_> {
     async fn publish_batch(
         &mut self,
         target: &RestoreTarget<'_>,
-        lock: &QueueLock,
+        lock: &dyn QueueLock,
         stop: &CancellationToken,
     ) -> Result<(), RestoreError> {
         let check = target.check(self.progress.restored, self.remaining);
@@ -223,8 +222,8 @@ impl QueueRestore<'_> {
         if lock.is_lost() {
             return Err(RestoreError::LockLost);
         }
-        let batch = self.messages.next_batch(&self.writer, self.remaining.messages)?;
-        let receipt = self.writer.write(&batch.messages).await;
+        let batch = self.messages.next_batch(&*self.writer, self.remaining.messages)?;
+        let receipt = self.writer.append(&batch.messages).await;
         self.progress.record(&batch.lines, &receipt.outcomes);
         match receipt.error {
             Some(QueueWriteError::LargeBody) => Err(RestoreError::LargeBody(self.progress.next_line)),

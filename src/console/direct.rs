@@ -5,20 +5,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use jiff::Timestamp;
-use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::filter::replay_flags;
 use super::scans::{QueueSource, Scans};
 use crate::actions::direct_replay::flag_names::name_form_fields;
-use crate::actions::direct_replay::{DirectReplay, DirectReplayError};
+use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PartObserver};
 use crate::actions::edit_examples::EditExample;
 use crate::actions::error::ActionError;
 use crate::api::conditions::ReplayReason;
-use crate::api::conditions::ReplayReason::{
-    Cancelled, Completed, CompletedWithFailures, MessagesReturned, PreflightFailed,
-};
-use crate::api::{DlqReplay, ReplayEdit, Time};
+use crate::api::conditions::ReplayReason::{Cancelled, PreflightFailed};
+use crate::api::{DlqReplay, ReplayEdit, ReplaySummary, Time};
 use crate::replay::json_difference::compact;
 use crate::topology::names::shell_word;
 
@@ -41,7 +38,7 @@ pub(super) struct ConsoleReplayState {
     /// Why the replay ended before it touched any message.
     pub(super) refusal: Option<String>,
     /// One replay for each target.
-    pub(super) parts: Vec<watch::Sender<DlqReplay>>,
+    pub(super) parts: Vec<DlqReplay>,
     pub(super) warnings: Vec<String>,
     pub(super) new_exchanges: Vec<String>,
     pub(super) audit_file: Option<PathBuf>,
@@ -97,7 +94,7 @@ impl ConsoleReplay {
         let spec = &self.request.spec;
         let queue = &spec.pipeline_ref.name;
         let operation = spec.operation();
-        for summary in state.parts.iter().filter_map(|part| part.borrow().summary().cloned()) {
+        for summary in state.parts.iter().filter_map(|part| part.summary().cloned()) {
             let count = summary.replayed;
             let message = name_form_fields(&summary.message);
             report(&format!("{queue}: {count} {}: {message}", operation.participle()));
@@ -112,13 +109,12 @@ impl ConsoleReplay {
     /// Plans, waits for the user's confirmation, and runs. An error means that no message was touched.
     async fn run(&self, source: &QueueSource, directory: &Path) -> Result<ReplayReason, String> {
         let (queue, broker) = source.open().await?;
-        let direct = Box::pin(DirectReplay::plan(&queue, &broker, &self.request.spec, &self.cancel)).await;
+        let direct =
+            Box::pin(DirectReplay::plan(&queue, broker.client(), &self.request.spec, &self.cancel)).await;
         let direct = direct.map_err(|error| self.explain(&error))?;
         let audit = directory.join(direct.default_audit_file());
-        let states: Vec<_> =
-            direct.parts.iter().map(|part| watch::Sender::new(part.replay.clone())).collect();
         *self.state() = ConsoleReplayState {
-            parts: states.clone(),
+            parts: direct.parts.iter().map(|part| part.replay.clone()).collect(),
             warnings: direct.unplanned.warnings().collect(),
             new_exchanges: direct
                 .parts
@@ -131,11 +127,8 @@ impl ConsoleReplay {
             examples: direct.examples.clone(),
             ..ConsoleReplayState::default()
         };
-        if direct.has_error() {
-            return Err("the plan has found an error".to_owned());
-        }
-        if direct.parts.is_empty() {
-            return Err("the plan covers no message of the queue".to_owned());
+        if let Some(refusal) = direct.refusal() {
+            return Err(refusal.to_string());
         }
         self.state().stage = ConsoleReplayStage::Planned;
         let confirmed = tokio::time::timeout(PLAN_LIFETIME, self.confirmed.cancelled());
@@ -145,27 +138,29 @@ impl ConsoleReplay {
         // Another replay may have taken the name since the plan.
         let archive = direct.default_archive(directory);
         self.state().archives = direct.archives(&archive);
-        let audit_file =
-            Box::pin(direct.prepare(&audit, Some(&archive), &queue, &broker, &self.cancel)).await;
+        let audit_file = Box::pin(direct.prepare(&audit, Some(&archive), &queue, &self.cancel)).await;
         let audit_file = audit_file.map_err(|error| error.to_string())?;
         self.state().stage = ConsoleReplayStage::Running;
-        let mut worst = Completed;
-        for (part, state) in direct.parts.iter().zip(states) {
-            if self.cancel.is_cancelled() {
-                part.remove_unused_archive();
-                worst = Cancelled;
-                continue;
-            }
-            let summary = Box::pin(direct.run(part, &audit_file, state.clone(), &self.cancel)).await;
-            // An early end is a worse result than failed messages.
-            if summary.result != Completed
-                && matches!(worst, Completed | CompletedWithFailures | MessagesReturned)
-            {
-                worst = summary.result;
-            }
-            state.send_modify(|replay| replay.status.get_or_insert_default().summary = Some(summary));
-        }
-        Ok(worst)
+        Ok(direct.run(&audit_file, &mut ShownParts(self), &self.cancel).await)
+    }
+}
+
+/// Keeps the state that the page of a replay shows.
+struct ShownParts<'a>(&'a ConsoleReplay);
+
+impl PartObserver for ShownParts<'_> {
+    fn on_skipped(&mut self, _: usize) {}
+
+    fn on_start(&mut self, _: usize) {}
+
+    fn on_progress(&mut self, index: usize, replay: &DlqReplay) {
+        self.0.state().parts[index] = replay.clone();
+    }
+
+    fn on_end(&mut self, index: usize, replay: &DlqReplay, summary: ReplaySummary) {
+        let mut replay = replay.clone();
+        replay.status.get_or_insert_default().summary = Some(summary);
+        self.0.state().parts[index] = replay;
     }
 }
 

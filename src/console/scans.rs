@@ -21,8 +21,7 @@ use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::{credentials, list};
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
-use crate::brokers::rabbitmq::Management;
-use crate::brokers::rabbitmq::replay::scanner::MessageVisitor;
+use crate::brokers::interface::{MessageVisitor, QueueState};
 use crate::replay::coverage::ReadCoverage;
 use crate::replay::message::Message;
 
@@ -311,10 +310,10 @@ impl QueueScan {
                 (pipeline.spec.vhost(), listed.chain(scanned).collect())
             }
         };
-        let management = &Management::new(&broker.endpoint, broker.guard.clone()).ok()?;
+        let broker = &*broker.client();
         let reads = queues.into_iter().map(|queue| async move {
-            let totals = management.queue_totals(vhost, &queue).await.ok()??;
-            Some((queue, totals.totals.messages?))
+            let depth = broker.count_messages(vhost, &queue).await.ok()??;
+            Some((queue, depth.cast_signed()))
         });
         Some(join_all(reads).await.into_iter().flatten().collect())
     }
@@ -324,18 +323,12 @@ impl QueueScan {
         let (mut queue, broker) =
             scans.stop.run_until_cancelled(self.source.open()).await.ok_or("the console has stopped")??;
         self.progress().broker = Some(broker.clone());
-        let scanner =
-            queue.open(&broker, "redrive console", &scans.stop).await.map_err(|error| {
-                match self.source.pipeline() {
-                    Some(_) => broker.explain(error),
-                    None => broker.explain_scan(&error, false),
-                }
-            })?;
-        let (scanner, queues) =
-            scanner.read_routes(&queue.queues, &queue.name).await.map_err(|error| error.to_string())?;
-        queue.queues = queues;
-        let (consumers, ready) =
-            scanner.queue.as_ref().map_or((None, None), |facts| (facts.consumers, facts.ready));
+        let open = queue.open_with_routes(&*broker.client(), "redrive console", &scans.stop).await;
+        let open = open.map_err(|error| match self.source.pipeline() {
+            Some(_) => broker.explain(error),
+            None => broker.explain_scan(&error, false),
+        })?;
+        let QueueState { consumers, ready, .. } = open.state().unwrap_or_default();
         let side_effect = [
             (consumers > Some(0), "has consumers, and a read delays their messages"),
             (
@@ -352,12 +345,12 @@ impl QueueScan {
                 {
                     let mut progress = self.progress();
                     progress.in_queue = ready.unwrap_or_default();
-                    progress.is_unlocked = !scanner.has_lock;
+                    progress.is_unlocked = !open.has_lock();
                 }
-                let scan = scanner.scan_with_coverage(SCAN_LIMIT, &scans.stop, self.clone()).await;
+                let scan = open.scan(SCAN_LIMIT, &scans.stop, self.clone()).await;
                 scan.map(|scan| self.progress().coverage = scan.coverage).map_err(|error| error.to_string())
             };
-        scanner.close().await;
+        open.close().await;
         result
     }
 

@@ -2,4 +2,6 @@
 //! the crate calls them.
 
 pub mod broker;
+mod engine;
 mod renamed;
+pub(crate) mod replay_run;

@@ -177,17 +177,21 @@ impl ReplayClassifier {
         self.selection.queues()
     }
 
-    /// Classifies the next message of a plan's read. `fingerprint` is that of the unedited message.
+    /// Classifies the next message of a plan's read. `fingerprint` is that of the unedited message, or `None` if the
+    /// caller has listed the message.
     pub(super) fn classify_next(
         &mut self,
         message: Message,
-        fingerprint: Fingerprint,
+        fingerprint: Option<Fingerprint>,
         fence: RunFence,
     ) -> MessageDecision {
         if let Some(left) = arrived_later(&message, &self.rewriting.request, fence) {
             return MessageDecision::Leave(left);
         }
-        let answer = self.selection.select_next(&message, fingerprint, fence);
+        let answer = match fingerprint {
+            Some(fingerprint) => self.selection.select_next(&message, fingerprint, fence),
+            None => self.selection.select_listed(&message, fence),
+        };
         self.apply_answer(answer, message, fence)
     }
 

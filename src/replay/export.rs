@@ -110,10 +110,6 @@ impl ExportedMessage {
         }
     }
 
-    pub(crate) fn fingerprint(&self) -> Option<Fingerprint> {
-        self.fingerprint.as_ref()?.parse().ok()
-    }
-
     /// Adds the fingerprint of the message as it was read. The caller of [`Self::new`] may have edited the message.
     pub(crate) fn with_fingerprint(self, fingerprint: Fingerprint) -> Self {
         Self { fingerprint: Some(fingerprint.to_string()), ..self }

@@ -2,8 +2,6 @@
 
 use super::run::RunFence;
 
-pub(crate) const TARGET_REFUSES: &str = "the target refuses messages; they are published again";
-
 /// The message counts of a run; they only grow.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Counts {

@@ -29,6 +29,16 @@ pub enum ReplayTarget {
     Discard,
 }
 
+impl ReplayTarget {
+    /// The one queue that messages reach, if that is known. `routes` are the queues that the target reaches.
+    pub(crate) fn only_queue(&self, routes: &[String]) -> Option<String> {
+        match (self, routes) {
+            (Self::Queue(name), _) | (_, [name]) => Some(name.clone()),
+            _ => None,
+        }
+    }
+}
+
 /// What happens to a moved message that fails again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FailureHandling {

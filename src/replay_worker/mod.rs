@@ -1,21 +1,23 @@
-//! Plans and runs one replay, independently of Kubernetes.
+//! Plans and runs one replay, on any broker and without knowing Kubernetes.
 //!
-//! [`plan::make_plan`] reads the queue and names the selected messages. [`work`] takes that plan and a
-//! [`store::ReplayStore`]: it locks the queue, drives the engine, follows the store's controls, saves its progress, writes
-//! the audit trail, and accounts for every planned message.
+//! | folder | task |
+//! |---|---|
+//! | [`plan`] | reads the queue, and names the selected messages |
+//! | `run` | takes that plan and a [`store::ReplayStore`], follows the store's controls, and ends with an outcome |
+//! | [`transfer`] | moves the messages |
+//! | `report` | words the progress and the outcome, and accounts for every planned message |
+//! | [`audit`] | writes a record for each message |
 //!
 //! A run that has ended never starts again. A worker that is stopped leaves nothing unacknowledged, and the next one
 //! continues from the last checkpoint. The caller decides whether a replay may run.
 
 pub(crate) mod audit;
-mod exits;
+pub(crate) mod clock;
 pub(crate) mod plan;
-mod progress;
-mod round;
+mod report;
+mod run;
 pub(crate) mod store;
-mod supervise;
-mod task;
-mod worker;
+pub(crate) mod transfer;
 
-pub(crate) use task::WorkerPlan;
-pub(crate) use worker::{WorkerEnd, WorkerError, end_without_run, work};
+pub(crate) use self::plan::WorkerPlan;
+pub(crate) use self::run::{WorkerEnd, WorkerError, end_without_run, work};

@@ -74,6 +74,51 @@ fn replay_worker_uses_no_kubernetes_client_or_resource() {
     }
 }
 
+/// The code that reads, plans and moves dead letters. The connection to a broker is made elsewhere.
+const ABOVE_THE_INTERFACE: [&str; 7] = [
+    "replay_worker",
+    "actions",
+    "console",
+    "controller/survey",
+    "controller/recovery",
+    "cli/restore",
+    "cli/replay",
+];
+const COMMANDS_FOR_DEAD_LETTERS: [&str; 4] = ["cli/inspect", "cli/export", "cli/status", "cli/queue_access"];
+
+/// They turn an address or a Secret into a broker.
+const CONNECTING: [&str; 2] = ["actions/port_forward", "actions/credentials"];
+
+#[test]
+fn code_for_dead_letters_knows_only_the_interface_of_brokers() {
+    let imports = imports();
+    for folder in ABOVE_THE_INTERFACE.into_iter().chain(COMMANDS_FOR_DEAD_LETTERS) {
+        let prefix = Vec::from_iter(folder.split('/').map(str::to_owned));
+        let own = Vec::from_iter(imports.iter().filter(|(from, _)| from.starts_with(&prefix)));
+        assert!(!own.is_empty(), "{folder} does not exist");
+        for (from, to) in own.into_iter().map(|(from, to)| (from.join("/"), to.join("/"))) {
+            let is_shared = to.starts_with("brokers/interface") || to == "brokers/address_guard";
+            let is_allowed = is_shared || !to.starts_with("brokers/") || CONNECTING.contains(&from.as_str());
+            assert!(is_allowed, "{from} imports {to}");
+        }
+    }
+}
+
+#[test]
+fn only_the_folder_of_rabbitmq_uses_its_client() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    // `cli/client` prints code for applications.
+    let is_exempt = |path: &PathBuf| {
+        ["brokers/rabbitmq", "cli/client"].iter().any(|own| path.starts_with(root.join(own)))
+    };
+    for path in
+        sources(&root).into_iter().filter(|path| path.extension() == Some("rs".as_ref()) && !is_exempt(path))
+    {
+        let found = code_lines(&path).into_iter().find(|(_, line)| line.contains("lapin::"));
+        assert_eq!(found, None, "{}", path.display());
+    }
+}
+
 #[test]
 fn channels_are_opened_through_open_channel() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");

@@ -1,24 +1,26 @@
 //! Assigns each selected message to its target queue.
 
 use std::cmp::Reverse;
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::Timestamp;
-
+use super::DirectReplayError;
 use crate::actions::edit_examples::EditExampleCollector;
 use crate::api::conditions::cut;
 use crate::api::{CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity, VariantCount};
-use crate::brokers::rabbitmq::replay::scanner::MessageVisitor;
+use crate::brokers::interface::MessageVisitor;
 use crate::replay::cause::{Cause, CauseStatistics, CauseSummary, CauseValues};
 use crate::replay::coverage::{CoverageGap, ReadCoverage};
 use crate::replay::edit::EditFailure;
 use crate::replay::failure::{Failure, return_queue};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
+use crate::replay::plan::counts::SelectionCounter;
 use crate::replay::plan::messages::MAX_EXACT_PLAN;
 use crate::replay::plan::preflight::SUPERSEDED_ADVICE;
 use crate::replay::run::RunFence;
 use crate::replay::selection::{CompiledSelection, SelectionAnswer};
+use crate::replay_worker::clock;
 
 /// The maximum number of work queues that a finding names.
 const MAX_NAMED_QUEUES: usize = 5;
@@ -78,8 +80,12 @@ impl UnplannedMessages {
     }
 }
 
-#[derive(Default)]
+/// Makes the counter for the messages of a target.
+type CounterFactory = Box<dyn Fn(&str) -> Result<SelectionCounter, DirectReplayError> + Send>;
+
 pub(super) struct AssignedMessages {
+    /// Counts them for the plan of their part.
+    pub(super) counter: SelectionCounter,
     pub(super) fingerprints: Vec<Fingerprint>,
     /// This target's share of the replay's message limit.
     pub(super) within_limit: usize,
@@ -88,6 +94,16 @@ pub(super) struct AssignedMessages {
 }
 
 impl AssignedMessages {
+    fn new(counter: SelectionCounter) -> Self {
+        Self {
+            counter,
+            fingerprints: Vec::new(),
+            within_limit: 0,
+            causes: CauseStatistics::default(),
+            by_work_queue: BTreeMap::new(),
+        }
+    }
+
     /// The causes with the ids of `redrive inspect --queue`, and with their error text, as no cluster stores this plan.
     pub(super) fn causes(&self) -> Vec<CauseCount> {
         let with_text = |found: &CauseSummary| {
@@ -131,6 +147,9 @@ pub(super) struct TargetAssignment {
     /// The queues in which selected messages have failed; `None` for an unknown one.
     pub(super) work_queues: BTreeSet<Option<String>>,
     pub(super) edit: Option<EditExampleCollector>,
+    /// Why the messages of a target can't be counted.
+    pub(super) error: Option<DirectReplayError>,
+    new_counter: CounterFactory,
     selection: CompiledSelection,
     to: ReplayTo,
     existing_queues: BTreeSet<String>,
@@ -146,14 +165,17 @@ impl TargetAssignment {
         to: ReplayTo,
         existing_queues: BTreeSet<String>,
         limit: Option<u64>,
+        new_counter: CounterFactory,
     ) -> Self {
         let selection = selection.for_discard(matches!(to, ReplayTo::Discard {}));
-        let fence = RunFence::at(0, Timestamp::now());
+        let fence = RunFence::at(0, clock::now());
         let limit = limit.unwrap_or(u64::MAX);
         Self {
             targets: Default::default(),
             work_queues: Default::default(),
             edit: None,
+            error: None,
+            new_counter,
             selection,
             to,
             existing_queues,
@@ -182,12 +204,12 @@ impl TargetAssignment {
         }
     }
 
-    fn assign(&mut self, message: &Message, fingerprint: Fingerprint) {
-        let recorded = return_queue(message, self.selection.queues());
+    fn assign(&mut self, message: Message, fingerprint: Fingerprint) {
+        let recorded = return_queue(&message, self.selection.queues());
         let failed_in = recorded.clone().filter(|queue| self.existing_queues.contains(queue));
         self.work_queues.insert(failed_in.clone());
         // A queue in which the message has only expired can belong to a pipeline too.
-        let last = Failure::of(message, self.selection.queues()).queue;
+        let last = Failure::of(&message, self.selection.queues()).queue;
         self.work_queues.extend(last.filter(|queue| self.existing_queues.contains(queue)).map(Some));
         let target = match (&self.to, failed_in) {
             (ReplayTo::WorkQueue {}, None) => {
@@ -198,11 +220,11 @@ impl TargetAssignment {
             (ReplayTo::Queue(queue), _) => queue.name.clone(),
             _ => String::new(),
         };
-        if !matches!(self.to, ReplayTo::Discard {}) && self.selection.criteria().leaves_superseded(message) {
+        if !matches!(self.to, ReplayTo::Discard {}) && self.selection.criteria().leaves_superseded(&message) {
             self.unplanned.superseded += 1;
             return;
         }
-        if let Some(why) = self.edit.as_mut().and_then(|collector| collector.add(message, fingerprint)) {
+        if let Some(why) = self.edit.as_mut().and_then(|collector| collector.add(&message, fingerprint)) {
             self.unplanned.uneditable.get_or_insert((0, why)).0 += 1;
             return;
         }
@@ -210,13 +232,33 @@ impl TargetAssignment {
         // The plan of a discard lists no messages beyond its limit.
         let is_surplus = self.assigned > self.limit && matches!(self.to, ReplayTo::Discard {});
         if self.assigned <= MAX_EXACT_PLAN as u64 && !is_surplus {
-            let messages = self.targets.entry(target).or_default();
-            messages.fingerprints.push(fingerprint);
-            messages.causes.add(CauseValues::of(message, self.selection.queues()).with_variant(message), &[]);
-            *messages.by_work_queue.entry(recorded.map(|queue| cut(&queue, MAX_PLAN_VALUE))).or_default() +=
-                1;
-            messages.within_limit += usize::from(self.assigned <= self.limit);
+            self.add_to_target(target, message, fingerprint, recorded);
         }
+    }
+
+    /// `failed_in` is the work queue that the message names.
+    fn add_to_target(
+        &mut self,
+        target: String,
+        message: Message,
+        fingerprint: Fingerprint,
+        failed_in: Option<String>,
+    ) {
+        let messages = match self.targets.entry(target) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => match (self.new_counter)(new.key()) {
+                Ok(counter) => new.insert(AssignedMessages::new(counter)),
+                Err(error) => {
+                    self.error = Some(error);
+                    return;
+                }
+            },
+        };
+        messages.fingerprints.push(fingerprint);
+        messages.causes.add(CauseValues::of(&message, self.selection.queues()).with_variant(&message), &[]);
+        *messages.by_work_queue.entry(failed_in.map(|queue| cut(&queue, MAX_PLAN_VALUE))).or_default() += 1;
+        messages.within_limit += usize::from(self.assigned <= self.limit);
+        messages.counter.add_listed(message, fingerprint);
     }
 }
 
@@ -224,7 +266,7 @@ impl MessageVisitor for TargetAssignment {
     fn visit(&mut self, message: Message) {
         let fingerprint = Fingerprint::of(&message);
         match self.selection.select_next(&message, fingerprint, self.fence) {
-            SelectionAnswer::Yes => self.assign(&message, fingerprint),
+            SelectionAnswer::Yes => self.assign(message, fingerprint),
             SelectionAnswer::Unjudged(_) => self.unplanned.unjudged += 1,
             SelectionAnswer::No | SelectionAnswer::OtherQueue => {}
         }

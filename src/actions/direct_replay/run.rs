@@ -1,4 +1,5 @@
-//! Runs the worker of one part, with its progress in memory. After a kill, a new plan finds the remaining messages.
+//! Runs the parts in turn, each with a worker whose progress is in memory. After a kill, a new plan finds the remaining
+//! messages.
 
 use std::collections::HashMap;
 use std::fs::{self, File};
@@ -8,21 +9,20 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream, StreamExt};
-use jiff::Timestamp;
 use kube::ResourceExt;
 use tokio::sync::{Mutex, watch};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use super::archive::reduce_archive;
-use super::files::WrittenArchive;
+use super::archive::WrittenArchive;
+use super::reduce_archive::reduce_archive;
 use super::{DirectReplay, DirectReplayPart, NAMESPACE};
 use crate::api::conditions::{ReplayCondition, ReplayReason, put};
 use crate::api::{DlqReplay, ProgressState, ReplayOperation, ReplayProgress, ReplaySummary};
 use crate::replay::run::ReplayControls;
 use crate::replay_worker::audit::{AuditSubject, AuditTrail, AuditedResource};
 use crate::replay_worker::store::{Directive, ReplayStore, RequestedEnd, StoreError};
-use crate::replay_worker::{WorkerPlan, work};
+use crate::replay_worker::{WorkerPlan, clock, work};
 
 struct MemoryStore {
     state: watch::Sender<DlqReplay>,
@@ -65,33 +65,84 @@ impl ReplayStore for MemoryStore {
     }
 }
 
+/// Shows the parts of a running replay. `index` is that of [`DirectReplay::parts`].
+pub(crate) trait PartObserver {
+    /// The replay was cancelled before this part began. Its messages stay in the queue.
+    fn on_skipped(&mut self, index: usize);
+
+    fn on_start(&mut self, index: usize);
+
+    fn on_progress(&mut self, index: usize, replay: &DlqReplay);
+
+    /// `replay` has the last progress.
+    fn on_end(&mut self, index: usize, replay: &DlqReplay, summary: ReplaySummary);
+}
+
+/// Orders the results of parts, so that the worst stands for the whole replay.
+fn severity(result: ReplayReason) -> u8 {
+    match result {
+        ReplayReason::Completed => 0,
+        ReplayReason::CompletedWithFailures => 1,
+        ReplayReason::MessagesReturned => 2,
+        ReplayReason::Failed => 4,
+        _ => 3,
+    }
+}
+
 impl DirectReplay {
-    /// Runs a part to its end and reports progress to `state`, whose initial value is the part's replay. `cancel` stops
-    /// the run once the messages in flight are settled.
+    /// Runs all parts, and returns the worst result. A part that ends early does not affect the other work queues.
+    /// `cancel` ends the replay once the messages in flight are settled.
     pub(crate) async fn run(
+        &self,
+        audit_file: &Arc<File>,
+        observer: &mut impl PartObserver,
+        cancel: &CancellationToken,
+    ) -> ReplayReason {
+        let mut results = Vec::new();
+        for (index, part) in self.parts.iter().enumerate() {
+            if cancel.is_cancelled() {
+                part.remove_unused_archive();
+                observer.on_skipped(index);
+                results.push(ReplayReason::Cancelled);
+                continue;
+            }
+            observer.on_start(index);
+            let (state, mut states) = watch::channel(part.replay.clone());
+            let show = async {
+                while states.changed().await.is_ok() {
+                    let replay = states.borrow_and_update().clone();
+                    observer.on_progress(index, &replay);
+                }
+            };
+            let summary = tokio::join!(Box::pin(self.run_part(part, audit_file, state, cancel)), show).0;
+            results.push(summary.result);
+            observer.on_end(index, &states.borrow(), summary);
+        }
+        results.into_iter().max_by_key(|result| severity(*result)).unwrap_or(ReplayReason::Completed)
+    }
+
+    /// Runs a part to its end, and reports to `state`, which begins as the part's replay.
+    async fn run_part(
         &self,
         part: &DirectReplayPart,
         audit_file: &Arc<File>,
         state: watch::Sender<DlqReplay>,
         cancel: &CancellationToken,
     ) -> ReplaySummary {
-        let DirectReplayPart { replay, plan, .. } = part;
+        let DirectReplayPart { plan, .. } = part;
         let mut run = part.run.clone();
         if let Some(archive) = part.archive.get() {
             run.criteria.fingerprints = archive.restrict(&run.criteria.fingerprints);
         }
-        let controls =
-            ReplayControls { pace: run.pace.clone(), guard: run.guard.clone(), pause: None, cancel: false };
+        let controls = run.initial_controls();
         let store = Arc::new(MemoryStore { state, controls, cancel: cancel.clone() });
-        let admitted = Timestamp::now();
+        let admitted = clock::now();
         let recorded = Arc::new(Mutex::default());
         // A worker that has lost its connection ends without an outcome.
         let (result, message) = loop {
             let plan = WorkerPlan {
-                from: self.from.clone(),
-                reader: self.reader,
+                broker: self.broker.clone(),
                 run: run.clone(),
-                accepted_losses: replay.spec.accept_loss.clone(),
                 shown: plan.shown.clone(),
                 messages: plan.messages.clone(),
                 broker_id: None,
@@ -124,14 +175,14 @@ impl DirectReplay {
                 name: replay.name_any(),
                 uid: run.rewriting.run.clone(),
             },
-            vhost: self.from.vhost.clone(),
+            vhost: run.vhost.clone(),
             queue: run.from.clone(),
             requested_by: replay.spec.requested_by.clone(),
             justification: replay.spec.justification.clone(),
             operation: run.operation(),
             ..AuditSubject::default()
         };
-        AuditTrail::new(about, None, self.from.guard.clone(), false, false)
+        AuditTrail::new(about, None, false, false)
     }
 }
 
@@ -142,7 +193,7 @@ impl DirectReplayPart {
     }
 
     /// Deletes the archive of a part that was never started.
-    pub(crate) fn remove_unused_archive(&self) {
+    pub(super) fn remove_unused_archive(&self) {
         if let Some(Err(error)) = self.kept_archive().map(fs::remove_file) {
             tracing::warn!(%error, "the unused archive can't be deleted");
         }

@@ -2,9 +2,10 @@
 
 use super::run::numbers::DEFAULT_RATE;
 use super::run::originals::KEEP_ORIGINALS_FIELD;
-use super::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayRecovery, ReplayRun, RunName};
+use super::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayRecovery, RunName};
 use crate::api::rules::{BREAKER_NEEDS_RETRIES, RECOVERY_NEEDS_TARGET};
 use crate::api::{Duration, Guard, Pace, RetryMode, RetryPipeline, RetryPipelineSpec};
+use crate::replay::settings::RunSettings;
 use crate::topology::pipeline::Pipeline;
 use crate::topology::validate::Problem;
 
@@ -50,7 +51,7 @@ impl RetryPipelineSpec {
     ///
     /// # Errors
     /// All problems of the rule, each with its field in the pipeline.
-    pub fn recovery_run(&self, pipeline: &Pipeline) -> Result<Option<ReplayRun>, Vec<Problem>> {
+    pub(crate) fn recovery_settings(&self, pipeline: &Pipeline) -> Result<Option<RunSettings>, Vec<Problem>> {
         let Some(replay) = self.automatic_replay("", false) else { return Ok(None) };
         let problem =
             |field: &str, message: &str| Problem { field: field.to_owned(), message: message.to_owned() };
@@ -63,7 +64,8 @@ impl RetryPipelineSpec {
             field => problem(&format!("recovery.{field}"), &found.message),
         };
         let name = RunName { namespace: "", name: "", uid: "" };
-        let run = replay.to_run(name, pipeline, &[], &self.replay_policy.clone().unwrap_or_default());
+        let run =
+            replay.to_pipeline_settings(name, pipeline, &[], &self.replay_policy.clone().unwrap_or_default());
         if run.as_ref().is_ok_and(|run| {
             run.criteria.recovery_scope.includes_unknown_age && run.criteria.selects_by_time()
         }) {

@@ -16,7 +16,7 @@ pub use account::OidcAccount;
 pub use edit::{EditedHeader, EditedTarget, ReplayEdit};
 pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, buckets, timestamp};
 pub(crate) use run::InvalidRun;
-pub use run::{ReplayRun, RunName};
+pub use run::RunName;
 pub use status::*;
 pub use stayed::{StayReason, StayedMessages};
 

@@ -7,7 +7,6 @@ mod places;
 use kube::ResourceExt;
 
 use crate::replay::compatibility::CompatibilityRules;
-use crate::replay::edit::MessageEdit;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::framework::FRAMEWORKS;
 use crate::replay::header_types::HeaderTypes;
@@ -17,13 +16,15 @@ use crate::replay::rewrite;
 use crate::replay::run as replay;
 use crate::replay::selection::schedule::{RecoverySchedule, RecoveryScope};
 use crate::replay::selection::{CompiledSelection, Criteria};
-use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
-use crate::topology::spec::Mode;
+use crate::topology::pipeline::Pipeline;
 use crate::topology::validate::Problem;
 
+use self::places::ReplayPlaces;
 use super::{DlqReplay, DlqReplaySpec, Expiration, OnFailure, Selection};
 use crate::api::{Duration, ReplayOperation, ReplayPolicy, RetryPipeline, rules};
 use crate::replay::cause;
+use crate::replay::settings::RunSettings;
+use crate::topology::read_safety::ReaderOptions;
 
 /// The default of `select.scanLimit`.
 const DEFAULT_SCAN: i64 = 1_000_000;
@@ -45,45 +46,6 @@ pub struct RunName<'a> {
     pub uid: &'a str,
 }
 
-/// A run as its resource describes it.
-#[derive(Clone, Debug, PartialEq)]
-pub struct ReplayRun {
-    /// The queue to read from.
-    pub from: String,
-    /// The queues that receive the messages that fail again.
-    pub failure_queues: Vec<String>,
-    /// The DLQ, if an application routes to it. The plan verifies that route.
-    pub external_dlq: Option<String>,
-    /// The target to publish to.
-    pub target: replay::ReplayTarget,
-    /// The exchange that leads to the target queue and lets messages keep their routing key.
-    pub replay_exchange: Option<String>,
-    /// The selection. [`CompiledSelection::new`] has already accepted these criteria.
-    pub criteria: Criteria,
-    /// Whether the expression may read bodies.
-    pub allow_body: bool,
-    /// Headers that a plan and the audit trail may show.
-    pub audit_headers: Vec<String>,
-    /// The rules for rewriting messages.
-    pub rewriting: replay::Rewriting,
-    /// The user's changes to each message, and the settings for string headers and originals.
-    pub edit: Option<MessageEdit>,
-    /// The rules for the message formats of frameworks.
-    pub compatibility: CompatibilityRules,
-    /// The rate, batch size and window.
-    pub pace: replay::RunPace,
-    /// Whether the run moves messages in rounds, with `pace` as the upper limit.
-    pub is_adaptive: bool,
-    /// The settings of the replay guard.
-    pub guard: replay::RunGuard,
-    /// The limits on messages, time and resources.
-    pub limits: replay::Limits,
-    /// The settings that affect the findings of the plan.
-    pub asked: RequestedRun,
-    /// The immutable fields of the spec, in canonical form.
-    pub immutable: String,
-}
-
 /// Why no run can be built from a replay and its pipeline.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum InvalidRun {
@@ -98,17 +60,22 @@ fn joined(problems: &[Problem]) -> String {
 }
 
 impl DlqReplay {
-    pub(crate) fn to_run(&self, pipeline: &RetryPipeline) -> Result<ReplayRun, InvalidRun> {
+    pub(crate) fn to_settings(&self, pipeline: &RetryPipeline) -> Result<RunSettings, InvalidRun> {
         let checked = pipeline.to_pipeline().map_err(InvalidRun::Pipeline)?;
         let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
         let namespace = self.namespace().unwrap_or_default();
         let uid = self.uid().unwrap_or_default();
         let name = RunName { namespace: &namespace, name: &self.name_any(), uid: &uid };
-        self.spec.to_run(name, &checked, &pipeline.dead_letter_queues(), &policy).map_err(InvalidRun::Replay)
+        let settings =
+            self.spec.to_pipeline_settings(name, &checked, &pipeline.dead_letter_queues(), &policy);
+        let mut settings = settings.map_err(InvalidRun::Replay)?;
+        pipeline.spec.vhost().clone_into(&mut settings.vhost);
+        settings.reader.allows_unknown = pipeline.spec.reader_options().allows_unknown;
+        Ok(settings)
     }
 }
 
-impl ReplayRun {
+impl RunSettings {
     pub(crate) fn operation(&self) -> ReplayOperation {
         match self.target {
             replay::ReplayTarget::Discard => ReplayOperation::Discard,
@@ -119,43 +86,55 @@ impl ReplayRun {
 }
 
 impl DlqReplaySpec {
-    /// Converts the spec to a run, for a pipeline and its replay policy. `listed` are the queues of dead letters in the
-    /// pipeline's status.
-    ///
-    /// # Errors
-    /// All problems of the spec, each with what to write instead.
-    pub fn to_run(
+    /// The settings for a pipeline and its policy, without the vhost. `listed` are the queues of dead letters in its
+    /// status. Returns all problems of the spec, each with what to write instead.
+    pub(crate) fn to_pipeline_settings(
         &self,
         name: RunName<'_>,
         pipeline: &Pipeline,
         listed: &[&str],
         policy: &ReplayPolicy,
-    ) -> Result<ReplayRun, Vec<Problem>> {
-        let mut run = self.to_archived_run(name, pipeline, listed, policy)?;
-        run.choose_originals_queue(pipeline, policy).map_err(|problem| vec![problem])?;
-        Ok(run)
+    ) -> Result<RunSettings, Vec<Problem>> {
+        let mut settings =
+            self.to_settings(name, ReplayPlaces::of_pipeline(self, pipeline, listed, policy), policy)?;
+        settings.choose_originals_queue(pipeline, policy).map_err(|problem| vec![problem])?;
+        Ok(settings)
     }
 
-    /// As [`Self::to_run`], but the worker keeps no originals: the caller must archive them first.
-    pub(crate) fn to_archived_run(
+    /// The settings for the messages of `work_queue` in a queue without a pipeline, without the vhost. The worker keeps
+    /// no originals, because the caller archives them.
+    pub(crate) fn to_direct_settings(
         &self,
         name: RunName<'_>,
-        pipeline: &Pipeline,
-        listed: &[&str],
+        queue: &str,
+        work_queue: &str,
+    ) -> Result<RunSettings, Vec<Problem>> {
+        // Only the broker user's permissions apply.
+        let policy = ReplayPolicy {
+            max_rate: Some(i32::MAX),
+            allow_body: true,
+            allow_edit: true,
+            ..ReplayPolicy::default()
+        };
+        self.to_settings(name, ReplayPlaces::without_pipeline(&self.to(), queue, work_queue), &policy)
+    }
+
+    fn to_settings(
+        &self,
+        name: RunName<'_>,
+        mut places: ReplayPlaces,
         policy: &ReplayPolicy,
-    ) -> Result<ReplayRun, Vec<Problem>> {
-        let mut problems = Vec::new();
-        let from = places::replayed_queue(&self.from(), pipeline, listed, &mut problems);
-        let target = places::target(&self.to(), from.as_deref(), pipeline, policy, &mut problems);
+    ) -> Result<RunSettings, Vec<Problem>> {
+        let mut problems = std::mem::take(&mut places.problems);
         let select = self.select.clone().unwrap_or_default();
-        let mut criteria = select.to_criteria(PipelineQueues::of(pipeline), policy.allow_body, &mut problems);
-        let rewriting = self.rewriting(name, from.as_deref(), pipeline, &mut problems);
+        let mut criteria = select.to_criteria(places.queues.clone(), policy.allow_body, &mut problems);
+        let rewriting = self.rewriting(name, &places, &mut problems);
         criteria.recovery = self.recovery.as_ref().map(|recovery| RecoverySchedule {
             delays: recovery.delays.iter().map(|delay| delay.to_std()).collect(),
             others_succeed: recovery.others_succeed,
             has_quarantine: rewriting.replay_limit_queue.is_some(),
         });
-        criteria.recovery_scope = self.recovery_scope(pipeline);
+        criteria.recovery_scope = self.recovery_scope(places.has_native_retries);
         let limits = self.limits(&mut problems);
         let mut edit = collected(self.to_edit(policy), &mut problems).flatten();
         if self.string_headers || policy.string_headers {
@@ -163,29 +142,25 @@ impl DlqReplaySpec {
         }
         let pace = collected(self.to_pace(policy), &mut problems);
         let guard = collected(self.to_guard(), &mut problems);
-        let (Some(from), Some(target), Some(pace), Some(guard)) = (from, target, pace, guard) else {
-            return Err(problems);
-        };
-        if !problems.is_empty() {
-            return Err(problems);
-        }
+        let replay_exchange = places.replay_exchange();
+        let parts = (places.from, places.target, pace, guard, problems.is_empty());
+        let (Some(from), Some(target), Some(pace), Some(guard), true) = parts else { return Err(problems) };
         let asked = RequestedRun {
             allow_fanout: self.allow_fanout,
             keep_expiration: rewriting.keep_expiration,
             deadline: limits.deadline,
             scan_limit: limits.scan,
         };
-        Ok(ReplayRun {
-            failure_queues: places::failure_queues(pipeline),
-            replay_exchange: (target == replay::ReplayTarget::Queue(pipeline.spec.source.queue.clone()))
-                .then(|| pipeline.names().replays())
-                .flatten(),
+        Ok(RunSettings {
+            vhost: String::new(),
+            failure_queues: places.failure_queues,
+            replay_exchange,
             from,
             target,
             criteria,
             allow_body: policy.allow_body,
             audit_headers: policy.recorded_headers(),
-            external_dlq: pipeline.spec.dead_letter.is_external.then(|| pipeline.dlq.clone()),
+            external_dlq: places.external_dlq,
             rewriting,
             edit,
             compatibility: CompatibilityRules {
@@ -198,6 +173,8 @@ impl DlqReplaySpec {
             limits,
             asked,
             immutable: self.immutable(),
+            accepted_losses: self.accept_loss.iter().map(|loss| (*loss).into()).collect(),
+            reader: ReaderOptions { allows_unknown: false, is_periodic: self.is_adaptive() },
         })
     }
 
@@ -212,11 +189,11 @@ impl DlqReplaySpec {
         serde_json::to_string(&immutable).unwrap_or_default()
     }
 
-    fn recovery_scope(&self, pipeline: &Pipeline) -> RecoveryScope {
+    fn recovery_scope(&self, has_native_retries: bool) -> RecoveryScope {
         let recovery = self.recovery.clone().unwrap_or_default();
         RecoveryScope {
             includes_unknown_age: recovery.include_unknown_age,
-            includes_delivery_limit: matches!(pipeline.spec.mode, Mode::Native { .. }),
+            includes_delivery_limit: has_native_retries,
             excused_since: recovery.excused_since.map(|time| replay::to_epoch_millis(time.0)),
             searches_all: recovery.searches_all,
             recent_successes: recovery.recent_successes.unwrap_or_default().unsigned_abs(),
@@ -226,21 +203,14 @@ impl DlqReplaySpec {
     fn rewriting(
         &self,
         name: RunName<'_>,
-        from: Option<&str>,
-        pipeline: &Pipeline,
+        places: &ReplayPlaces,
         problems: &mut Vec<Problem>,
     ) -> replay::Rewriting {
-        // A replay from the quarantine queue replay-limit leaves such messages there; otherwise they would loop.
-        let limit_queue = pipeline
-            .quarantine_categories()
-            .find(|category| *category == REPLAY_LIMIT_CATEGORY)
-            .map(|category| pipeline.names().quarantine(category))
-            .filter(|queue| from != Some(queue));
         let replays = self.max_replays_per_message.unwrap_or(DEFAULT_REPLAYS);
         let max_replays = numbers::within(problems, "maxReplaysPerMessage", replays, 1, 100);
         replay::Rewriting {
             request: format!("{}/{}", name.namespace, name.name),
-            work_queue: pipeline.spec.source.queue.clone(),
+            work_queue: places.work_queue.clone(),
             run: name.uid.to_owned(),
             on_failure: match self.on_failure.unwrap_or_default() {
                 OnFailure::DeadLetter => replay::FailureHandling::DeadLetter,
@@ -249,7 +219,7 @@ impl DlqReplaySpec {
             keep_expiration: self.expiration.unwrap_or_default() == Expiration::Keep,
             idempotency: self.idempotency(problems),
             max_replays,
-            replay_limit_queue: limit_queue,
+            replay_limit_queue: places.replay_limit_queue.clone(),
         }
     }
 

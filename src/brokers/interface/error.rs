@@ -217,6 +217,11 @@ fn late_request(action: &str) -> String {
 }
 
 impl BrokerError {
+    /// Whether a queue exists, but the only node that has it is down.
+    pub(crate) fn is_node_down(&self) -> bool {
+        matches!(self, Self::Refused { status: 404, .. })
+    }
+
     /// Whether the same call can succeed later without any change, so that it is worth a retry with backoff. Other
     /// errors wait for a change or a slow recheck.
     #[must_use]

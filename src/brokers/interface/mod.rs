@@ -1,8 +1,175 @@
-//! What every broker provides.
+//! What every broker provides. Replays, surveys, recovery, restores, the commands and the console use nothing else.
+//!
+//! An implementation reads, publishes, settles and counts, and knows which settings of its product lose messages.
+//! Selection, plans, pace, the replay guard, archives and audit records are written once, above this interface. The
+//! tests in `brokers/contract` state the guarantees that each implementation must give.
+//!
+//! Declaring retry queues is not part of it: the topology is RabbitMQ's.
 
+mod append;
 mod error;
+mod plan_check;
+mod queue;
+mod record_stream;
+mod scan;
 mod scan_error;
+mod session;
+mod transfer;
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::append::{
+    AppendedMessage, BatchReceipt, QueueLock, QueueRoom, QueueWriteError, QueueWriter, UnpublishableMessage,
+    WriteOutcome,
+};
 pub(in crate::brokers) use self::error::TOKEN_USER;
 pub use self::error::{BrokerError, ErrorSource};
+pub(crate) use self::plan_check::{PlanCheck, PlanFacts, PlanFindings};
+pub use self::queue::LockPolicy;
+pub(crate) use self::queue::{
+    DeadLetterQueue, OpenOptions, PipelineClaim, PipelineOwner, QueueState, QueueSurroundings,
+};
+pub(crate) use self::record_stream::{RecordStream, RecordStreamError};
+pub use self::scan::MessageVisitor;
+pub(crate) use self::scan::{CoveredScan, ReadResult, ScanSink};
 pub use self::scan_error::ScanError;
+pub(crate) use self::session::{
+    Delivered, PendingPublish, Published, QueueCheck, ReadCommand, Requeue, SessionEnded, SessionOutput,
+    SessionSignal, TransferSession,
+};
+pub(crate) use self::transfer::{ExitWatch, Transfer, TransferFacts};
+use crate::replay::settings::RunSettings;
+
+/// One broker, as one user reaches it. It connects when a method needs that.
+///
+/// A queue is named by its vhost and its name. A broker without vhosts has a single one with an empty name.
+#[async_trait]
+pub(crate) trait Broker: QueueObserver {
+    /// An id that another broker behind the same address would not have; `None` if the user may not read it.
+    async fn id(&self) -> Result<Option<String>, BrokerError>;
+
+    /// The name by which the broker knows the user.
+    async fn user(&self) -> Result<String, BrokerError>;
+
+    /// The vhosts in which the user has a permission.
+    async fn vhosts(&self) -> Result<Vec<String>, BrokerError>;
+
+    /// The queues of all those vhosts, without their routes.
+    async fn list_queues(&self) -> Result<Vec<ListedQueue>, BrokerError>;
+
+    /// The queues of a vhost, with the work queues of each DLQ.
+    async fn discover(&self, vhost: &str) -> Result<Vec<DiscoveredQueue>, BrokerError>;
+
+    async fn has_queue(&self, vhost: &str, queue: &str) -> Result<bool, BrokerError>;
+
+    /// False only if the queue is known to exist without a consumer.
+    async fn may_have_consumers(&self, vhost: &str, queue: &str) -> Result<bool, BrokerError>;
+
+    /// The ready messages of a queue that no replay reads, or 0 if it was deleted. Waits some seconds for `expected`
+    /// messages, which a reader may just have requeued.
+    async fn count_remaining(&self, vhost: &str, queue: &str, expected: u64) -> Result<u64, BrokerError>;
+
+    /// Takes the lock on a queue, in order to read it. Safe to cancel.
+    ///
+    /// # Errors
+    /// [`BrokerError::InUse`] if another reader keeps the lock. A missing queue is no error.
+    async fn open(
+        &self,
+        vhost: &str,
+        queue: &str,
+        options: OpenOptions<'_>,
+    ) -> Result<Box<dyn DeadLetterQueue>, BrokerError>;
+
+    /// Repeats the checks of the plan, right before a worker moves its first message.
+    async fn prepare_transfer(&self, settings: &RunSettings) -> Result<Arc<dyn Transfer>, ScanError>;
+
+    /// Declares the exchange through which replayed messages reach `queue` with their routing key. Returns why the
+    /// exchange still can't be used.
+    async fn declare_replay_exchange(
+        &self,
+        vhost: &str,
+        exchange: &str,
+        queue: &str,
+    ) -> Result<Option<String>, BrokerError>;
+
+    /// Connects in order to append messages to a queue. The broker shows the connection as `purpose`.
+    async fn open_writer(
+        &self,
+        vhost: &str,
+        queue: &str,
+        purpose: &str,
+    ) -> Result<Box<dyn QueueWriter>, BrokerError>;
+
+    /// As [`Self::open`], for a writer that must keep readers out and does not read.
+    async fn lock(
+        &self,
+        vhost: &str,
+        queue: &str,
+        options: OpenOptions<'_>,
+    ) -> Result<Box<dyn QueueLock>, BrokerError>;
+}
+
+/// Counts that need no lock and no permission to read messages. They can be some seconds old.
+#[async_trait]
+pub(crate) trait QueueObserver: Send + Sync {
+    /// The ready and unacknowledged messages; `None` if the broker does not report them.
+    ///
+    /// # Errors
+    /// [`BrokerError::NotFound`] for a missing queue.
+    async fn count_messages(&self, vhost: &str, queue: &str) -> Result<Option<u64>, BrokerError>;
+
+    /// What the consumers and publishers of a queue have done.
+    async fn read_activity(&self, vhost: &str, queue: &str) -> Result<ClientActivity, BrokerError>;
+
+    /// The sum of [`Self::count_messages`] for the queues that exist; `None` if one count is unknown.
+    async fn count_all(&self, vhost: &str, queues: &BTreeSet<String>) -> Result<Option<u64>, BrokerError> {
+        let counts = futures::future::join_all(queues.iter().map(|queue| self.count_messages(vhost, queue)));
+        let mut total = Some(0);
+        for count in counts.await {
+            match count {
+                Err(BrokerError::NotFound { .. }) => {}
+                count => total = total.zip(count?).map(|(total, count)| total + count),
+            }
+        }
+        Ok(total)
+    }
+}
+
+/// The counters of a queue. They start again when the broker restarts.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct ClientActivity {
+    pub(crate) ready: u64,
+    /// The messages that consumers hold unacknowledged.
+    pub(crate) held: u64,
+    pub(crate) delivered: u64,
+    pub(crate) acknowledged: u64,
+    pub(crate) published_per_second: f64,
+}
+
+/// A queue and its depth.
+#[derive(Clone, Debug, Deserialize)]
+pub struct ListedQueue {
+    /// Its vhost.
+    pub vhost: String,
+    /// Its name.
+    pub name: String,
+    /// Ready and unacknowledged messages; `None` if the broker doesn't report them.
+    pub messages: Option<i64>,
+}
+
+/// A queue and its role.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct DiscoveredQueue {
+    pub(crate) vhost: String,
+    pub(crate) name: String,
+    /// `None` if the queue is unavailable.
+    pub(crate) messages: Option<i64>,
+    pub(crate) is_dead_letter_queue: bool,
+    /// The queues whose dead letters it keeps.
+    pub(crate) work_queues: Vec<String>,
+}

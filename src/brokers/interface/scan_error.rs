@@ -59,6 +59,11 @@ impl From<ExpressionError> for ScanError {
 }
 
 impl ScanError {
+    /// The error for a panic of the code that examines messages.
+    pub(crate) fn panicked() -> Self {
+        Self::Failed("Redrive failed on one of the messages: please report this with its log".to_owned())
+    }
+
     /// Whether a later scan can succeed without a change of the queue's settings or messages.
     #[must_use]
     pub fn can_pass(&self) -> bool {

@@ -178,6 +178,11 @@ pub(crate) async fn close(connection: &Connection) {
     }
 }
 
+/// The error of a publish whose message was not checked for the length of its short strings.
+pub(super) fn too_long(_: super::convert::TooLong) -> lapin::Error {
+    std::io::Error::other("a short string of the message has more than 255 bytes").into()
+}
+
 /// As [`declared_all`], for one queue.
 ///
 /// # Errors

@@ -10,7 +10,7 @@ use super::http::{CallDescription, ManagementCall};
 use super::lenient::{Row, Scalar, take, take_table};
 use super::management::Management;
 use super::path;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, ClientActivity};
 use crate::topology::consumers::{Consumer, QueueCounts};
 use crate::topology::model::{Arg, Args};
 
@@ -40,24 +40,24 @@ impl Management {
         Ok(found.into_iter().next().map(|(_, counts)| counts))
     }
 
-    /// The deliveries of one queue that need an acknowledgement, including those to consumers that poll, and the
-    /// messages per second that are published to it.
-    pub(crate) async fn deliveries_of(
+    /// The counters of a queue, with one request. Deliveries without acknowledgement don't count, because their result
+    /// is unknown.
+    pub(super) async fn client_activity(
         &self,
         vhost: &str,
         queue: &str,
-    ) -> Result<(QueueCounts, f64), BrokerError> {
+    ) -> Result<ClientActivity, BrokerError> {
         let row = self.queue_columns(vhost, queue, TRAFFIC).await?.unwrap_or_default();
         let statistics = &row["message_stats"];
-        let count = |name: &str| statistics[name].as_i64().unwrap_or_default();
-        let counts = QueueCounts {
+        let count = |name: &str| statistics[name].as_u64().unwrap_or_default();
+        let held = row["messages_unacknowledged"].as_u64().unwrap_or_default();
+        Ok(ClientActivity {
+            ready: row["messages"].as_u64().unwrap_or_default().saturating_sub(held),
+            held,
             delivered: count("deliver") + count("get"),
             acknowledged: count("ack"),
-            messages: row["messages"].as_i64().unwrap_or_default(),
-            held: row["messages_unacknowledged"].as_i64().unwrap_or_default(),
-            ..QueueCounts::default()
-        };
-        Ok((counts, statistics["publish_details"]["rate"].as_f64().unwrap_or_default()))
+            published_per_second: statistics["publish_details"]["rate"].as_f64().unwrap_or_default(),
+        })
     }
 
     /// The consumers of one queue; `None` if it does not exist. Any user who may read the queue may list them.

@@ -84,10 +84,16 @@ pub fn short(text: String) -> Result<ShortString, TooLong> {
 /// # Errors
 /// [`TooLong`] if a header name or a short string exceeds 255 bytes.
 pub fn to_properties(from: Properties) -> Result<BasicProperties, TooLong> {
+    copy_properties(&from)
+}
+
+/// As [`to_properties`], for a message that may have to be published again.
+pub(super) fn copy_properties(from: &Properties) -> Result<BasicProperties, TooLong> {
+    let short = |text: &String| short(text.clone());
     let mut to = BasicProperties::default();
     macro_rules! set {
         ($field:ident, $with:ident, $convert:expr) => {
-            if let Some(value) = from.$field {
+            if let Some(value) = &from.$field {
                 to = to.$with($convert(value)?);
             }
         };
@@ -95,13 +101,13 @@ pub fn to_properties(from: Properties) -> Result<BasicProperties, TooLong> {
     set!(content_type, with_content_type, short);
     set!(content_encoding, with_content_encoding, short);
     set!(headers, with_headers, to_table);
-    set!(delivery_mode, with_delivery_mode, Ok);
-    set!(priority, with_priority, Ok);
+    set!(delivery_mode, with_delivery_mode, copy);
+    set!(priority, with_priority, copy);
     set!(correlation_id, with_correlation_id, short);
     set!(reply_to, with_reply_to, short);
     set!(expiration, with_expiration, short);
     set!(message_id, with_message_id, short);
-    set!(timestamp, with_timestamp, Ok);
+    set!(timestamp, with_timestamp, copy);
     set!(kind, with_type, short);
     set!(user_id, with_user_id, short);
     set!(app_id, with_app_id, short);
@@ -109,36 +115,77 @@ pub fn to_properties(from: Properties) -> Result<BasicProperties, TooLong> {
     Ok(to)
 }
 
-fn to_table(from: HeaderTable) -> Result<FieldTable, TooLong> {
+fn copy<T: Copy>(value: &T) -> Result<T, TooLong> {
+    Ok(*value)
+}
+
+/// Whether every short string of a message has at most 255 bytes, so that its conversion succeeds.
+pub(super) fn fits_short_strings(properties: &Properties) -> bool {
+    let strings = [
+        &properties.content_type,
+        &properties.content_encoding,
+        &properties.correlation_id,
+        &properties.reply_to,
+        &properties.expiration,
+        &properties.message_id,
+        &properties.kind,
+        &properties.user_id,
+        &properties.app_id,
+        &properties.cluster_id,
+    ];
+    strings.into_iter().flatten().all(|text| is_short(text))
+        && properties.headers.as_ref().is_none_or(table_fits)
+}
+
+pub(super) fn is_short(text: &str) -> bool {
+    text.len() <= usize::from(u8::MAX)
+}
+
+fn table_fits(table: &HeaderTable) -> bool {
+    table.iter().all(|(name, value)| is_short(name) && value_fits(value))
+}
+
+fn value_fits(value: &HeaderValue) -> bool {
+    match value {
+        HeaderValue::Short(text) => is_short(text),
+        HeaderValue::Array(list) => list.iter().all(value_fits),
+        HeaderValue::Table(inner) => table_fits(inner),
+        _ => true,
+    }
+}
+
+fn to_table(from: &HeaderTable) -> Result<FieldTable, TooLong> {
     let mut to = BTreeMap::new();
     for (name, value) in from {
-        to.insert(short(name)?, to_value(value)?);
+        to.insert(short(name.clone())?, to_value(value)?);
     }
     Ok(to.into())
 }
 
-fn to_value(from: HeaderValue) -> Result<AMQPValue, TooLong> {
+fn to_value(from: &HeaderValue) -> Result<AMQPValue, TooLong> {
     Ok(match from {
-        HeaderValue::Bool(value) => AMQPValue::Boolean(value),
-        HeaderValue::I8(value) => AMQPValue::ShortShortInt(value),
-        HeaderValue::U8(value) => AMQPValue::ShortShortUInt(value),
-        HeaderValue::I16(value) => AMQPValue::ShortInt(value),
-        HeaderValue::U16(value) => AMQPValue::ShortUInt(value),
-        HeaderValue::I32(value) => AMQPValue::LongInt(value),
-        HeaderValue::U32(value) => AMQPValue::LongUInt(value),
-        HeaderValue::I64(value) => AMQPValue::LongLongInt(value),
-        HeaderValue::F32(value) => AMQPValue::Float(value),
-        HeaderValue::F64(value) => AMQPValue::Double(value),
-        HeaderValue::Decimal { scale, value } => AMQPValue::DecimalValue(DecimalValue { scale, value }),
-        HeaderValue::Short(text) => AMQPValue::ShortString(short(text)?),
-        HeaderValue::Text(bytes) => AMQPValue::LongString(bytes.into()),
+        HeaderValue::Bool(value) => AMQPValue::Boolean(*value),
+        HeaderValue::I8(value) => AMQPValue::ShortShortInt(*value),
+        HeaderValue::U8(value) => AMQPValue::ShortShortUInt(*value),
+        HeaderValue::I16(value) => AMQPValue::ShortInt(*value),
+        HeaderValue::U16(value) => AMQPValue::ShortUInt(*value),
+        HeaderValue::I32(value) => AMQPValue::LongInt(*value),
+        HeaderValue::U32(value) => AMQPValue::LongUInt(*value),
+        HeaderValue::I64(value) => AMQPValue::LongLongInt(*value),
+        HeaderValue::F32(value) => AMQPValue::Float(*value),
+        HeaderValue::F64(value) => AMQPValue::Double(*value),
+        HeaderValue::Decimal { scale, value } => {
+            AMQPValue::DecimalValue(DecimalValue { scale: *scale, value: *value })
+        }
+        HeaderValue::Short(text) => AMQPValue::ShortString(short(text.clone())?),
+        HeaderValue::Text(bytes) => AMQPValue::LongString(bytes.clone().into()),
         HeaderValue::Array(list) => {
-            let list = list.into_iter().map(to_value).collect::<Result<Vec<_>, _>>()?;
+            let list = list.iter().map(to_value).collect::<Result<Vec<_>, _>>()?;
             AMQPValue::FieldArray(FieldArray::from(list))
         }
-        HeaderValue::Timestamp(seconds) => AMQPValue::Timestamp(seconds),
+        HeaderValue::Timestamp(seconds) => AMQPValue::Timestamp(*seconds),
         HeaderValue::Table(inner) => AMQPValue::FieldTable(to_table(inner)?),
-        HeaderValue::Bytes(bytes) => AMQPValue::ByteArray(bytes.into()),
+        HeaderValue::Bytes(bytes) => AMQPValue::ByteArray(bytes.clone().into()),
         HeaderValue::Void => AMQPValue::Void,
     })
 }

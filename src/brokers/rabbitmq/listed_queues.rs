@@ -6,20 +6,9 @@ use serde_json::Value;
 use super::http::{CallDescription, ManagementCall};
 use super::management::Management;
 use super::path;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, ListedQueue};
 
 const COLUMNS: &str = "?disable_stats=true&enable_queue_totals=true&columns=vhost,name,messages";
-
-/// A queue and its depth.
-#[derive(Clone, Debug, Deserialize)]
-pub struct ListedQueue {
-    /// Its vhost.
-    pub vhost: String,
-    /// Its name.
-    pub name: String,
-    /// Ready and unacknowledged messages; `None` if the broker doesn't report them.
-    pub messages: Option<i64>,
-}
 
 impl Management {
     /// Lists the queues of all vhosts in which the user has a permission.

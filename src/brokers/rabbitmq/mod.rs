@@ -12,11 +12,14 @@
 //! HTTP (API-16: it ignores alarms).
 
 pub mod amqp;
+pub(crate) mod audit_stream;
 mod backpressure;
+mod client;
 pub mod connection;
 mod consumers;
 pub mod convert;
 pub(crate) mod definitions;
+mod discovery;
 pub mod events;
 mod frame_margin;
 #[cfg(any(test, fuzzing))]
@@ -32,13 +35,13 @@ mod meter;
 pub mod moving;
 mod objects;
 mod path;
-pub(crate) mod queue_writer;
+mod queue_writer;
 mod reading;
 mod refusal;
 pub(crate) mod replay;
 mod rows;
 mod snapshot;
-pub(crate) mod stream;
+mod stream;
 mod tls;
 mod token_file;
 mod topology_client;
@@ -48,9 +51,9 @@ mod vhosts;
 mod wire;
 mod write;
 
+pub(crate) use client::RabbitMq;
 pub use connection::{Credentials, Endpoint, EndpointError};
 pub use http::WriteSupervision;
-pub use listed_queues::ListedQueue;
 pub use loggable::is_loggable;
 pub use management::{Management, Overview, QueueTotals, WhoAmI};
 pub use meter::BrokerMeter;

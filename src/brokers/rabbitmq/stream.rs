@@ -24,21 +24,33 @@ const SILENCE: Duration = Duration::from_secs(2);
 /// How long a delivery may still arrive after the reply to that check.
 const AFTERWARDS: Duration = Duration::from_millis(500);
 
+/// Why a stream can't be read.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum StreamReadError {
+    #[error("{0:?} is not a valid queue name")]
+    InvalidName(String),
+    #[error("the stream {0:?} can't be read: {1}")]
+    Channel(String, #[source] lapin::Error),
+    #[error("the stream {0:?} ended the read")]
+    Ended(String),
+    #[error("the stream {0:?} ended the read: {1}")]
+    Closed(String, #[source] lapin::Error),
+    #[error("the broker does not answer within {REQUEST_TIMEOUT:?}")]
+    Timeout,
+}
+
 /// Passes up to `most` messages of a stream to `sink`, oldest first. With a `filter` the broker skips messages that
 /// can't match, but may deliver some that don't.
-///
-/// # Errors
-/// A message for the user, if the stream does not exist or can't be read.
-pub(crate) async fn read(
+pub(super) async fn read(
     connection: &ReadingConnection,
     stream: &str,
     filter: Option<String>,
     most: u64,
     stop: &CancellationToken,
     sink: &mut impl MessageSink,
-) -> Result<(), String> {
-    let unread = |error: lapin::Error| format!("the stream {stream:?} can't be read: {error}");
-    let name = ShortString::try_new(stream).map_err(|_| format!("{stream:?} is not a valid queue name"))?;
+) -> Result<(), StreamReadError> {
+    let unread = |error| StreamReadError::Channel(stream.to_owned(), error);
+    let name = ShortString::try_new(stream).map_err(|_| StreamReadError::InvalidName(stream.to_owned()))?;
     let channel = amqp::open_channel(connection).await.map_err(unread)?;
     let mut consumer = consume(connection, &channel, name.clone(), filter).await.map_err(unread)?;
     for _ in (0..most).take_while(|_| !stop.is_cancelled()) {
@@ -73,13 +85,13 @@ async fn next(
     channel: &Channel,
     stream: &ShortString,
     consumer: &mut Deliveries,
-) -> Result<Option<lapin::Result<Delivery>>, String> {
-    let ended = || format!("the stream {:?} ended the read", stream.as_str());
+) -> Result<Option<lapin::Result<Delivery>>, StreamReadError> {
+    let ended = || StreamReadError::Ended(stream.to_string());
     let end = async {
         sleep(SILENCE).await;
         let answer = timeout(REQUEST_TIMEOUT, declare_passively(channel, stream.clone())).await;
-        let answer = answer.map_err(|_| format!("the broker does not answer within {REQUEST_TIMEOUT:?}"))?;
-        answer.map_err(|error| format!("{}: {error}", ended()))?;
+        let answer = answer.map_err(|_| StreamReadError::Timeout)?;
+        answer.map_err(|error| StreamReadError::Closed(stream.to_string(), error))?;
         sleep(AFTERWARDS).await;
         Ok(None)
     };

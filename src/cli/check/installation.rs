@@ -19,13 +19,13 @@ use crate::actions::port_forward::ReachedBroker;
 use crate::api::{GROUP, RetryPipeline};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::audit_stream::AuditStreamAddress;
 use crate::brokers::rabbitmq::{Endpoint, Management, amqp};
 use crate::cli::broker_access::{BrokerAccess, with_advice};
 use crate::cli::cluster::answered;
 use crate::cli::version;
 use crate::controller::check_crds_once;
 use crate::controller::dlq_replay::verifiability;
-use crate::replay_worker::audit::Stream;
 
 /// The maximum number of broker connections that are checked.
 const MAX_BROKERS: usize = 20;
@@ -177,8 +177,9 @@ async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPa
             }
             Err(_) => {}
         }
-        Stream { endpoint: Arc::new(endpoint), vhost: vhost.clone() }
-            .check(&guard)
+        AuditStreamAddress { endpoint: Arc::new(endpoint), vhost: vhost.clone() }
+            .to_client(&guard)
+            .check()
             .await
             .map_err(|error| error.to_string())?;
         Ok(CheckedPart::of(part, Ok(format!("redrive.audit in the vhost {vhost} accepts records"))))

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::actions::inspect::InspectionCounter;
-use crate::brokers::rabbitmq::replay::scanner::MessageVisitor as _;
+use crate::brokers::interface::MessageVisitor as _;
 use crate::cli::suggested_command::SuggestedCommand;
 use crate::replay::coverage::{CoverageGap, ReadCoverage};
 use crate::replay::fingerprint::Fingerprint;

@@ -6,17 +6,19 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::edit::describe_examples;
+use super::follow::Screen;
 use super::interactive::confirm_start;
 use super::{Ending, ReplayArguments, refused, text};
 use crate::actions::direct_replay::flag_names::{name_flags, with_renamed_fields};
-use crate::actions::direct_replay::{DirectReplay, DirectReplayError, UnplannedMessages};
+use crate::actions::direct_replay::{
+    DirectReplay, DirectReplayError, PartObserver, PlanRefusal, UnplannedMessages,
+};
 use crate::actions::overview::only_work_queue;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::{DlqReplay, DlqReplaySpec, ReplayOperation, TargetKind};
+use crate::api::{DlqReplay, DlqReplaySpec, ReplayOperation, ReplaySummary, TargetKind};
 use crate::brokers::interface::ScanError;
 use crate::cli::delivery_limit::offer_to_lift;
 use crate::cli::print;
@@ -106,7 +108,7 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
     }
     let chosen = choose_queue(arguments).await?;
     let spec = super::search::select_matches(arguments, spec, &chosen).await?;
-    let direct = match DirectReplay::plan(&chosen.queue, &chosen.broker, &spec, &chosen.stop).await {
+    let direct = match DirectReplay::plan(&chosen.queue, chosen.broker.client(), &spec, &chosen.stop).await {
         Ok(direct) => direct,
         Err(DirectReplayError::Scan(error)) if !matches!(error, ScanError::Unsafe(_)) => {
             return Err(text::lines(&chosen.explain(&error, &arguments.broker)));
@@ -122,13 +124,12 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
     print(&(describe_plans(arguments, &direct) + &warnings));
     let replays: Vec<&DlqReplay> = direct.parts.iter().map(|part| &part.replay).collect();
     let untouched = |why: &str| refused(&format!("{why}; no message was {}", spec.operation().participle()));
-    if direct.has_error() {
-        return Ok(untouched("the plan has found an error"));
-    }
-    if replays.is_empty() && (direct.in_queue > 0 || !warnings.is_empty()) {
-        return Ok(untouched(
-            "the plan covers no message of the queue: `redrive inspect` shows their causes",
-        ));
+    match direct.refusal() {
+        Some(refusal @ PlanRefusal::HasError) => return Ok(untouched(&refusal.to_string())),
+        Some(refusal) if direct.in_queue > 0 || !warnings.is_empty() => {
+            return Ok(untouched(&format!("{refusal}: `redrive inspect` shows their causes")));
+        }
+        _ => {}
     }
     if replays.is_empty() || spec.dry_run {
         print(&if replays.is_empty() {
@@ -147,7 +148,10 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
         Ok(file) => file,
         Err(error) => return Ok(untouched(&error.to_string())),
     };
-    let ending = run_parts(arguments, &direct, &audit_file, &chosen).await;
+    let mut printer = PartPrinter { arguments, direct: &direct, queue: &chosen.queue, screen: None };
+    let ending = Ending::of(direct.run(&audit_file, &mut printer, &chosen.stop).await);
+    // That exit code promises that no message was moved, but another part may have moved some.
+    let ending = if ending == Ending::Refused { Ending::Stopped } else { ending };
     print(&warnings);
     Ok(if warnings.is_empty() { ending } else { ending.max(Ending::WithFailures) })
 }
@@ -193,7 +197,7 @@ async fn describe_unplanned(unplanned: UnplannedMessages, chosen: &ChosenQueue) 
     let mut out = String::new();
     unplanned.warnings().for_each(|warning| text::paragraph(&mut out, "warning: ", &warning));
     if unplanned.without_queue > 0
-        && let Some(queue) = only_work_queue(&chosen.broker, &chosen.queue).await
+        && let Some(queue) = only_work_queue(&*chosen.broker.client(), &chosen.queue).await
     {
         let target = text::clean(&shell_word(&format!("queue:{queue}")));
         out += &format!(
@@ -212,7 +216,7 @@ async fn prepare(
     let audit = arguments.audit_file.clone().unwrap_or_else(|| direct.default_audit_file());
     let archive = arguments.archive.clone().unwrap_or_else(|| direct.default_archive(Path::new("")));
     let archive = (!arguments.no_archive).then_some(archive.as_path());
-    let audit_file = direct.prepare(&audit, archive, &chosen.queue, &chosen.broker, &chosen.stop).await?;
+    let audit_file = direct.prepare(&audit, archive, &chosen.queue, &chosen.stop).await?;
     for archive in archive.iter().flat_map(|first| direct.archives(first)) {
         print(&format!("Archive       {}\n", text::clean(&archive.to_string_lossy())));
     }
@@ -220,47 +224,53 @@ async fn prepare(
     Ok(audit_file)
 }
 
-/// Runs the parts in turn. A part that ends early does not affect the other work queues.
-async fn run_parts(
-    arguments: &ReplayArguments,
-    direct: &DirectReplay,
-    audit_file: &Arc<File>,
-    ChosenQueue { queue, stop: cancel, .. }: &ChosenQueue,
-) -> Ending {
-    let mut worst = Ending::Good;
-    for part in &direct.parts {
-        if let Some(plan) = part.replay.plan().filter(|_| direct.parts.len() > 1) {
+/// Prints the progress and the result of each part.
+struct PartPrinter<'a> {
+    arguments: &'a ReplayArguments,
+    direct: &'a DirectReplay,
+    queue: &'a ReadableQueue,
+    screen: Option<Screen>,
+}
+
+impl PartPrinter<'_> {
+    fn print_heading(&self, index: usize) {
+        if let Some(plan) = self.direct.parts[index].replay.plan().filter(|_| self.direct.parts.len() > 1) {
             print(&format!("\nTo {}\n", text::routes(plan)));
         }
-        if cancel.is_cancelled() {
-            worst = worst.max(Ending::Stopped);
-            part.remove_unused_archive();
-            print("Not started: its messages stay in the queue\n");
-            continue;
+    }
+}
+
+impl PartObserver for PartPrinter<'_> {
+    fn on_skipped(&mut self, index: usize) {
+        self.print_heading(index);
+        print("Not started: its messages stay in the queue\n");
+    }
+
+    fn on_start(&mut self, index: usize) {
+        self.print_heading(index);
+        self.screen = Some(self.arguments.screen(&self.direct.parts[index].replay));
+    }
+
+    fn on_progress(&mut self, _: usize, replay: &DlqReplay) {
+        let replay = with_renamed_fields(replay, name_flags);
+        if let Some(screen) = &mut self.screen {
+            screen.show(&replay, replay.progress().is_some_and(|progress| progress.outcome.is_some()));
         }
-        let (state, mut states) = watch::channel(part.replay.clone());
-        let show = async {
-            let mut screen = arguments.screen(&part.replay);
-            while states.changed().await.is_ok() {
-                let replay = with_renamed_fields(&states.borrow_and_update(), name_flags);
-                screen.show(&replay, replay.progress().is_some_and(|progress| progress.outcome.is_some()));
-            }
-        };
-        let (mut summary, ()) = tokio::join!(direct.run(part, audit_file, state, cancel), show);
+    }
+
+    fn on_end(&mut self, index: usize, replay: &DlqReplay, mut summary: ReplaySummary) {
+        self.screen = None;
         summary.message = name_flags(&summary.message);
-        print(&text::wrap_for(&std::io::stdout(), text::summary(&states.borrow(), &summary)));
-        if let Some(archive) = part.kept_archive() {
+        print(&text::wrap_for(&std::io::stdout(), text::summary(replay, &summary)));
+        if let Some(archive) = self.direct.parts[index].kept_archive() {
             let file = archive.to_string_lossy();
-            let restore = arguments.broker.command_with(&["restore", &file], &queue.vhost, &queue.name);
+            let restore =
+                self.arguments.broker.command_with(&["restore", &file], &self.queue.vhost, &self.queue.name);
             print(&format!(
                 "The originals are in {}. To put them back into the queue:\n",
                 text::clean(&file)
             ));
             print(&restore.to_block());
         }
-        // The exit code of `Refused` promises that no message was moved, but an earlier part may have moved some.
-        let ending = Ending::of(summary.result);
-        worst = worst.max(if ending == Ending::Refused { Ending::Stopped } else { ending });
     }
-    worst
 }

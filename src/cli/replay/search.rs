@@ -61,7 +61,7 @@ pub(super) async fn select_matches(
     let select = spec.select.clone().unwrap_or_default();
     let scan =
         MessageExport::new(&chosen.queue, &select, |_: &ExportedMessage| Ok(()))?.with_search(Some(search));
-    let summary = scan.run(&chosen.queue, scan_limit(&select), &chosen.broker, &chosen.stop).await;
+    let summary = scan.run(scan_limit(&select), &*chosen.broker.client(), &chosen.stop).await;
     let summary = summary.map_err(|error| lines(&chosen.explain(&error, &arguments.broker)))?;
     selection_gaps(&summary, "selected").iter().for_each(|gap| eprintln!("warning: --search: {gap}"));
     let fingerprints = fingerprints(&summary)?;

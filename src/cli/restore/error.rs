@@ -3,8 +3,7 @@
 use std::io;
 
 use crate::actions::direct_replay::flag_names::name_flags;
-use crate::brokers::interface::{BrokerError, ScanError};
-use crate::brokers::rabbitmq::queue_writer::{QueueWriteError, UnpublishableMessage};
+use crate::brokers::interface::{BrokerError, QueueWriteError, ScanError, UnpublishableMessage};
 use crate::replay::export::ExportLineError;
 
 #[derive(Debug, thiserror::Error)]

@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::error::RestoreError;
 use super::file::ExportFile;
-use crate::brokers::rabbitmq::queue_writer::{PreparedMessage, QueueWriter};
-use crate::brokers::rabbitmq::replay::ReplayedQueue;
+use crate::brokers::interface::{AppendedMessage, QueueWriter};
 use crate::replay::export::{ExportReader, LineIntegrity, ParsedExportLine};
 use crate::replay::message::Properties;
-use crate::replay::relocate;
+use crate::replay::{relocate, size};
 
 const WITHOUT_TYPES: &str = "the export has no headerTypes, so headers can change their type: integers and floats get \
     64 bits, strings that are not UTF-8 become byte arrays, and a table whose only key is base64, timestamp or decimal \
@@ -28,17 +27,17 @@ pub(super) struct RestoreTotals {
 }
 
 impl RestoreTotals {
-    fn add(&mut self, message: &PreparedMessage) {
+    fn add(&mut self, message: &AppendedMessage) {
         self.messages += 1;
-        self.body_bytes += message.body_bytes() as u64;
-        self.header_bytes += message.header_bytes as u64;
+        self.body_bytes += message.body.len() as u64;
+        self.header_bytes += size::header_frame(&message.properties) as u64;
     }
 
     /// Saturates, because the file can change after its check.
-    pub(super) fn subtract(&mut self, message: &PreparedMessage) {
+    pub(super) fn subtract(&mut self, message: &AppendedMessage) {
         self.messages = self.messages.saturating_sub(1);
-        self.body_bytes = self.body_bytes.saturating_sub(message.body_bytes() as u64);
-        self.header_bytes = self.header_bytes.saturating_sub(message.header_bytes as u64);
+        self.body_bytes = self.body_bytes.saturating_sub(message.body.len() as u64);
+        self.header_bytes = self.header_bytes.saturating_sub(size::header_frame(&message.properties) as u64);
     }
 }
 
@@ -53,12 +52,12 @@ pub(super) struct CheckedExport {
 /// Messages to publish, and their line numbers.
 #[derive(Default)]
 pub(super) struct RestoreBatch {
-    pub(super) messages: Vec<PreparedMessage>,
+    pub(super) messages: Vec<AppendedMessage>,
     pub(super) lines: Vec<u64>,
 }
 
 struct RestoredMessage {
-    prepared: PreparedMessage,
+    prepared: AppendedMessage,
     warnings: Vec<&'static str>,
 }
 
@@ -68,12 +67,12 @@ pub(super) struct ExportMessages<'a> {
     pub(super) reader: ExportReader,
     pub(super) from_line: u64,
     pub(super) skipped_lines: BTreeSet<u64>,
-    pub(super) target: &'a ReplayedQueue,
+    pub(super) queue: &'a str,
 }
 
 impl ExportMessages<'_> {
     /// Refuses a file with an invalid, changed or missing line. Then rewinds to the first message.
-    pub(super) fn check(&mut self, writer: &QueueWriter<'_>) -> Result<CheckedExport, RestoreError> {
+    pub(super) fn check(&mut self, writer: &dyn QueueWriter) -> Result<CheckedExport, RestoreError> {
         let unused_reader = self.reader.clone();
         let mut checked = CheckedExport::default();
         self.file.seek_line(self.from_line)?;
@@ -95,7 +94,7 @@ impl ExportMessages<'_> {
     /// At most `remaining` messages, so that lines which were appended after the check are not published.
     pub(super) fn next_batch(
         &mut self,
-        writer: &QueueWriter<'_>,
+        writer: &dyn QueueWriter,
         remaining: u64,
     ) -> Result<RestoreBatch, RestoreError> {
         let mut batch = RestoreBatch::default();
@@ -105,14 +104,14 @@ impl ExportMessages<'_> {
             && (batch.lines.len() as u64) < remaining
         {
             let message = self.next_message(writer)?.ok_or(RestoreError::Shortened)?.prepared;
-            bytes += message.body_bytes();
+            bytes += message.body.len();
             batch.messages.push(message);
             batch.lines.push(self.file.line);
         }
         Ok(batch)
     }
 
-    fn next_message(&mut self, writer: &QueueWriter<'_>) -> Result<Option<RestoredMessage>, RestoreError> {
+    fn next_message(&mut self, writer: &dyn QueueWriter) -> Result<Option<RestoredMessage>, RestoreError> {
         while let Some(text) = self.file.next_line()? {
             let number = self.file.line;
             let line =
@@ -120,12 +119,10 @@ impl ExportMessages<'_> {
             if self.skipped_lines.contains(&number) {
                 continue;
             }
-            let user = &self.target.endpoint.credentials.username;
-            let properties = relocate::restore(&line.message, &self.target.queue, user);
+            let properties = relocate::restore(&line.message, self.queue, writer.user());
             let warnings = warnings(&line, &properties);
-            let prepared = writer
-                .prepare(properties, line.message.body)
-                .map_err(|error| RestoreError::Unpublishable(number, error))?;
+            writer.check(&properties).map_err(|error| RestoreError::Unpublishable(number, error))?;
+            let prepared = AppendedMessage { properties, body: line.message.body };
             return Ok(Some(RestoredMessage { prepared, warnings }));
         }
         Ok(None)

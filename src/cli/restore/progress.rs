@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::brokers::rabbitmq::queue_writer::WriteOutcome;
+use crate::brokers::interface::WriteOutcome;
 
 pub(super) struct RestoreProgress {
     total: u64,

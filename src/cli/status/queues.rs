@@ -6,7 +6,8 @@ use serde_json::json;
 
 use super::{StatusArguments, count};
 use crate::actions::missing::explain_vhost;
-use crate::actions::overview::{QueueOverview, list_queues};
+use crate::actions::overview::{BrokerOverview, list_queues};
+use crate::brokers::interface::DiscoveredQueue;
 use crate::cli::CommandOutcome;
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::escape::clean;
@@ -15,16 +16,16 @@ pub(super) async fn show(
     arguments: &StatusArguments,
     access: &BrokerAccess,
 ) -> Result<CommandOutcome, String> {
-    let management = access.connect().await?.management().map_err(|error| error.to_string())?;
-    let facts = management.overview().await.map_err(|error| error.to_string())?.facts;
+    let reached = access.connect().await?;
+    let broker = reached.client();
     let vhosts = match arguments.vhost.clone().or_else(|| access.vhost()) {
         Some(vhost) => vec![vhost],
-        None => management.list_vhosts().await.map_err(|error| error.to_string())?,
+        None => broker.vhosts().await.map_err(|error| error.to_string())?,
     };
-    let (mut queues, errors) = list_queues(&management, &facts, &vhosts).await;
+    let BrokerOverview { mut queues, errors } = list_queues(&*broker, &vhosts).await;
     if errors.len() == vhosts.len() {
         return Err(match errors.first() {
-            Some((_, error)) => clean(&explain_vhost(&management, error).await),
+            Some((_, error)) => clean(&explain_vhost(&*broker, error).await),
             None => "the broker user sees no vhost: give it read permission in one".to_owned(),
         });
     }
@@ -32,7 +33,7 @@ pub(super) async fn show(
     queues.retain(|queue| queue.is_dead_letter_queue || arguments.all);
     let text = to_text(arguments, &queues, total - queues.len());
     // JSON doesn't escape every character that a terminal interprets.
-    for QueueOverview { vhost, name, work_queues, .. } in &mut queues {
+    for DiscoveredQueue { vhost, name, work_queues, .. } in &mut queues {
         work_queues.iter_mut().chain([vhost, name]).for_each(|text| *text = clean(text));
     }
     let outcome = arguments.output.print(&json!({"queues": queues}), &text);
@@ -42,7 +43,7 @@ pub(super) async fn show(
     Ok(if errors.is_empty() { outcome } else { outcome.max(CommandOutcome::Changes) })
 }
 
-fn to_text(arguments: &StatusArguments, queues: &[QueueOverview], others: usize) -> String {
+fn to_text(arguments: &StatusArguments, queues: &[DiscoveredQueue], others: usize) -> String {
     let rows = queues.iter().map(|queue| {
         let work_queues = match &queue.work_queues[..] {
             [] if queue.is_dead_letter_queue => "unknown".to_owned(),

@@ -37,7 +37,7 @@ pub(in crate::console) async fn show(
     let state = replay.state().clone();
     let spec = &replay.request.spec;
     let parts: Vec<DlqReplay> =
-        state.parts.iter().map(|part| with_renamed_fields(&part.borrow(), name_form_fields)).collect();
+        state.parts.iter().map(|part| with_renamed_fields(part, name_form_fields)).collect();
     let total: i64 = parts.iter().filter_map(|part| Some(sections::expected(part, part.plan()?))).sum();
     let counts = query.shown.zip(usize::try_from(total).ok()).filter(|(chosen, planned)| planned > chosen);
     let operation = spec.operation();
@@ -85,12 +85,12 @@ fn title(ConsoleReplay { request, .. }: &ConsoleReplay) -> String {
 }
 
 fn stage_badge(state: &ConsoleReplayState) -> Markup {
-    let current = state.parts.iter().find(|part| part.borrow().summary().is_none());
+    let current = state.parts.iter().find(|part| part.summary().is_none());
     match state.stage {
         Planning => phase_badge(ReplayReason::Planning),
         Planned => badge("warn", "Not started"),
         Preparing | Running => {
-            phase_badge(current.and_then(|part| part.borrow().phase()).unwrap_or(ReplayReason::Running))
+            phase_badge(current.and_then(|part| part.phase()).unwrap_or(ReplayReason::Running))
         }
         Ended(ReplayReason::PreflightFailed) if state.refusal.is_some() => badge("bad", "Refused"),
         Ended(result) => phase_badge(result),
@@ -103,7 +103,7 @@ fn stage(replays: &ConsoleReplays, replay: &ConsoleReplay, state: &ConsoleReplay
     let queue = &replay.request.spec.pipeline_ref.name;
     let is_discard = operation == ReplayOperation::Discard;
     let restores: Vec<String> = (state.parts.iter().zip(&state.archives))
-        .filter(|(part, _)| part.borrow().summary().is_some_and(|summary| summary.replayed > 0))
+        .filter(|(part, _)| part.summary().is_some_and(|summary| summary.replayed > 0))
         .map(|(_, archive)| (replays.restore_command)(&archive.to_string_lossy(), &replay.vhost, queue))
         .collect();
     html! { section.card {

@@ -59,7 +59,7 @@ pub(in crate::console) async fn download(
     })?;
     source.access().log_read("export", filter.fingerprint.parse().ok());
     console.scans.reads.spawn(async move {
-        let result = export.run(&queue, u64::MAX, &broker, &stop).await;
+        let result = export.run(u64::MAX, &*broker.client(), &stop).await;
         drop(turn);
         let error = match result {
             Ok(summary) if !summary.coverage.is_complete() => {

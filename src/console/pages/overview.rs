@@ -20,7 +20,6 @@ use crate::actions::port_forward::ReachedBroker;
 use crate::api::{DlqReplay, RetryPipeline};
 use crate::console::state::{Console, ConsoleSource};
 use crate::console::team::TeamUser;
-use crate::topology::names::is_replay_lock;
 
 pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult {
     if let ConsoleSource::Broker { broker, .. } = &console.source {
@@ -126,9 +125,8 @@ pub(super) fn open_replays(replays: &[DlqReplay]) -> Markup {
 }
 
 async fn queues(console: &Console, broker: &ReachedBroker) -> PageResult {
-    let list = async { broker.management()?.list_queues().await };
-    let mut queues = list.await.map_err(|error| ActionError::Unavailable(error.to_string()))?;
-    queues.retain(|queue| !is_replay_lock(&queue.name));
+    let listed = broker.client().list_queues().await;
+    let mut queues = listed.map_err(|error| ActionError::Unavailable(error.to_string()))?;
     queues.sort_by_key(|queue| Reverse(queue.messages));
     let content = html! {
         h1 { "Queues" }

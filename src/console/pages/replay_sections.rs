@@ -248,7 +248,7 @@ pub(super) async fn records(replay: &DlqReplay, flags: &str) -> Result<Markup, P
     let mut records = Vec::new();
     let name = replay.name_any();
     let coverage =
-        read_records((&replay.namespace().unwrap_or_default(), &name), Some(replay), None, |record| {
+        read_records(&replay.namespace().unwrap_or_default(), &name, Some(replay), None, |record| {
             records.extend((records.len() < MAX_RECORDS).then(|| record.clone()));
         })
         .await?;

@@ -15,7 +15,7 @@ use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::rights::{is_permitted, is_permitted_on};
 use crate::api::{Broker, ReplayFrom, RetryPipeline};
-use crate::brokers::rabbitmq::replay::scanner::LockPolicy;
+use crate::brokers::interface::LockPolicy;
 use crate::replay::fingerprint::Fingerprint;
 
 const MAX_RECENT_READS: usize = 4_096;

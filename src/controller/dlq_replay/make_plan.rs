@@ -9,14 +9,12 @@ use super::planning::PlanFailure;
 use super::{decoded, line, resolve};
 use crate::api::conditions::{ReplayReason, cut};
 use crate::api::{DlqReplay, Finding, MAX_FINDING, RetryPipeline, Severity};
-use crate::brokers::interface::ScanError;
-use crate::brokers::rabbitmq::replay::scanner::{LockPolicy, Scanner};
+use crate::brokers::interface::{DeadLetterQueue, OpenOptions, ScanError};
 use crate::controller::Context;
 use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
 use crate::replay::error_text::is_error_text;
 use crate::replay_worker::plan;
 use crate::replay_worker::plan::NewPlan;
-use crate::topology::read_safety::ReaderOptions;
 
 /// How long one attempt waits for the end of a round.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(60);
@@ -27,15 +25,16 @@ pub(super) async fn lock_between_rounds(
     replay: DlqReplay,
     pipeline: RetryPipeline,
     context: Arc<Context>,
-) -> Option<Scanner> {
+) -> Option<Box<dyn DeadLetterQueue>> {
     let users = DlqIdentity::of(&pipeline).pipelines(&context.store);
     let is_in_rounds = |other: &DlqReplay| line::moves_in_rounds(other) && needs_queue(other, &users);
     if !decoded(&context.replays.all()).into_iter().any(is_in_rounds) {
         return None;
     }
-    let queue = replay.to_run(&pipeline).ok()?.from;
-    let from = resolve::queue(&pipeline, queue, &context, false).await.ok()?;
-    Scanner::open_within(&from, "redrive plan of a replay", LockPolicy::Required, ROUND_TIMEOUT).await.ok()
+    let run = replay.to_settings(&pipeline).ok()?;
+    let broker = resolve::broker(&pipeline, &context, false).await.ok()?;
+    let options = OpenOptions { lock_wait: ROUND_TIMEOUT, ..plan::open_options(&run) };
+    broker.open(&run.vhost, &run.from, options).await.ok()
 }
 
 /// Makes the plan. With `failed_before`, the credentials are read again.
@@ -43,30 +42,36 @@ pub(super) async fn make_plan(
     replay: &DlqReplay,
     pipeline: &RetryPipeline,
     context: &Context,
-    locked: Option<Scanner>,
+    locked: Option<Box<dyn DeadLetterQueue>>,
     failed_before: bool,
     stop: &CancellationToken,
 ) -> Result<NewPlan, PlanFailure> {
     let failure =
         |message, can_pass| PlanFailure { reason: ReplayReason::PreflightFailed, message, can_pass };
     let run = replay
-        .to_run(pipeline)
+        .to_settings(pipeline)
         .map_err(|error| PlanFailure::permanent(ReplayReason::InvalidSpec, error.to_string()))?;
-    let from = resolve::queue(pipeline, run.from.clone(), context, failed_before).await;
-    let from = from.map_err(|error| failure(error.to_string(), true))?;
-    let reader = ReaderOptions { is_periodic: run.is_adaptive, ..pipeline.spec.reader_options() };
-    let mut plan = plan::make_plan(&run, &replay.spec.accept_loss, &from, locked, reader, stop)
-        .await
-        .map_err(|error| {
-            tracing::warn!(replay = run.rewriting.request, %error, "the plan can't be made");
-            let message = match &error {
-                ScanError::Broker(error) if error.concerns_connection() => {
-                    format!("{error} ({})", pipeline.spec.broker_for_replays().connection_source())
-                }
-                error => error.to_string(),
-            };
-            failure(message, error.can_pass())
-        })?;
+    let broker = resolve::broker(pipeline, context, failed_before).await;
+    let broker = broker.map_err(|error| failure(error.to_string(), true))?;
+    let read = async {
+        let queue = match locked {
+            Some(queue) => queue,
+            None => broker.open(&run.vhost, &run.from, plan::open_options(&run)).await?,
+        };
+        let plan = plan::make_plan(&*queue, &run, stop).await;
+        queue.close().await;
+        plan
+    };
+    let mut plan = Box::pin(read).await.map_err(|error| {
+        tracing::warn!(replay = run.rewriting.request, %error, "the plan can't be made");
+        let message = match &error {
+            ScanError::Broker(error) if error.concerns_connection() => {
+                format!("{error} ({})", pipeline.spec.broker_for_replays().connection_source())
+            }
+            error => error.to_string(),
+        };
+        failure(message, error.can_pass())
+    })?;
     plan.shown.findings.extend(check_headers(pipeline));
     plan.shown.findings.extend(check_audit(context).await);
     Ok(plan)
@@ -75,7 +80,7 @@ pub(super) async fn make_plan(
 /// A finding if the audit stream accepts no records. It is not part of the plan's hash, because it can be transient.
 async fn check_audit(context: &Context) -> Option<Finding> {
     let why = match resolve::stream(context).await {
-        Ok(stream) => stream?.check(&context.replays.guard).await.err()?.to_string(),
+        Ok(stream) => stream?.to_client(&context.replays.guard).check().await.err()?.to_string(),
         Err(error) => error.to_string(),
     };
     let message = format!(

@@ -60,7 +60,7 @@ pub(super) fn policy(
                     with --audit-vhost and --audit-secret, or set replayPolicy.audit to BestEffort";
         return Some((ReplayReason::PreflightFailed, text.to_owned()));
     }
-    Some((ReplayReason::InvalidSpec, replay.to_run(pipeline).err()?.to_string()))
+    Some((ReplayReason::InvalidSpec, replay.to_settings(pipeline).err()?.to_string()))
 }
 
 /// The refusal for a plan with findings of severity `Error`.

@@ -10,14 +10,12 @@ use super::ReplayError;
 use super::verifiability::{self, Verifiability};
 use crate::api::conditions::PipelineReason;
 use crate::api::{DlqReplay, ReplayTo, RetryPipeline};
-use crate::brokers::interface::ScanError;
-use crate::brokers::rabbitmq::Endpoint;
-use crate::brokers::rabbitmq::replay::ReplayedQueue;
-use crate::brokers::rabbitmq::replay::scanner::{LockPolicy, Scanner};
+use crate::brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
+use crate::brokers::rabbitmq::audit_stream::AuditStreamAddress;
+use crate::brokers::rabbitmq::{Endpoint, RabbitMq};
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
 use crate::controller::retry_pipeline::{ResolveError, check_also, find, fresh_endpoint};
-use crate::replay_worker::audit::Stream;
 use crate::topology::read_safety::ReaderOptions;
 use crate::topology::rights::UsedName;
 
@@ -54,32 +52,27 @@ pub(in crate::controller) async fn endpoint(
     }
 }
 
-/// A queue of the pipeline with its [`endpoint`].
-pub(super) async fn queue(
+/// The pipeline's broker, through its [`endpoint`].
+pub(super) async fn broker(
     pipeline: &RetryPipeline,
-    name: String,
     context: &Context,
     failed_before: bool,
-) -> Result<ReplayedQueue, ResolveError> {
-    Ok(ReplayedQueue {
-        endpoint: endpoint(pipeline, context, failed_before).await?,
-        guard: context.replays.guard.clone(),
-        vhost: pipeline.spec.vhost().to_owned(),
-        queue: name,
-    })
+) -> Result<Arc<dyn Broker>, ResolveError> {
+    Ok(RabbitMq::client(endpoint(pipeline, context, failed_before).await?, context.replays.guard.clone()))
 }
 
-/// Takes the lock on a pipeline's DLQ, as the user for replays. The broker shows the connection as `name`.
-pub(in crate::controller) async fn dlq_scanner(
+/// Takes the lock on a pipeline's DLQ, as the user for replays. The broker shows the connection as `purpose`.
+pub(in crate::controller) async fn open_dlq(
     pipeline: &RetryPipeline,
     context: &Context,
-    name: &str,
-) -> Result<Scanner, ScanError> {
-    let from = queue(pipeline, pipeline.spec.dead_letter_name(), context, false).await;
-    let from = from.map_err(|error| ScanError::Failed(error.to_string()))?;
-    let scanner = Scanner::open(&from, name, LockPolicy::Required).await?;
+    purpose: &str,
+) -> Result<Box<dyn DeadLetterQueue>, ScanError> {
+    let broker =
+        broker(pipeline, context, false).await.map_err(|error| ScanError::Failed(error.to_string()))?;
     let reader = ReaderOptions { is_periodic: true, ..pipeline.spec.reader_options() };
-    Ok(scanner.for_reader(reader).with_delivery_count(context.delivery_counts.get(pipeline)))
+    let delivery_count = context.delivery_counts.get(pipeline);
+    let options = OpenOptions { delivery_count, ..OpenOptions::new(purpose, reader) };
+    Ok(broker.open(pipeline.spec.vhost(), &pipeline.spec.dead_letter_name(), options).await?)
 }
 
 /// Why the grants of the RabbitmqCluster forbid the replay's target, or `None` if they permit it. Objects of the
@@ -108,12 +101,12 @@ pub(super) async fn beyond_grants(
 }
 
 /// The audit stream, if the operator has one.
-pub(super) async fn stream(context: &Context) -> Result<Option<Stream>, ReplayError> {
+pub(super) async fn stream(context: &Context) -> Result<Option<AuditStreamAddress>, ReplayError> {
     let replays = &context.replays;
     let Some(audit) = &replays.settings.audit else { return Ok(None) };
     let key = (replays.namespace.clone(), audit.secret.clone());
     let endpoint = context.secrets.endpoint(&key).await.map_err(ResolveError::from)?;
-    Ok(Some(Stream { endpoint, vhost: audit.vhost.clone() }))
+    Ok(Some(AuditStreamAddress { endpoint, vhost: audit.vhost.clone() }))
 }
 
 /// Why an approval of this replay can't be verified, or `None` if it can.

@@ -4,16 +4,17 @@ use std::time::{Duration, Instant};
 
 use tokio_util::sync::CancellationToken;
 
-use crate::api::{ReplayRun, RetryPipeline};
-use crate::brokers::interface::ScanError;
-use crate::brokers::rabbitmq::replay::scanner::{MessageVisitor, Scanner};
+use crate::api::RetryPipeline;
+use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError};
 use crate::controller::Context;
 use crate::controller::dlq_replay::resolve;
 use crate::controller::retry_pipeline::uid;
 use crate::replay::classifier::ReplayClassifier;
 use crate::replay::message::Message;
 use crate::replay::recovery::count::RecoveryCount;
-use crate::replay_worker::plan::{build_classifier, clock};
+use crate::replay::settings::RunSettings;
+use crate::replay_worker::clock::epoch_millis;
+use crate::replay_worker::plan::build_classifier;
 
 /// The count, and how long the read has taken.
 pub(super) type CountResult = Result<(RecoveryCount, Duration), ScanError>;
@@ -24,32 +25,32 @@ pub(super) async fn count(
     context: &Context,
     stop: &CancellationToken,
 ) -> CountResult {
-    let run = pipeline.to_pipeline().and_then(|checked| pipeline.spec.recovery_run(&checked));
+    let run = pipeline.to_pipeline().and_then(|checked| pipeline.spec.recovery_settings(&checked));
     // The decision reports an invalid rule.
     let mut run = run.ok().flatten().ok_or(ScanError::Cancelled)?;
     run.criteria.recovery_scope.excused_since = excused_since;
-    let open = resolve::dlq_scanner(pipeline, context, "redrive recovery");
-    let scanner = stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??;
+    let open = resolve::open_dlq(pipeline, context, "redrive recovery");
+    let dlq = stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??;
     context.survey_times.begin(&uid(pipeline));
-    let result = scan(&scanner, &run, stop).await;
-    context.delivery_counts.record(pipeline, scanner.delivery_count());
-    scanner.close().await;
+    let result = scan(&*dlq, &run, stop).await;
+    context.delivery_counts.record(pipeline, dlq.delivery_count());
+    dlq.close().await;
     context.survey_times.end(&uid(pipeline), Duration::ZERO);
     result
 }
 
-async fn scan(scanner: &Scanner, run: &ReplayRun, stop: &CancellationToken) -> CountResult {
+async fn scan(dlq: &dyn DeadLetterQueue, run: &RunSettings, stop: &CancellationToken) -> CountResult {
     let limit = run.limits.scan;
-    if scanner.queue.as_ref().and_then(|queue| queue.ready) > Some(limit) {
+    if dlq.ready() > Some(limit) {
         let why = format!("the queue has more than {limit} messages: raise recovery.select.scanLimit");
         return Err(ScanError::Unsafe(why));
     }
     let mut run = run.clone();
-    run.criteria.queues = scanner.preflight().with_routes(&run.criteria.queues, &run.from).await?;
-    let classifier = build_classifier(&run, scanner.frame_max())?;
+    run.criteria.queues = dlq.with_routes(&run.criteria.queues).await?;
+    let classifier = build_classifier(&run, dlq.max_header_size())?;
     let began = Instant::now();
-    let counter = RecoveryCounter { classifier, now: clock(), count: RecoveryCount::default() };
-    Ok((scanner.scan(limit, stop, counter).await?.count, began.elapsed()))
+    let counter = RecoveryCounter { classifier, now: epoch_millis(), count: RecoveryCount::default() };
+    Ok((dlq.scan(limit, stop, counter).await?.visitor.count, began.elapsed()))
 }
 
 struct RecoveryCounter {

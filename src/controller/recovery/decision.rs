@@ -193,7 +193,7 @@ fn by_pipeline(pipeline: &RetryPipeline) -> Option<Blockage> {
         Some(why) => (if pipeline.spec.suspend { "Suspended" } else { "PipelineNotReady" }, why),
         None => {
             let problems =
-                pipeline.to_pipeline().and_then(|checked| pipeline.spec.recovery_run(&checked)).err()?;
+                pipeline.to_pipeline().and_then(|checked| pipeline.spec.recovery_settings(&checked)).err()?;
             ("InvalidRule", problems.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))
         }
     };

@@ -7,11 +7,10 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 use crate::api::{QueueRole, RetryPipeline};
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::Management;
+use crate::brokers::interface::{BrokerError, QueueObserver};
 use crate::replay::recovery::signs::UsualTraffic;
 use crate::replay::recovery::traffic::TrafficSample;
-use crate::replay_worker::plan::clock;
+use crate::replay_worker::clock::epoch_millis;
 
 /// The minimum time between two samples on one broker.
 const SAMPLE_SPACING: Duration = Duration::from_millis(50);
@@ -40,20 +39,20 @@ impl SampleTurns {
 /// `None` while the broker reports no depth of the DLQ.
 pub(super) async fn sample(
     pipeline: &RetryPipeline,
-    management: &Management,
+    broker: &dyn QueueObserver,
     usual: &mut UsualTraffic,
 ) -> Result<Option<TrafficSample>, BrokerError> {
     let effective = pipeline.status.as_ref().and_then(|status| status.effective.as_ref());
     let Some(dlq) = effective.map(|effective| &effective.dead_letter.name) else { return Ok(None) };
     let vhost = pipeline.spec.vhost();
-    let (counts, published) = management.deliveries_of(vhost, &pipeline.spec.source.queue.name).await?;
-    usual.add(published, clock());
-    Ok(management.depth(vhost, dlq).await?.map(|depth| TrafficSample {
-        time: clock(),
-        delivered: counts.delivered.unsigned_abs(),
-        acknowledged: counts.acknowledged.unsigned_abs(),
-        held: counts.held.unsigned_abs(),
-        dead_letters: depth.unsigned_abs(),
+    let activity = broker.read_activity(vhost, &pipeline.spec.source.queue.name).await?;
+    usual.add(activity.published_per_second, epoch_millis());
+    Ok(broker.count_messages(vhost, dlq).await?.map(|depth| TrafficSample {
+        time: epoch_millis(),
+        delivered: activity.delivered,
+        acknowledged: activity.acknowledged,
+        held: activity.held,
+        dead_letters: depth,
     }))
 }
 
@@ -71,7 +70,7 @@ impl RetryDepth {
         &mut self,
         delivered: u64,
         pipeline: &RetryPipeline,
-        management: &Management,
+        broker: &dyn QueueObserver,
     ) {
         if self.read.is_some_and(|(time, before)| before == delivered && time.elapsed() < STATISTICS_INTERVAL)
         {
@@ -80,9 +79,9 @@ impl RetryDepth {
         let queues = pipeline.status.iter().flat_map(|status| &status.queues);
         let mut total = Some(0);
         for queue in queues.filter(|queue| queue.role == QueueRole::Retry) {
-            let depth = management.depth(pipeline.spec.vhost(), &queue.name).await;
+            let depth = broker.count_messages(pipeline.spec.vhost(), &queue.name).await;
             let depth = depth.inspect_err(|error| tracing::debug!(%error, "a retry queue can't be counted"));
-            total = total.zip(depth.ok().flatten()).map(|(total, depth)| total + depth.unsigned_abs());
+            total = total.zip(depth.ok().flatten()).map(|(total, depth)| total + depth);
         }
         *self = Self { read: Some((Instant::now(), delivered)), messages: total };
     }

@@ -30,7 +30,7 @@ use crate::replay::recovery::signs::UsualTraffic;
 use crate::replay::recovery::timing::{AttemptResult, RecoveryTiming};
 use crate::replay::recovery::traffic::{TrafficHistory, TrafficSample};
 use crate::replay::run::to_epoch_millis;
-use crate::replay_worker::plan::clock;
+use crate::replay_worker::clock::epoch_millis;
 
 /// The interval with a circuit breaker, and during an outage or its recovery, when every second of delay matters.
 const SHORT_INTERVAL: Duration = Duration::from_secs(1);
@@ -99,7 +99,7 @@ impl RecoveryTask {
             usual: UsualTraffic::default(),
             retry_depth: RetryDepth::default(),
             timing: RecoveryTiming::default(),
-            breaker: RetryBreaker::new(clock()),
+            breaker: RetryBreaker::new(epoch_millis()),
             failure: None,
             unsampled_since: None,
             unread_since: None,
@@ -140,7 +140,7 @@ impl RecoveryTask {
         if seen.status.as_ref().is_none_or(|status| status.conditions.is_empty()) {
             return Ok(());
         }
-        self.failure.take_if(|failure| failure.until.is_none_or(|until| until <= clock()));
+        self.failure.take_if(|failure| failure.until.is_none_or(|until| until <= epoch_millis()));
         let is_sampled = self.sample(&seen).await;
         let pipeline = current(self.stored().ok_or(WriteError::Gone)?, &self.context).await?;
         if std::mem::replace(&mut self.generation, pipeline.metadata.generation) != self.generation {
@@ -152,8 +152,8 @@ impl RecoveryTask {
         self.track_replay(&replays);
         let open = replays.iter().filter(|replay| replay.summary().is_none() && !replay.spec.suspend);
         let moved = open.filter_map(|replay| Some(replay.progress()?.replayed.unsigned_abs())).max();
-        self.usual.skip_replay(moved, clock());
-        self.breaker.set_failed_tests(self.timing.failed_tests(moved, clock()));
+        self.usual.skip_replay(moved, epoch_millis());
+        self.breaker.set_failed_tests(self.timing.failed_tests(moved, epoch_millis()));
         self.timing
             .set_budget(self.context.vhosts.budget_of(&self.uid).is_none_or(|budget| budget.may_survey()));
         let timing = &self.timing;
@@ -165,7 +165,7 @@ impl RecoveryTask {
             timing,
             usual,
             failure,
-            now: clock(),
+            now: epoch_millis(),
         });
         let is_blocked =
             status.as_ref().is_some_and(|status| breaker::prevents_draining(&pipeline, status, &replays));
@@ -209,10 +209,10 @@ impl RecoveryTask {
         &mut self,
         pipeline: &RetryPipeline,
     ) -> Result<Option<TrafficSample>, BrokerError> {
-        let Some(management) = self.context.vhosts.client_of(&self.uid) else { return Ok(None) };
-        let sample = sampling::sample(pipeline, &management, &mut self.usual).await?;
+        let Some(broker) = self.context.vhosts.client_of(&self.uid) else { return Ok(None) };
+        let sample = sampling::sample(pipeline, &broker, &mut self.usual).await?;
         match sample.filter(|_| pipeline.spec.breaker_mode().is_some()) {
-            Some(sample) => self.retry_depth.refresh(sample.delivered, pipeline, &management).await,
+            Some(sample) => self.retry_depth.refresh(sample.delivered, pipeline, &broker).await,
             None => self.retry_depth = RetryDepth::default(),
         }
         Ok(sample)
@@ -258,10 +258,10 @@ impl RecoveryTask {
         let summary = ended.and_then(|replay| replay.summary());
         let result = ended.and_then(|replay| result_of(replay));
         tracing::info!(pipeline = ?self.name, replay = name, ?result, "an automatic replay has ended");
-        self.timing.on_replay_ended(result.unwrap_or_default(), clock());
+        self.timing.on_replay_ended(result.unwrap_or_default(), epoch_millis());
         let has_cancelled = std::mem::take(&mut self.has_cancelled);
         if summary.is_none_or(|summary| summary.result == Cancelled) {
-            self.timing.restart(has_cancelled, clock());
+            self.timing.restart(has_cancelled, epoch_millis());
         }
         if let Some(summary) = summary
             && matches!(summary.result, Failed | PreflightFailed | Unroutable | ApprovalUnverifiable)
@@ -282,14 +282,18 @@ impl RecoveryTask {
                 to_epoch_millis(created),
                 excused_since,
                 result_of(last).unwrap_or_default(),
-                clock(),
+                epoch_millis(),
             );
         }
     }
 
     /// Records a failure. Without a delay, the next pass retries.
     fn fail(&mut self, reason: &'static str, message: String, delay: Option<u64>) {
-        self.failure.get_or_insert(Blockage { reason, message, until: delay.map(|delay| clock() + delay) });
+        self.failure.get_or_insert(Blockage {
+            reason,
+            message,
+            until: delay.map(|delay| epoch_millis() + delay),
+        });
     }
 
     async fn execute(&mut self, step: RecoveryStep, pipeline: Arc<RetryPipeline>) -> Result<(), WriteError> {
@@ -299,7 +303,7 @@ impl RecoveryTask {
             RecoveryStep::Count => self.start_count(pipeline),
             RecoveryStep::Create(replay) => {
                 self.replay = Some(replay.name_any());
-                self.timing.on_replay_created(clock() / 1_000 * 1_000);
+                self.timing.on_replay_created(epoch_millis() / 1_000 * 1_000);
                 self.charge_reads(self.timing.read_time() * READS_PER_TEST);
                 if let Err(error) = written(self.create(*replay)).await {
                     let message = format!("the operator can't create a DlqReplay; check its role: {error}");
@@ -336,7 +340,7 @@ impl RecoveryTask {
 
     async fn stand_back(&mut self) {
         self.stop_count().await;
-        self.timing.restart(true, clock());
+        self.timing.restart(true, epoch_millis());
         self.failure = None;
     }
 
@@ -346,7 +350,7 @@ impl RecoveryTask {
             return;
         }
         if self.traffic.last().is_some_and(|sample| sample.dead_letters == 0) {
-            return self.timing.on_count(RecoveryCount::default(), Duration::ZERO, clock());
+            return self.timing.on_count(RecoveryCount::default(), Duration::ZERO, epoch_millis());
         }
         let context = self.context.clone();
         let limits = self.limits.clone();
@@ -366,7 +370,7 @@ impl RecoveryTask {
         self.unread_since.take_if(|_| result.is_ok());
         match result {
             Ok((count, took)) => {
-                self.timing.on_count(count, took, clock());
+                self.timing.on_count(count, took, epoch_millis());
                 self.charge_reads(took);
             }
             Err(ScanError::Cancelled) => {}
@@ -400,5 +404,5 @@ fn result_of(replay: &DlqReplay) -> Option<AttemptResult> {
 
 /// Records a failure, and returns whether failures have lasted long enough to be reported.
 fn has_lasted(since: &mut Option<u64>) -> bool {
-    clock().saturating_sub(*since.get_or_insert_with(clock)) >= RETRY_DELAY
+    epoch_millis().saturating_sub(*since.get_or_insert_with(epoch_millis)) >= RETRY_DELAY
 }

@@ -21,8 +21,7 @@ use super::patch_status::{patch_status, set};
 use super::retry_pipeline::uid;
 use crate::api::conditions::now;
 use crate::api::{DeadLetterSurvey, RetryPipeline};
-use crate::brokers::interface::{BrokerError, ScanError};
-use crate::brokers::rabbitmq::replay::scanner::{CoveredScan, MessageVisitor, Scanner};
+use crate::brokers::interface::{BrokerError, CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
 use crate::replay::failure;
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
@@ -117,26 +116,26 @@ async fn survey(
     stop: &CancellationToken,
 ) -> Result<SurveyResult, ScanError> {
     let checked = pipeline.to_pipeline().map_err(|_| ScanError::Failed("the spec is invalid".to_owned()))?;
-    let open = resolve::dlq_scanner(pipeline, context, "redrive survey");
-    let scanner = stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??;
-    let result = scan(&scanner, pipeline, &checked, stop).await;
-    context.delivery_counts.record(pipeline, scanner.delivery_count());
-    scanner.close().await;
+    let open = resolve::open_dlq(pipeline, context, "redrive survey");
+    let dlq = stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??;
+    let result = scan(&*dlq, pipeline, &checked, stop).await;
+    context.delivery_counts.record(pipeline, dlq.delivery_count());
+    dlq.close().await;
     result
 }
 
 async fn scan(
-    scanner: &Scanner,
+    dlq: &dyn DeadLetterQueue,
     pipeline: &RetryPipeline,
     checked: &Pipeline,
     stop: &CancellationToken,
 ) -> Result<SurveyResult, ScanError> {
-    let queue = scanner.queue.as_ref();
+    let queue = dlq.state();
     if queue.and_then(|queue| queue.consumers) > Some(0) && decision::requested(pipeline).is_none() {
         let why = "the queue has consumers, whose messages a survey would delay: set deadLetter.survey to true to read it anyway";
         return Err(ScanError::Unsafe(why.to_owned()));
     }
-    let bytes = scanner.bytes().await?;
+    let bytes = dlq.size().await?;
     if bytes.is_none() && decision::requested(pipeline).is_none() {
         let why = "the broker reports no size of the queue: set deadLetter.survey to true to read it anyway";
         return Err(ScanError::Unsafe(why.to_owned()));
@@ -147,12 +146,11 @@ async fn scan(
         );
         return Err(ScanError::Unsafe(why));
     }
-    let queues = scanner.preflight().with_routes(&PipelineQueues::of(checked), &checked.dlq).await?;
+    let queues = dlq.with_routes(&PipelineQueues::of(checked)).await?;
     let statistics = MessageStatistics::new(queues.clone(), &[], now().0.as_millisecond().unsigned_abs());
     let counter = SurveyCounter { queues, statistics, messages: 0, unknown: 0 };
-    let CoveredScan { visitor: counter, coverage, .. } =
-        scanner.scan_with_coverage(2 * MAX_MESSAGES, stop, counter).await?;
-    let retention = queue.and_then(|queue| queue.message_ttl);
+    let CoveredScan { visitor: counter, coverage, .. } = dlq.scan(2 * MAX_MESSAGES, stop, counter).await?;
+    let retention = queue.and_then(|queue| queue.retention);
     Ok(SurveyResult {
         messages: counter.messages,
         unknown: counter.unknown,

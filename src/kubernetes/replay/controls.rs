@@ -5,8 +5,7 @@ use kube::ResourceExt;
 use crate::api::annotations::TEST_NOW;
 use crate::api::conditions::{PipelineCondition, PipelineReason, ReplayReason};
 use crate::api::{AuditLevel, Broker, DlqReplay, DlqReplaySpec, ReplayPolicy, ReplayTo, RetryPipeline};
-use crate::brokers::rabbitmq::replay::ReplayControls;
-use crate::replay::run::{RunGuard, RunPace};
+use crate::replay::run::{ReplayControls, RunGuard, RunPace};
 use crate::replay_worker::store::{Directive, RequestedEnd};
 
 /// Whether an edit asks for the test messages: a user has resumed the replay, or set the annotation.

@@ -11,18 +11,18 @@ use super::controls::{in_force, is_checked_by_operator};
 use super::store::KubernetesStore;
 use crate::api::conditions::ReplayReason;
 use crate::api::{
-    AdmittedBy, AuditLevel, DlqReplay, InvalidRun, OnFailure, QueueRole, ReplayRun, RetryMode, RetryPipeline,
+    AdmittedBy, AuditLevel, DlqReplay, InvalidRun, OnFailure, QueueRole, RetryMode, RetryPipeline,
 };
 use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::rabbitmq::Endpoint;
-use crate::brokers::rabbitmq::replay::ReplayedQueue;
+use crate::brokers::rabbitmq::audit_stream::AuditStreamAddress;
+use crate::brokers::rabbitmq::{Endpoint, RabbitMq};
 use crate::replay::plan::messages::PlannedMessages;
 use crate::replay::run::ReadResources;
+use crate::replay::settings::RunSettings;
 use crate::replay_worker;
-use crate::replay_worker::audit::{AuditSubject, AuditTrail, AuditedResource, Stream};
+use crate::replay_worker::audit::{AuditSubject, AuditTrail, AuditedResource};
 use crate::replay_worker::store::{Directive, RequestedEnd};
 use crate::replay_worker::{WorkerEnd, WorkerError, WorkerPlan};
-use crate::topology::read_safety::ReaderOptions;
 
 /// The maximum number of reads while the worker waits for the operator to check an edit of the pipeline.
 const READ_ATTEMPTS: usize = 5;
@@ -41,7 +41,7 @@ pub(crate) struct WorkerInput {
     pub(crate) messages: Option<Arc<PlannedMessages>>,
     pub(crate) endpoint: Arc<Endpoint>,
     pub(crate) guard: AddressGuard,
-    pub(crate) stream: Option<Stream>,
+    pub(crate) stream: Option<AuditStreamAddress>,
     /// Whether audit records go to standard output as well.
     pub(crate) print_records: bool,
     /// The worker's memory limit, in MiB.
@@ -130,28 +130,20 @@ impl WorkerInput {
         }
         let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
         let mut run =
-            DlqReplay { spec: in_force(&replay.spec, &policy), ..replay.clone() }.to_run(pipeline)?;
+            DlqReplay { spec: in_force(&replay.spec, &policy), ..replay.clone() }.to_settings(pipeline)?;
         run.limits.messages = replay.message_limit().map(|limit| limit.max(0).unsigned_abs());
         run.limits.resources = ReadResources::with_memory(self.memory);
-        let endpoint = self.endpoint.clone();
-        let guard = self.guard.clone();
+        let stream = self.stream.as_ref().map(|stream| stream.to_client(&self.guard));
         let about = audit_subject(replay, pipeline, &run);
         let required = policy.audit == Some(AuditLevel::Required);
-        let trail = AuditTrail::new(about, self.stream.clone(), guard.clone(), required, self.print_records);
+        let trail = AuditTrail::new(about, stream, required, self.print_records);
         let queues = pipeline.status.iter().flat_map(|status| &status.queues);
         let skips_retries = pipeline.spec.mode() == RetryMode::Broker
             && run.is_adaptive
             && replay.spec.on_failure != Some(OnFailure::Retry);
         let plan = WorkerPlan {
-            from: ReplayedQueue {
-                endpoint,
-                guard,
-                vhost: pipeline.spec.vhost().to_owned(),
-                queue: run.from.clone(),
-            },
-            reader: ReaderOptions { is_periodic: run.is_adaptive, ..pipeline.spec.reader_options() },
+            broker: RabbitMq::client(self.endpoint.clone(), self.guard.clone()),
             run,
-            accepted_losses: replay.spec.accept_loss.clone(),
             messages: self.messages.clone().filter(|_| shown.exact.is_some()),
             shown,
             broker_id: pipeline.status.as_ref().and_then(|status| status.broker_id.clone()),
@@ -167,7 +159,7 @@ impl WorkerInput {
     }
 }
 
-fn audit_subject(replay: &DlqReplay, pipeline: &RetryPipeline, run: &ReplayRun) -> AuditSubject {
+fn audit_subject(replay: &DlqReplay, pipeline: &RetryPipeline, run: &RunSettings) -> AuditSubject {
     let is_approved = replay.admission().is_some_and(|admission| admission.by == AdmittedBy::Approval);
     AuditSubject {
         run: audited(replay),

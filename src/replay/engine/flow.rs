@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::event::{CommandNumber, EngineCommand, Tag};
 use super::ledger::{AcknowledgedMessages, MessageState};
+use super::options::EngineOptions;
 use super::outbox::Outbox;
 use super::pass::{ConsumerState, Pass};
 use super::retry::RetryBackoff;
-use crate::replay::outcome::TARGET_REFUSES;
 
 /// The time limit for a confirm, and for a pass to settle.
 pub const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -85,7 +85,13 @@ impl Flow {
     }
 
     /// Puts a refused message in front of the waiting ones. Returns false for an outdated answer.
-    pub(super) fn on_refused(&mut self, tag: Tag, pass: &mut Pass, now: Duration) -> bool {
+    pub(super) fn on_refused(
+        &mut self,
+        tag: Tag,
+        pass: &mut Pass,
+        options: &EngineOptions,
+        now: Duration,
+    ) -> bool {
         if !end_flight(tag, MessageState::Waiting, pass) {
             return false;
         }
@@ -93,7 +99,7 @@ impl Flow {
         self.in_flight.retain(|(_, in_flight)| *in_flight != tag);
         self.waiting.push_front(tag);
         if self.publish_backoff.at <= now {
-            self.publish_backoff.fail(TARGET_REFUSES.to_owned(), now);
+            self.publish_backoff.fail(options.describe_refusal(), now);
         }
         true
     }

@@ -94,36 +94,32 @@ struct EngineFlags {
 
 impl Engine {
     /// An engine that begins with its first event. Times count from 1970.
-    #[must_use]
-    pub fn new(setup: Setup, now: Duration) -> Self {
+    pub(crate) fn start(setup: Setup, options: EngineOptions, now: Duration) -> Self {
         let mut guard = ReturnGuard::new();
         if let Some((planned, checkpoint)) = setup.planned.zip(setup.checkpoint.as_ref()) {
             guard.set_usual_arrivals(planned, checkpoint.fence);
         }
+        if let Some(test) = options.pending_test {
+            guard.restore_pause(test, now);
+        }
+        let mut progress = RunProgress::new(setup.limits, setup.checkpoint, now);
+        progress.extent = options.extent;
         Self {
             rate: RateLimit::new(setup.controls.pace.clone(), now),
             controls: setup.controls,
             planned: setup.planned,
             phase: EnginePhase::Idle,
             flags: EngineFlags::default(),
-            progress: RunProgress::new(setup.limits, setup.checkpoint, now),
+            progress,
             pass: Pass::default(),
             flow: Flow::default(),
             checkpoints: Checkpoints::default(),
             checks: QueueChecks::default(),
-            options: EngineOptions::default(),
+            options,
             guard,
             meter: RateMeter::default(),
             outbox: Outbox::default(),
         }
-    }
-
-    pub(crate) fn with_options(mut self, options: EngineOptions, now: Duration) -> Self {
-        self.progress.extent = options.extent;
-        if let Some(test) = options.pending_test {
-            self.guard.restore_pause(test, now);
-        }
-        Self { options, ..self }
     }
 
     /// Ends the wait of the replay guard, so that the next step begins the test.
@@ -246,7 +242,7 @@ impl Engine {
 
     fn handle(&mut self, event: EngineEvent, now: Duration) {
         let is_moving = self.phase == EnginePhase::Moving;
-        let Self { flow, pass, progress, outbox, .. } = self;
+        let Self { flow, pass, progress, outbox, options, .. } = self;
         match event {
             EngineEvent::Opened { ready } => self.on_opened(ready, now),
             EngineEvent::OpenFailed(why) => self.flags.connection_problem = Some(why),
@@ -262,7 +258,9 @@ impl Engine {
                 flow.on_unroutable(tag, pass, outbox);
                 progress.counts.unroutable = progress.counts.unroutable.max(pass.counts.unroutable);
             }
-            EngineEvent::Refused(tag) => progress.counts.nacked += u64::from(flow.on_refused(tag, pass, now)),
+            EngineEvent::Refused(tag) => {
+                progress.counts.nacked += u64::from(flow.on_refused(tag, pass, options, now))
+            }
             EngineEvent::Recorded(number) => flow.on_recorded(number, pass, now),
             EngineEvent::RecordFailed(number, why) => flow.on_record_failed(number, &why, now),
             EngineEvent::Flushed(number) => self.on_flushed(number, now),
@@ -356,7 +354,7 @@ impl Engine {
         if let TargetPermit::End(why) = &permit {
             self.flags.target_end = Some(why.clone());
         }
-        self.checks.check_target(target, &self.controls.guard, permit, self.options, check.moved, now);
+        self.checks.check_target(target, &self.controls.guard, permit, &self.options, check.moved, now);
         // To the replay guard, a message in a delay queue has failed like one in the replayed queue.
         check.ready += self.checks.newly_delayed;
         if self.checks.is_queue_drained(ready, self.pass.counts.received, now) {

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 
 use crate::replay::exits::TargetPermit;
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct EngineOptions {
     /// Whether messages move only with the permit of a [`TargetObservation`].
     pub(crate) needs_permit: bool,
@@ -14,6 +14,19 @@ pub(crate) struct EngineOptions {
     pub(crate) is_round: bool,
     pub(crate) extent: ReadExtent,
     pub(crate) pending_test: Option<PendingTest>,
+    /// The queue that must confirm a copy of each message before it is published.
+    pub(crate) originals_queue: Option<String>,
+}
+
+impl EngineOptions {
+    /// Why the run waits after a refused publish.
+    pub(super) fn describe_refusal(&self) -> String {
+        let by_target = "the target refuses messages; they are published again";
+        match &self.originals_queue {
+            Some(queue) => format!("{queue:?} is missing or refuses the originals, or {by_target}"),
+            None => by_target.to_owned(),
+        }
+    }
 }
 
 /// What a check of the queues has found out about the exits of the target.

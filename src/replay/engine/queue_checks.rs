@@ -118,7 +118,7 @@ impl QueueChecks {
         target: Option<TargetQueueState>,
         guard: &RunGuard,
         permit: TargetPermit,
-        options: EngineOptions,
+        options: &EngineOptions,
         moved: u64,
         now: Duration,
     ) {

@@ -110,8 +110,24 @@ impl SelectionCounter {
     }
 
     /// Counts a message.
-    pub fn add(&mut self, mut message: Message) {
-        let id = Fingerprint::of(&message);
+    pub fn add(&mut self, message: Message) {
+        let fingerprint = Fingerprint::of(&message);
+        self.count(message, fingerprint, false);
+    }
+
+    /// Adds a message as if the selection listed its fingerprint.
+    pub(crate) fn add_listed(&mut self, message: Message, fingerprint: Fingerprint) {
+        self.count(message, fingerprint, true);
+    }
+
+    /// Counts the rest of the `read` messages as not selected, after [`Self::add_listed`] has got all listed ones.
+    pub(crate) fn add_unlisted(&mut self, read: u64) {
+        let unlisted = read.saturating_sub(self.counts.examined);
+        self.counts.examined += unlisted;
+        *self.counts.left.entry(KeptReason::NotSelected).or_default() += unlisted;
+    }
+
+    fn count(&mut self, mut message: Message, id: Fingerprint, is_listed: bool) {
         self.classifier.prepare(&mut message);
         let values = self.statistics.values(&message);
         let properties = &message.properties;
@@ -126,7 +142,7 @@ impl SelectionCounter {
         let counts = &mut self.counts;
         counts.examined += 1;
         let mut list = &mut self.movable;
-        match self.classifier.classify_next(message, id, self.fence) {
+        match self.classifier.classify_next(message, (!is_listed).then_some(id), self.fence) {
             MessageDecision::Publish { over_limit, message } => {
                 counts.amqp10 += u64::from(is_amqp10);
                 counts.over_limit += u64::from(over_limit);

@@ -18,7 +18,6 @@ mod tests;
 use std::time::Duration;
 
 use super::run::{RunGuard, RunPace};
-use crate::topology::read_safety::ReadRefusal;
 use counts::SelectionCounts;
 use facts::PreflightFacts;
 use preflight::{PreflightFinding, PreflightSeverity, RequestedRun};
@@ -67,21 +66,19 @@ impl PlannedReplay {
     /// Makes a plan. `summary` is `None` if `facts` alone give an error finding.
     #[must_use]
     pub fn new(request: &PlanInput<'_>, facts: &PreflightFacts, summary: Option<SelectionCounts>) -> Self {
-        Self::with_refusals(request, facts, &facts.read_refusals(), preflight::limit_warnings(facts), summary)
+        let findings = preflight::findings(facts, &request.asked, request.guard, summary.as_ref());
+        let ready = facts.from_queue.as_ref().and_then(|queue| queue.ready);
+        Self::with_findings(request, ready, facts.target.routes(), findings, summary)
     }
 
-    /// As [`Self::new`], with the refusals of a complete check of the replayed queue, and the findings of the exits.
-    pub(crate) fn with_refusals(
+    /// Makes a plan. `ready` is the depth of the replayed queue, and `summary` is missing if the queue was not read.
+    pub(crate) fn with_findings(
         request: &PlanInput<'_>,
-        facts: &PreflightFacts,
-        refusals: &[ReadRefusal],
-        exits: Vec<PreflightFinding>,
+        ready: Option<u64>,
+        routes: Vec<String>,
+        findings: Vec<PreflightFinding>,
         summary: Option<SelectionCounts>,
     ) -> Self {
-        let findings =
-            preflight::findings_with(facts, refusals, exits, &request.asked, request.guard, summary.as_ref());
-        let routes = facts.target.routes();
-        let ready = facts.from_queue.as_ref().and_then(|queue| queue.ready);
         let in_queue = ready.max(summary.as_ref().map(|summary| summary.examined)).unwrap_or_default();
         let moving = summary.as_ref().map(|summary| {
             let left: u64 = summary.left_behind();

@@ -157,7 +157,7 @@ impl CompiledSelection {
     #[must_use]
     pub fn answer(&self, message: &Message, fence: RunFence) -> SelectionAnswer {
         if self.fingerprints.is_empty() || self.fingerprints.contains_key(&Fingerprint::of(message)) {
-            self.apply_filters(message, fence)
+            self.apply_filters(message, !self.fingerprints.is_empty(), fence)
         } else {
             SelectionAnswer::No
         }
@@ -176,7 +176,12 @@ impl CompiledSelection {
             };
             *left -= 1;
         }
-        self.apply_filters(message, fence)
+        self.apply_filters(message, !self.fingerprints.is_empty(), fence)
+    }
+
+    /// The answer for a message as if the selection listed its fingerprint.
+    pub(crate) fn select_listed(&self, message: &Message, fence: RunFence) -> SelectionAnswer {
+        self.apply_filters(message, true, fence)
     }
 
     /// The listed fingerprints for which [`Self::select_next`] has seen no message.
@@ -185,7 +190,7 @@ impl CompiledSelection {
     }
 
     /// The cheap filters come first, the expression last.
-    fn apply_filters(&self, message: &Message, fence: RunFence) -> SelectionAnswer {
+    fn apply_filters(&self, message: &Message, is_listed: bool, fence: RunFence) -> SelectionAnswer {
         let Criteria { queues, message_ids, reasons, first_death_queues, .. } = &self.criteria;
         let has_id = any_of(message_ids, message.properties.message_id.as_ref()) == Some(true);
         if !(has_id
@@ -216,7 +221,7 @@ impl CompiledSelection {
             Ok(true)
                 if self.patterns.is_empty()
                     && message_ids.is_empty()
-                    && self.fingerprints.is_empty()
+                    && !is_listed
                     && self.is_ambiguous(&failure, message) =>
             {
                 SelectionAnswer::Unjudged(UnjudgedBy::Queue)

@@ -7,10 +7,10 @@ use serde_json::{Value as Json, json};
 
 use crate::api::ReplayOperation;
 use crate::api::conditions::cut;
-use crate::brokers::rabbitmq::replay::MovedMessage;
 use crate::replay::edit::EditRecord;
 use crate::replay::message::{HeaderTable, HeaderValue};
 use crate::replay::run::from_epoch_millis;
+use crate::replay_worker::transfer::MovedMessage;
 
 /// The version of the schema of records.
 const VERSION: u32 = 1;

@@ -82,8 +82,8 @@ mod tests {
 
     use super::super::record::AuditSubject;
     use super::*;
-    use crate::brokers::rabbitmq::replay::MovedMessage;
     use crate::replay::message::Message;
+    use crate::replay_worker::transfer::MovedMessage;
 
     /// A record with two random ids.
     fn record(number: u64) -> AuditRecord {

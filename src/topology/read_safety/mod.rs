@@ -65,7 +65,7 @@ pub(crate) struct DeliveryLimit {
 }
 
 /// The options that differ between readers.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ReaderOptions {
     pub(crate) allows_unknown: bool,
     /// Whether it reads periodically or in rounds. It then leaves half of a delivery limit to users.

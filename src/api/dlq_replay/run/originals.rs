@@ -1,28 +1,15 @@
 //! Which runs keep the originals of their messages, and in which queue.
 
-use super::{ReplayRun, places};
+use super::places;
 use crate::api::{ReplayOperation, ReplayPolicy, rules};
+use crate::replay::settings::RunSettings;
 use crate::topology::pipeline::Pipeline;
 use crate::topology::validate::Problem;
 
 /// The field of a replay to which a problem with `replayPolicy.keepOriginals` is attributed.
 pub(in crate::api::dlq_replay) const KEEP_ORIGINALS_FIELD: &str = "pipelineRef";
 
-impl ReplayRun {
-    /// Whether the worker copies each message to [`Self::originals_queue`] before it replays or discards the message.
-    pub(crate) fn keeps_originals(&self) -> bool {
-        self.originals_queue().is_some()
-    }
-
-    pub(crate) fn originals_queue(&self) -> Option<&String> {
-        self.edit.as_ref()?.originals_queue.as_ref()
-    }
-
-    /// Whether the run has an edit from `spec.to.edited`.
-    pub(crate) fn edits_messages(&self) -> bool {
-        self.edit.as_ref().is_some_and(|edit| edit.has_changes())
-    }
-
+impl RunSettings {
     /// Chooses the queue for the originals, if the run needs one. A message that is set aside is its own copy.
     pub(super) fn choose_originals_queue(
         &mut self,

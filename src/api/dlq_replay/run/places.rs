@@ -1,12 +1,96 @@
 //! Resolves the queue that a run reads and its target to names on the broker.
 
-use super::super::{ReplayFrom, ReplayTo};
+use super::super::{DlqReplaySpec, ReplayFrom, ReplayTo};
 use super::add;
 use crate::api::{ReplayPolicy, rules};
+use crate::replay::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use crate::replay::run::ReplayTarget;
 use crate::topology::names;
-use crate::topology::pipeline::Pipeline;
+use crate::topology::pipeline::{Pipeline, PipelineNames, REPLAY_LIMIT_CATEGORY};
+use crate::topology::spec::Mode;
 use crate::topology::validate::Problem;
+
+/// The queues of a run, by a pipeline or by the names that a user has given.
+pub(super) struct ReplayPlaces {
+    /// `from` and `target` are `None` only with a problem.
+    pub(super) from: Option<String>,
+    pub(super) target: Option<ReplayTarget>,
+    pub(super) problems: Vec<Problem>,
+    pub(super) work_queue: String,
+    pub(super) queues: PipelineQueues,
+    pub(super) failure_queues: Vec<String>,
+    pub(super) external_dlq: Option<String>,
+    pub(super) replay_limit_queue: Option<String>,
+    pub(super) has_native_retries: bool,
+}
+
+impl ReplayPlaces {
+    pub(super) fn of_pipeline(
+        spec: &DlqReplaySpec,
+        pipeline: &Pipeline,
+        listed: &[&str],
+        policy: &ReplayPolicy,
+    ) -> Self {
+        let mut problems = Vec::new();
+        let from = replayed_queue(&spec.from(), pipeline, listed, &mut problems);
+        let target = target(&spec.to(), from.as_deref(), pipeline, policy, &mut problems);
+        // A replay of that queue itself leaves such messages where they are.
+        let replay_limit_queue = pipeline
+            .quarantine_categories()
+            .find(|category| *category == REPLAY_LIMIT_CATEGORY)
+            .map(|category| pipeline.names().quarantine(category))
+            .filter(|queue| from.as_ref() != Some(queue));
+        Self {
+            from,
+            target,
+            problems,
+            work_queue: pipeline.spec.source.queue.clone(),
+            queues: PipelineQueues::of(pipeline),
+            failure_queues: failure_queues(pipeline),
+            external_dlq: pipeline.spec.dead_letter.is_external.then(|| pipeline.dlq.clone()),
+            replay_limit_queue,
+            has_native_retries: matches!(pipeline.spec.mode, Mode::Native { .. }),
+        }
+    }
+
+    /// `dlq` belongs to an application, and may have the dead letters of other work queues too.
+    pub(super) fn without_pipeline(to: &ReplayTo, dlq: &str, work_queue: &str) -> Self {
+        let mut problems = Vec::new();
+        let target = match to {
+            ReplayTo::WorkQueue {} => {
+                Some(to_queue("to.workQueue", work_queue.to_owned(), Some(dlq), &mut problems))
+            }
+            ReplayTo::Queue(queue) => named("to.queue.name", "the queue", &queue.name, &mut problems)
+                .map(|queue| to_queue("to.queue.name", queue, Some(dlq), &mut problems)),
+            ReplayTo::Discard {} => Some(ReplayTarget::Discard),
+            _ => {
+                add(&mut problems, "to", "without a pipeline, write work-queue, queue:NAME or discard");
+                None
+            }
+        };
+        Self {
+            from: Some(dlq.to_owned()),
+            target,
+            problems,
+            work_queue: work_queue.to_owned(),
+            queues: PipelineQueues {
+                work_queue: Some(work_queue.to_owned()),
+                dead_letter_queue: DeadLetterQueueUse::ExternalShared,
+                ..PipelineQueues::default()
+            },
+            failure_queues: vec![dlq.to_owned()],
+            external_dlq: Some(dlq.to_owned()),
+            replay_limit_queue: None,
+            has_native_retries: false,
+        }
+    }
+
+    /// Only a work queue has an exchange through which messages keep their routing key.
+    pub(super) fn replay_exchange(&self) -> Option<String> {
+        let goes_to_work_queue = self.target == Some(ReplayTarget::Queue(self.work_queue.clone()));
+        PipelineNames::new(&self.work_queue, "").replays().filter(|_| goes_to_work_queue)
+    }
+}
 
 impl ReplayFrom {
     /// The name of the queue. `listed` are the queues of dead letters in the pipeline's status.
@@ -22,7 +106,7 @@ impl ReplayFrom {
 
 /// The queue to read from, or `None` after adding a problem. A queue that was removed from the spec can be read as long
 /// as the status lists it.
-pub(super) fn replayed_queue(
+fn replayed_queue(
     from: &ReplayFrom,
     pipeline: &Pipeline,
     listed: &[&str],
@@ -48,7 +132,7 @@ pub(super) fn replayed_queue(
 }
 
 /// The target, or `None` after adding a problem.
-pub(super) fn target(
+fn target(
     to: &ReplayTo,
     from: Option<&str>,
     pipeline: &Pipeline,
@@ -70,13 +154,16 @@ pub(super) fn target(
         ReplayTo::Discard {} => return Some(ReplayTarget::Discard),
         ReplayTo::Edited(edit) => return target(&edit.target(), from, pipeline, policy, problems),
     };
-    let queue = queue?;
+    Some(to_queue(field, queue?, from, problems))
+}
+
+fn to_queue(field: &str, queue: String, from: Option<&str>, problems: &mut Vec<Problem>) -> ReplayTarget {
     if from == Some(&queue) {
         let message =
             format!("{queue:?} is the queue that is read: choose another target, or another spec.from");
         add(problems, field, message);
     }
-    Some(ReplayTarget::Queue(queue))
+    ReplayTarget::Queue(queue)
 }
 
 fn check_allowed(to: &ReplayTo, policy: &ReplayPolicy, problems: &mut Vec<Problem>) {
@@ -172,9 +259,8 @@ fn exchanges(pipeline: &Pipeline) -> Vec<String> {
 }
 
 /// The dead-letter queue, and the quarantine queues except the one that replays fill themselves.
-pub(super) fn failure_queues(pipeline: &Pipeline) -> Vec<String> {
-    let categories =
-        pipeline.quarantine_categories().filter(|category| *category != super::REPLAY_LIMIT_CATEGORY);
+fn failure_queues(pipeline: &Pipeline) -> Vec<String> {
+    let categories = pipeline.quarantine_categories().filter(|category| *category != REPLAY_LIMIT_CATEGORY);
     let quarantines = categories.map(|category| pipeline.names().quarantine(category));
     [pipeline.dlq.clone()].into_iter().chain(pipeline.additional_dlqs()).chain(quarantines).collect()
 }

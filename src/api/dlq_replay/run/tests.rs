@@ -42,18 +42,22 @@ deadLetter: {dead_letter}"
 
 const EVERYTHING: &str = "{parkingLot: true, quarantine: [{category: poison, reasons: [delivery_limit]}]}";
 
-fn run(lines: &str, dead_letter: &str, policy: &str) -> Result<ReplayRun, Vec<String>> {
+fn run(lines: &str, dead_letter: &str, policy: &str) -> Result<RunSettings, Vec<String>> {
     let policy: ReplayPolicy = from_yaml(policy);
     let texts = |problems: Vec<Problem>| problems.iter().map(Problem::to_string).collect();
-    replay(lines).to_run(NAME, &pipeline(dead_letter), &[], &policy).map_err(texts)
+    replay(lines).to_pipeline_settings(NAME, &pipeline(dead_letter), &[], &policy).map_err(texts)
 }
 
 #[test]
 fn a_queue_that_was_removed_from_the_spec_is_read_while_the_status_lists_it() {
     let listed = ["orders.dlq", "orders.dlq.quarantine.old", "orders.dlq.parking", "orders.failed"];
     let origin = |from: &str| {
-        let run =
-            replay(&format!("from: {from}")).to_run(NAME, &pipeline("{}"), &listed, &ReplayPolicy::default());
+        let run = replay(&format!("from: {from}")).to_pipeline_settings(
+            NAME,
+            &pipeline("{}"),
+            &listed,
+            &ReplayPolicy::default(),
+        );
         run.map(|run| run.from).map_err(|problems| problems[0].field.clone())
     };
     assert_eq!(origin("{quarantine: {category: old}}").unwrap(), listed[1]);
@@ -345,8 +349,12 @@ fn replays_and_discards_keep_originals_only_on_request_and_with_the_same_plan_ha
         let released = run(lines, EVERYTHING, &format!("{{{targets}}}")).unwrap();
         let keeping = run(lines, EVERYTHING, &format!("{{{targets}, keepOriginals: true}}")).unwrap();
         assert_eq!(released.edit, None);
-        assert_eq!((keeping.keeps_originals(), keeping.edits_messages()), (keeps, false), "{lines}");
-        assert_eq!(ReplayRun { edit: None, ..keeping }, released);
+        assert_eq!(
+            (keeping.originals_queue().is_some(), keeping.edits_messages()),
+            (keeps, false),
+            "{lines}"
+        );
+        assert_eq!(RunSettings { edit: None, ..keeping }, released);
     }
 }
 
@@ -370,7 +378,7 @@ source: {{queue: {{name: orders}}}}
 recovery: {{}}
 replayPolicy: {{keepOriginals: true, originalsQueue: {queue}, stringHeaders: true}}"
         ));
-        spec.recovery_run(&pipeline("{}"))
+        spec.recovery_settings(&pipeline("{}"))
     };
     let run = recovery_run("kept").unwrap().unwrap();
     assert_eq!(run.originals_queue().unwrap(), "kept");
@@ -381,7 +389,7 @@ replayPolicy: {{keepOriginals: true, originalsQueue: {queue}, stringHeaders: tru
 #[test]
 fn string_headers_are_no_edit_and_are_hashed_only_if_they_are_set() {
     let with_strings = run("stringHeaders: true", "{}", "{}").unwrap();
-    assert!(!with_strings.edits_messages() && !with_strings.keeps_originals());
+    assert!(!with_strings.edits_messages() && !with_strings.originals_queue().is_some());
     assert!(with_strings.immutable.contains("stringHeaders"));
     assert_eq!(with_strings.edit.unwrap().header_types, HeaderTypes::Strings);
     assert!(!replay("").immutable().contains("stringHeaders"));

@@ -153,7 +153,7 @@ fn overlong_multibyte_short_string_is_an_error_and_does_not_panic() {
     let id = Properties { message_id: Some(long.clone()), ..Properties::default() };
     assert_eq!(to_properties(id), Err(TooLong));
     let header = HeaderTable::from([(long, HeaderValue::Void)]);
-    assert_eq!(to_table(header), Err(TooLong));
+    assert_eq!(to_table(&header), Err(TooLong));
 }
 
 #[test]

@@ -22,7 +22,7 @@ use crate::brokers::rabbitmq::convert;
 use crate::replay::message::HeaderValue;
 
 /// The header by which a return is matched.
-pub(super) const REPLAY_ID: &str = "x-redrive-replay-id";
+const REPLAY_ID: &str = crate::replay::rewrite::header::ID;
 
 /// The result of a publish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -11,7 +11,7 @@ use lapin::{Connection, ErrorKind};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::replayed_queue::ReplayedQueue;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, LockPolicy, OpenOptions};
 use crate::brokers::rabbitmq::http::REQUEST_TIMEOUT;
 use crate::brokers::rabbitmq::{Endpoint, amqp};
 pub(super) use crate::topology::names::replay_lock as name;
@@ -68,9 +68,27 @@ pub(super) async fn acquire_within(
     let began = Instant::now();
     loop {
         match acquire(connection, &from.endpoint, &from.vhost, &from.queue).await {
-            Err(BrokerError::InUse { .. }) if began.elapsed() < wait => sleep(RETRY_INTERVAL).await,
+            Err(BrokerError::InUse { .. }) if began.elapsed() < wait => {
+                tracing::debug!(queue = from.queue, "waiting for the lock of another reader");
+                sleep(RETRY_INTERVAL).await;
+            }
             result => return result,
         }
+    }
+}
+
+/// As [`acquire_within`]. Returns false if the user may not take the lock, and the policy permits that.
+pub(super) async fn acquire_by_policy(
+    connection: &Connection,
+    from: &ReplayedQueue,
+    options: OpenOptions<'_>,
+) -> Result<bool, BrokerError> {
+    match acquire_within(connection, from, options.lock_wait).await {
+        Err(error @ BrokerError::Forbidden { .. }) if options.lock_policy == LockPolicy::IfPermitted => {
+            tracing::info!(%error, "continuing without the lock");
+            Ok(false)
+        }
+        locked => locked.map(|()| true),
     }
 }
 

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::amqp::{self, PassiveDeclaration};
 use super::super::{Endpoint, Management, ObjectNames, ReadingConnection};
+use super::replayed_queue::ReplayedQueue;
 use crate::brokers::interface::BrokerError;
 use crate::replay::exits::{QueueDepth, QueueDepths};
 use crate::replay::plan::facts::{ExchangeFacts, PreflightFacts, QueueFacts, Routes, TargetFacts};
@@ -45,6 +46,16 @@ pub struct TouchedObjects<'a> {
     pub target: &'a ReplayTarget,
     /// The queue for messages replayed too often.
     pub limit_queue: Option<&'a str>,
+}
+
+impl ReplayedQueue {
+    pub(super) fn preflight<'a>(
+        &'a self,
+        management: &'a Management,
+        connection: &'a ReadingConnection,
+    ) -> PreflightReader<'a> {
+        PreflightReader { management, connection, endpoint: &self.endpoint, vhost: &self.vhost }
+    }
 }
 
 impl PreflightReader<'_> {
@@ -109,7 +120,7 @@ impl PreflightReader<'_> {
                     Err(BrokerError::Forbidden { .. }) => {
                         (self.management.listed_counts(self.vhost, &name).await?, true)
                     }
-                    Err(BrokerError::Refused { status: amqp::code::NOT_FOUND, .. }) => continue,
+                    Err(error) if error.is_node_down() => continue,
                     counts => (counts?, false),
                 };
             if let Some(PassiveDeclaration { ready, consumers }) = counts {

@@ -16,10 +16,11 @@ use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
 use super::confirms::{Confirms, PendingPublishes, PublishResult};
+use super::reader::BATCH_DELAY;
 use super::replay_exchange::ReplayExchange;
-use super::signals::{BATCH_DELAY, OutgoingPublish, Published, SessionSignal};
 use super::size_limit::MessageSizeLimit;
-use crate::brokers::rabbitmq::amqp;
+use crate::brokers::interface::{PendingPublish, Published, SessionOutput, SessionSignal};
+use crate::brokers::rabbitmq::{amqp, convert};
 use crate::replay::engine::Tag;
 
 /// How long to wait for an unconfirmed publish to report why the channel was closed.
@@ -44,7 +45,7 @@ pub(super) struct Publisher {
 /// An unconfirmed publish.
 struct Sent {
     tag: Tag,
-    outgoing: Arc<OutgoingPublish>,
+    outgoing: Arc<PendingPublish>,
     /// Whether it went through the replay exchange.
     keeps_key: bool,
 }
@@ -74,11 +75,10 @@ impl Publisher {
     /// If the channel or its connection is closed. Unconfirmed messages may have reached the target.
     pub(super) async fn run(
         mut self,
-        publishes: mpsc::Receiver<(Tag, Arc<OutgoingPublish>)>,
-        session: u32,
-        signals: mpsc::Sender<(u32, SessionSignal)>,
+        publishes: mpsc::Receiver<(Tag, Arc<PendingPublish>)>,
+        output: &SessionOutput,
     ) -> lapin::Result<()> {
-        let error = match self.work(publishes, session, signals).await {
+        let error = match self.work(publishes, output).await {
             Ok(()) => return Ok(()),
             Err(error) => error,
         };
@@ -107,9 +107,8 @@ impl Publisher {
 
     async fn work(
         &mut self,
-        mut publishes: mpsc::Receiver<(Tag, Arc<OutgoingPublish>)>,
-        session: u32,
-        signals: mpsc::Sender<(u32, SessionSignal)>,
+        mut publishes: mpsc::Receiver<(Tag, Arc<PendingPublish>)>,
+        output: &SessionOutput,
     ) -> lapin::Result<()> {
         let mut batch = Vec::with_capacity(MAX_BATCH);
         loop {
@@ -127,9 +126,7 @@ impl Publisher {
             let mut settled = self.keep_originals(&mut batch).await?;
             self.publish(&mut batch);
             settled.extend(self.handle_confirms()?);
-            if !settled.is_empty()
-                && signals.send((session, SessionSignal::Published(settled))).await.is_err()
-            {
+            if !settled.is_empty() && output.signal(SessionSignal::Published(settled)).await.is_err() {
                 return Ok(());
             }
             if self.publishes.len() >= BATCH_DELAY_FROM {
@@ -142,22 +139,22 @@ impl Publisher {
     /// leaves the batch as refused. Returns these results, and those of earlier publishes.
     async fn keep_originals(
         &mut self,
-        batch: &mut Vec<(Tag, Arc<OutgoingPublish>)>,
+        batch: &mut Vec<(Tag, Arc<PendingPublish>)>,
     ) -> lapin::Result<Vec<Published>> {
-        let pending = |outgoing: &OutgoingPublish| {
+        let pending = |outgoing: &PendingPublish| {
             outgoing.original.clone().filter(|one| !one.is_kept.load(Ordering::Relaxed))
         };
         let originals: Vec<_> = batch.iter().filter_map(|(_, outgoing)| pending(outgoing)).collect();
         let mut settled = Vec::new();
-        let Some(queue) = originals.first().map(|one| one.routing_key.clone()) else { return Ok(settled) };
+        let Some(queue) = originals.first().map(|one| one.message.routing_key.clone()) else {
+            return Ok(settled);
+        };
         // A confirm can carry the return of any message in flight (see `confirms`), so only originals may be in flight.
         while !self.confirms.is_empty() {
             self.confirms.wait_for_confirm().await;
             settled.extend(self.handle_confirms()?);
         }
-        let publishes = originals
-            .iter()
-            .map(|one| publish(self.channel.clone(), one.clone(), ("".into(), queue.clone())));
+        let publishes = originals.iter().map(|one| publish(self.channel.clone(), one.clone(), None));
         let confirms =
             join_all(Vec::from_iter(publishes)).await.into_iter().collect::<lapin::Result<Vec<_>>>()?;
         let is_routed =
@@ -195,31 +192,34 @@ impl Publisher {
     }
 
     /// Adds publishes to those in flight; lapin gets them, in this order, at the next poll for confirms.
-    fn publish(&mut self, batch: &mut Vec<(Tag, Arc<OutgoingPublish>)>) {
+    fn publish(&mut self, batch: &mut Vec<(Tag, Arc<PendingPublish>)>) {
         for (tag, outgoing) in batch.drain(..) {
             self.last += 1;
-            self.results.add(self.last, outgoing.id.clone());
+            self.results.add(self.last, outgoing.replay_id.clone());
             let exchange = self.replay_exchange.as_ref();
-            let keeps_key = exchange.is_some_and(|exchange| exchange.carries(&outgoing.exchange));
-            let detour = exchange.and_then(|exchange| exchange.detour(&outgoing.exchange));
-            let address = detour.unwrap_or_else(|| (outgoing.exchange.clone(), outgoing.routing_key.clone()));
-            self.confirms.add(self.last, publish(Arc::clone(&self.channel), Arc::clone(&outgoing), address));
+            let keeps_key = exchange.is_some_and(|exchange| exchange.carries(&outgoing.message.exchange));
+            let detour = exchange.and_then(|exchange| exchange.detour(&outgoing.message.exchange));
+            self.confirms.add(self.last, publish(Arc::clone(&self.channel), Arc::clone(&outgoing), detour));
             self.publishes.insert(self.last, Sent { tag, outgoing, keeps_key });
         }
     }
 }
 
-/// Publishes, and waits for the confirm.
+/// Publishes, and waits for the confirm. With `detour`, the message goes to that queue through the default exchange.
 async fn publish(
     channel: Arc<Channel>,
-    outgoing: Arc<OutgoingPublish>,
-    (exchange, routing_key): (ShortString, ShortString),
+    outgoing: Arc<PendingPublish>,
+    detour: Option<ShortString>,
 ) -> lapin::Result<Confirmation> {
+    let message = &outgoing.message;
+    let short = |text: &String| convert::short(text.clone()).map_err(amqp::too_long);
+    let exchange = if detour.is_some() { ShortString::default() } else { short(&message.exchange)? };
+    let routing_key = detour.map_or_else(|| short(&message.routing_key), Ok)?;
+    let properties = convert::copy_properties(&message.properties).map_err(amqp::too_long)?;
     let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
-    let properties = outgoing.properties.clone();
-    channel.basic_publish(exchange, routing_key, options, &outgoing.body, properties).await?.await
+    channel.basic_publish(exchange, routing_key, options, &message.body, properties).await?.await
 }
 
-fn room(batch: &[(Tag, Arc<OutgoingPublish>)]) -> bool {
+fn room(batch: &[(Tag, Arc<PendingPublish>)]) -> bool {
     batch.len() < MAX_BATCH
 }

@@ -2,7 +2,7 @@
 
 use crate::brokers::rabbitmq::convert;
 use std::collections::BTreeSet;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use lapin::Channel;
@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 use super::lock;
 use super::reader::Channels;
 use super::replayed_queue::ReplayedQueue;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, Requeue};
 use crate::brokers::rabbitmq::amqp::PassiveDeclaration;
 use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp};
 use crate::replay::engine::TargetQueueState;
@@ -26,26 +26,22 @@ const COUNT_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The number of ready messages, counted under the lock; 0 if the queue was deleted. Waits some seconds for the count
 /// to reach `expected`.
-pub(crate) async fn count_remaining(from: &ReplayedQueue, expected: u64) -> Result<u64, BrokerError> {
+pub(in crate::brokers::rabbitmq) async fn count_remaining(
+    from: &ReplayedQueue,
+    management: &Management,
+    expected: u64,
+) -> Result<u64, BrokerError> {
     let ReplayedQueue { endpoint, guard, vhost, queue } = from;
     let connection =
         Arc::new(ReadingConnection::open(endpoint, guard, vhost, "redrive end of a replay").await?);
     lock::acquire(&connection, endpoint, vhost, queue).await?;
-    let counted = QueueCounter::new(connection.clone(), from.clone(), None).proven(expected).await;
+    let counted =
+        QueueCounter::new(connection.clone(), from.clone(), management.clone(), None).proven(expected).await;
     lock::unlock(&connection, queue).await;
     match counted {
         Err(BrokerError::NotFound { .. }) => Ok(0),
         counted => counted,
     }
-}
-
-/// Whether a queue has a consumer, or is missing.
-pub(crate) async fn may_have_consumers(from: &ReplayedQueue, queue: &str) -> Result<bool, BrokerError> {
-    let ReplayedQueue { endpoint, guard, vhost, .. } = from;
-    let connection = amqp::connect(endpoint, guard, vhost, "redrive end of a replay").await?;
-    Ok(amqp::declared(&connection, endpoint, vhost, queue)
-        .await?
-        .is_none_or(|declared| declared.consumers > 0))
 }
 
 enum CountedQueue {
@@ -62,7 +58,7 @@ pub(super) struct QueueCounter {
     from: ReplayedQueue,
     target: Option<String>,
     /// Counts the queues whose passive declaration the broker has refused.
-    management: OnceLock<Management>,
+    management: Management,
     forbidden: Mutex<BTreeSet<String>>,
 }
 
@@ -70,6 +66,7 @@ impl QueueCounter {
     pub(super) fn new(
         connection: Arc<ReadingConnection>,
         from: ReplayedQueue,
+        management: Management,
         target: Option<String>,
     ) -> Self {
         Self {
@@ -77,7 +74,7 @@ impl QueueCounter {
             channel: Default::default(),
             from,
             target,
-            management: Default::default(),
+            management,
             forbidden: Default::default(),
         }
     }
@@ -87,7 +84,7 @@ impl QueueCounter {
     ///
     /// # Errors
     /// [`BrokerError::NotFound`] if the queue does not exist, and connection errors.
-    pub(super) async fn settled(&self, expected: u64) -> Result<u64, BrokerError> {
+    async fn settled(&self, expected: u64) -> Result<u64, BrokerError> {
         self.settled_within(expected, REQUEUE_TIMEOUT).await
     }
 
@@ -128,12 +125,8 @@ impl QueueCounter {
     ///
     /// # Errors
     /// As [`Self::settled`].
-    pub(super) async fn requeue(
-        &self,
-        channels: &Channels,
-        held: Vec<(u16, u64)>,
-    ) -> Result<(), BrokerError> {
-        for (channel, messages) in held {
+    pub(super) async fn requeue(&self, channels: &Channels, held: Vec<Requeue>) -> Result<(), BrokerError> {
+        for Requeue { channel, messages } in held {
             let before = self.ready().await?;
             self.from.call("requeue messages", channels.close(channel)).await?;
             self.settled(before + messages).await?;
@@ -141,14 +134,10 @@ impl QueueCounter {
         Ok(())
     }
 
-    /// Ready messages in the replayed queue, and the state of the target queue, if known.
-    ///
-    /// # Errors
-    /// As [`Self::settled`].
-    pub(super) async fn count_queues(&self) -> Result<(u64, Option<TargetQueueState>), BrokerError> {
-        let ready = self.ready().await?;
-        let Some(target) = &self.target else { return Ok((ready, None)) };
-        let state = match self.count_any(target).await? {
+    /// The state of the target, if it is one known queue.
+    pub(super) async fn count_target(&self) -> Result<Option<TargetQueueState>, BrokerError> {
+        let Some(target) = &self.target else { return Ok(None) };
+        Ok(Some(match self.count_any(target).await? {
             CountedQueue::Counted(QueueDepth { ready, consumers, .. }) => {
                 TargetQueueState { ready, consumers }
             }
@@ -157,8 +146,7 @@ impl QueueCounter {
                 tracing::warn!(target, "the target can't be counted, and is treated as having no consumer");
                 TargetQueueState { ready: 0, consumers: 0 }
             }
-        };
-        Ok((ready, Some(state)))
+        }))
     }
 
     /// The counts of the queues that exist and can be counted.
@@ -185,18 +173,11 @@ impl QueueCounter {
                     tracing::info!(%error, queue, "counting the queue through the management API");
                     self.forbidden.lock().await.insert(queue.to_owned());
                 }
-                Err(error) if is_node_down(&error) => return Ok(CountedQueue::Unknown),
+                Err(error) if error.is_node_down() => return Ok(CountedQueue::Unknown),
                 Err(error) => return Err(error),
             }
         }
-        let management = match self.management.get() {
-            Some(management) => management,
-            None => {
-                let management = Management::new(&self.from.endpoint, self.from.guard.clone())?;
-                self.management.get_or_init(|| management)
-            }
-        };
-        let listed = management.listed_counts(&self.from.vhost, queue).await?;
+        let listed = self.management.listed_counts(&self.from.vhost, queue).await?;
         Ok(listed.map_or(CountedQueue::Unknown, |PassiveDeclaration { ready, consumers }| {
             CountedQueue::Counted(QueueDepth {
                 ready: ready.into(),
@@ -206,7 +187,7 @@ impl QueueCounter {
         }))
     }
 
-    async fn ready(&self) -> Result<u64, BrokerError> {
+    pub(super) async fn ready(&self) -> Result<u64, BrokerError> {
         let queue = &self.from.queue;
         let found = self.count(queue).await?;
         let missing = || BrokerError::NotFound {
@@ -236,8 +217,4 @@ impl QueueCounter {
         });
         counted.await
     }
-}
-
-fn is_node_down(error: &BrokerError) -> bool {
-    matches!(error, BrokerError::Refused { status: amqp::code::NOT_FOUND, .. })
 }

@@ -8,14 +8,14 @@ use lapin::Channel;
 use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicCancelOptions, BasicQosOptions, ChannelFlowOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::mpsc;
 use tokio::time::sleep;
 
-use super::signals::{BATCH_DELAY, ClassifierInput, ReaderOutput};
+use super::read_check::HighestDeliveryCount;
+use crate::brokers::interface::{ReadCommand, SessionEnded, SessionOutput};
 use crate::brokers::rabbitmq::reading::Deliveries;
-use crate::brokers::rabbitmq::{ReadingConnection, amqp};
+use crate::brokers::rabbitmq::{ReadingConnection, amqp, convert};
 use crate::replay::engine::Tag;
-use crate::replay::run::RunFence;
 
 /// How long a quorum queue may take to apply individual acknowledgements. The channel replies before that, and
 /// meanwhile buffers the commands above its limit.
@@ -24,17 +24,9 @@ const SINGLE_ACK_DELAY: Duration = Duration::from_millis(20);
 /// The maximum number of deliveries in one batch for the classifier.
 const MAX_BATCH: usize = 128;
 
-/// The maximum size in bytes of the bodies between the reader and the engine. A larger batch is admitted alone.
-pub(super) const UNCLASSIFIED_BYTES: u32 = 4 << 20;
-
-/// Commands for the reading task.
-#[derive(Debug)]
-pub(super) enum ReaderCommand {
-    /// Cancels the previous consumer, and consumes on a new channel with this number.
-    Consume { pass: u32, channel: u16, prefetch: u16, fence: RunFence },
-    /// Cancel the consumer.
-    Cancel,
-}
+/// How long a busy task waits for more messages before it wakes the next task. With one wake-up for each message the
+/// threads would spend more time on switching than on work.
+pub(super) const BATCH_DELAY: Duration = Duration::from_millis(1);
 
 /// The channels of one session, each with one consumer. Cloning shares them.
 #[derive(Clone, Default)]
@@ -113,19 +105,16 @@ pub(super) struct ReaderTask {
     pub(super) connection: Arc<ReadingConnection>,
     pub(super) channels: Channels,
     pub(super) queue: ShortString,
-    /// The consumer timeout in milliseconds, if the broker allows setting it.
-    pub(super) consumer_timeout: Option<u64>,
-    pub(super) session: u32,
-    pub(super) unclassified: mpsc::Sender<ClassifierInput>,
-    /// One permit for each of the [`UNCLASSIFIED_BYTES`] bytes.
-    pub(super) memory: Arc<Semaphore>,
+    /// The consumer timeout to request, if the broker allows setting it.
+    pub(super) consumer_timeout: Option<Duration>,
+    pub(super) delivery_count: HighestDeliveryCount,
+    pub(super) output: SessionOutput,
 }
 
 struct ActiveConsumer {
     consumer: Deliveries,
     channel: u16,
     pass: u32,
-    fence: RunFence,
 }
 
 impl ActiveConsumer {
@@ -161,9 +150,15 @@ pub(super) enum ReadingEnd {
     Failed(#[from] lapin::Error),
 }
 
+impl From<SessionEnded> for ReadingEnd {
+    fn from(_: SessionEnded) -> Self {
+        Self::Unwanted
+    }
+}
+
 impl ReaderTask {
     /// Executes read commands until their channel is closed or the read is interrupted.
-    pub(super) async fn run(self, mut commands: mpsc::Receiver<ReaderCommand>) -> ReadingEnd {
+    pub(super) async fn run(&self, mut commands: mpsc::Receiver<ReadCommand>) -> ReadingEnd {
         let mut active: Option<ActiveConsumer> = None;
         loop {
             let done = tokio::select! {
@@ -186,28 +181,26 @@ impl ReaderTask {
 
     async fn handle_command(
         &self,
-        command: ReaderCommand,
+        command: ReadCommand,
         active: &mut Option<ActiveConsumer>,
     ) -> Result<(), ReadingEnd> {
-        let fence = match active.take() {
-            Some(before) => Some(self.cancel(before).await?),
-            None => None,
-        };
+        let had_consumer = active.is_some();
+        if let Some(before) = active.take() {
+            self.cancel(before).await?;
+        }
         match command {
-            ReaderCommand::Cancel => match fence {
-                Some(fence) => self.send(fence, ReaderOutput::Cancelled).await,
-                None => Ok(()),
-            },
-            ReaderCommand::Consume { pass, channel, prefetch, fence } => {
+            ReadCommand::Cancel if had_consumer => self.output.confirm_cancellation().await?,
+            ReadCommand::Cancel => {}
+            ReadCommand::Consume { pass, channel, prefetch } => {
                 let consumer = self.consume(channel, pass, prefetch).await?;
-                *active = Some(ActiveConsumer { consumer, channel, pass, fence });
-                Ok(())
+                *active = Some(ActiveConsumer { consumer, channel, pass });
             }
         }
+        Ok(())
     }
 
     /// Cancels a consumer and forwards its remaining deliveries.
-    async fn cancel(&self, mut active: ActiveConsumer) -> Result<RunFence, ReadingEnd> {
+    async fn cancel(&self, mut active: ActiveConsumer) -> Result<(), ReadingEnd> {
         let channel = self.channels.get(active.channel).ok_or(ReadingEnd::Lost)?;
         let tag = active.consumer.tag().ok_or(ReadingEnd::Lost)?;
         let cancel = async { Ok(channel.basic_cancel(tag, BasicCancelOptions::default()).await?) };
@@ -218,7 +211,7 @@ impl ReaderTask {
             Ok::<_, ReadingEnd>(())
         };
         futures::try_join!(cancel, rest)?;
-        Ok(active.fence)
+        Ok(())
     }
 
     async fn consume(&self, number: u16, pass: u32, prefetch: u16) -> Result<Deliveries, ReadingEnd> {
@@ -229,8 +222,8 @@ impl ReaderTask {
         self.channels.push(channel.clone());
         channel.basic_qos(prefetch, BasicQosOptions::default()).await?;
         let mut arguments = FieldTable::default();
-        if let Some(millis) = self.consumer_timeout {
-            let millis = i64::try_from(millis).unwrap_or(i64::MAX);
+        if let Some(time) = self.consumer_timeout {
+            let millis = i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
             arguments.insert("x-consumer-timeout".into(), AMQPValue::LongLongInt(millis));
         }
         let tag = format!("redrive.{pass}.{number}");
@@ -246,20 +239,12 @@ impl ReaderTask {
             sleep(BATCH_DELAY).await;
             active.drain_deliveries(&mut messages);
         }
-        self.send(active.fence, ReaderOutput::Messages(messages)).await
-    }
-
-    async fn send(&self, fence: RunFence, output: ReaderOutput) -> Result<(), ReadingEnd> {
-        let bytes = match &output {
-            ReaderOutput::Messages(messages) => {
-                messages.iter().map(|(_, delivery)| delivery.data.len()).sum()
-            }
-            ReaderOutput::Cancelled => 0_usize,
+        let convert = |(tag, delivery)| {
+            let message = convert::message(delivery);
+            self.delivery_count.record(&message);
+            (tag, message)
         };
-        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(UNCLASSIFIED_BYTES);
-        let memory = self.memory.clone().acquire_many_owned(bytes).await.map_err(|_| ReadingEnd::Unwanted)?;
-        let input = ClassifierInput { session: self.session, fence, output, memory };
-        self.unclassified.send(input).await.map_err(|_| ReadingEnd::Unwanted)
+        Ok(self.output.deliver(messages.into_iter().map(convert).collect()).await?)
     }
 }
 

@@ -11,7 +11,7 @@ use crate::replay::run::ReplayTarget;
 
 /// Shared by all connections of a run.
 #[derive(Clone, Debug)]
-pub(super) struct ReplayExchange {
+pub(crate) struct ReplayExchange {
     name: ShortString,
     queue: ShortString,
     is_gone: Arc<AtomicBool>,
@@ -19,7 +19,7 @@ pub(super) struct ReplayExchange {
 
 impl ReplayExchange {
     /// `None` unless the target is a queue and the exchange has a name.
-    pub(super) fn new(name: Option<String>, target: &ReplayTarget) -> Option<Self> {
+    pub(crate) fn new(name: Option<String>, target: &ReplayTarget) -> Option<Self> {
         let ReplayTarget::Queue(queue) = target else { return None };
         let name = convert::short(name?).ok()?;
         let queue = convert::short(queue.clone()).ok()?;
@@ -27,14 +27,13 @@ impl ReplayExchange {
     }
 
     /// Whether `exchange` is the replay exchange, and is not bypassed.
-    pub(super) fn carries(&self, exchange: &ShortString) -> bool {
-        *exchange == self.name && !self.is_gone.load(Ordering::Relaxed)
+    pub(super) fn carries(&self, exchange: &str) -> bool {
+        exchange == self.name.as_str() && !self.is_gone.load(Ordering::Relaxed)
     }
 
-    /// Exchange and routing key for a message addressed to this exchange, if it has to bypass it.
-    pub(super) fn detour(&self, exchange: &ShortString) -> Option<(ShortString, ShortString)> {
-        let is_past = *exchange == self.name && self.is_gone.load(Ordering::Relaxed);
-        is_past.then(|| (ShortString::default(), self.queue.clone()))
+    /// The queue to which a message for `exchange` goes through the default exchange, if it has to bypass this one.
+    pub(super) fn detour(&self, exchange: &str) -> Option<ShortString> {
+        (exchange == self.name.as_str() && self.is_gone.load(Ordering::Relaxed)).then(|| self.queue.clone())
     }
 
     /// Bypasses the exchange for all later messages.

@@ -1,55 +1,36 @@
-//! The one way to read a queue without changing it, for plans, inspections and counts of returned messages.
+//! Reads a queue without changing it, for plans, inspections and counts of returned messages.
 //!
-//! A scanner takes the lock, refuses a queue that reading could damage, and passes the messages to a visitor on a
-//! blocking thread. A scan that is cancelled, or whose visitor panics, leaves the queue in its order.
+//! A scanner takes the lock, and refuses a queue that reading could damage. A read that is cancelled leaves the queue in
+//! its order.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use tokio_util::sync::CancellationToken;
 
 use super::lock;
+use super::plan_check::ObjectCheck;
 use super::preflight::PreflightReader;
 use super::queue_read::QueueRead;
 use super::read_check::HighestDeliveryCount;
 use super::replayed_queue::ReplayedQueue;
-use crate::brokers::interface::{BrokerError, ScanError};
-use crate::brokers::rabbitmq::{Management, MessageSink, ReadingConnection, amqp, stream};
+use super::surroundings::surroundings_of;
+use crate::brokers::interface::{
+    BrokerError, DeadLetterQueue, OpenOptions, PlanCheck, QueueState, QueueSurroundings, ReadResult,
+    ScanError, ScanSink,
+};
+use crate::brokers::rabbitmq::{Management, MessageSink, Overview, ReadingConnection, amqp, stream};
 use crate::replay::coverage::{ReadCounts, ReadCoverage};
 use crate::replay::message::Message;
+use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::facts::{QueueFacts, QueueKind};
-use crate::replay::size;
+use crate::replay::settings::RunSettings;
 use crate::topology::observed::BrokerFacts;
-use crate::topology::read_safety::{ReadFacts, ReadRefusal, ReaderOptions, read_refusals};
+use crate::topology::read_safety::{ReadFacts, ReaderOptions};
 
 /// The consumer timeout that a scan requests, if the broker supports that.
 pub const CONSUMER_TIMEOUT: Duration = Duration::from_secs(2 * 3_600);
-
-/// A visitor gets its messages in batches of at most about this size.
-const BATCH_MESSAGES: usize = 256;
-const BATCH_BYTES: usize = 1 << 20;
-
-/// Whether a scanner may read without the lock.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LockPolicy {
-    /// It fails without the lock.
-    Required,
-    /// It reads without the lock if the user has no permission to take it.
-    IfPermitted,
-}
-
-/// Examines the messages of a scan. It may block its thread.
-pub trait MessageVisitor: Send + 'static {
-    /// Takes the next message, in the order of the queue.
-    fn visit(&mut self, message: Message);
-}
-
-/// The result of a scan.
-pub(crate) struct CoveredScan<V> {
-    pub(crate) visitor: V,
-    pub(crate) coverage: ReadCoverage,
-    pub(crate) counts: ReadCounts,
-}
 
 /// A connection that holds the lock on a queue.
 pub struct Scanner {
@@ -60,7 +41,7 @@ pub struct Scanner {
     pub broker: BrokerFacts,
     /// The queue when the lock was taken; `None` if it does not exist.
     pub queue: Option<QueueFacts>,
-    /// False only with [`LockPolicy::IfPermitted`].
+    /// False if the user may not take the lock, and may read without it.
     pub has_lock: bool,
     read_facts: ReadFacts,
     reader: ReaderOptions,
@@ -68,53 +49,32 @@ pub struct Scanner {
 }
 
 impl Scanner {
-    /// Connects, and takes the lock. The broker shows the connection as `name`.
-    ///
-    /// # Errors
-    /// [`BrokerError::InUse`] if another reader has the lock, and connection errors.
-    pub async fn open(from: &ReplayedQueue, name: &str, policy: LockPolicy) -> Result<Self, BrokerError> {
-        Self::open_within(from, name, policy, Duration::ZERO).await
-    }
-
-    /// As [`Self::open`], but waits up to `wait` for another reader's lock. Safe to cancel.
-    pub(crate) async fn open_within(
+    /// Connects, and takes the lock. Safe to cancel.
+    pub(crate) async fn connect(
         from: &ReplayedQueue,
-        name: &str,
-        policy: LockPolicy,
-        wait: Duration,
+        management: &Management,
+        options: OpenOptions<'_>,
     ) -> Result<Self, BrokerError> {
-        let connect = ReadingConnection::open(&from.endpoint, &from.guard, &from.vhost, name);
-        Self::new(from, connect, policy, wait).await
-    }
-
-    /// Takes the lock over the connection of a run, which may have it already. The run has passed the check for unknown
-    /// settings when it began.
-    pub(super) async fn over(
-        from: &ReplayedQueue,
-        connection: Arc<ReadingConnection>,
-    ) -> Result<Self, BrokerError> {
-        let scanner =
-            Self::new(from, std::future::ready(Ok(connection)), LockPolicy::Required, Duration::ZERO).await?;
-        Ok(scanner.for_reader(ReaderOptions { allows_unknown: true, is_periodic: false }))
-    }
-
-    async fn new<C: Into<Arc<ReadingConnection>>>(
-        from: &ReplayedQueue,
-        connect: impl Future<Output = Result<C, BrokerError>>,
-        policy: LockPolicy,
-        wait: Duration,
-    ) -> Result<Self, BrokerError> {
-        let management = Management::new(&from.endpoint, from.guard.clone())?;
         let overview = management.overview().await?;
-        let connection: Arc<ReadingConnection> = connect.await?.into();
-        let has_lock = match lock::acquire_within(&connection, from, wait).await {
-            Err(BrokerError::Forbidden { .. }) if policy == LockPolicy::IfPermitted => false,
-            locked => locked.map(|()| true)?,
-        };
-        let ReplayedQueue { endpoint, vhost, queue: name, .. } = from;
-        let (mut read_facts, observed) =
-            management.read_facts(&overview, from, &connection, false).await?.unwrap_or_default();
-        let preflight = PreflightReader { management: &management, connection: &connection, endpoint, vhost };
+        let connection =
+            ReadingConnection::open(&from.endpoint, &from.guard, &from.vhost, options.purpose).await?;
+        Self::over(Arc::new(connection), from, management, overview, options).await
+    }
+
+    /// Takes the lock over a connection, which may have it already.
+    pub(super) async fn over(
+        connection: Arc<ReadingConnection>,
+        from: &ReplayedQueue,
+        management: &Management,
+        overview: Overview,
+        options: OpenOptions<'_>,
+    ) -> Result<Self, BrokerError> {
+        let has_lock = lock::acquire_by_policy(&connection, from, options).await?;
+        let found = management.read_facts(&overview, from, &connection, false).await?;
+        let (mut read_facts, observed) = found.unwrap_or_default();
+        read_facts.delivery_count = options.delivery_count;
+        let name = &from.queue;
+        let preflight = from.preflight(management, &connection);
         let mut queue = preflight.queues(&observed, [name.clone()].into(), name).await?.remove(name);
         if let Some(queue) = &mut queue {
             read_facts.messages = queue.ready.map_or(read_facts.messages, u64::cast_signed);
@@ -123,97 +83,26 @@ impl Scanner {
         Ok(Self {
             from: from.clone(),
             connection,
-            management,
+            management: management.clone(),
             broker: overview.facts,
             queue,
             has_lock,
             read_facts,
-            reader: ReaderOptions::default(),
+            reader: options.reader,
             delivery_count: HighestDeliveryCount::default(),
         })
-    }
-
-    pub(crate) fn for_reader(self, reader: ReaderOptions) -> Self {
-        Self { reader, ..self }
-    }
-
-    /// Lets the check use the highest delivery count that an earlier scanner has seen.
-    pub(crate) fn with_delivery_count(mut self, count: i64) -> Self {
-        self.read_facts.delivery_count = count;
-        self
-    }
-
-    /// The highest delivery count that its scans have seen, or 0.
-    pub(crate) fn delivery_count(&self) -> i64 {
-        self.delivery_count.get()
-    }
-
-    pub(crate) fn read_facts(&self) -> &ReadFacts {
-        &self.read_facts
-    }
-
-    /// Why [`Self::scan`] will refuse the queue.
-    pub(crate) fn refusals(&self) -> Vec<ReadRefusal> {
-        read_refusals(&self.read_facts, self.reader)
-    }
-
-    fn check(&self) -> Result<(), ScanError> {
-        let delivery_count = self.delivery_count().max(self.read_facts.delivery_count);
-        let refusal = ReadFacts { delivery_count, ..self.read_facts.clone() }.refusal(self.reader);
-        refusal.map_or(Ok(()), |why| Err(ScanError::Unsafe(why)))
     }
 
     /// Reads further facts over the same connection.
     #[must_use]
     pub fn preflight(&self) -> PreflightReader<'_> {
-        let ReplayedQueue { endpoint, vhost, .. } = &self.from;
-        PreflightReader { management: &self.management, connection: &self.connection, endpoint, vhost }
+        self.from.preflight(&self.management, &self.connection)
     }
 
-    /// The largest frame that the broker accepts.
-    #[must_use]
-    pub fn frame_max(&self) -> u32 {
-        self.connection.frame_max()
-    }
-
-    /// The size of all bodies in the queue, if the broker keeps statistics.
-    ///
-    /// # Errors
-    /// Connection errors.
-    pub async fn bytes(&self) -> Result<Option<i64>, BrokerError> {
-        self.management.message_bytes(&self.from.vhost, &self.from.queue).await
-    }
-
-    /// Passes at most `limit` messages to the visitor, and returns it when all messages are requeued. To cancel the
-    /// scan use `stop`: dropping the future can reorder the queue.
-    ///
-    /// # Errors
-    /// [`ScanError`].
-    pub async fn scan<V: MessageVisitor>(
-        &self,
-        limit: u64,
-        stop: &CancellationToken,
-        visitor: V,
-    ) -> Result<V, ScanError> {
-        let (visitor, _) = self.read(self.readable_kind()?, limit, stop, visitor).await?;
-        Ok(visitor)
-    }
-
-    /// As [`Self::scan`], and finds out whether the visitor has seen all messages. It does not wait for statistics.
-    pub(crate) async fn scan_with_coverage<V: MessageVisitor>(
-        &self,
-        limit: u64,
-        stop: &CancellationToken,
-        visitor: V,
-    ) -> Result<CoveredScan<V>, ScanError> {
-        let kind = self.readable_kind()?;
-        let others = self.preflight().other_clients(&self.from.queue, kind).await?;
-        let (visitor, counts) = self.read(kind, limit, stop, visitor).await?;
-        let coverage = match kind {
-            QueueKind::Stream => ReadCoverage::of_stream(counts.read, limit),
-            QueueKind::Classic | QueueKind::Quorum => ReadCoverage::of_queue(counts, others),
-        };
-        Ok(CoveredScan { visitor, coverage, counts })
+    fn check_safety(&self) -> Result<(), ScanError> {
+        let delivery_count = self.delivery_count.get().max(self.read_facts.delivery_count);
+        let refusal = ReadFacts { delivery_count, ..self.read_facts.clone() }.refusal(self.reader);
+        refusal.map_or(Ok(()), |why| Err(ScanError::Unsafe(why)))
     }
 
     /// The type of the queue, unless it must not be read.
@@ -223,65 +112,114 @@ impl Scanner {
         if !facts.available {
             return Err(ScanError::Unavailable { queue: queue.clone() });
         }
-        self.check()?;
+        self.check_safety()?;
         Ok(facts.kind)
     }
 
-    async fn read<V: MessageVisitor>(
+    async fn read_stream(
+        &self,
+        limit: u64,
+        stop: &CancellationToken,
+        sink: &mut CountingSink<'_>,
+    ) -> Result<ReadResult, ScanError> {
+        let read = stream::read(&self.connection, &self.from.queue, None, limit, stop, sink).await;
+        read.map_err(|error| ScanError::Failed(error.to_string()))?;
+        let counts = ReadCounts { read: sink.taken, ..ReadCounts::default() };
+        Ok(ReadResult { coverage: ReadCoverage::of_stream(counts.read, limit), counts })
+    }
+
+    async fn read_queue(
         &self,
         kind: QueueKind,
         limit: u64,
         stop: &CancellationToken,
-        visitor: V,
-    ) -> Result<(V, ReadCounts), ScanError> {
+        sink: &mut CountingSink<'_>,
+    ) -> Result<ReadResult, ScanError> {
         let ReplayedQueue { endpoint, vhost, queue, .. } = &self.from;
-        let stop = &stop.child_token();
-        let delivery_count = &self.delivery_count;
-        let mut sink = VisitorThread {
-            visitor: Some(visitor),
-            batch: Vec::new(),
-            bytes: 0,
-            taken: 0,
+        let others = self.preflight().other_clients(queue, kind).await?;
+        let is_quorum = kind == QueueKind::Quorum;
+        let read = QueueRead {
+            connection: &self.connection,
+            endpoint,
+            vhost,
+            queue,
+            limit,
+            consumer_timeout: (is_quorum && self.broker.has_timeout_per_consumer())
+                .then_some(CONSUMER_TIMEOUT),
+            appends_requeued: is_quorum,
             stop,
-            delivery_count,
         };
-        let read = if kind == QueueKind::Stream {
-            stream::read(&self.connection, queue, None, limit, stop, &mut sink)
-                .await
-                .map(|()| ReadCounts { read: sink.taken, ..ReadCounts::default() })
-                .map_err(ScanError::Failed)
-        } else {
-            let connection = &*self.connection;
-            let is_quorum = kind == QueueKind::Quorum;
-            let consumer_timeout =
-                (is_quorum && self.broker.has_timeout_per_consumer()).then_some(CONSUMER_TIMEOUT);
-            let read = QueueRead {
-                connection,
-                endpoint,
-                vhost,
-                queue,
-                limit,
-                consumer_timeout,
-                appends_requeued: is_quorum,
-                stop,
-            };
-            read.run_counted(&mut sink).await
-        };
-        sink.flush().await;
-        let panicked = || {
-            ScanError::Failed(
-                "Redrive failed on one of the messages: please report this with its log".to_owned(),
-            )
-        };
-        let visitor = sink.visitor.ok_or_else(panicked)?;
-        let counts = read?;
-        // Only the messages show how much of a delivery limit is used.
-        self.check()?;
-        if stop.is_cancelled() { Err(ScanError::Cancelled) } else { Ok((visitor, counts)) }
+        let counts = read.run_counted(sink).await?;
+        Ok(ReadResult { coverage: ReadCoverage::of_queue(counts, others), counts })
+    }
+}
+
+#[async_trait]
+impl DeadLetterQueue for Scanner {
+    fn name(&self) -> &str {
+        &self.from.queue
     }
 
-    /// Releases the lock, and closes the connection.
-    pub async fn close(self) {
+    fn state(&self) -> Option<QueueState> {
+        self.queue.as_ref().map(|queue| QueueState {
+            ready: queue.ready,
+            consumers: queue.consumers,
+            retention: queue.message_ttl,
+            is_stream: queue.kind == QueueKind::Stream,
+        })
+    }
+
+    fn has_lock(&self) -> bool {
+        self.has_lock
+    }
+
+    fn max_header_size(&self) -> u32 {
+        self.connection.frame_max()
+    }
+
+    fn delivery_count(&self) -> i64 {
+        self.delivery_count.get()
+    }
+
+    async fn size(&self) -> Result<Option<i64>, BrokerError> {
+        self.management.message_bytes(&self.from.vhost, &self.from.queue).await
+    }
+
+    async fn with_routes(&self, queues: &PipelineQueues) -> Result<PipelineQueues, BrokerError> {
+        self.preflight().with_routes(queues, &self.from.queue).await
+    }
+
+    async fn surroundings(&self) -> Result<QueueSurroundings, BrokerError> {
+        Ok(surroundings_of(&self.from.queue, self.management.declarations(&self.from.vhost).await?))
+    }
+
+    async fn check<'a>(
+        &'a self,
+        settings: &'a RunSettings,
+        assumes_exchange: bool,
+    ) -> Result<Box<dyn PlanCheck + 'a>, ScanError> {
+        let check =
+            ObjectCheck::read(self.preflight(), &self.broker, &self.read_facts, settings, assumes_exchange);
+        Ok(Box::new(check.await?))
+    }
+
+    async fn read(
+        &self,
+        limit: u64,
+        stop: &CancellationToken,
+        sink: &mut dyn ScanSink,
+    ) -> Result<ReadResult, ScanError> {
+        let mut sink = CountingSink { sink, taken: 0, delivery_count: &self.delivery_count };
+        let result = match self.readable_kind()? {
+            QueueKind::Stream => self.read_stream(limit, stop, &mut sink).await?,
+            kind => self.read_queue(kind, limit, stop, &mut sink).await?,
+        };
+        // Only the messages show how much of a delivery limit is used.
+        self.check_safety()?;
+        Ok(result)
+    }
+
+    async fn close(self: Box<Self>) {
         if self.has_lock {
             lock::unlock(&self.connection, &self.from.queue).await;
         }
@@ -289,39 +227,16 @@ impl Scanner {
     }
 }
 
-/// Runs a visitor on the blocking threads. The read waits for each batch, which bounds its memory.
-struct VisitorThread<'a, V> {
-    /// `None` after a panic.
-    visitor: Option<V>,
-    batch: Vec<Message>,
-    bytes: usize,
-    /// The number of messages in all batches so far.
+struct CountingSink<'a> {
+    sink: &'a mut dyn ScanSink,
     taken: u64,
-    stop: &'a CancellationToken,
     delivery_count: &'a HighestDeliveryCount,
 }
 
-impl<V: MessageVisitor> VisitorThread<'_, V> {
-    async fn flush(&mut self) {
-        let batch = std::mem::take(&mut self.batch);
-        self.bytes = 0;
-        let Some(mut visitor) = self.visitor.take_if(|_| !self.stop.is_cancelled()) else { return };
-        let visit = move || {
-            batch.into_iter().for_each(|message| visitor.visit(message));
-            visitor
-        };
-        self.visitor = tokio::task::spawn_blocking(visit).await.inspect_err(|_| self.stop.cancel()).ok();
-    }
-}
-
-impl<V: MessageVisitor> MessageSink for VisitorThread<'_, V> {
+impl MessageSink for CountingSink<'_> {
     async fn take(&mut self, message: Message) {
         self.delivery_count.record(&message);
-        self.bytes += message.body.len() + size::header_frame(&message.properties);
         self.taken += 1;
-        self.batch.push(message);
-        if self.batch.len() >= BATCH_MESSAGES || self.bytes >= BATCH_BYTES {
-            self.flush().await;
-        }
+        self.sink.take(message).await;
     }
 }

@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures::{Stream, StreamExt};
 use lapin::{Connection, Event as ConnectionEvent};
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::{Mutex, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tracing::Instrument;
@@ -15,14 +16,20 @@ use super::lock;
 use super::publisher::Publisher;
 use super::queue_counter::QueueCounter;
 use super::read_check::HighestDeliveryCount;
-use super::reader::{Channels, ReaderCommand, ReaderTask, ReadingEnd, UNCLASSIFIED_BYTES};
+use super::reader::{Channels, ReaderTask, ReadingEnd};
 use super::replay_exchange::ReplayExchange;
 use super::replayed_queue::ReplayedQueue;
-use super::signals::{ClassifierInput, OutgoingPublish, SessionSignal};
+use super::scanner::Scanner;
 use super::size_limit::MessageSizeLimit;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::{ReadingConnection, amqp, convert};
+use super::target_check::TargetCheck;
+use crate::brokers::interface::{
+    BrokerError, DeadLetterQueue, OpenOptions, PendingPublish, QueueCheck, ReadCommand, Requeue, ScanError,
+    SessionEnded, SessionOutput, SessionSignal, TransferSession,
+};
+use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp, convert};
 use crate::replay::engine::Tag;
+use crate::replay::exits::RunDepth;
+use crate::topology::read_safety::{ReadFacts, ReaderOptions};
 
 /// The timeout for closing a connection gracefully. After it the connection is dropped.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -33,136 +40,200 @@ const NOT_FOUND: u16 = 404;
 /// After this many reads that the broker ends with an internal error, a message counts as unreadable.
 const MAX_READ_CRASHES: u32 = 3;
 
+/// A run has passed the check for unknown settings when it began.
+const RUNNING_READER: ReaderOptions = ReaderOptions { allows_unknown: true, is_periodic: false };
+
 /// Larger than any window, so that the channel never fills.
 const PUBLISH_CAPACITY: usize = 16_384;
 /// A small capacity suffices: the reader gets about one command per window.
 const COMMAND_CAPACITY: usize = 64;
 
-/// The channels to which a session sends its output.
+/// What all sessions of a transfer have in common. Clones share what a session has learnt.
 #[derive(Clone)]
-pub(super) struct SessionSenders {
-    pub(super) unclassified: mpsc::Sender<ClassifierInput>,
-    pub(super) signals: mpsc::Sender<(u32, SessionSignal)>,
+pub(crate) struct SessionSettings {
+    from: ReplayedQueue,
+    management: Management,
+    /// The queue whose depth and consumers the run checks.
+    pub(crate) target: Option<String>,
+    /// The consumer timeout to request, if the broker allows setting it.
+    pub(crate) consumer_timeout: Option<Duration>,
+    pub(crate) replay_exchange: Option<ReplayExchange>,
+    pub(super) exits: Option<TargetCheck>,
+    pub(super) size_limit: MessageSizeLimit,
+    delivery_count: HighestDeliveryCount,
+    /// The number of reads that an unreadable message has ended.
+    crashes: Arc<AtomicU32>,
 }
 
-/// What all sessions of a run have in common.
-#[derive(Clone)]
-pub(super) struct SessionSettings {
-    pub(super) is_round: bool,
-    pub(super) from: ReplayedQueue,
-    /// The queue whose depth and consumers the run checks.
-    pub(super) target: Option<String>,
-    /// The consumer timeout in milliseconds, if the broker allows setting it.
-    pub(super) consumer_timeout: Option<u64>,
-    pub(super) senders: SessionSenders,
-    pub(super) size_limit: MessageSizeLimit,
-    pub(super) delivery_count: HighestDeliveryCount,
-    pub(super) replay_exchange: Option<ReplayExchange>,
-    /// The number of reads that an unreadable message has ended.
-    pub(super) crashes: Arc<AtomicU32>,
+impl SessionSettings {
+    pub(crate) fn new(from: ReplayedQueue, management: Management) -> Self {
+        Self {
+            from,
+            management,
+            target: None,
+            consumer_timeout: None,
+            replay_exchange: None,
+            exits: None,
+            size_limit: MessageSizeLimit::default(),
+            delivery_count: HighestDeliveryCount::default(),
+            crashes: Arc::default(),
+        }
+    }
 }
 
 /// Both connections and their tasks.
 pub(super) struct Session {
-    pub(super) number: u32,
-    pub(super) channels: Channels,
-    pub(super) queue_counter: Arc<QueueCounter>,
-    pub(super) reads: mpsc::Sender<ReaderCommand>,
-    pub(super) publishes: mpsc::Sender<(Tag, Arc<OutgoingPublish>)>,
+    number: u32,
+    settings: SessionSettings,
+    channels: Channels,
+    queue_counter: QueueCounter,
+    reads: mpsc::Sender<ReadCommand>,
+    publishes: mpsc::Sender<(Tag, Arc<PendingPublish>)>,
+    /// The connection that reads and has the lock.
     reading: Arc<ReadingConnection>,
     publishing: Connection,
-    queue: String,
-    tasks: JoinSet<()>,
+    tasks: Mutex<JoinSet<()>>,
 }
 
 impl Session {
     /// Opens both connections, and starts the tasks.
-    ///
-    /// # Errors
-    /// Connection errors.
-    pub(super) async fn open(number: u32, settings: &SessionSettings) -> Result<Self, BrokerError> {
+    pub(super) async fn open(settings: SessionSettings, output: SessionOutput) -> Result<Self, BrokerError> {
         let from = &settings.from;
         let ReplayedQueue { endpoint, guard, vhost, .. } = from;
         let reading =
             Arc::new(ReadingConnection::open(endpoint, guard, vhost, "redrive replay: reads").await?);
         let publishing = amqp::connect(endpoint, guard, vhost, "redrive replay: publishes").await?;
-        let publisher = from
-            .call(
-                "publish",
-                Publisher::open(&publishing, settings.size_limit.clone(), settings.replay_exchange.clone()),
-            )
-            .await?;
-        Ok(Self::start(number, settings, reading, publishing, publisher))
-    }
-
-    fn start(
-        number: u32,
-        settings: &SessionSettings,
-        reading: Arc<ReadingConnection>,
-        publishing: Connection,
-        publisher: Publisher,
-    ) -> Self {
+        let publisher =
+            Publisher::open(&publishing, settings.size_limit.clone(), settings.replay_exchange.clone());
+        let publisher = from.call("publish", publisher).await?;
         let channels = Channels::default();
-        let (reads, commands) = mpsc::channel(COMMAND_CAPACITY);
-        let (publishes, to_publish) = mpsc::channel(PUBLISH_CAPACITY);
         let reader = ReaderTask {
             connection: Arc::clone(&reading),
             channels: channels.clone(),
-            queue: convert::short(settings.from.queue.clone()).unwrap_or_default(),
+            queue: convert::short(from.queue.clone()).unwrap_or_default(),
             consumer_timeout: settings.consumer_timeout,
-            session: number,
-            unclassified: settings.senders.unclassified.clone(),
-            memory: Arc::new(Semaphore::new(UNCLASSIFIED_BYTES as usize)),
+            delivery_count: settings.delivery_count.clone(),
+            output: output.clone(),
         };
+        let (reads, commands) = mpsc::channel(COMMAND_CAPACITY);
+        let (publishes, to_publish) = mpsc::channel(PUBLISH_CAPACITY);
         let mut tasks = JoinSet::new();
-        let signals = settings.senders.signals.clone();
-        let connection = Arc::clone(&reading);
+        tasks.spawn(run_reader(reader, commands).in_current_span());
+        tasks.spawn(run_publisher(publisher, to_publish, settings.clone(), output.clone()).in_current_span());
         tasks.spawn(
-            async move {
-                let error = reader.run(commands).await;
-                // `listen` reports the end of a connection, with its reason.
-                if !matches!(error, ReadingEnd::Unwanted) && connection.status().connected() {
-                    tracing::warn!(%error, session = number, "reading has ended");
-                    let _ = signals.send((number, SessionSignal::Lost)).await;
-                }
-            }
-            .in_current_span(),
+            listen(reading.events_listener(), output.clone(), settings.clone(), false).in_current_span(),
         );
-        let signals = settings.senders.signals.clone();
-        let shared = settings.clone();
         tasks.spawn(
-            async move {
-                if let Err(error) = publisher.run(to_publish, number, signals.clone()).await {
-                    tracing::warn!(%error, session = number, "publishing has ended");
-                    let _ = signals.send((number, publisher_lost(&error, &shared))).await;
-                }
-            }
-            .in_current_span(),
+            listen(publishing.events_listener(), output.clone(), settings.clone(), true).in_current_span(),
         );
-        tasks.spawn(listen(reading.events_listener(), number, settings.clone(), false).in_current_span());
-        tasks.spawn(listen(publishing.events_listener(), number, settings.clone(), true).in_current_span());
-        let queue_counter =
-            Arc::new(QueueCounter::new(Arc::clone(&reading), settings.from.clone(), settings.target.clone()));
-        let queue = settings.from.queue.clone();
-        Self { number, channels, queue_counter, reads, publishes, reading, publishing, queue, tasks }
+        let queue_counter = QueueCounter::new(
+            Arc::clone(&reading),
+            from.clone(),
+            settings.management.clone(),
+            settings.target.clone(),
+        );
+        let tasks = Mutex::new(tasks);
+        Ok(Self {
+            number: output.number,
+            settings,
+            channels,
+            queue_counter,
+            reads,
+            publishes,
+            reading,
+            publishing,
+            tasks,
+        })
+    }
+}
+
+#[async_trait]
+impl TransferSession for Session {
+    /// A policy can change between two passes, and the run then waits until it is corrected. Unknown settings and
+    /// length limits are checked only at the start of a run: a queue that fills up loses less if the run continues.
+    async fn lock(&self, wait: Duration) -> Result<(), ScanError> {
+        let SessionSettings { from, management, delivery_count, .. } = &self.settings;
+        lock::acquire_within(&self.reading, from, wait).await?;
+        let facts = management.current_read_facts(&from.vhost, &from.queue).await?.unwrap_or_default();
+        let facts =
+            ReadFacts { max_length: None, max_bytes: None, delivery_count: delivery_count.get(), ..facts };
+        facts.refusal(RUNNING_READER).map_or(Ok(()), |why| Err(ScanError::Unsafe(why)))
     }
 
-    /// The connection that reads and has the lock.
-    pub(super) fn reading(&self) -> Arc<ReadingConnection> {
-        Arc::clone(&self.reading)
+    async fn unlock(&self) {
+        lock::unlock(&self.reading, &self.settings.from.queue).await;
     }
 
-    /// Ends the tasks and closes both connections, which requeues everything unacknowledged
-    /// and frees the lock.
-    pub(super) async fn close(mut self) {
-        self.tasks.shutdown().await;
+    async fn count_ready(&self, expected: u64, wait: Duration) -> Result<u64, BrokerError> {
+        self.queue_counter.settled_within(expected, wait).await
+    }
+
+    async fn check_queues(&self, run: RunDepth) -> Result<QueueCheck, BrokerError> {
+        let ready = self.queue_counter.ready().await?;
+        let target = self.queue_counter.count_target().await?;
+        let observation = match &self.settings.exits {
+            Some(exits) => Some(exits.observe(&self.queue_counter, run).await?),
+            None => None,
+        };
+        Ok(QueueCheck { ready, target, observation })
+    }
+
+    fn read(&self, command: ReadCommand) -> Result<(), SessionEnded> {
+        self.reads.try_send(command).map_err(|_| SessionEnded)
+    }
+
+    fn publish(&self, tag: Tag, message: Arc<PendingPublish>) -> Result<(), SessionEnded> {
+        self.publishes.try_send((tag, message)).map_err(|_| SessionEnded)
+    }
+
+    fn acknowledge(&self, channel: u16, number: u64, multiple: bool) {
+        self.channels.ack(channel, number, multiple);
+    }
+
+    async fn flush(&self, requeues: Vec<Requeue>) -> Result<(), BrokerError> {
+        let ReplayedQueue { endpoint, vhost, .. } = &self.settings.from;
+        let flushed = self.channels.flush().await;
+        flushed.map_err(|error| amqp::classify_error(endpoint, vhost, "acknowledge messages", error))?;
+        self.queue_counter.requeue(&self.channels, requeues).await
+    }
+
+    async fn open_queue(&self) -> Result<Box<dyn DeadLetterQueue>, BrokerError> {
+        let SessionSettings { from, management, .. } = &self.settings;
+        let overview = management.overview().await?;
+        let options = OpenOptions::new("redrive replay: reads", RUNNING_READER);
+        Ok(Box::new(Scanner::over(Arc::clone(&self.reading), from, management, overview, options).await?))
+    }
+
+    async fn close(&self) {
+        self.tasks.lock().await.shutdown().await;
         // Unlocking first is safe: no message is unacknowledged by now, or the connection is lost and has no lock.
-        let _ = timeout(CLOSE_TIMEOUT, lock::unlock(&self.reading, &self.queue)).await;
+        let _ = timeout(CLOSE_TIMEOUT, self.unlock()).await;
         // A blocked connection can't send its close frame, hence the time limit.
         let closing =
             [&**self.reading, &self.publishing].map(|connection| connection.close(200, "OK".into()));
         let closed = timeout(CLOSE_TIMEOUT, futures::future::join_all(closing)).await;
         tracing::debug!(?closed, session = self.number, "the connections are closed");
+    }
+}
+
+async fn run_reader(reader: ReaderTask, commands: mpsc::Receiver<ReadCommand>) {
+    let error = reader.run(commands).await;
+    // `listen` reports the end of a connection, with its reason.
+    if !matches!(error, ReadingEnd::Unwanted) && reader.connection.status().connected() {
+        tracing::warn!(%error, session = reader.output.number, "reading has ended");
+        let _ = reader.output.signal(SessionSignal::Lost).await;
+    }
+}
+
+async fn run_publisher(
+    publisher: Publisher,
+    publishes: mpsc::Receiver<(Tag, Arc<PendingPublish>)>,
+    settings: SessionSettings,
+    output: SessionOutput,
+) {
+    if let Err(error) = publisher.run(publishes, &output).await {
+        tracing::warn!(%error, session = output.number, "publishing has ended");
+        let _ = output.signal(publisher_lost(&error, &settings)).await;
     }
 }
 
@@ -202,10 +273,11 @@ fn reader_lost(error: &lapin::Error, settings: &SessionSettings) -> SessionSigna
 /// consumers.
 async fn listen(
     events: impl Stream<Item = ConnectionEvent>,
-    session: u32,
+    output: SessionOutput,
     settings: SessionSettings,
     publishes: bool,
 ) {
+    let session = output.number;
     let mut events = Box::pin(events);
     while let Some(event) = events.next().await {
         let signal = match event {
@@ -230,7 +302,7 @@ async fn listen(
             }
             _ => continue,
         };
-        if settings.senders.signals.send((session, signal)).await.is_err() {
+        if output.signal(signal).await.is_err() {
             return;
         }
     }

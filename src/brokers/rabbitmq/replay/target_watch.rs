@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures::{StreamExt, TryStreamExt, stream};
 use serde_json::Value;
 use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::Instant;
 use tracing::Instrument;
 
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, ExitWatch};
 use crate::brokers::rabbitmq::Management;
 use crate::brokers::rabbitmq::management::IN_FLIGHT;
 use crate::replay::exits::{
@@ -33,7 +34,7 @@ const GRACE_PERIOD: Duration = Duration::from_secs(3);
 
 /// Clones share their state.
 #[derive(Clone)]
-pub(crate) struct TargetWatch(Arc<WatchedTarget>);
+pub(super) struct TargetWatch(Arc<WatchedTarget>);
 
 struct WatchedTarget {
     reader: VhostReader,
@@ -105,7 +106,7 @@ impl VhostReader {
 
 impl TargetWatch {
     /// Reads the vhost for the first time.
-    pub(crate) async fn open(
+    pub(super) async fn open(
         management: &Management,
         vhost: &str,
         broker: &BrokerFacts,
@@ -131,37 +132,8 @@ impl TargetWatch {
         self.0.valid_until.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn exits(&self) -> TargetExits {
-        self.monitor().exits().clone()
-    }
-
-    /// The exits that moved messages may have taken without being noticed.
-    pub(crate) fn unverified(&self) -> UnverifiedExits {
-        self.monitor().unverified()
-    }
-
-    /// Adds a message that is about to move.
-    pub(crate) fn add(&self, message: &Outgoing) {
-        self.monitor().add(message);
-    }
-
-    /// Adds a message that was replayed too often.
-    pub(crate) fn add_over_limit(&self) {
-        self.monitor().add_over_limit();
-    }
-
-    pub(crate) fn replace_messages(&self, messages: OutgoingMessages) {
+    pub(super) fn replace_messages(&self, messages: OutgoingMessages) {
         self.monitor().replace_messages(messages);
-    }
-
-    /// Changes when a message is added that earlier permits don't cover.
-    pub(super) fn revision(&self) -> u64 {
-        self.monitor().revision()
-    }
-
-    /// Reads the vhost again.
-    pub(crate) async fn refresh(&self) -> Result<(), BrokerError> {
-        self.read(&mut *self.0.next_read.lock().await).await
     }
 
     async fn read(&self, next_read: &mut Instant) -> Result<(), BrokerError> {
@@ -195,12 +167,12 @@ impl TargetWatch {
     }
 
     /// The exits for all added messages, from a read that is at most some seconds old.
-    pub(crate) async fn current_exits(&self) -> Result<TargetExits, BrokerError> {
+    pub(super) async fn current_exits(&self) -> Result<TargetExits, BrokerError> {
         self.keep_current().await?;
         loop {
             let missing = self.monitor().update_exits();
             if missing.is_empty() {
-                return Ok(self.exits());
+                return Ok(self.current());
             }
             let statistics = self.0.reader.statistics(missing).await?;
             self.monitor().add_statistics(statistics);
@@ -208,8 +180,35 @@ impl TargetWatch {
     }
 
     /// `depths` has the counted queues of [`Self::current_exits`].
-    pub(crate) fn permit(&self, depths: &QueueDepths, run: RunDepth) -> TargetPermit {
+    pub(super) fn permit(&self, depths: &QueueDepths, run: RunDepth) -> TargetPermit {
         self.monitor().permit(depths, run, self.0.began.elapsed())
+    }
+}
+
+#[async_trait]
+impl ExitWatch for TargetWatch {
+    fn current(&self) -> TargetExits {
+        self.monitor().exits().clone()
+    }
+
+    fn unverified(&self) -> UnverifiedExits {
+        self.monitor().unverified()
+    }
+
+    fn add(&self, message: &Outgoing) {
+        self.monitor().add(message);
+    }
+
+    fn add_over_limit(&self) {
+        self.monitor().add_over_limit();
+    }
+
+    fn revision(&self) -> u64 {
+        self.monitor().revision()
+    }
+
+    async fn refresh(&self) -> Result<(), BrokerError> {
+        self.read(&mut *self.0.next_read.lock().await).await
     }
 }
 

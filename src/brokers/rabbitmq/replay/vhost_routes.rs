@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use super::preflight::PreflightReader;
-use super::scanner::Scanner;
 use crate::brokers::interface::BrokerError;
 use crate::replay::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use crate::replay::vhost_routes::VhostRoutes;
@@ -29,23 +28,5 @@ impl PreflightReader<'_> {
             }
         };
         Ok(PipelineQueues { routes, ..queues.clone() })
-    }
-}
-
-impl Scanner {
-    /// As [`PreflightReader::with_routes`]. An error closes the scanner, which releases its lock.
-    pub(crate) async fn read_routes(
-        self,
-        queues: &PipelineQueues,
-        dlq: &str,
-    ) -> Result<(Self, PipelineQueues), BrokerError> {
-        let result = self.preflight().with_routes(queues, dlq).await;
-        match result {
-            Ok(queues) => Ok((self, queues)),
-            Err(error) => {
-                self.close().await;
-                Err(error)
-            }
-        }
     }
 }

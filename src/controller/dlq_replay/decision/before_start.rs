@@ -125,7 +125,7 @@ pub(in super::super) fn current_plan<'a>(
         return None;
     }
     let is_kept = plan.for_review && !involves_approver(facts, pipeline, plan);
-    let settings_hash = || replay.to_run(pipeline).ok().map(|run| plan::settings_hash(&run));
+    let settings_hash = || replay.to_settings(pipeline).ok().map(|run| plan::settings_hash(&run));
     (is_kept || approval::approved_since(replay).is_some() || plan.settings_hash == settings_hash())
         .then_some(plan)
 }

@@ -71,7 +71,7 @@ fn facts(replay: &[&Value], pipeline: &Value) -> Facts {
 /// Like `facts`, with a current plan of 60 messages.
 fn planned(replay: &Value, pipeline: &Value) -> Facts {
     let unplanned = facts(&[&json!({"spec": replay.get("spec").unwrap_or(&json!({}))})], pipeline);
-    let run = unplanned.replay.to_run(unplanned.pipeline.as_ref().unwrap()).unwrap();
+    let run = unplanned.replay.to_settings(unplanned.pipeline.as_ref().unwrap()).unwrap();
     let plan = json!({"status": {"plan": {
         "hash": "p1", "made": ago(60), "inSource": 60, "matching": 60, "routeCount": 1, "collidingIds": 0,
         "settingsHash": plan::settings_hash(&run), "operation": run.operation(),

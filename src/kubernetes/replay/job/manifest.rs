@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::super::{INTERRUPTED, MEMORY, files};
 use super::pod_template::{CONTAINER, WorkerPodTemplate};
 use crate::api::DlqReplay;
-use crate::replay_worker::audit::Stream;
+use crate::brokers::rabbitmq::audit_stream::AuditStreamAddress;
 
 /// The replay's namespace.
 pub(crate) const LABEL_NAMESPACE: &str = "redrive.dev/replay-namespace";
@@ -68,7 +68,7 @@ pub(super) fn key_of(directory: &str, file: &str) -> String {
 pub(super) fn manifest(
     template: &JobTemplate,
     replay: &DlqReplay,
-    stream: Option<&Stream>,
+    stream: Option<&AuditStreamAddress>,
 ) -> serde_json::Result<Job> {
     let name = name(replay);
     let deadline = replay.spec.time_limit().as_secs();
@@ -119,7 +119,7 @@ fn has_binding_plan(replay: &DlqReplay) -> bool {
     replay.plan().is_some_and(|plan| plan.exact.is_some() || plan.cut_off.is_some())
 }
 
-fn arguments(template: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>) -> Vec<String> {
+fn arguments(template: &JobTemplate, replay: &DlqReplay, stream: Option<&AuditStreamAddress>) -> Vec<String> {
     let mut arguments = vec![
         "replay-worker".to_owned(),
         format!("--namespace={}", replay.namespace().unwrap_or_default()),

@@ -25,7 +25,7 @@ pub use self::pod_template::WorkerPodTemplate;
 use super::{WorkerInput, WorkerState, files};
 use crate::api::{DlqReplay, ProgressState};
 use crate::brokers::rabbitmq::Endpoint;
-use crate::replay_worker::audit::Stream;
+use crate::brokers::rabbitmq::audit_stream::AuditStreamAddress;
 
 /// The label selector of all workers' Jobs.
 pub(crate) const SELECTOR: &str = "app.kubernetes.io/name=redrive,app.kubernetes.io/component=replay-worker";
@@ -131,7 +131,7 @@ impl Jobs {
         Api::namespaced(self.client.clone(), &self.template.namespace)
     }
 
-    async fn create(&self, replay: &DlqReplay, stream: Option<&Stream>) -> Result<Job, JobError> {
+    async fn create(&self, replay: &DlqReplay, stream: Option<&AuditStreamAddress>) -> Result<Job, JobError> {
         let job = manifest(&self.template, replay, stream).map_err(undescribed)?;
         match call("Job", "created", self.jobs().create(&PostParams::default(), &job)).await {
             Err(JobError::Refused { source, .. }) if is(&source, 409) => {
@@ -199,8 +199,8 @@ fn is(error: &kube::Error, code: u16) -> bool {
 }
 
 /// The stream with its endpoint, as a Job's Secret and arguments describe it.
-pub(crate) fn stream(endpoint: Endpoint, vhost: String) -> Stream {
-    Stream { endpoint: Arc::new(endpoint), vhost }
+pub(crate) fn stream(endpoint: Endpoint, vhost: String) -> AuditStreamAddress {
+    AuditStreamAddress { endpoint: Arc::new(endpoint), vhost }
 }
 
 #[cfg(test)]

@@ -1,10 +1,9 @@
 //! Findings about the messages.
 
 use super::super::counts::SelectionCounts;
-use super::super::facts::{PreflightFacts, TargetFacts};
 use super::{
     COLLIDING_IDS_CHECK, EDIT_CHECK, INCOMPATIBLE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK,
-    OTHER_QUEUES_CHECK, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, SUPERSEDED_ADVICE,
+    OTHER_QUEUES_CHECK, PlannedRead, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, SUPERSEDED_ADVICE,
     SUPERSEDED_CHECK, UNKNOWN_QUEUE_CHECK,
 };
 use crate::replay::classifier::UnjudgedMessages;
@@ -15,7 +14,7 @@ use crate::replay::run::KeptReason;
 const ADDED: usize = 1_536;
 
 pub(super) fn check(
-    facts: &PreflightFacts,
+    read: PlannedRead,
     asked: &RequestedRun,
     counts: &SelectionCounts,
     found: &mut PreflightFindings,
@@ -62,8 +61,8 @@ pub(super) fn check(
     check_compatibility(counts, found);
     check_edit(counts, found);
     check_unselected(counts, found);
-    check_room(facts, counts, found);
-    let ready = facts.from_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
+    check_room(read, counts, found);
+    let ready = read.ready.unwrap_or_default();
     if counts.examined >= asked.scan_limit && ready > counts.examined {
         let message = format!(
             "only the first {} of {ready} messages were read, and all numbers of the plan refer to these: raise select.scanLimit to read more",
@@ -71,7 +70,7 @@ pub(super) fn check(
         );
         found.warning(SCAN_LIMIT_CHECK, message);
     }
-    if facts.target != TargetFacts::Discard && counts.stale_replies > 0 {
+    if !read.is_discard && counts.stale_replies > 0 {
         let message = "some messages expect a reply on a closed channel: they are moved, but the reply reaches no client";
         found.info("StaleReplyTo", message);
     }
@@ -168,9 +167,9 @@ fn warn(found: &mut PreflightFindings, check: &'static str, count: u64, message:
 }
 
 /// Warns if the headers that a replay adds may not fit into the header frame.
-fn check_room(facts: &PreflightFacts, counts: &SelectionCounts, found: &mut PreflightFindings) {
-    let most = facts.frame_max as usize;
-    if most == 0 || facts.target == TargetFacts::Discard || counts.largest_headers + ADDED <= most {
+fn check_room(read: PlannedRead, counts: &SelectionCounts, found: &mut PreflightFindings) {
+    let most = read.max_header_size as usize;
+    if most == 0 || read.is_discard || counts.largest_headers + ADDED <= most {
         return;
     }
     let message = format!(

@@ -12,7 +12,7 @@ mod target;
 use std::cmp::Reverse;
 use std::time::Duration;
 
-pub(super) use self::released::limit_warnings;
+use self::released::limit_warnings;
 use super::counts::SelectionCounts;
 use super::facts::{PreflightFacts, QueueFacts};
 pub use super::finding::{PreflightFinding, PreflightSeverity};
@@ -73,29 +73,51 @@ pub fn findings(
     guard: &RunGuard,
     summary: Option<&SelectionCounts>,
 ) -> Vec<PreflightFinding> {
-    findings_with(facts, &facts.read_refusals(), limit_warnings(facts), asked, guard, summary)
+    let found = object_findings(facts, &facts.read_refusals(), limit_warnings(facts), *asked, guard, summary);
+    with_message_findings(found, facts.planned_read(), *asked, summary)
 }
 
-/// As [`findings`], with the refusals of a complete check of the replayed queue, and the findings of the exits.
-pub(crate) fn findings_with(
+/// The findings about RabbitMQ's objects. `refusals` concern the replayed queue, and `exits` the target.
+pub(crate) fn object_findings(
     facts: &PreflightFacts,
     refusals: &[ReadRefusal],
     exits: Vec<PreflightFinding>,
-    asked: &RequestedRun,
+    asked: RequestedRun,
     guard: &RunGuard,
     summary: Option<&SelectionCounts>,
 ) -> Vec<PreflightFinding> {
     let mut found = PreflightFindings::default();
-    from::check(facts, refusals, asked, &mut found);
-    target::check(facts, asked, guard, summary, &mut found);
+    from::check(facts, refusals, &asked, &mut found);
+    target::check(facts, &asked, guard, summary, &mut found);
     // An exit knows the routes of the selected messages, so its finding is the more exact one.
     found.0.retain(|general| exits.iter().all(|exit| exit.check != general.check));
     found.0.extend(exits);
+    found.0
+}
+
+/// What the findings about messages must know of their read, on any broker.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PlannedRead {
+    /// The ready messages of the replayed queue, if it was counted.
+    pub(crate) ready: Option<u64>,
+    /// In bytes; 0 for no limit.
+    pub(crate) max_header_size: u32,
+    pub(crate) is_discard: bool,
+}
+
+/// A broker's findings and those about the selected messages, the most severe first.
+pub(crate) fn with_message_findings(
+    of_broker: Vec<PreflightFinding>,
+    read: PlannedRead,
+    asked: RequestedRun,
+    summary: Option<&SelectionCounts>,
+) -> Vec<PreflightFinding> {
+    let mut found = PreflightFindings(of_broker);
     if let Some(summary) = summary {
-        messages::check(facts, asked, summary, &mut found);
+        messages::check(read, &asked, summary, &mut found);
     }
     let mut findings = found.0;
-    // A stable sort keeps the order of findings with the same severity.
+    // The sort is stable, so findings of one severity keep their order.
     findings.sort_by_key(|finding| Reverse(finding.severity));
     findings
 }

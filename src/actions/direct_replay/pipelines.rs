@@ -1,0 +1,83 @@
+//! Refuses the dead letters of a pipeline, whose policy and approvals must apply.
+
+use super::DirectReplayError;
+use super::assignment::TargetAssignment;
+use crate::api::{DlqReplaySpec, ReplayOperation};
+use crate::brokers::interface::{PipelineClaim, PipelineOwner, QueueSurroundings};
+use crate::topology::names::shell_word;
+
+/// Only the cluster knows whether a pipeline exists, so the remedy must need rights in the cluster.
+const IF_DELETED: &str = "If the pipeline was deleted, create it again and wait five minutes. It keeps all messages.\n\
+    If you no longer have its manifest, `redrive import` generates it from the broker.";
+
+/// The messages belong to a pipeline, whose policy and approvals must apply.
+#[derive(Debug, thiserror::Error)]
+#[error("{reason}")]
+pub(crate) struct PipelineRefusal {
+    reason: String,
+    /// The start of the command that reads the same queue through the pipeline.
+    command: String,
+    if_deleted: String,
+}
+
+impl PipelineRefusal {
+    /// The refusal with its remedy. `flags` repeats the refused request, with a space before each flag. If it is
+    /// `None`, no command is suggested.
+    pub(crate) fn with_advice(&self, spec: &DlqReplaySpec, flags: Option<&str>) -> String {
+        let Self { reason, command, if_deleted } = self;
+        let advice = match flags {
+            Some(flags) => format!("Run:\n  {command}{flags}"),
+            None => "Select these messages through the pipeline, without --broker.".to_owned(),
+        };
+        let archive = match spec.operation() {
+            ReplayOperation::Discard => {
+                "A pipeline's discard writes no archive: save the messages with `redrive export` first.\n"
+            }
+            _ => "",
+        };
+        format!("{reason} {advice}\n{archive}{if_deleted}")
+    }
+}
+
+fn pipeline_command(name: &str, namespace: &str, queue: &str) -> String {
+    let [name, namespace, from] = [name, namespace, &format!("queue:{queue}")].map(shell_word);
+    format!("redrive replay {name} -n {namespace} --from {from}")
+}
+
+pub(super) fn refuse_managed_queue(
+    surroundings: &QueueSurroundings,
+    dlq: &str,
+) -> Result<(), DirectReplayError> {
+    let Some(PipelineOwner { namespace, name }) = &surroundings.owner else { return Ok(()) };
+    Err(DirectReplayError::HasPipeline(PipelineRefusal {
+        reason: format!(
+            "{dlq:?} belongs to the pipeline {namespace}/{name}, which has its own rules for replays."
+        ),
+        command: pipeline_command(name, namespace, dlq),
+        if_deleted: IF_DELETED.to_owned(),
+    }))
+}
+
+/// Refuses a DLQ of an application if selected messages belong to a work queue that has a pipeline.
+pub(super) fn refuse_external_queue(
+    surroundings: &QueueSurroundings,
+    dlq: &str,
+    assigned: &TargetAssignment,
+) -> Result<(), DirectReplayError> {
+    for (name, PipelineClaim { exchange, routes_here }) in &surroundings.claims {
+        let may_use_dlq = assigned.targets.contains_key(name) || *routes_here;
+        let has_messages = assigned.work_queues.contains(&Some(name.clone()))
+            || may_use_dlq && assigned.work_queues.contains(&None);
+        if has_messages {
+            return Err(DirectReplayError::HasPipeline(PipelineRefusal {
+                reason: format!(
+                    "the dead letters of {name:?} belong to a pipeline, which has its own rules for replays.\n\
+                     Find it with `kubectl get retrypipelines -A`."
+                ),
+                command: pipeline_command("PIPELINE", "NAMESPACE", dlq),
+                if_deleted: format!("If no cluster has that pipeline, delete its exchange {exchange:?}."),
+            }));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,231 @@
+//! Plans all parts of a replay with one read of the queue.
+
+use std::sync::{Arc, OnceLock};
+
+use jiff::Timestamp;
+use tokio_util::sync::CancellationToken;
+
+use super::assignment::{AssignedMessages, TargetAssignment};
+use super::{DirectReplay, DirectReplayError, DirectReplayPart, NAMESPACE, pipelines};
+use crate::actions::create::generated_name;
+use crate::actions::edit_examples::EditExampleCollector;
+use crate::actions::missing::suggest_nearest;
+use crate::actions::readable_queue::ReadableQueue;
+use crate::api::{DlqReplay, DlqReplaySpec, DlqReplayStatus, InvalidRun, ReplayPlan, ReplayTo, RunName};
+use crate::brokers::interface::{
+    Broker, CoveredScan, DeadLetterQueue, LockPolicy, QueueSurroundings, ScanError,
+};
+use crate::replay::coverage::ReadCoverage;
+use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::plan::preflight::NO_CONSUMER_CHECK;
+use crate::replay::rewrite::header;
+use crate::replay::run::RunFence;
+use crate::replay::selection::{CompiledSelection, Criteria};
+use crate::replay::settings::RunSettings;
+use crate::replay_worker::clock;
+use crate::replay_worker::plan::{
+    CountedSelection, INCOMPLETE_READ_CHECK, NewPlan, build_counter, complete_plan, make_plan, plan_time,
+};
+use crate::topology::read_safety::ReaderOptions;
+
+impl DirectReplay {
+    /// Plans the replay. `spec.to` must be the work queue, a queue or a discard.
+    pub(crate) async fn plan(
+        queue: &ReadableQueue,
+        broker: Arc<dyn Broker>,
+        spec: &DlqReplaySpec,
+        stop: &CancellationToken,
+    ) -> Result<Self, DirectReplayError> {
+        let stem = queue.name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
+        let name = generated_name(&stem, clock::now()).trim_start_matches('-').to_owned();
+        let reader = ReaderOptions { is_periodic: spec.is_adaptive(), ..queue.reader };
+        let readable = ReadableQueue { lock_policy: LockPolicy::Required, reader, ..queue.clone() };
+        let whole = to_settings(spec, &name, "", &readable, "")?;
+        let open = readable.open(&*broker, "redrive plan of a replay", stop).await?;
+        let plan = async {
+            let planner = PartPlanner {
+                name,
+                spec: DlqReplaySpec { requested_by: Some(broker.user().await?), ..spec.clone() },
+                readable,
+                surroundings: open.surroundings().await?,
+                made: plan_time(clock::now()),
+            };
+            Arc::new(planner).plan(&*open, broker.clone(), whole, stop).await
+        };
+        let planned = Box::pin(plan).await;
+        open.close().await;
+        planned
+    }
+}
+
+fn to_settings(
+    spec: &DlqReplaySpec,
+    name: &str,
+    uid: &str,
+    queue: &ReadableQueue,
+    work_queue: &str,
+) -> Result<RunSettings, InvalidRun> {
+    let name = RunName { namespace: NAMESPACE, name, uid };
+    let settings = spec.to_direct_settings(name, &queue.name, work_queue).map_err(InvalidRun::Replay)?;
+    Ok(RunSettings { vhost: queue.vhost.clone(), reader: queue.reader, ..settings })
+}
+
+/// What all parts have in common.
+struct PartPlanner {
+    name: String,
+    spec: DlqReplaySpec,
+    readable: ReadableQueue,
+    surroundings: QueueSurroundings,
+    made: Timestamp,
+}
+
+impl PartPlanner {
+    async fn plan(
+        self: Arc<Self>,
+        open: &dyn DeadLetterQueue,
+        broker: Arc<dyn Broker>,
+        whole: RunSettings,
+        stop: &CancellationToken,
+    ) -> Result<DirectReplay, DirectReplayError> {
+        let dlq = &self.readable.name;
+        pipelines::refuse_managed_queue(&self.surroundings, dlq)?;
+        let in_queue = open.ready().unwrap_or_default();
+        let scan_limit = whole.limits.scan;
+        let assignment = self.clone().start_assignment(whole, in_queue, open.max_header_size())?;
+        let CoveredScan { visitor: mut assignment, coverage, counts } =
+            open.scan(scan_limit, stop, assignment).await?;
+        if let Some(error) = assignment.error.take() {
+            return Err(error);
+        }
+        pipelines::refuse_external_queue(&self.surroundings, dlq, &assignment)?;
+        let unplanned = assignment.unplanned(&coverage);
+        let mut parts = Vec::new();
+        for (target, mut messages) in assignment.targets.into_iter().filter(|(_, all)| all.within_limit > 0) {
+            messages.counter.add_unlisted(counts.read);
+            parts.push(self.plan_part(open, parts.len() + 1, &target, messages, &coverage, stop).await?);
+        }
+        // A part that waits for a consumer would delay the parts after it.
+        parts.sort_by_key(|part| part.plan.shown.finding(NO_CONSUMER_CHECK).is_some());
+        Ok(DirectReplay {
+            name: self.name.clone(),
+            parts,
+            in_queue,
+            unplanned,
+            examples: assignment.edit.map(|collector| collector.examples),
+            broker,
+            attribution: self.surroundings.attribution.clone(),
+        })
+    }
+
+    fn start_assignment(
+        self: Arc<Self>,
+        whole: RunSettings,
+        in_queue: u64,
+        max_header_size: u32,
+    ) -> Result<TargetAssignment, DirectReplayError> {
+        let criteria = Criteria { queues: self.surroundings.attribution.clone(), ..whole.criteria };
+        let selection = CompiledSelection::new(criteria, true).map_err(ScanError::from)?;
+        let existing = self.surroundings.other_queues.clone();
+        let to = self.spec.to();
+        let edit = EditExampleCollector::new(&self.spec, &self.readable);
+        let fence = RunFence::at(in_queue, self.made);
+        let new_counter = move |target: &str| {
+            let mut settings = self.part_settings(&self.spec, &self.name, "", target)?;
+            settings.criteria.queues.routes.clone_from(&self.surroundings.attribution.routes);
+            Ok(build_counter(&settings, max_header_size, fence).map_err(ScanError::from)?)
+        };
+        let mut assignment =
+            TargetAssignment::new(selection, to, existing, whole.limits.messages, Box::new(new_counter));
+        assignment.edit = edit;
+        Ok(assignment)
+    }
+
+    /// The settings of a part, which select nothing but fingerprints. The caller adds those.
+    fn part_settings(
+        &self,
+        spec: &DlqReplaySpec,
+        name: &str,
+        uid: &str,
+        target: &str,
+    ) -> Result<RunSettings, InvalidRun> {
+        let mut settings = to_settings(spec, name, uid, &self.readable, target)?;
+        let Criteria { mut queues, mut headers, .. } = settings.criteria;
+        if spec.to() != (ReplayTo::WorkQueue {}) {
+            queues = PipelineQueues::default();
+        }
+        headers.retain(|name, _| name == header::SUPERSEDED);
+        settings.criteria = Criteria { queues, headers, ..Criteria::default() };
+        Ok(settings)
+    }
+
+    /// The resource that shows a part. `number` counts from 1.
+    fn part_replay(
+        &self,
+        number: usize,
+        messages: &AssignedMessages,
+    ) -> Result<DlqReplay, DirectReplayError> {
+        // A worker recognises the messages that have failed again by the name of their replay.
+        let name = if number == 1 { self.name.clone() } else { format!("{}-{number}", self.name) };
+        let mut replay = DlqReplay::new(&name, self.spec.clone());
+        let uid = getrandom::u64().map_err(|error| DirectReplayError::Unprepared(error.to_string()))?;
+        replay.metadata.uid = Some(format!("{uid:016x}"));
+        replay.spec.pipeline_ref.name.clone_from(&self.readable.name);
+        if let Some(limit) = replay.spec.select.as_mut().and_then(|select| select.limit.as_mut()) {
+            *limit = i64::try_from(messages.within_limit).unwrap_or(*limit);
+        }
+        Ok(replay)
+    }
+
+    async fn plan_part(
+        &self,
+        open: &dyn DeadLetterQueue,
+        number: usize,
+        target: &str,
+        messages: AssignedMessages,
+        coverage: &ReadCoverage,
+        stop: &CancellationToken,
+    ) -> Result<DirectReplayPart, DirectReplayError> {
+        let mut replay = self.part_replay(number, &messages)?;
+        let name = replay.metadata.name.as_deref().unwrap_or_default();
+        let mut run = self.part_settings(
+            &replay.spec,
+            name,
+            replay.metadata.uid.as_deref().unwrap_or_default(),
+            target,
+        )?;
+        let causes = messages.causes();
+        let variants = messages.variants(&causes);
+        let work_queues = messages.work_queues_finding(target);
+        run.criteria.fingerprints = messages.fingerprints;
+        let lacks_exchange = !self.surroundings.with_replay_exchange.contains(target);
+        let counted = CountedSelection { counter: messages.counter, coverage: coverage.clone() };
+        let plan = self.check_part(open, &run, lacks_exchange, counted, stop).await?;
+        let mut shown = ReplayPlan { for_review: true, causes, variants, ..plan.shown.clone() };
+        // The warnings about unplanned messages cover all parts.
+        shown.findings.retain(|finding| finding.check != INCOMPLETE_READ_CHECK);
+        shown.findings.extend(work_queues);
+        for finding in shown.findings.iter_mut().filter(|finding| finding.check == "TargetMissing") {
+            finding.message += &suggest_nearest(target, self.surroundings.other_queues.iter().cloned());
+        }
+        replay.status = Some(DlqReplayStatus { plan: Some(shown), ..DlqReplayStatus::default() });
+        let needs_exchange = lacks_exchange && self.surroundings.other_queues.contains(target);
+        Ok(DirectReplayPart { replay, run, plan, needs_exchange, archive: OnceLock::new() })
+    }
+
+    async fn check_part(
+        &self,
+        open: &dyn DeadLetterQueue,
+        run: &RunSettings,
+        lacks_exchange: bool,
+        counted: CountedSelection,
+        stop: &CancellationToken,
+    ) -> Result<NewPlan, ScanError> {
+        let check = open.check(run, lacks_exchange).await?;
+        if check.facts().replay_exchange != run.replay_exchange {
+            tracing::info!("reading the queue again, because its messages can't keep their routing keys");
+            return make_plan(open, run, stop).await;
+        }
+        let counted = (!check.facts().is_refused).then_some(counted);
+        complete_plan(open, run, &*check, counted, self.made).await
+    }
+}

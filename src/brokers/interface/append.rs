@@ -1,0 +1,100 @@
+//! Appending messages to one queue, as a restore does.
+
+use async_trait::async_trait;
+
+use super::error::BrokerError;
+use crate::replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
+use crate::replay::message::Properties;
+
+/// A connection that publishes to one queue, and to no other.
+#[async_trait]
+pub(crate) trait QueueWriter: Send + Sync {
+    /// The user who publishes.
+    fn user(&self) -> &str;
+
+    /// Refuses properties that would make the broker close the connection.
+    fn check(&self, properties: &Properties) -> Result<(), UnpublishableMessage>;
+
+    /// Publishes in order, and waits for all confirms.
+    async fn append(&mut self, batch: &[AppendedMessage]) -> BatchReceipt;
+
+    async fn close(self: Box<Self>);
+}
+
+/// The lock of a queue's readers, in the hands of a writer.
+#[async_trait]
+pub(crate) trait QueueLock: Send + Sync {
+    /// False if the user may not take the lock, and the policy permits that.
+    fn is_taken(&self) -> bool;
+
+    /// Whether the lock has ended with its connection.
+    fn is_lost(&self) -> bool;
+
+    /// Reads the exits of the queue, with counts that cover its present messages. `None` if the queue does not exist.
+    async fn watch_room<'a>(
+        &'a self,
+        query: ExitQuery,
+        messages: OutgoingMessages,
+    ) -> Result<Option<Box<dyn QueueRoom + 'a>>, BrokerError>;
+
+    async fn release(self: Box<Self>);
+}
+
+/// How many messages a queue can take without losing any.
+#[async_trait]
+pub(crate) trait QueueRoom: Send + Sync {
+    /// The exits by the last read.
+    fn exits(&self) -> TargetExits;
+
+    /// Counts the queue, for messages of this size.
+    async fn permit(&self, messages: OutgoingMessages, run: RunDepth) -> Result<TargetPermit, BrokerError>;
+}
+
+/// A message whose properties have passed [`QueueWriter::check`].
+pub(crate) struct AppendedMessage {
+    pub(crate) properties: Properties,
+    pub(crate) body: Vec<u8>,
+}
+
+/// Why the broker would close the channel for a message.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum UnpublishableMessage {
+    #[error("the headers exceed the broker's frame_max of {0} bytes: shorten them")]
+    LargeHeaders(usize),
+    #[error("a property or the name of a header is longer than 255 bytes: shorten it")]
+    LongString,
+    #[error("the expiration is invalid: write milliseconds as a string, such as \"60000\"")]
+    InvalidExpiration,
+}
+
+/// Why a batch is not completely in the queue.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum QueueWriteError {
+    #[error(transparent)]
+    Broker(#[from] BrokerError),
+    #[error("the queue refuses messages: check its length limit and its nodes")]
+    Refused,
+    #[error("the body exceeds the broker's max_message_size")]
+    LargeBody,
+    #[error("the queue was deleted")]
+    Deleted,
+    #[error("the broker does not confirm messages: check whether it has a memory or disk alarm")]
+    Stalled,
+}
+
+/// Whether a message of a batch is in the queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WriteOutcome {
+    Confirmed,
+    /// It was refused, or never published.
+    Absent,
+    InDoubt,
+}
+
+/// The result of a batch.
+pub(crate) struct BatchReceipt {
+    /// One for each message, in order.
+    pub(crate) outcomes: Vec<WriteOutcome>,
+    /// The first error; `None` if all messages are confirmed.
+    pub(crate) error: Option<QueueWriteError>,
+}

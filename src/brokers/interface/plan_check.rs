@@ -1,0 +1,45 @@
+//! A broker's part of a plan.
+
+use async_trait::async_trait;
+
+use super::error::BrokerError;
+use crate::replay::exits::OutgoingMessages;
+use crate::replay::plan::counts::SelectionCounts;
+use crate::replay::plan::preflight::PreflightFinding;
+
+/// The objects that a run would touch, as the broker has them. Nothing is written.
+#[async_trait]
+pub(crate) trait PlanCheck: Send + Sync {
+    fn facts(&self) -> &PlanFacts;
+
+    /// The findings about these objects. `selected` is `None` if the queue was not read, and `outgoing` describes the
+    /// messages that would be published.
+    async fn findings(
+        &self,
+        selected: Option<&SelectionCounts>,
+        outgoing: &OutgoingMessages,
+    ) -> Result<PlanFindings, BrokerError>;
+}
+
+/// What a plan must know before it reads the queue.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PlanFacts {
+    /// The ready messages of the replayed queue, if it exists and was counted.
+    pub(crate) ready: Option<u64>,
+    /// The queues that the target reaches.
+    pub(crate) routes: Vec<String>,
+    /// Whether an object forbids the run, whatever the messages are.
+    pub(crate) is_refused: bool,
+    /// The replay exchange of the settings, if it works.
+    pub(crate) replay_exchange: Option<String>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PlanFindings {
+    /// An approval covers these: they are part of the plan's hash.
+    pub(crate) hashed: Vec<PreflightFinding>,
+    /// Why the queue for the originals may lose them, with the remedy. Continues "the queue".
+    pub(crate) originals_problem: Option<&'static str>,
+    /// Why messages can't keep their routing key. It can pass, so the hash leaves it out.
+    pub(crate) routing_key_problem: Option<String>,
+}

@@ -1,0 +1,162 @@
+//! A queue that is open for reading.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use tokio_util::sync::CancellationToken;
+
+use super::error::BrokerError;
+use super::plan_check::PlanCheck;
+use super::scan::{CoveredScan, MessageVisitor, ReadResult, ScanSink, VisitorSink};
+use super::scan_error::ScanError;
+use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::settings::RunSettings;
+use crate::topology::read_safety::ReaderOptions;
+
+/// A queue whose lock this process has, until [`Self::close`].
+#[async_trait]
+pub(crate) trait DeadLetterQueue: Send + Sync {
+    fn name(&self) -> &str;
+
+    /// The queue when the lock was taken; `None` if it does not exist.
+    fn state(&self) -> Option<QueueState>;
+
+    /// False only with [`LockPolicy::IfPermitted`].
+    fn has_lock(&self) -> bool;
+
+    /// The maximum size of a message's properties and headers, in bytes; 0 for no limit.
+    fn max_header_size(&self) -> u32;
+
+    /// The highest delivery count that its reads have seen, or 0.
+    fn delivery_count(&self) -> i64;
+
+    /// The size of all bodies, if the broker reports it.
+    async fn size(&self) -> Result<Option<i64>, BrokerError>;
+
+    /// `queues` with the routes by which a message is attributed to its work queue.
+    async fn with_routes(&self, queues: &PipelineQueues) -> Result<PipelineQueues, BrokerError>;
+
+    async fn surroundings(&self) -> Result<QueueSurroundings, BrokerError>;
+
+    /// Observes every object that a run from this queue would touch. With `assumes_exchange`, the caller declares
+    /// the replay exchange before the run starts.
+    async fn check<'a>(
+        &'a self,
+        settings: &'a RunSettings,
+        assumes_exchange: bool,
+    ) -> Result<Box<dyn PlanCheck + 'a>, ScanError>;
+
+    /// Passes at most `limit` messages to the sink, in the order of the queue, and leaves the queue as it was. Refuses
+    /// a queue that a read could damage. `stop` ends the read as soon as the order is safe.
+    async fn read(
+        &self,
+        limit: u64,
+        stop: &CancellationToken,
+        sink: &mut dyn ScanSink,
+    ) -> Result<ReadResult, ScanError>;
+
+    /// Releases the lock.
+    async fn close(self: Box<Self>);
+}
+
+impl dyn DeadLetterQueue + '_ {
+    /// The ready messages when the lock was taken, if the queue exists and was counted.
+    pub(crate) fn ready(&self) -> Option<u64> {
+        self.state()?.ready
+    }
+
+    /// Reads the queue with a visitor, which runs on a blocking thread. To cancel the scan use `stop`: dropping the
+    /// future can reorder the queue.
+    pub(crate) async fn scan<V: MessageVisitor>(
+        &self,
+        limit: u64,
+        stop: &CancellationToken,
+        visitor: V,
+    ) -> Result<CoveredScan<V>, ScanError> {
+        let stop = stop.child_token();
+        let mut sink = VisitorSink::new(visitor, stop.clone());
+        let read = self.read(limit, &stop, &mut sink).await;
+        let visitor = sink.finish().await?;
+        let ReadResult { coverage, counts } = read?;
+        if stop.is_cancelled() {
+            return Err(ScanError::Cancelled);
+        }
+        Ok(CoveredScan { visitor, coverage, counts })
+    }
+}
+
+/// Whether a reader may do without the lock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LockPolicy {
+    /// It fails without the lock.
+    Required,
+    /// It reads without the lock if the user has no permission to take it.
+    IfPermitted,
+}
+
+/// How a queue is opened.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct OpenOptions<'a> {
+    /// The name under which the broker shows the connection.
+    pub(crate) purpose: &'a str,
+    pub(crate) lock_policy: LockPolicy,
+    /// How long to wait for another reader's lock.
+    pub(crate) lock_wait: Duration,
+    pub(crate) reader: ReaderOptions,
+    /// The highest delivery count that an earlier reader has seen.
+    pub(crate) delivery_count: i64,
+}
+
+impl<'a> OpenOptions<'a> {
+    /// Requires the lock, and does not wait for it.
+    pub(crate) fn new(purpose: &'a str, reader: ReaderOptions) -> Self {
+        Self {
+            purpose,
+            lock_policy: LockPolicy::Required,
+            lock_wait: Duration::ZERO,
+            reader,
+            delivery_count: 0,
+        }
+    }
+}
+
+/// An existing queue. `None` is unknown.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct QueueState {
+    pub(crate) ready: Option<u64>,
+    pub(crate) consumers: Option<u64>,
+    /// The message TTL in milliseconds, if the queue has one.
+    pub(crate) retention: Option<i64>,
+    /// A stream has no count, and its readers hide no messages from each other.
+    pub(crate) is_stream: bool,
+}
+
+/// What a replay without a pipeline must know about the other queues.
+#[derive(Debug, Default)]
+pub(crate) struct QueueSurroundings {
+    /// Attributes messages as `redrive inspect --queue` does, so that its cause ids apply.
+    pub(crate) attribution: PipelineQueues,
+    pub(crate) other_queues: BTreeSet<String>,
+    /// The other queues that have a replay exchange.
+    pub(crate) with_replay_exchange: BTreeSet<String>,
+    /// The operator's pipeline that has declared this queue.
+    pub(crate) owner: Option<PipelineOwner>,
+    /// The work queues of pipelines with an External DLQ, by name.
+    pub(crate) claims: BTreeMap<String, PipelineClaim>,
+}
+
+#[derive(Debug)]
+pub(crate) struct PipelineOwner {
+    pub(crate) namespace: String,
+    pub(crate) name: String,
+}
+
+/// The sign that a work queue belongs to a pipeline.
+#[derive(Debug)]
+pub(crate) struct PipelineClaim {
+    /// The exchange that the pipeline has bound to the work queue.
+    pub(crate) exchange: String,
+    /// Whether the work queue dead-letters to the open queue.
+    pub(crate) routes_here: bool,
+}

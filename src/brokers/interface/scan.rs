@@ -1,0 +1,81 @@
+//! The receivers of a read's messages.
+
+use async_trait::async_trait;
+use tokio_util::sync::CancellationToken;
+
+use super::scan_error::ScanError;
+use crate::replay::coverage::{ReadCounts, ReadCoverage};
+use crate::replay::message::Message;
+use crate::replay::size;
+
+/// A visitor gets its messages in batches of at most about this size.
+const BATCH_MESSAGES: usize = 256;
+const BATCH_BYTES: usize = 1 << 20;
+
+/// Examines the messages of a scan. It may block its thread.
+pub trait MessageVisitor: Send + 'static {
+    /// Takes the next message, in the order of the queue.
+    fn visit(&mut self, message: Message);
+}
+
+/// Takes the messages of a read from a broker. The read waits for it, which bounds its memory.
+#[async_trait]
+pub(crate) trait ScanSink: Send {
+    async fn take(&mut self, message: Message);
+}
+
+/// How much of its queue a read has seen.
+pub(crate) struct ReadResult {
+    pub(crate) coverage: ReadCoverage,
+    pub(crate) counts: ReadCounts,
+}
+
+/// The result of a scan.
+pub(crate) struct CoveredScan<V> {
+    pub(crate) visitor: V,
+    pub(crate) coverage: ReadCoverage,
+    pub(crate) counts: ReadCounts,
+}
+
+/// Runs a visitor on the blocking threads. A panic of the visitor cancels the read, which then keeps the queue's order.
+pub(super) struct VisitorSink<V> {
+    /// `None` after a panic.
+    visitor: Option<V>,
+    batch: Vec<Message>,
+    bytes: usize,
+    stop: CancellationToken,
+}
+
+impl<V: MessageVisitor> VisitorSink<V> {
+    pub(super) fn new(visitor: V, stop: CancellationToken) -> Self {
+        Self { visitor: Some(visitor), batch: Vec::new(), bytes: 0, stop }
+    }
+
+    /// Returns the visitor after its last batch.
+    pub(super) async fn finish(mut self) -> Result<V, ScanError> {
+        self.flush().await;
+        self.visitor.ok_or_else(ScanError::panicked)
+    }
+
+    async fn flush(&mut self) {
+        let batch = std::mem::take(&mut self.batch);
+        self.bytes = 0;
+        let Some(mut visitor) = self.visitor.take_if(|_| !self.stop.is_cancelled()) else { return };
+        let visit = move || {
+            batch.into_iter().for_each(|message| visitor.visit(message));
+            visitor
+        };
+        self.visitor = tokio::task::spawn_blocking(visit).await.inspect_err(|_| self.stop.cancel()).ok();
+    }
+}
+
+#[async_trait]
+impl<V: MessageVisitor> ScanSink for VisitorSink<V> {
+    async fn take(&mut self, message: Message) {
+        self.bytes += message.body.len() + size::header_frame(&message.properties);
+        self.batch.push(message);
+        if self.batch.len() >= BATCH_MESSAGES || self.bytes >= BATCH_BYTES {
+            self.flush().await;
+        }
+    }
+}

@@ -1,0 +1,185 @@
+//! The connections of a transfer, from their opening to their loss.
+//!
+//! The engine reads in portions. Each portion is a *channel*: a consumer that holds at most `prefetch` unacknowledged
+//! messages, and numbers its deliveries from 1. A broker without channels emulates them by counting.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+
+use super::error::BrokerError;
+use super::queue::DeadLetterQueue;
+use super::scan_error::ScanError;
+use crate::replay::engine::{Tag, TargetObservation, TargetQueueState};
+use crate::replay::exits::RunDepth;
+use crate::replay::message::{Message, Outgoing};
+
+/// The maximum size of the bodies that wait for their classification. A larger batch is admitted alone.
+const UNCLASSIFIED_BYTES: u32 = 4 << 20;
+
+/// The capacity of a channel between two tasks, in batches or signals.
+const CHANNEL_CAPACITY: usize = 16;
+
+/// When a session ends in any way, the broker requeues its unacknowledged messages and releases its lock.
+#[async_trait]
+pub(crate) trait TransferSession: Send + Sync {
+    /// Takes the lock on the replayed queue, or keeps it, and checks that a read is still safe.
+    async fn lock(&self, wait: Duration) -> Result<(), ScanError>;
+
+    async fn unlock(&self);
+
+    /// The ready messages of the replayed queue, once there are at least `expected`, or after `wait`.
+    ///
+    /// # Errors
+    /// [`BrokerError::NotFound`] if the queue does not exist.
+    async fn count_ready(&self, expected: u64, wait: Duration) -> Result<u64, BrokerError>;
+
+    /// Counts the replayed queue and the target, and finds out how many messages the target's exits permit.
+    async fn check_queues(&self, run: RunDepth) -> Result<QueueCheck, BrokerError>;
+
+    /// Starts or cancels a consumer. Its messages arrive through [`SessionOutput::deliver`].
+    fn read(&self, command: ReadCommand) -> Result<(), SessionEnded>;
+
+    /// Publishes after all earlier messages. The result arrives as [`SessionSignal::Published`].
+    fn publish(&self, tag: Tag, message: Arc<PendingPublish>) -> Result<(), SessionEnded>;
+
+    /// Removes a delivery from the replayed queue; with `multiple`, also all earlier ones of its channel.
+    fn acknowledge(&self, channel: u16, number: u64, multiple: bool);
+
+    /// Returns when all earlier acknowledgements are durable, and these channels' messages are ready again, in order.
+    async fn flush(&self, requeues: Vec<Requeue>) -> Result<(), BrokerError>;
+
+    /// The replayed queue under this session's lock, for a scan between two passes. Drop it instead of closing it.
+    async fn open_queue(&self) -> Result<Box<dyn DeadLetterQueue>, BrokerError>;
+
+    async fn close(&self);
+}
+
+/// A session or its driver takes no more input.
+#[derive(Debug)]
+pub(crate) struct SessionEnded;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum ReadCommand {
+    /// Cancels the previous consumer, and starts one on a new channel. Each pass numbers its channels from 0.
+    Consume { pass: u32, channel: u16, prefetch: u16 },
+    /// Cancels the consumer. [`SessionOutput::confirm_cancellation`] follows its last delivery.
+    Cancel,
+}
+
+/// The unacknowledged messages of one channel.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Requeue {
+    pub(crate) channel: u16,
+    pub(crate) messages: u64,
+}
+
+pub(crate) struct QueueCheck {
+    /// The ready messages of the replayed queue.
+    pub(crate) ready: u64,
+    /// The target, if it is one known queue.
+    pub(crate) target: Option<TargetQueueState>,
+    /// `None` if the transfer has no exits.
+    pub(crate) observation: Option<TargetObservation>,
+}
+
+/// A message that is kept until the result of its publish is known.
+#[derive(Debug)]
+pub(crate) struct PendingPublish {
+    pub(crate) message: Outgoing,
+    pub(crate) replay_id: String,
+    /// The copy for the queue of originals, which must be confirmed first.
+    pub(crate) original: Option<Arc<PendingPublish>>,
+    /// Whether this is such a copy. A discard publishes nothing else.
+    pub(crate) is_original: bool,
+    /// Set on a confirmed original, so that another attempt does not duplicate it.
+    pub(crate) is_kept: AtomicBool,
+}
+
+/// The broker's answer to a publish.
+#[derive(Debug)]
+pub(crate) enum Published {
+    Confirmed(Tag),
+    Unroutable(Tag),
+    /// With the message, which is published again later.
+    Refused(Tag, Arc<PendingPublish>),
+}
+
+/// Everything that a session reports, except deliveries.
+#[derive(Debug)]
+pub(crate) enum SessionSignal {
+    /// The broker takes no publishes for now.
+    Blocked,
+    Unblocked,
+    Lost,
+    /// As `Lost`, because the broker refuses publishes until an administrator permits them.
+    Refused(BrokerError),
+    /// As `Lost`, for a reason that does not pass.
+    Failed(String),
+    Published(Vec<Published>),
+}
+
+/// The output of a consumer.
+#[derive(Debug)]
+pub(crate) enum Delivered {
+    /// Messages in their order, with the memory that is reserved for them.
+    Messages(Vec<(Tag, Message)>, OwnedSemaphorePermit),
+    /// The consumer is cancelled, and all its deliveries precede this.
+    Cancelled,
+}
+
+/// The receiving ends of all sessions of a run. Each item comes with the number of its session.
+pub(crate) struct SessionInbox {
+    pub(crate) deliveries: mpsc::Receiver<(u32, Delivered)>,
+    pub(crate) signals: mpsc::Receiver<(u32, SessionSignal)>,
+}
+
+/// Where one session reports. Its methods wait while the driver is behind.
+#[derive(Clone)]
+pub(crate) struct SessionOutput {
+    pub(crate) number: u32,
+    deliveries: mpsc::Sender<(u32, Delivered)>,
+    signals: mpsc::Sender<(u32, SessionSignal)>,
+    /// A permit for each of [`UNCLASSIFIED_BYTES`].
+    memory: Arc<Semaphore>,
+}
+
+impl SessionOutput {
+    /// The output from which each session gets its own by [`Self::next`].
+    pub(crate) fn with_inbox() -> (Self, SessionInbox) {
+        let (deliveries, delivered) = mpsc::channel(CHANNEL_CAPACITY);
+        let (signals, signalled) = mpsc::channel(CHANNEL_CAPACITY);
+        let memory = Arc::new(Semaphore::new(UNCLASSIFIED_BYTES as usize));
+        (
+            Self { number: 0, deliveries, signals, memory },
+            SessionInbox { deliveries: delivered, signals: signalled },
+        )
+    }
+
+    /// The output of the next session. The first has the number 1.
+    pub(crate) fn next(&mut self) -> Self {
+        self.number += 1;
+        self.clone()
+    }
+
+    pub(crate) async fn deliver(&self, messages: Vec<(Tag, Message)>) -> Result<(), SessionEnded> {
+        let bytes: usize = messages.iter().map(|(_, message)| message.body.len()).sum();
+        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(UNCLASSIFIED_BYTES);
+        let memory = self.memory.clone().acquire_many_owned(bytes).await.map_err(|_| SessionEnded)?;
+        self.deliveries
+            .send((self.number, Delivered::Messages(messages, memory)))
+            .await
+            .map_err(|_| SessionEnded)
+    }
+
+    pub(crate) async fn confirm_cancellation(&self) -> Result<(), SessionEnded> {
+        self.deliveries.send((self.number, Delivered::Cancelled)).await.map_err(|_| SessionEnded)
+    }
+
+    pub(crate) async fn signal(&self, signal: SessionSignal) -> Result<(), SessionEnded> {
+        self.signals.send((self.number, signal)).await.map_err(|_| SessionEnded)
+    }
+}

@@ -1,0 +1,70 @@
+//! A broker's part of a run that moves messages.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+
+use super::error::BrokerError;
+use super::session::{SessionOutput, TransferSession};
+use crate::replay::exits::{TargetExits, UnverifiedExits};
+use crate::replay::message::Outgoing;
+use crate::replay::pipeline_queues::PipelineQueues;
+
+/// A checked route from the replayed queue to the target. It outlasts lost connections.
+#[async_trait]
+pub(crate) trait Transfer: Send + Sync {
+    fn facts(&self) -> &TransferFacts;
+
+    /// `None` for a discard that keeps no originals.
+    fn exits(&self) -> Option<&dyn ExitWatch>;
+
+    /// Whether the broker would accept this message, as far as is known by now.
+    fn can_publish(&self, message: &Outgoing) -> bool;
+
+    /// Connects. The session reports its deliveries, confirms and its end to `output`.
+    async fn connect(&self, output: SessionOutput) -> Result<Arc<dyn TransferSession>, BrokerError>;
+}
+
+/// The result of the checks before the start.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct TransferFacts {
+    /// Why an object forbids the start, with the remedy.
+    pub(crate) refusal: Option<String>,
+    /// Why the queue for the originals may lose them, with the remedy. Continues "the queue".
+    pub(crate) originals_problem: Option<&'static str>,
+    /// The queues that the target reaches now.
+    pub(crate) routes: Vec<String>,
+    /// The queues of the settings, with the current routes.
+    pub(crate) queues: PipelineQueues,
+    /// The maximum size of a message's properties and headers, in bytes; 0 for no limit.
+    pub(crate) max_header_size: u32,
+    /// The time after which the broker takes unacknowledged messages back.
+    pub(crate) consumer_timeout: Option<Duration>,
+    /// How many consumers of one session may hold messages.
+    pub(crate) channels: u16,
+    /// The exchange through which messages keep their routing key, if they can.
+    pub(crate) replay_exchange: Option<String>,
+}
+
+/// Keeps the exits of a target current while messages move.
+#[async_trait]
+pub(crate) trait ExitWatch: Send + Sync {
+    /// The exits by the last read.
+    fn current(&self) -> TargetExits;
+
+    /// The exits that moved messages may have taken unseen. Call it only after a move.
+    fn unverified(&self) -> UnverifiedExits;
+
+    /// Adds a message that is about to move to the target.
+    fn add(&self, message: &Outgoing);
+
+    /// Adds a message that is about to move to the queue for messages that were replayed too often.
+    fn add_over_limit(&self);
+
+    /// Changes when a message is added that earlier permits don't cover.
+    fn revision(&self) -> u64;
+
+    /// Reads the settings of the target again.
+    async fn refresh(&self) -> Result<(), BrokerError>;
+}

@@ -1,0 +1,134 @@
+//! Checks the queues and exchanges that a run touches, for its plan and again before its start.
+
+use async_trait::async_trait;
+
+use super::preflight::{PreflightReader, TouchedObjects};
+use super::target_watch::TargetWatch;
+use crate::brokers::interface::{BrokerError, ExitWatch, PlanCheck, PlanFacts, PlanFindings, ScanError};
+use crate::replay::exits::{ORIGINALS_CHECK, OutgoingMessages, RunDepth};
+use crate::replay::plan::counts::SelectionCounts;
+use crate::replay::plan::exit_findings::exit_findings;
+use crate::replay::plan::facts::PreflightFacts;
+use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity, object_findings};
+use crate::replay::run::ReplayTarget;
+use crate::replay::settings::RunSettings;
+use crate::topology::observed::BrokerFacts;
+use crate::topology::read_safety::{ReadFacts, ReadRefusal, read_refusals};
+
+pub(super) struct ObjectCheck<'a> {
+    reader: PreflightReader<'a>,
+    broker: &'a BrokerFacts,
+    settings: &'a RunSettings,
+    pub(super) objects: PreflightFacts,
+    refusals: Vec<ReadRefusal>,
+    /// Why the replay exchange does not work.
+    pub(super) routing_key_problem: Option<String>,
+    facts: PlanFacts,
+}
+
+impl<'a> ObjectCheck<'a> {
+    /// A queue that does not answer is an error that can pass, and no finding.
+    pub(super) async fn read(
+        reader: PreflightReader<'a>,
+        broker: &'a BrokerFacts,
+        read_facts: &ReadFacts,
+        settings: &'a RunSettings,
+        assumes_exchange: bool,
+    ) -> Result<Self, ScanError> {
+        let limit_queue = settings.rewriting.replay_limit_queue.as_deref();
+        let touched = TouchedObjects { from: &settings.from, target: &settings.target, limit_queue };
+        let mut objects = reader.facts(broker, touched).await?;
+        objects.from_queue.iter_mut().for_each(|queue| queue.correct_unknown_type(read_facts));
+        if let Some(queue) = objects.unavailable_queue() {
+            return Err(ScanError::Unavailable { queue: queue.to_owned() });
+        }
+        let routing_key_problem = match (&settings.replay_exchange, &settings.target) {
+            (Some(exchange), ReplayTarget::Queue(queue)) if !assumes_exchange => reader
+                .replay_exchange_problem(exchange, queue)
+                .await?
+                .map(|why| describe_lost_keys(queue, &why)),
+            _ => None,
+        };
+        let facts = PlanFacts {
+            ready: objects.from_queue.as_ref().and_then(|queue| queue.ready),
+            routes: objects.target.routes(),
+            is_refused: false,
+            replay_exchange: settings.replay_exchange.clone().filter(|_| routing_key_problem.is_none()),
+        };
+        let refusals = read_refusals(read_facts, settings.reader);
+        let mut check = Self { reader, broker, settings, objects, refusals, routing_key_problem, facts };
+        check.facts.is_refused = check.refusal().is_some();
+        Ok(check)
+    }
+
+    /// What forbids the run, whatever the messages are.
+    pub(super) fn refusal(&self) -> Option<String> {
+        let found = self.object_findings(Vec::new(), None).into_iter();
+        let errors = found.filter(|finding| finding.severity == PreflightSeverity::Error);
+        errors.map(|finding| finding.message).reduce(|all, next| format!("{all}; {next}"))
+    }
+
+    fn object_findings(
+        &self,
+        exits: Vec<PreflightFinding>,
+        selected: Option<&SelectionCounts>,
+    ) -> Vec<PreflightFinding> {
+        let RunSettings { asked, guard, .. } = self.settings;
+        object_findings(&self.objects, &self.refusals, exits, *asked, guard, selected)
+    }
+
+    /// Reads the exits of the target. `None` for a discard that keeps no originals.
+    pub(super) async fn watch_target(
+        &self,
+        messages: OutgoingMessages,
+    ) -> Result<Option<TargetWatch>, BrokerError> {
+        let Some(query) = self.settings.exit_query() else { return Ok(None) };
+        let watch =
+            TargetWatch::open(self.reader.management, self.reader.vhost, self.broker, query, messages);
+        Box::pin(watch).await.map(Some)
+    }
+
+    async fn exit_findings(&self, messages: &OutgoingMessages) -> Result<Vec<PreflightFinding>, BrokerError> {
+        if messages.is_empty() && !messages.has_over_limit {
+            return Ok(Vec::new());
+        }
+        let Some(watch) = self.watch_target(messages.clone()).await? else { return Ok(Vec::new()) };
+        let exits = watch.current();
+        let depths = self.reader.depths(exits.counted_queues()).await?;
+        let mut findings = exit_findings(&exits, &watch.permit(&depths, RunDepth::default()));
+        // The queue for the originals has a check of its own, which covers more than its exits.
+        findings.retain(|finding| finding.check != ORIGINALS_CHECK);
+        Ok(findings)
+    }
+
+    pub(super) async fn originals_problem(&self) -> Result<Option<&'static str>, BrokerError> {
+        let Some(queue) = self.settings.originals_queue() else { return Ok(None) };
+        let is_own = self.settings.edit.as_ref().is_some_and(|edit| edit.uses_parking_lot);
+        self.reader.originals_queue_problem(queue, is_own).await
+    }
+}
+
+#[async_trait]
+impl PlanCheck for ObjectCheck<'_> {
+    fn facts(&self) -> &PlanFacts {
+        &self.facts
+    }
+
+    async fn findings(
+        &self,
+        selected: Option<&SelectionCounts>,
+        outgoing: &OutgoingMessages,
+    ) -> Result<PlanFindings, BrokerError> {
+        Ok(PlanFindings {
+            hashed: self.object_findings(self.exit_findings(outgoing).await?, selected),
+            originals_problem: self.originals_problem().await?,
+            routing_key_problem: self.routing_key_problem.clone(),
+        })
+    }
+}
+
+fn describe_lost_keys(queue: &str, why: &str) -> String {
+    format!(
+        "messages arrive with the routing key {queue:?} instead of their own, which affects consumers that use it: {why}"
+    )
+}

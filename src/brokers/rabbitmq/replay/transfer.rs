@@ -1,0 +1,104 @@
+//! The checks right before a run, and the sessions that follow them.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+
+use super::plan_check::ObjectCheck;
+use super::preflight::PreflightReader;
+use super::replay_exchange::ReplayExchange;
+use super::replayed_queue::ReplayedQueue;
+use super::session::{Session, SessionSettings};
+use super::target_check::TargetCheck;
+use crate::brokers::interface::{
+    BrokerError, ExitWatch, PlanCheck, ScanError, SessionOutput, Transfer, TransferFacts, TransferSession,
+};
+use crate::brokers::rabbitmq::{Management, ReadingConnection, convert};
+use crate::replay::exits::OutgoingMessages;
+use crate::replay::message::Outgoing;
+use crate::replay::plan::failure_route::FailureDestination;
+use crate::replay::run::ReplayTarget;
+use crate::replay::settings::RunSettings;
+
+pub(crate) struct AmqpTransfer {
+    pub(crate) facts: TransferFacts,
+    pub(crate) sessions: SessionSettings,
+}
+
+impl AmqpTransfer {
+    pub(in crate::brokers::rabbitmq) async fn prepare(
+        from: ReplayedQueue,
+        management: &Management,
+        settings: &RunSettings,
+    ) -> Result<Self, ScanError> {
+        let ReplayedQueue { endpoint, guard, vhost, .. } = &from;
+        let connection =
+            ReadingConnection::for_checks(endpoint, guard, vhost, "redrive start of a replay").await?;
+        let reader = from.preflight(management, &connection);
+        let overview = management.overview().await?;
+        let found = management.read_facts(&overview, &from, &connection, false).await?;
+        let read_facts = found.map(|(facts, _)| facts).unwrap_or_default();
+        let check = ObjectCheck::read(reader, &overview.facts, &read_facts, settings, false).await?;
+        if let Some(problem) = &check.routing_key_problem {
+            tracing::warn!("{problem}");
+        }
+        let needs_routing_keys = needs_routing_keys(settings, reader).await?;
+        let facts = TransferFacts {
+            refusal: check
+                .refusal()
+                .or_else(|| check.routing_key_problem.clone().filter(|_| needs_routing_keys)),
+            originals_problem: check.originals_problem().await?,
+            routes: check.facts().routes.clone(),
+            queues: reader.with_routes(&settings.criteria.queues, &settings.from).await?,
+            max_header_size: check.objects.frame_max,
+            consumer_timeout: check.objects.consumer_timeout(),
+            channels: connection.consumer_channels(),
+            replay_exchange: match needs_routing_keys {
+                true => settings.replay_exchange.clone(),
+                false => check.facts().replay_exchange.clone(),
+            },
+        };
+        let mut sessions = SessionSettings::new(from.clone(), management.clone());
+        sessions.target = settings.target.only_queue(&facts.routes);
+        sessions.consumer_timeout = check.objects.takes_timeout().then_some(settings.limits.deadline);
+        let can_be_bypassed = facts.replay_exchange.clone().filter(|_| !needs_routing_keys);
+        sessions.replay_exchange = ReplayExchange::new(can_be_bypassed, &settings.target);
+        // The exits that depend on a message are checked when it is read.
+        sessions.exits = check.watch_target(OutgoingMessages::default()).await?.map(TargetCheck::new);
+        Ok(Self { facts, sessions })
+    }
+}
+
+/// Whether a message that bypasses the replay exchange would be lost if it fails again. Its routing key would be the
+/// name of the work queue, which an application's dead-letter exchange may not route.
+async fn needs_routing_keys(
+    settings: &RunSettings,
+    reader: PreflightReader<'_>,
+) -> Result<bool, BrokerError> {
+    let work_queue = &settings.rewriting.work_queue;
+    let goes_to_work_queue = matches!(&settings.target, ReplayTarget::Queue(queue) if queue == work_queue);
+    let Some(dlq) = settings.external_dlq.as_ref().filter(|_| goes_to_work_queue) else { return Ok(false) };
+    Ok(reader.failure_route(work_queue, dlq).await?.destination(work_queue) == FailureDestination::Dropped)
+}
+
+#[async_trait]
+impl Transfer for AmqpTransfer {
+    fn facts(&self) -> &TransferFacts {
+        &self.facts
+    }
+
+    fn exits(&self) -> Option<&dyn ExitWatch> {
+        Some(&self.sessions.exits.as_ref()?.watch)
+    }
+
+    fn can_publish(&self, message: &Outgoing) -> bool {
+        self.sessions.size_limit.takes(message.body.len())
+            && convert::is_short(&message.exchange)
+            && convert::is_short(&message.routing_key)
+            && convert::fits_short_strings(&message.properties)
+    }
+
+    async fn connect(&self, output: SessionOutput) -> Result<Arc<dyn TransferSession>, BrokerError> {
+        Ok(Arc::new(Session::open(self.sessions.clone(), output).await?))
+    }
+}

@@ -1,0 +1,104 @@
+//! The lock on a queue, for a command that publishes to it.
+//!
+//! The lock has its own connection. An alarm blocks a connection that publishes, and the broker then does not notice
+//! that it closes. Its lock would block the replays that can end the alarm.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use tokio::time::sleep;
+
+use super::lock;
+use super::preflight::PreflightReader;
+use super::replayed_queue::ReplayedQueue;
+use super::target_watch::TargetWatch;
+use crate::brokers::interface::{BrokerError, ExitWatch, OpenOptions, QueueLock, QueueRoom};
+use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp};
+use crate::replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
+
+/// The broker collects the statistics of a queue every five seconds.
+const STATISTICS_INTERVAL: Duration = Duration::from_secs(6);
+
+pub(in crate::brokers::rabbitmq) struct WriterLock {
+    target: ReplayedQueue,
+    management: Management,
+    /// It also counts the queue, because no alarm blocks it.
+    connection: ReadingConnection,
+    is_taken: bool,
+}
+
+impl WriterLock {
+    pub(in crate::brokers::rabbitmq) async fn acquire(
+        target: ReplayedQueue,
+        management: &Management,
+        options: OpenOptions<'_>,
+    ) -> Result<Self, BrokerError> {
+        let connection =
+            ReadingConnection::open(&target.endpoint, &target.guard, &target.vhost, options.purpose).await?;
+        match lock::acquire_by_policy(&connection, &target, options).await {
+            Ok(is_taken) => Ok(Self { target, management: management.clone(), connection, is_taken }),
+            Err(error) => {
+                amqp::close(&connection).await;
+                Err(error)
+            }
+        }
+    }
+}
+
+#[async_trait]
+impl QueueLock for WriterLock {
+    fn is_taken(&self) -> bool {
+        self.is_taken
+    }
+
+    fn is_lost(&self) -> bool {
+        self.is_taken && !self.connection.status().connected()
+    }
+
+    async fn watch_room<'a>(
+        &'a self,
+        query: ExitQuery,
+        messages: OutgoingMessages,
+    ) -> Result<Option<Box<dyn QueueRoom + 'a>>, BrokerError> {
+        let Self { target, management, connection, .. } = self;
+        let reader = target.preflight(management, connection);
+        let overview = management.overview().await?;
+        if management.read_facts(&overview, target, connection, true).await?.is_none() {
+            return Ok(None);
+        }
+        let watch = TargetWatch::open(management, &target.vhost, &overview.facts, query, messages).await?;
+        let depths = reader.depths(watch.current().counted_queues()).await?;
+        if depths.values().any(|depth| depth.consumers > 0) {
+            tracing::info!(delay = ?STATISTICS_INTERVAL, "waiting for statistics of the messages that consumers hold");
+            sleep(STATISTICS_INTERVAL).await;
+            watch.refresh().await?;
+        }
+        Ok(Some(Box::new(WatchedRoom { reader, watch })))
+    }
+
+    async fn release(self: Box<Self>) {
+        if self.is_taken {
+            lock::unlock(&self.connection, &self.target.queue).await;
+        }
+        amqp::close(&self.connection).await;
+    }
+}
+
+struct WatchedRoom<'a> {
+    reader: PreflightReader<'a>,
+    watch: TargetWatch,
+}
+
+#[async_trait]
+impl QueueRoom for WatchedRoom<'_> {
+    fn exits(&self) -> TargetExits {
+        self.watch.current()
+    }
+
+    async fn permit(&self, messages: OutgoingMessages, run: RunDepth) -> Result<TargetPermit, BrokerError> {
+        self.watch.replace_messages(messages);
+        let exits = self.watch.current_exits().await?;
+        let depths = self.reader.depths(exits.counted_queues()).await?;
+        Ok(self.watch.permit(&depths, run))
+    }
+}

@@ -1,0 +1,44 @@
+//! Counts the messages of a run that are dead letters again.
+
+use tokio_util::sync::CancellationToken;
+
+use super::scanner::Scanner;
+use crate::brokers::interface::ScanError;
+use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::returns::{EarlierMessages, ReturnCriteria};
+use crate::replay::run::RunFence;
+use crate::replay_worker::transfer::ReturnTracker;
+
+/// Identifies the messages of a run by their headers.
+#[derive(Clone)]
+pub struct ReturnSearch {
+    /// The run as `namespace/name`, which its messages carry in a header.
+    pub request: String,
+    /// The maximum number of messages to read.
+    pub scan_limit: u64,
+}
+
+impl ReturnSearch {
+    /// How many moved messages are in the scanner's queue; `None` if the read can't see all of them.
+    ///
+    /// # Errors
+    /// [`ScanError`].
+    pub async fn count(
+        &self,
+        scanner: &Scanner,
+        fence: RunFence,
+        stop: &CancellationToken,
+    ) -> Result<Option<u64>, ScanError> {
+        let found = self.to_tracker().observe(scanner, fence, EarlierMessages::default(), stop).await?;
+        Ok(found.returned.complete())
+    }
+
+    pub(super) fn to_tracker(&self) -> ReturnTracker {
+        let criteria = ReturnCriteria {
+            request: self.request.clone(),
+            queues: PipelineQueues::default(),
+            may_drop_headers: false,
+        };
+        ReturnTracker::new(criteria, self.scan_limit)
+    }
+}

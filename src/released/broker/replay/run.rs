@@ -1,0 +1,110 @@
+//! A transfer without a plan and without a check of its target's exits.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::returns::ReturnSearch;
+use crate::brokers::interface::{BrokerError, TransferFacts};
+use crate::brokers::rabbitmq::Management;
+use crate::brokers::rabbitmq::replay::{AmqpTransfer, ReplayExchange, ReplayedQueue, SessionSettings};
+use crate::replay::classifier::MessageClassifier;
+use crate::replay::engine::{EngineOptions, Setup};
+use crate::replay::outcome::{Checkpoint, RunEnd};
+use crate::replay::run::{Limits, ReplayControls, ReplayTarget, RunFence};
+use crate::replay_worker::transfer::{
+    JournalError, MovedMessage, RunReport, TransferJournal, TransferRun, TransferSteering,
+};
+
+/// The fixed settings of a run.
+pub struct Assignment<J> {
+    /// The queue to read.
+    pub from: ReplayedQueue,
+    /// The target to publish to.
+    pub target: ReplayTarget,
+    /// The exchange by which messages for a target queue keep their routing key, if the classifier uses one.
+    pub replay_exchange: Option<String>,
+    /// Selects and rewrites the messages.
+    pub classifier: J,
+    /// The limits of the run.
+    pub limits: Limits,
+    /// The checkpoint of an earlier worker of the same run; without it the fence is set now.
+    pub checkpoint: Option<Checkpoint>,
+    /// The ready messages when the run was planned: together with the fence this gives the usual arrival rate.
+    /// Without it no arrivals are expected.
+    pub planned: Option<RunFence>,
+    /// The single queue that the target routes to, if known. The run checks its depth and its consumers. For
+    /// [`ReplayTarget::Queue`] the target queue is used instead.
+    pub watched: Option<String>,
+    /// Whether the broker lets a consumer set its own timeout (since 4.3). If so, the timeout is the run's deadline.
+    pub sets_consumer_timeout: bool,
+    /// The run as `namespace/name`, as its messages carry it.
+    pub request: String,
+}
+
+/// Stores audit records and checkpoints.
+pub trait Journal: Send + Sync + 'static {
+    /// Whether records are kept at all; without them [`Journal::record`] is never called.
+    fn keeps_records(&self) -> bool {
+        true
+    }
+    /// Records moved messages, before they are acknowledged on the replayed queue. An error
+    /// leaves them unacknowledged.
+    fn record(&self, entries: Vec<MovedMessage>) -> impl Future<Output = Result<(), String>> + Send;
+    /// Saves a checkpoint. The run waits for it once the previous checkpoint permits no more messages.
+    fn checkpoint(&self, checkpoint: Checkpoint) -> impl Future<Output = Result<(), String>> + Send;
+}
+
+struct JournalAdapter<R>(R);
+
+#[async_trait]
+impl<R: Journal> TransferJournal for JournalAdapter<R> {
+    async fn record(&self, entries: Vec<MovedMessage>) -> Result<(), JournalError> {
+        if self.0.keeps_records() {
+            self.0.record(entries).await?;
+        }
+        Ok(())
+    }
+
+    async fn checkpoint(&self, checkpoint: Checkpoint) -> Result<(), JournalError> {
+        Ok(self.0.checkpoint(checkpoint).await?)
+    }
+}
+
+/// Carries out one worker's part of a run. Changes of `controls` apply immediately. Reports replace each other, at most
+/// five times a second, and the last one is complete. `stop` settles the messages in flight and leaves the rest to
+/// another worker.
+///
+/// Returns when no message is unacknowledged and both connections are closed.
+///
+/// # Errors
+/// A broker error that lasts until an administrator acts, and [`BrokerError::InUse`] if another reader has the lock
+/// before the run has begun.
+pub async fn run<J: MessageClassifier, R: Journal>(
+    assignment: Assignment<J>,
+    controls: watch::Receiver<ReplayControls>,
+    reports: watch::Sender<RunReport>,
+    journal: R,
+    stop: CancellationToken,
+) -> Result<RunEnd, BrokerError> {
+    let Assignment { from, target, limits, checkpoint, planned, .. } = assignment;
+    let mut sessions =
+        SessionSettings::new(from.clone(), Management::new(&from.endpoint, from.guard.clone())?);
+    sessions.target = target.only_queue(assignment.watched.as_slice());
+    sessions.consumer_timeout = assignment.sets_consumer_timeout.then_some(limits.deadline);
+    sessions.replay_exchange = ReplayExchange::new(assignment.replay_exchange, &target);
+    let run = TransferRun {
+        transfer: Arc::new(AmqpTransfer { facts: TransferFacts::default(), sessions }),
+        queue: from.queue,
+        classifier: Box::new(assignment.classifier),
+        returns: ReturnSearch { request: assignment.request, scan_limit: limits.scan }.to_tracker(),
+        setup: Setup { limits, controls: controls.borrow().clone(), checkpoint, planned },
+        options: EngineOptions::default(),
+        checklist: None,
+        audit_headers: None,
+        journal: Arc::new(JournalAdapter(journal)),
+    };
+    run.run(TransferSteering { controls, test_requests: Arc::default(), stop, reports }).await
+}

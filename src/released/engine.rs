@@ -1,0 +1,13 @@
+//! The engine without the options of a replay worker.
+
+use std::time::Duration;
+
+use crate::replay::engine::{Engine, EngineOptions, Setup};
+
+impl Engine {
+    /// An engine that begins with its first event. Times count from 1970.
+    #[must_use]
+    pub fn new(setup: Setup, now: Duration) -> Self {
+        Self::start(setup, EngineOptions::default(), now)
+    }
+}

@@ -1,0 +1,92 @@
+//! The settings of one replay: validated, with all defaults filled in, and free of Kubernetes and of flags.
+
+use std::collections::BTreeSet;
+
+use super::compatibility::CompatibilityRules;
+use super::edit::MessageEdit;
+use super::exits::{ExitKind, ExitQuery, TargetUse};
+use super::plan::preflight::RequestedRun;
+use super::run::{Limits, ReplayControls, ReplayTarget, Rewriting, RunGuard, RunPace};
+use super::selection::Criteria;
+use crate::topology::read_safety::ReaderOptions;
+
+/// Plans, workers and brokers all take this type. `api` makes it from a spec, which flags and forms produce too.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct RunSettings {
+    pub(crate) vhost: String,
+    /// The queue to read from.
+    pub(crate) from: String,
+    /// The queues that receive the messages that fail again.
+    pub(crate) failure_queues: Vec<String>,
+    /// The DLQ, if an application routes to it. The plan verifies that route.
+    pub(crate) external_dlq: Option<String>,
+    /// The target to publish to.
+    pub(crate) target: ReplayTarget,
+    /// The exchange that leads to the target queue and lets messages keep their routing key.
+    pub(crate) replay_exchange: Option<String>,
+    /// The selection. `CompiledSelection::new` has already accepted these criteria.
+    pub(crate) criteria: Criteria,
+    /// Whether the expression may read bodies.
+    pub(crate) allow_body: bool,
+    /// Headers that a plan and the audit trail may show.
+    pub(crate) audit_headers: Vec<String>,
+    /// The rules for rewriting messages.
+    pub(crate) rewriting: Rewriting,
+    /// The user's changes to each message, and the settings for string headers and originals.
+    pub(crate) edit: Option<MessageEdit>,
+    /// The rules for the message formats of frameworks.
+    pub(crate) compatibility: CompatibilityRules,
+    /// The rate, batch size and window.
+    pub(crate) pace: RunPace,
+    /// Whether the run moves messages in rounds, with `pace` as the upper limit.
+    pub(crate) is_adaptive: bool,
+    /// The settings of the replay guard.
+    pub(crate) guard: RunGuard,
+    /// The limits on messages, time and resources.
+    pub(crate) limits: Limits,
+    /// The settings that affect the findings of the plan.
+    pub(crate) asked: RequestedRun,
+    /// The immutable fields of the spec, in canonical form.
+    pub(crate) immutable: String,
+    /// The exits through which the user accepts a loss.
+    pub(crate) accepted_losses: BTreeSet<ExitKind>,
+    /// Which settings of the replayed queue forbid reading it.
+    pub(crate) reader: ReaderOptions,
+}
+
+impl RunSettings {
+    /// The queue to which the worker copies each message before it replays or discards the message.
+    pub(crate) fn originals_queue(&self) -> Option<&String> {
+        self.edit.as_ref()?.originals_queue.as_ref()
+    }
+
+    /// Whether the user changes headers or bodies.
+    pub(crate) fn edits_messages(&self) -> bool {
+        self.edit.as_ref().is_some_and(|edit| edit.has_changes())
+    }
+
+    /// The controls at the start, before any user changes them.
+    pub(crate) fn initial_controls(&self) -> ReplayControls {
+        ReplayControls { pace: self.pace.clone(), guard: self.guard.clone(), pause: None, cancel: false }
+    }
+
+    /// The question for the exits of the target. `None` for a discard that keeps no originals.
+    pub(crate) fn exit_query(&self) -> Option<ExitQuery> {
+        let is_discard = self.target == ReplayTarget::Discard;
+        if is_discard && self.originals_queue().is_none() {
+            return None;
+        }
+        let only_stores = is_discard || self.compatibility.only_stores;
+        Some(ExitQuery {
+            target: self.target.clone(),
+            target_use: if only_stores { TargetUse::Storage } else { TargetUse::Consumption },
+            work_queue: Some(self.rewriting.work_queue.clone()),
+            replayed_queue: Some(self.from.clone()),
+            failure_queues: self.failure_queues.clone(),
+            limit_queue: self.rewriting.replay_limit_queue.clone(),
+            originals_queue: self.originals_queue().cloned(),
+            has_own_retries: self.external_dlq.is_some(),
+            accepted: self.accepted_losses.clone(),
+        })
+    }
+}

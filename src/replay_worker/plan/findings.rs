@@ -1,0 +1,93 @@
+//! The findings that the hash of a plan leaves out, and that no broker words itself.
+
+use crate::api::conditions::cut;
+use crate::api::{Finding, MAX_FINDING, ReplayPlan, Severity};
+use crate::replay::coverage::{CoverageGap, ReadCoverage};
+use crate::replay::exits::ORIGINALS_CHECK;
+use crate::replay::settings::RunSettings;
+
+/// The finding for messages that the plan's read has missed.
+pub(crate) const INCOMPLETE_READ_CHECK: &str = "ReadIncomplete";
+
+const ORIGINALS_KEPT_CHECK: &str = "OriginalsKept";
+
+/// A finding for missed messages. The scan limit and other consumers have their own findings.
+pub(super) fn check_coverage(coverage: &ReadCoverage) -> Option<Finding> {
+    let is_unreported =
+        |gap: &&CoverageGap| matches!(gap, CoverageGap::Held(_) | CoverageGap::ExpiredOrTaken(_));
+    let message =
+        Vec::from_iter(coverage.gaps().iter().filter(is_unreported).map(ToString::to_string)).join("; ");
+    (!message.is_empty()).then(|| Finding {
+        severity: Severity::Warning,
+        check: INCOMPLETE_READ_CHECK.to_owned(),
+        message,
+    })
+}
+
+/// The rounds of an adaptive replay depend on the returned messages, which are at the end of the queue.
+pub(super) fn check_adaptive_reach(run: &RunSettings, in_queue: u64) -> Option<Finding> {
+    (run.is_adaptive && in_queue > run.limits.scan).then(|| Finding {
+        severity: Severity::Error,
+        check: "ReturnsUnseen".to_owned(),
+        message: format!(
+            "an adaptive replay must read the whole queue to see the messages that fail again: raise select.scanLimit above {in_queue}"
+        ),
+    })
+}
+
+pub(super) fn routing_key_finding(problem: &str) -> Finding {
+    Finding {
+        severity: Severity::Warning,
+        check: "RoutingKeyReplaced".to_owned(),
+        message: cut(problem, MAX_FINDING),
+    }
+}
+
+/// Names the queue that keeps the originals. The finding is an error if that queue may lose them. `routes` are the
+/// queues that the target reaches, and `problem` is the broker's.
+pub(in crate::replay_worker) fn check_originals(
+    run: &RunSettings,
+    routes: &[String],
+    problem: Option<&str>,
+) -> Option<Finding> {
+    let queue = run.originals_queue()?;
+    let finding = |severity, check: &str, message: String| Finding {
+        severity,
+        check: check.to_owned(),
+        message: cut(&message, MAX_FINDING),
+    };
+    let is_target = routes.contains(queue).then_some("is also the target: correct spec.to");
+    Some(match problem.or(is_target) {
+        Some(why) => finding(
+            Severity::Error,
+            ORIGINALS_CHECK,
+            format!("the queue for the originals, {queue:?}, {why}"),
+        ),
+        None if run.edits_messages() => finding(
+            Severity::Info,
+            "Edit",
+            format!("the messages are edited, and {queue:?} keeps their originals"),
+        ),
+        None => finding(Severity::Info, ORIGINALS_KEPT_CHECK, describe_kept_originals(queue)),
+    })
+}
+
+fn describe_kept_originals(queue: &str) -> String {
+    cut(&format!("{queue:?} keeps the originals of the messages"), MAX_FINDING)
+}
+
+/// Why the run must end: its plan names a queue for the originals that the pipeline no longer uses.
+pub(in crate::replay_worker) fn check_planned_originals(
+    run: &RunSettings,
+    shown: &ReplayPlan,
+) -> Option<String> {
+    let planned = shown.finding(ORIGINALS_KEPT_CHECK)?;
+    let is_planned_queue =
+        run.originals_queue().is_some_and(|queue| describe_kept_originals(queue) == planned);
+    let changed = if run.originals_queue().is_some() { "originalsQueue" } else { "keepOriginals" };
+    (!is_planned_queue).then(|| {
+        format!(
+            "the plan reports that {planned}, but replayPolicy.{changed} has changed since: make a new replay"
+        )
+    })
+}

@@ -1,0 +1,168 @@
+//! Plans a replay: finds out what it would do, without moving anything.
+
+pub(super) mod findings;
+mod worker_plan;
+
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use tokio_util::sync::CancellationToken;
+
+pub(crate) use self::findings::INCOMPLETE_READ_CHECK;
+use self::findings::{check_adaptive_reach, check_coverage, check_originals, routing_key_finding};
+pub(crate) use self::worker_plan::WorkerPlan;
+use super::clock;
+use crate::api::{MAX_PLAN_ITEMS, ReplayPlan, Time};
+use crate::brokers::interface::{
+    CoveredScan, DeadLetterQueue, MessageVisitor, OpenOptions, PlanCheck, PlanFacts, ScanError,
+};
+use crate::replay::classifier::ReplayClassifier;
+use crate::replay::coverage::ReadCoverage;
+use crate::replay::message::Message;
+use crate::replay::plan::counts::SelectionCounter;
+use crate::replay::plan::messages::PlannedMessages;
+use crate::replay::plan::preflight::{
+    COLLIDING_IDS_CHECK, NO_CONSUMER_CHECK, PlannedRead, with_message_findings,
+};
+use crate::replay::plan::{self, PlannedReplay};
+use crate::replay::rewrite::Wire;
+use crate::replay::run::{ReplayTarget, RunFence};
+use crate::replay::selection::{CompiledSelection, ExpressionError};
+use crate::replay::settings::RunSettings;
+
+/// The room for findings that are added to those of the preflight checks.
+const LATER_FINDINGS: usize = 6;
+
+/// A plan, with its fingerprints if it is exact.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct NewPlan {
+    pub(crate) shown: ReplayPlan,
+    pub(crate) messages: Option<Arc<PlannedMessages>>,
+}
+
+/// What the read of a plan has found.
+pub(crate) struct CountedSelection {
+    pub(crate) counter: SelectionCounter,
+    pub(crate) coverage: ReadCoverage,
+}
+
+impl MessageVisitor for SelectionCounter {
+    fn visit(&mut self, message: Message) {
+        self.add(message);
+    }
+}
+
+/// How a plan opens its queue.
+pub(crate) fn open_options(run: &RunSettings) -> OpenOptions<'static> {
+    OpenOptions::new("redrive plan of a replay", run.reader)
+}
+
+/// Checks all objects that the run touches, and scans the queue unless a finding forbids that. `stop` cancels the scan
+/// without reordering the queue.
+pub(crate) async fn make_plan(
+    queue: &dyn DeadLetterQueue,
+    run: &RunSettings,
+    stop: &CancellationToken,
+) -> Result<NewPlan, ScanError> {
+    let check = queue.check(run, false).await?;
+    let now = clock::now();
+    let made = plan_time(now);
+    let mut counted = None;
+    if !check.facts().is_refused {
+        // Recovery has just found messages that are due by the exact time.
+        let as_of = if run.criteria.recovery.is_some() { now } else { made };
+        counted = Some(count_selection(queue, run, check.facts(), as_of, stop).await?);
+    }
+    complete_plan(queue, run, &*check, counted, made).await
+}
+
+/// The time of a plan whose read begins `now`. The status keeps whole seconds.
+pub(crate) fn plan_time(now: Timestamp) -> Timestamp {
+    Timestamp::from_second(now.as_second()).unwrap_or(now)
+}
+
+async fn count_selection(
+    queue: &dyn DeadLetterQueue,
+    run: &RunSettings,
+    facts: &PlanFacts,
+    as_of: Timestamp,
+    stop: &CancellationToken,
+) -> Result<CountedSelection, ScanError> {
+    let mut run = RunSettings { replay_exchange: facts.replay_exchange.clone(), ..run.clone() };
+    run.criteria.queues = queue.with_routes(&run.criteria.queues).await?;
+    let fence = RunFence::at(facts.ready.unwrap_or_default(), as_of);
+    let counter = build_counter(&run, queue.max_header_size(), fence)?;
+    let CoveredScan { visitor, coverage, .. } = queue.scan(run.limits.scan, stop, counter).await?;
+    Ok(CountedSelection { counter: visitor, coverage })
+}
+
+/// Joins the broker's check and the result of the read, which is missing if the check forbids the run.
+pub(crate) async fn complete_plan(
+    queue: &dyn DeadLetterQueue,
+    run: &RunSettings,
+    check: &dyn PlanCheck,
+    counted: Option<CountedSelection>,
+    made: Timestamp,
+) -> Result<NewPlan, ScanError> {
+    let counts = counted.as_ref().map(|counted| counted.counter.counts());
+    let outgoing = counted.as_ref().map(|counted| counted.counter.outgoing().clone()).unwrap_or_default();
+    let found = check.findings(counts.as_ref(), &outgoing).await?;
+    let PlanFacts { ready, routes, .. } = check.facts();
+    let is_discard = run.target == ReplayTarget::Discard;
+    let read = PlannedRead { ready: *ready, max_header_size: queue.max_header_size(), is_discard };
+    let hashed = with_message_findings(found.hashed, read, run.asked, counts.as_ref());
+    let RunSettings { immutable, pace, guard, asked, limits, .. } = run;
+    let input = plan::PlanInput { spec: immutable, pace, guard, asked: *asked, limit: limits.messages };
+    let mut shown = ReplayPlan {
+        settings_hash: Some(settings_hash(run)),
+        operation: Some(run.operation()),
+        made: Time(made),
+        ..PlannedReplay::with_findings(&input, *ready, routes.clone(), hashed, counts).into()
+    };
+    // Recovery does not wait for a consumer.
+    shown.findings.retain(|finding| run.criteria.recovery.is_none() || finding.check != NO_CONSUMER_CHECK);
+    // A discard writes no ids. The hash includes the finding, so that approvals stay valid across an upgrade.
+    if is_discard {
+        shown.findings.retain(|finding| finding.check != COLLIDING_IDS_CHECK);
+        shown.colliding_ids = 0;
+    }
+    shown.findings.splice(..0, check_originals(run, routes, found.originals_problem));
+    shown.findings.splice(..0, check_adaptive_reach(run, shown.in_queue.unsigned_abs()));
+    shown.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
+    shown.findings.extend(found.routing_key_problem.as_deref().map(routing_key_finding));
+    let Some(CountedSelection { counter, coverage }) = counted else {
+        return Ok(NewPlan { shown, messages: None });
+    };
+    shown.findings.extend(check_coverage(&coverage));
+    let messages = counter.planned_messages(limits.messages);
+    shown.bind_to(messages.as_ref());
+    Ok(NewPlan { shown, messages: messages.map(Arc::new) })
+}
+
+/// A hash of the pace and the replay guard of a run.
+pub(crate) fn settings_hash(run: &RunSettings) -> String {
+    plan::hash::hash("", &run.pace, &run.guard, &[], &[])
+}
+
+pub(crate) fn build_counter(
+    run: &RunSettings,
+    max_header_size: u32,
+    fence: RunFence,
+) -> Result<SelectionCounter, ExpressionError> {
+    let classifier = build_classifier(run, max_header_size)?;
+    Ok(SelectionCounter::new(classifier, &run.rewriting.run, fence, &run.audit_headers))
+}
+
+pub(crate) fn build_classifier(
+    run: &RunSettings,
+    max_header_size: u32,
+) -> Result<ReplayClassifier, ExpressionError> {
+    let selection = CompiledSelection::new(run.criteria.clone(), run.allow_body)?;
+    let wire = Wire { frame_max: max_header_size, max_body: None };
+    let clock = Box::new(clock::epoch_millis);
+    let classifier = ReplayClassifier::new(selection, run.target.clone(), run.rewriting.clone(), wire, clock);
+    Ok(classifier
+        .through(run.replay_exchange.clone())
+        .with_compatibility(run.compatibility)
+        .with_edit(run.edit.clone()))
+}

@@ -1,0 +1,47 @@
+//! A plan that may run, as a worker gets it.
+
+use std::sync::Arc;
+
+use jiff::Timestamp;
+
+use crate::api::ReplayPlan;
+use crate::brokers::interface::Broker;
+use crate::replay::plan::messages::PlannedMessages;
+use crate::replay::settings::RunSettings;
+
+/// Everything about a replay that does not change while a worker runs.
+pub(crate) struct WorkerPlan {
+    pub(crate) broker: Arc<dyn Broker>,
+    /// The settings, with the limit of messages that is in force.
+    pub(crate) run: RunSettings,
+    /// The plan as users have seen it.
+    pub(crate) shown: ReplayPlan,
+    /// The fingerprints of an exact plan. The worker compares them with the digest in `shown`.
+    pub(crate) messages: Option<Arc<PlannedMessages>>,
+    /// The broker that has the queues, if it is known.
+    pub(crate) broker_id: Option<String>,
+    pub(crate) retry_queues: Vec<String>,
+    /// Whether a moved message that fails is retried before it is a dead letter again.
+    pub(crate) has_retries: bool,
+    /// Whether the application handles failures itself, and may drop Redrive's headers.
+    pub(crate) may_drop_headers: bool,
+    /// The deadline counts from this time until the first message moves.
+    pub(crate) admitted: Timestamp,
+}
+
+impl WorkerPlan {
+    /// Whether `messages` match the digest in the plan.
+    pub(in crate::replay_worker) fn is_intact(&self) -> bool {
+        self.shown.exact.as_ref().map(|exact| exact.digest.clone())
+            == self.messages.as_ref().map(|all| all.digest())
+    }
+
+    pub(in crate::replay_worker) fn limit(&self) -> Option<i64> {
+        self.run.limits.messages.map(u64::cast_signed)
+    }
+
+    /// How many messages there are to move.
+    pub(in crate::replay_worker) fn total(&self) -> i64 {
+        self.shown.matching.min(self.limit().unwrap_or(i64::MAX))
+    }
+}

@@ -1,0 +1,129 @@
+//! Accounts for each message of an exact plan: it has moved, has stayed for a reason, or is no longer in the queue. No
+//! I/O.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::api::{ReplayProgress, StayReason, StayedMessages};
+use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
+use crate::replay::fingerprint::Fingerprint;
+use crate::replay::message::Message;
+use crate::replay::plan::messages::{PlanChecklist, PlanPosition};
+use crate::replay::run::{KeptReason, MessageDecision, RunFence};
+
+/// Counts the planned messages of a queue that have not moved.
+pub(in crate::replay_worker) struct RemainingMessages {
+    checklist: PlanChecklist,
+    withheld: BTreeSet<PlanPosition>,
+    classifier: ReplayClassifier,
+    fence: RunFence,
+    pub(in crate::replay_worker) by_reason: BTreeMap<StayReason, i64>,
+}
+
+impl RemainingMessages {
+    pub(in crate::replay_worker) fn new(
+        checklist: &PlanChecklist,
+        classifier: ReplayClassifier,
+        fence: RunFence,
+    ) -> Self {
+        Self {
+            checklist: checklist.to_recount(),
+            withheld: checklist.withheld().clone(),
+            classifier,
+            fence,
+            by_reason: BTreeMap::new(),
+        }
+    }
+
+    pub(in crate::replay_worker) fn add(&mut self, mut message: Message) {
+        let Some(position) = self.checklist.find(Fingerprint::of(&message), 0) else { return };
+        self.classifier.prepare(&mut message);
+        let reason = match self.classifier.classify(message, self.fence) {
+            MessageDecision::Leave(KeptReason::TooManyReplays) => StayReason::TooManyReplays,
+            MessageDecision::Leave(KeptReason::UnknownOrigin) => StayReason::UnknownOrigin,
+            MessageDecision::Leave(KeptReason::Incompatible) => StayReason::Incompatible,
+            MessageDecision::Leave(KeptReason::Unmovable) => StayReason::Unmovable,
+            _ if !self.checklist.is_within_limit(position) => StayReason::AboveLimit,
+            _ if self.withheld.contains(&position) => StayReason::HeldBack,
+            _ => StayReason::NotReached,
+        };
+        *self.by_reason.entry(reason).or_default() += 1;
+    }
+}
+
+/// The planned messages that a read has found.
+#[derive(Default)]
+pub(in crate::replay_worker) struct FoundMessages {
+    pub(in crate::replay_worker) by_reason: BTreeMap<StayReason, i64>,
+    /// Whether it has read the whole queue.
+    pub(in crate::replay_worker) is_complete: bool,
+}
+
+/// Sets the counts of the messages that have not moved, so that all counts add up to `planned`. At most `limit` can
+/// have moved.
+pub(in crate::replay_worker) fn account(
+    planned: i64,
+    limit: i64,
+    FoundMessages { mut by_reason, is_complete }: FoundMessages,
+    progress: &mut ReplayProgress,
+) {
+    let mut missing = (planned - progress.moved() - by_reason.values().sum::<i64>()).max(0);
+    let uncounted = missing.min(progress.under_way).min((limit - progress.moved()).max(0));
+    missing -= uncounted;
+    if !is_complete {
+        by_reason.insert(StayReason::Unchecked, std::mem::take(&mut missing));
+    }
+    // Only the run has seen the broker's answers to its publishes.
+    let mut not_reached = by_reason.remove(&StayReason::NotReached).unwrap_or_default();
+    for (reason, in_run) in
+        [(StayReason::Unroutable, progress.unroutable), (StayReason::Unmovable, progress.unmovable)]
+    {
+        let count = by_reason.entry(reason).or_default();
+        let refused = (in_run - *count).clamp(0, not_reached);
+        *count += refused;
+        not_reached -= refused;
+    }
+    by_reason.insert(StayReason::NotReached, not_reached);
+    let stayed = by_reason.into_iter().filter(|(_, count)| *count > 0);
+    progress.stayed_because = stayed.map(|(reason, count)| StayedMessages { reason, count }).collect();
+    progress.uncounted = (uncounted > 0).then_some(uncounted);
+    progress.disappeared = (missing > 0).then_some(missing);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::StayReason::{AboveLimit, NotReached, Unchecked, Unroutable};
+    use super::*;
+
+    #[rstest::rstest]
+    #[case::all_found(&[(AboveLimit, 6)], true, 0, &[(AboveLimit, 6)], (None, None))]
+    #[case::refused(&[(NotReached, 4)], true, 0, &[(Unroutable, 1), (NotReached, 3)], (Some(2), None))]
+    #[case::after_a_kill(&[], true, 4, &[], (Some(2), Some(4)))]
+    #[case::not_beyond_the_limit(&[], true, 50, &[], (Some(1), Some(5)))]
+    #[case::partly_read(&[(AboveLimit, 2)], false, 1, &[(AboveLimit, 2), (Unchecked, 3)], (None, Some(1)))]
+    fn account_explains_six_of_ten_planned_messages_that_have_not_moved(
+        #[case] found: &[(StayReason, i64)],
+        #[case] is_complete: bool,
+        #[case] under_way: i64,
+        #[case] stayed: &[(StayReason, i64)],
+        #[case] missing: (Option<i64>, Option<i64>),
+    ) {
+        let mut progress = ReplayProgress {
+            replayed: 3,
+            quarantined: 1,
+            unroutable: 1,
+            under_way,
+            ..ReplayProgress::default()
+        };
+        account(
+            10,
+            9,
+            FoundMessages { by_reason: found.iter().copied().collect(), is_complete },
+            &mut progress,
+        );
+        assert_eq!(
+            progress.stayed_because.iter().map(|one| (one.reason, one.count)).collect::<Vec<_>>(),
+            stayed
+        );
+        assert_eq!((progress.disappeared, progress.uncounted), missing);
+    }
+}

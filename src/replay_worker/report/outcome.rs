@@ -1,0 +1,135 @@
+//! How a run ended, as the status reports it.
+
+use crate::api::conditions::{ReplayReason, now, shortened};
+use crate::api::{ProgressOutcome, ReplayProgress, StayReason};
+use crate::replay::outcome::ReplayOutcome;
+use crate::replay::plan::preflight::{COLLIDING_IDS_CHECK, STAYING_CHECKS};
+use crate::replay::run::ReplayTarget;
+use crate::replay_worker::plan::WorkerPlan;
+use crate::replay_worker::store::RequestedEnd;
+
+pub(in crate::replay_worker) fn outcome(reason: ReplayReason, message: &str) -> ProgressOutcome {
+    ProgressOutcome { result: reason, message: shortened(message), finished: now() }
+}
+
+/// Appends a clause to the message.
+pub(in crate::replay_worker) fn with(ended: ProgressOutcome, text: &str) -> ProgressOutcome {
+    ProgressOutcome { message: shortened(format!("{}; {text}", ended.message)), ..ended }
+}
+
+/// Repeats the warning about identical messages for an automatic replay, because no user reviews its plan.
+pub(in crate::replay_worker) fn with_unreviewed_warning(
+    ended: ProgressOutcome,
+    plan: &WorkerPlan,
+) -> ProgressOutcome {
+    let warning = plan.run.criteria.recovery.as_ref().and(plan.shown.finding(COLLIDING_IDS_CHECK));
+    warning.into_iter().fold(ended, with)
+}
+
+/// The outcome without its counts.
+pub(in crate::replay_worker) fn outcome_of(
+    ended: ReplayOutcome,
+    requested_end: Option<RequestedEnd>,
+    plan: &WorkerPlan,
+) -> ProgressOutcome {
+    let noun = plan.run.operation().noun();
+    let moved = plan.run.operation().participle();
+    match ended {
+        ReplayOutcome::Completed => match plan.limit().filter(|limit| plan.shown.matching > *limit) {
+            Some(limit) => outcome(
+                ReplayReason::Completed,
+                &format!("selected messages were {moved} up to the limit of {limit}"),
+            ),
+            None => outcome(ReplayReason::Completed, &format!("every selected message was {moved}")),
+        },
+        ReplayOutcome::CompletedWithFailures => {
+            outcome(ReplayReason::CompletedWithFailures, &format!("the {noun} is incomplete"))
+        }
+        ReplayOutcome::Cancelled => requested_end.map_or_else(
+            || outcome(ReplayReason::Cancelled, &format!("the {noun} was cancelled")),
+            |end| outcome(end.reason, &end.why),
+        ),
+        ReplayOutcome::Stopped(why) => outcome(ReplayReason::Stopped, &why),
+        ReplayOutcome::Unroutable if matches!(plan.run.target, ReplayTarget::Queue(_)) => outcome(
+            ReplayReason::Unroutable,
+            "a target queue or its binding was deleted: declare it again, then create a new replay",
+        ),
+        ReplayOutcome::Unroutable => outcome(
+            ReplayReason::Unroutable,
+            "the target routed messages to no queue, so they stayed: bind a queue for them, or choose another target in a new replay",
+        ),
+        ReplayOutcome::ScanLimitReached => {
+            let limit = plan.run.limits.scan;
+            let text =
+                format!("{limit} messages were read: raise select.scanLimit in a new replay to read more");
+            outcome(ReplayReason::ScanLimitReached, &text)
+        }
+        ReplayOutcome::DeadlineExceeded => outcome(
+            ReplayReason::DeadlineExceeded,
+            "spec.deadline has passed: create a new replay for the remaining messages",
+        ),
+        ReplayOutcome::Failed(why) => outcome(ReplayReason::Failed, &why),
+    }
+}
+
+/// Adds the counts to the outcome of a run that has begun, and has ended early.
+pub(in crate::replay_worker) fn with_counts(
+    ended: ProgressOutcome,
+    plan: &WorkerPlan,
+    progress: &ReplayProgress,
+) -> ProgressOutcome {
+    let returned =
+        progress.returned.map(|count| format!("; {count} had failed again by then")).unwrap_or_default();
+    if progress.fence.is_none() { ended } else { with(ended, &(counts(plan, progress) + &returned)) }
+}
+
+/// The outcome of a run that has reached its fence or its limit.
+pub(in crate::replay_worker) fn at_end(
+    ended: ReplayOutcome,
+    plan: &WorkerPlan,
+    progress: &mut ReplayProgress,
+) -> ProgressOutcome {
+    let shortfall = plan.total() - progress.moved() - progress.uncounted.unwrap_or_default();
+    let refused = progress.failed + progress.skipped;
+    // The engine also reports missing messages that were never planned. After a crash it may have noticed a purge.
+    let has_failures = ended != ReplayOutcome::Completed && (progress.uncounted.is_some() || refused > 0);
+    if plan.shown.exact.is_none() {
+        // If the selection may differ from the plan's, or a crash has used up the limit, only a shorter queue proves a loss.
+        let is_uncertain = plan.shown.cut_off.is_none() || progress.max_duplicates() > 0;
+        let shrunk = progress.fence.as_ref().map_or(0, |fence| (plan.shown.in_queue - fence.count).max(0));
+        let proven = if is_uncertain { shrunk + progress.disappeared.unwrap_or_default() } else { i64::MAX };
+        progress.disappeared = Some((shortfall - refused).min(proven)).filter(|count| *count > 0);
+    }
+    let is_plain = progress.gone() == progress.replayed
+        && progress.stayed_because.iter().all(|stayed| stayed.reason == StayReason::AboveLimit);
+    let reached =
+        match has_failures || shortfall > 0 || progress.uncounted.and(progress.disappeared).is_some() {
+            true => outcome(ReplayReason::CompletedWithFailures, &counts(plan, progress)),
+            false if is_plain => outcome_of(ReplayOutcome::Completed, None, plan),
+            false => outcome(ReplayReason::Completed, &counts(plan, progress)),
+        };
+    STAYING_CHECKS.into_iter().filter_map(|check| plan.shown.finding(check)).fold(reached, with)
+}
+
+/// The results of the planned messages, with one clause for each result.
+fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
+    let moved = plan.run.operation().participle();
+    let planned = plan.shown.exact.as_ref().map_or(plan.shown.matching, |exact| exact.messages);
+    let stayed = progress
+        .stayed_because
+        .iter()
+        .map(|one| (one.count, format!("stayed ({})", one.reason.explanation())));
+    let unexplained = if progress.stayed_because.is_empty() { progress.failed + progress.skipped } else { 0 };
+    let interrupted = format!(
+        "more may have been {moved} while a worker was interrupted, or may have been purged or taken by another reader: the worker's log or the audit stream shows which"
+    );
+    let others = [
+        (unexplained, "stayed".to_owned()),
+        (progress.quarantined, "went to the quarantine replay-limit".to_owned()),
+        (progress.disappeared.unwrap_or_default(), "no longer in the queue".to_owned()),
+        (progress.uncounted.unwrap_or_default(), interrupted),
+    ];
+    let clauses = stayed.chain(others).filter(|(count, _)| *count > 0);
+    let first = format!("{} of {planned} planned messages were {moved}", progress.replayed);
+    clauses.fold(first, |text, (count, clause)| format!("{text}; {count} {clause}"))
+}

@@ -1,0 +1,41 @@
+//! Writes the audit records and checkpoints of a run.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+
+use crate::api::conditions::shortened;
+use crate::replay::outcome::Checkpoint;
+use crate::replay_worker::audit::{AuditTrail, Recorded};
+use crate::replay_worker::report::progress::Progress;
+use crate::replay_worker::transfer::{JournalError, MovedMessage, TransferJournal};
+
+pub(super) struct RunJournal {
+    pub(super) trail: AuditTrail,
+    pub(super) progress: Arc<Progress>,
+}
+
+#[async_trait]
+impl TransferJournal for RunJournal {
+    async fn record(&self, entries: Vec<MovedMessage>) -> Result<(), JournalError> {
+        let count = i64::try_from(entries.len()).unwrap_or(i64::MAX);
+        let more = |before: Option<i64>| Some(before.unwrap_or_default().saturating_add(count));
+        let (records, recorded) = self.trail.record(&entries).await?;
+        if !matches!(recorded, Recorded::InStream) {
+            self.progress.keep_records(&records);
+        }
+        match recorded {
+            Recorded::InStream => self.progress.update(|progress| progress.audited = more(progress.audited)),
+            Recorded::Refused(error) => self.progress.update(|progress| {
+                progress.unaudited = more(progress.unaudited);
+                progress.audit_error = Some(shortened(error.to_string()));
+            }),
+            Recorded::WithoutStream => {}
+        }
+        Ok(())
+    }
+
+    async fn checkpoint(&self, checkpoint: Checkpoint) -> Result<(), JournalError> {
+        self.progress.checkpoint(&checkpoint).await.map_err(|error| error.0)
+    }
+}

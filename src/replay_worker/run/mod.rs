@@ -1,0 +1,369 @@
+//! A replay worker, from its plan to the outcome.
+
+mod journal;
+mod remaining;
+mod returns;
+mod round;
+mod round_reader;
+mod rounds;
+mod start;
+mod supervise;
+mod task;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::StreamExt;
+use tokio::sync::watch;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use self::journal::RunJournal;
+use self::round::controls_of;
+use self::supervise::ReplaySupervision;
+use self::task::{ReplayTask, RunParts};
+use super::audit::AuditTrail;
+use super::clock;
+use super::plan::WorkerPlan;
+use super::report::outcome::{self, outcome, outcome_of};
+use super::report::progress::Progress;
+use super::report::verdict;
+use super::store::{ReplayStore, RequestedEnd, StoreError};
+use super::transfer::{RunReport, TransferSteering};
+use crate::api::conditions::{ReplayReason, shortened};
+use crate::api::{ProgressOutcome, ProgressState};
+use crate::brokers::interface::{BrokerError, ScanError};
+use crate::replay::adaptive::ReplayRound;
+use crate::replay::outcome::{Activity, ReplayOutcome, RunEnd};
+use crate::replay::plan::preflight::SCAN_LIMIT_CHECK;
+
+/// The interval between checks for unsaved progress.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// How long to wait between two attempts at something that failed.
+const RETRY_DELAY: Duration = Duration::from_secs(2);
+
+/// How long a disconnected worker waits before it ends, so that the next worker reads the credentials again.
+const RECONNECT_DELAY: Duration = Duration::from_secs(10);
+
+/// How long a worker that has to stop tries to write its outcome.
+const FINAL_WRITE_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// How a worker ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WorkerEnd {
+    /// The run is over, and its outcome is in the store.
+    Finished,
+    /// The worker was stopped. Another one continues the run.
+    Interrupted,
+    /// The broker can't be reached, or refuses the run. The next worker should get the current credentials.
+    Disconnected,
+}
+
+/// Why a worker failed. Another worker may succeed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum WorkerError {
+    #[error(transparent)]
+    Broker(#[from] ScanError),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+/// Runs a replay until it is over or `stop` is cancelled; nothing stays unacknowledged then.
+///
+/// # Errors
+/// Errors that another attempt may resolve. A permanent failure is an outcome.
+#[tracing::instrument(name = "replay", skip_all, fields(name = plan.run.rewriting.request))]
+pub(crate) async fn work(
+    plan: WorkerPlan,
+    store: Arc<dyn ReplayStore>,
+    trail: AuditTrail,
+    stop: &CancellationToken,
+) -> Result<WorkerEnd, WorkerError> {
+    let saved = store.saved_progress();
+    if saved.outcome.is_some() {
+        return Ok(WorkerEnd::Finished);
+    }
+    if !plan.is_intact() {
+        let why = "the stored list of the planned messages is missing or was changed: create a new replay"
+            .to_owned();
+        return end_without_run(store, &RequestedEnd { reason: ReplayReason::Failed, why }, stop).await;
+    }
+    let mut directives = store.directives();
+    let supervision = &ReplaySupervision::new(&plan.run, directives.next().await);
+    let task = ReplayTask::new(plan, &saved);
+    let progress = &Arc::new(Progress::new(store, task.plan.total(), task.checklist.clone()));
+    let mut worker = Worker { task, progress, supervision, stop };
+    // Futures that contain a connection attempt are large. Boxing keeps them off the stack.
+    let result = tokio::select! {
+        result = Box::pin(worker.run_or_wait(trail)) => result,
+        never = supervision.follow(directives) => never,
+        never = write_periodically(progress) => never,
+    };
+    let end = match result {
+        Ok(WorkResult::Ended(outcome)) => return finish(progress, outcome, stop).await,
+        Ok(WorkResult::Interrupted) => Ok(WorkerEnd::Interrupted),
+        Ok(WorkResult::Disconnected) => Ok(WorkerEnd::Disconnected),
+        Err(error) => Err(error.into()),
+    };
+    // The run has settled: these counts are exact, and the next worker continues from them.
+    progress.write_now().await?;
+    end
+}
+
+/// Ends a replay for which no plan can be carried out, without contacting the broker.
+///
+/// # Errors
+/// If the outcome can't be saved before the worker has to stop.
+pub(crate) async fn end_without_run(
+    store: Arc<dyn ReplayStore>,
+    end: &RequestedEnd,
+    stop: &CancellationToken,
+) -> Result<WorkerEnd, WorkerError> {
+    let outcome = store.saved_progress().outcome.unwrap_or_else(|| outcome(end.reason, &end.why));
+    finish(&Progress::new(store, 0, None), outcome, stop).await
+}
+
+enum WorkResult {
+    Ended(ProgressOutcome),
+    Interrupted,
+    Disconnected,
+}
+
+struct Worker<'a> {
+    task: ReplayTask,
+    progress: &'a Arc<Progress>,
+    supervision: &'a ReplaySupervision,
+    stop: &'a CancellationToken,
+}
+
+impl Worker<'_> {
+    /// Runs the replay. An outage, a limit, a new password or another reader causes a wait, and not a failure, until
+    /// the deadline.
+    async fn run_or_wait(&mut self, trail: AuditTrail) -> Result<WorkResult, ScanError> {
+        let error = match self.run(trail).await {
+            Ok(result) => return Ok(result),
+            Err(error) => error,
+        };
+        self.pause(&error.to_string());
+        let delay = match error {
+            ScanError::Broker(BrokerError::InUse { .. }) => RETRY_DELAY,
+            error if !error.can_pass() => return Err(error),
+            _ => RECONNECT_DELAY,
+        };
+        Ok(self.wait_or_end(delay).await.unwrap_or(WorkResult::Disconnected))
+    }
+
+    async fn run(&mut self, trail: AuditTrail) -> Result<WorkResult, ScanError> {
+        if self.supervision.ended.is_cancelled() {
+            return Ok(self.end_early(ReplayOutcome::Cancelled).await);
+        }
+        let WorkerPlan { broker, broker_id, .. } = &self.task.plan;
+        if let Some(recorded) = broker_id
+            && let Some(found) = &broker.id().await?
+            && recorded != found
+        {
+            let why = format!(
+                "the connection leads to the broker {found}, but the pipeline's queues are on {recorded}: correct the connection, then create a new replay"
+            );
+            return Ok(WorkResult::Ended(outcome(ReplayReason::Failed, &why)));
+        }
+        let transfer = self.task.prepare_transfer().await?;
+        let is_first = self.progress.checkpoint_so_far().is_none();
+        if is_first && let Some(why) = start::refuse_start(&self.task.plan, &*transfer) {
+            tracing::warn!(why, "the replay does not start");
+            return Ok(WorkResult::Ended(outcome(ReplayReason::PreflightFailed, &why)));
+        }
+        if let Some(why) = start::refuse_originals(&self.task.plan, &*transfer) {
+            tracing::warn!(why, "the originals can't be kept");
+            return Ok(self.end_early(ReplayOutcome::Failed(why)).await);
+        }
+        while let Err(error) = trail.check().await {
+            self.pause(&error.to_string());
+            if let Some(result) = self.wait_or_end(RETRY_DELAY).await {
+                return Ok(result);
+            }
+        }
+        self.task.read_depths_before(is_first).await;
+        if is_first {
+            let depth = self.task.target_depth().await;
+            self.progress.update(|progress| progress.target_depth_before = depth.map(u64::cast_signed));
+        }
+        let parts =
+            RunParts { transfer, journal: Arc::new(RunJournal { trail, progress: self.progress.clone() }) };
+        Ok(match Box::pin(self.drive(&parts)).await? {
+            WorkResult::Ended(ended) => {
+                WorkResult::Ended(outcome::with_unreviewed_warning(ended, &self.task.plan))
+            }
+            result => result,
+        })
+    }
+
+    /// Moves all messages, or those of one round. A round that exceeds its time limit is interrupted.
+    async fn drive_engine(
+        &self,
+        parts: &RunParts,
+        round: Option<&ReplayRound>,
+    ) -> Result<RunEnd, BrokerError> {
+        let (sender, mut reports) = watch::channel(RunReport::default());
+        let mut requested = self.supervision.controls.subscribe();
+        let stop = self.stop.child_token();
+        let (applied, controls) = watch::channel(controls_of(round, requested.borrow_and_update().clone()));
+        let test_requests = self.supervision.test_requests.clone();
+        let run = match self.task.to_transfer_run(parts, self.progress, round, applied.borrow().clone()) {
+            Ok(run) => run,
+            Err(error) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(error.to_string()))),
+        };
+        let before = self.progress.update(|progress| progress.replayed).unsigned_abs();
+        let drive =
+            run.run(TransferSteering { controls, test_requests, stop: stop.clone(), reports: sender });
+        let follow = async {
+            let mut first_move = None;
+            loop {
+                tokio::select! {
+                    Ok(()) = requested.changed() => {
+                        applied.send_replace(controls_of(round, requested.borrow_and_update().clone()));
+                        continue;
+                    }
+                    changed = reports.changed() => if changed.is_err() { return },
+                }
+                let mut report = reports.borrow_and_update().clone();
+                if round.is_some_and(|round| round.is_test) && report.activity == Activity::Running {
+                    report.activity = Activity::Canary;
+                }
+                self.progress.show(&report);
+                if report.counts.replayed > before {
+                    self.unverified_exits();
+                }
+                if let Some(round) = round.filter(|_| report.counts.replayed > before)
+                    && first_move.get_or_insert_with(Instant::now).elapsed() > round.time_limit
+                {
+                    stop.cancel();
+                }
+            }
+        };
+        tokio::join!(Box::pin(drive), follow).0
+    }
+
+    async fn drive(&self, parts: &RunParts) -> Result<WorkResult, ScanError> {
+        let end = match self.task.plan.run.is_adaptive {
+            true => Box::pin(self.drive_rounds(parts)).await?,
+            false => self.drive_engine(parts, None).await?,
+        };
+        let RunEnd::Finished(mut ended) = end else { return Ok(WorkResult::Interrupted) };
+        let plan = &self.task.plan;
+        // Messages that arrived after an exact plan don't concern it.
+        if ended == ReplayOutcome::ScanLimitReached
+            && plan.messages.is_some()
+            && plan.shown.finding(SCAN_LIMIT_CHECK).is_none()
+        {
+            ended = ReplayOutcome::Completed;
+        }
+        if !ended.is_at_end() {
+            return Ok(self.end_early(ended).await);
+        }
+        if !self.until_grace_ends(async |stop| self.account_for_plan(&stop).await).await
+            && self.stop.is_cancelled()
+        {
+            return Ok(WorkResult::Interrupted);
+        }
+        let reached = self.progress.update(|progress| outcome::at_end(ended, plan, progress));
+        Ok(Box::pin(self.with_returns(reached)).await)
+    }
+
+    /// Counts what a run that has not reached its end leaves in the queue, and what has failed again so far.
+    async fn end_early(&self, ended: ReplayOutcome) -> WorkResult {
+        let requested = self.supervision.requested_end();
+        // The other requested ends withdraw the permission to read the queue.
+        if requested.as_ref().is_none_or(|end| end.reason == ReplayReason::Cancelled) {
+            let count = async |stop| {
+                self.count_remaining(&stop).await;
+                self.count_returns_so_far(&stop).await;
+            };
+            self.until_grace_ends(count).await;
+        }
+        let ended = outcome_of(ended, requested, &self.task.plan);
+        let ended = self.progress.update(|progress| outcome::with_counts(ended, &self.task.plan, progress));
+        let mut ended = self.with_unfinished(ended);
+        if self.progress.update(|progress| progress.replayed) > 0 {
+            ended = verdict::with_exits(ended, &self.unverified_exits());
+        }
+        WorkResult::Ended(ended)
+    }
+
+    /// Waits, and returns whether the worker has to stop.
+    async fn is_over_within(&self, time: Duration) -> bool {
+        tokio::select! {
+            () = tokio::time::sleep(time) => false,
+            () = self.stop.cancelled() => true,
+            () = self.supervision.ended.cancelled() => true,
+        }
+    }
+
+    /// Waits for the next attempt. Returns a result if the worker must end instead.
+    async fn wait_or_end(&self, time: Duration) -> Option<WorkResult> {
+        match self.is_over_within(time).await {
+            true if self.supervision.ended.is_cancelled() => {
+                Some(self.end_early(ReplayOutcome::Cancelled).await)
+            }
+            true => Some(WorkResult::Interrupted),
+            false if self.is_past_deadline() => Some(self.end_early(ReplayOutcome::DeadlineExceeded).await),
+            false => None,
+        }
+    }
+
+    fn is_past_deadline(&self) -> bool {
+        let WorkerPlan { admitted, run, .. } = &self.task.plan;
+        let started =
+            self.progress.update(|progress| progress.started.clone()).map_or(*admitted, |time| time.0);
+        started.checked_add(run.limits.deadline).is_ok_and(|deadline| deadline <= clock::now())
+    }
+
+    /// Reports a pause outside the engine. The replay keeps its turn, unless it is suspended.
+    fn pause(&self, why: &str) {
+        let is_suspended = self.supervision.controls.borrow().pause.is_some();
+        self.progress.update(|progress| {
+            progress.state = Some(ProgressState::Paused);
+            if progress.message.replace(shortened(why)) != progress.message {
+                tracing::warn!(why, "the replay waits");
+            }
+            progress.queue_released = is_suspended;
+            progress.rate = None;
+            progress.eta = None;
+        });
+    }
+}
+
+/// Writes changed progress until it is dropped.
+async fn write_periodically<T>(progress: &Arc<Progress>) -> T {
+    loop {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        let progress = progress.clone();
+        // A spawned task is never cancelled halfway. A dropped write could reach the store after the outcome, and
+        // replace it.
+        if let Ok(Err(error)) = tokio::spawn(async move { progress.write_if_changed().await }).await {
+            tracing::warn!(%error, "trying again");
+        }
+    }
+}
+
+/// Writes the outcome, with retries. The run is not over until the store has it.
+async fn finish(
+    progress: &Progress,
+    outcome: ProgressOutcome,
+    stop: &CancellationToken,
+) -> Result<WorkerEnd, WorkerError> {
+    let final_write = async {
+        stop.cancelled().await;
+        tokio::time::sleep(FINAL_WRITE_TIMEOUT).await;
+    };
+    tokio::pin!(final_write);
+    while let Err(error) = progress.end(&outcome).await {
+        tracing::warn!(%error, "the outcome can't be written yet");
+        tokio::select! {
+            () = tokio::time::sleep(RETRY_DELAY) => {}
+            () = &mut final_write => return Err(error.into()),
+        }
+    }
+    Ok(WorkerEnd::Finished)
+}

@@ -1,0 +1,224 @@
+//! A run with an adaptive pace: reads the queue, lets the engine move one round, and repeats that.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::round_reader::RoundReader;
+use super::{RETRY_DELAY, RunParts, Worker};
+use crate::api::ProgressState;
+use crate::brokers::interface::ScanError;
+use crate::replay::adaptive::{AdaptivePace, AdaptiveSettings, AdaptiveStep, ReplayRound};
+use crate::replay::count::Count;
+use crate::replay::outcome::{ReplayOutcome, RunEnd};
+use crate::replay::run::RunPace;
+use crate::replay_worker::transfer::left_in_queue;
+
+/// The interval at which a wait checks for a pause and the deadline.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Another client can hold messages for a moment. After this many consecutive incomplete reads, the replay stops.
+const MAX_INCOMPLETE_READS: u32 = 5;
+
+impl Worker<'_> {
+    pub(super) async fn drive_rounds(&self, parts: &RunParts) -> Result<RunEnd, ScanError> {
+        let began = Instant::now();
+        let mut pace = self.first_pace();
+        let mut delay = Duration::ZERO;
+        let mut reached = ReplayOutcome::Completed;
+        let mut incomplete_reads = 0;
+        loop {
+            if let Some(end) = self.wait_between_rounds(delay).await {
+                return Ok(end);
+            }
+            let read = match Box::pin(self.read_queues(pace, parts, began)).await {
+                Err(ScanError::Cancelled) => return Ok(self.requested_end()),
+                Err(ScanError::Unsafe(why)) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(why))),
+                read => read?,
+            };
+            pace = read.pace;
+            let Some(returned) = read.returned.complete() else {
+                incomplete_reads += 1;
+                if incomplete_reads == MAX_INCOMPLETE_READS {
+                    return Ok(RunEnd::Finished(outcome_without_returns(&read.returned)));
+                }
+                delay = RETRY_DELAY;
+                continue;
+            };
+            incomplete_reads = 0;
+            let target = self.task.target_counts().await;
+            match pace.decide(target, &self.pace_limit(), began.elapsed()) {
+                AdaptiveStep::Wait(time) => delay = time,
+                AdaptiveStep::Move(round) => {
+                    let size = round.messages.len();
+                    let rate = round.per_second;
+                    let before = self.progress.update(|progress| progress.replayed);
+                    tracing::info!(
+                        size,
+                        rate,
+                        round.is_test,
+                        moved = before,
+                        returned,
+                        ?target,
+                        "a round begins"
+                    );
+                    match self.drive_round(parts, &round).await? {
+                        RunEnd::Finished(end) if is_end_of_round(&end) => reached = end,
+                        end => return Ok(end),
+                    }
+                    let moved = self.progress.update(|progress| progress.replayed) - before;
+                    delay = pace.on_moved(moved.unsigned_abs(), &self.pace_limit(), began.elapsed());
+                }
+                AdaptiveStep::End { left, unfinished } => {
+                    tracing::info!(left, unfinished, returned, ?target, "the rounds end");
+                    let unfinished = (unfinished > 0).then_some(unfinished.cast_signed());
+                    self.progress.update(|progress| progress.unfinished = unfinished);
+                    let outcome =
+                        if left > 0 { self.outcome_with_failing_causes(&pace, returned) } else { reached };
+                    return self.quarantine_poison(parts, read.poison, outcome).await;
+                }
+            }
+        }
+    }
+
+    fn first_pace(&self) -> AdaptivePace {
+        let criteria = &self.task.plan.run.criteria;
+        let settings = AdaptiveSettings {
+            others_succeed: criteria.recovery.as_ref().is_some_and(|rule| rule.others_succeed),
+            searches_all: criteria.recovery_scope.searches_all,
+            recent_successes: criteria.recovery_scope.recent_successes,
+            has_retries: self.task.plan.has_retries,
+        };
+        AdaptivePace::new(settings, &self.pace_limit()).testing_every_cause(criteria.recovery.is_none())
+    }
+
+    fn pace_limit(&self) -> RunPace {
+        self.supervision.controls.borrow().pace.clone()
+    }
+
+    async fn drive_round(&self, parts: &RunParts, round: &ReplayRound) -> Result<RunEnd, ScanError> {
+        let end = self.drive_engine(parts, Some(round)).await?;
+        // The engine counts only the messages of its round as selected.
+        self.progress.update(|progress| progress.matched = progress.matched.max(self.task.plan.total()));
+        let has_timed_out = end == RunEnd::Interrupted && !self.stop.is_cancelled();
+        Ok(if has_timed_out { RunEnd::Finished(ReplayOutcome::Completed) } else { end })
+    }
+
+    /// Moves poison to its quarantine queue in a last round. A run that has moved nothing also needs this round for its
+    /// counts.
+    async fn quarantine_poison(
+        &self,
+        parts: &RunParts,
+        messages: Vec<u64>,
+        outcome: ReplayOutcome,
+    ) -> Result<RunEnd, ScanError> {
+        if !messages.is_empty() || self.progress.checkpoint_so_far().is_none() {
+            let round = ReplayRound {
+                messages,
+                per_second: u32::MAX,
+                max_target_depth: u64::MAX,
+                time_limit: self.task.plan.run.limits.deadline,
+                is_test: false,
+            };
+            match self.drive_round(parts, &round).await? {
+                RunEnd::Finished(end) if is_end_of_round(&end) => {}
+                end => return Ok(end),
+            }
+        }
+        Ok(RunEnd::Finished(outcome))
+    }
+
+    fn outcome_with_failing_causes(&self, pace: &AdaptivePace, returned: u64) -> ReplayOutcome {
+        let is_recovery = self.task.plan.run.criteria.recovery.is_some();
+        ReplayOutcome::Stopped(pace.remaining_causes().describe(returned > 0, is_recovery))
+    }
+
+    /// Waits for `time`, and while the replay is paused. Returns an end if there is to be no further round.
+    async fn wait_between_rounds(&self, time: Duration) -> Option<RunEnd> {
+        let until = Instant::now() + time;
+        loop {
+            let pause = self.supervision.controls.borrow().pause.clone();
+            let left = until.saturating_duration_since(Instant::now());
+            match &pause {
+                _ if self.is_past_deadline() => {
+                    return Some(RunEnd::Finished(ReplayOutcome::DeadlineExceeded));
+                }
+                Some(why) => self.pause(why),
+                None if left.is_zero() => return None,
+                None if time > CHECK_INTERVAL => self.progress.update(|progress| {
+                    progress.state.take_if(|state| *state == ProgressState::Paused);
+                    progress.state.get_or_insert(ProgressState::Running);
+                    progress.message = Some("waiting for the result of the moved messages".to_owned());
+                    progress.rate = None;
+                    progress.eta = None;
+                    progress.queue_released = false;
+                }),
+                None => {}
+            }
+            let step = if pause.is_some() { CHECK_INTERVAL } else { left.min(CHECK_INTERVAL) };
+            if self.is_over_within(step).await {
+                return Some(self.requested_end());
+            }
+        }
+    }
+
+    fn requested_end(&self) -> RunEnd {
+        match self.supervision.ended.is_cancelled() {
+            true => RunEnd::Finished(ReplayOutcome::Cancelled),
+            false => RunEnd::Interrupted,
+        }
+    }
+
+    /// Reads the replayed queue, and the other queues that moved messages may have returned to.
+    async fn read_queues(
+        &self,
+        pace: AdaptivePace,
+        parts: &RunParts,
+        began: Instant,
+    ) -> Result<RoundReader, ScanError> {
+        let task = &self.task;
+        let last = self.progress.checkpoint_so_far();
+        let mut reader = RoundReader::new(pace, task, parts.transfer.facts().max_header_size, last.as_ref())?;
+        let replayed = &task.plan.run.from;
+        let mut queues = if last.is_some() { task.failure_queues() } else { Vec::new() };
+        queues.retain(|queue| queue != replayed);
+        queues.insert(0, replayed.clone());
+        for from in queues {
+            let is_replayed = from == *replayed;
+            let counter = last.as_ref().map(|last| {
+                let earlier = task.earlier_messages(&from, left_in_queue(last.fence, &last.counts));
+                task.returns.counter(last.fence, earlier)
+            });
+            reader.begin_queue(is_replayed, counter);
+            let scan = async |stop| {
+                let queue = self.open_queue(&from, &stop).await?;
+                if is_replayed {
+                    reader.pace.begin_read(began.elapsed());
+                }
+                let read = match queue.state() {
+                    Some(_) => queue.scan(task.plan.run.limits.scan, &stop, reader).await.map(|mut scan| {
+                        scan.visitor.end_queue(task.returns.gap(&*queue, &scan.coverage));
+                        scan.visitor
+                    }),
+                    None => Ok(reader),
+                };
+                queue.close().await;
+                read
+            };
+            reader = self.until_grace_ends(scan).await?;
+        }
+        let returned = Some(reader.returned.at_least().cast_signed()).filter(|count| *count > 0);
+        self.progress.update(|progress| progress.returned = progress.returned.max(returned));
+        Ok(reader)
+    }
+}
+
+/// Only a complete count of the returns permits another round.
+fn outcome_without_returns(returned: &Count) -> ReplayOutcome {
+    let why = returned.gap().unwrap_or_default();
+    ReplayOutcome::Stopped(format!("the adaptive pace can't see the messages that fail again, because {why}"))
+}
+
+fn is_end_of_round(outcome: &ReplayOutcome) -> bool {
+    outcome.is_at_end() || *outcome == ReplayOutcome::ScanLimitReached
+}

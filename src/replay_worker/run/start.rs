@@ -1,0 +1,37 @@
+//! Decides whether a run may start or continue. Hours may have passed since its plan. Pure.
+
+use crate::api::conditions::cut;
+use crate::api::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE, Severity};
+use crate::brokers::interface::Transfer;
+use crate::replay::exits::ORIGINALS_CHECK;
+use crate::replay_worker::plan::WorkerPlan;
+use crate::replay_worker::plan::findings::{check_originals, check_planned_originals};
+
+/// Why the first message must not move. A run that has started continues.
+pub(super) fn refuse_start(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
+    let facts = transfer.facts();
+    let dropping_exit = || {
+        let exits = transfer.exits()?.current();
+        Some(exits.dropping().filter(|exit| exit.check != ORIGINALS_CHECK)?.refusal())
+    };
+    facts.refusal.clone().or_else(|| compare_routes(&facts.routes, &plan.shown.routes)).or_else(dropping_exit)
+}
+
+/// Why the originals may be lost. This also ends a run that has started.
+pub(super) fn refuse_originals(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
+    let facts = transfer.facts();
+    let finding = check_originals(&plan.run, &facts.routes, facts.originals_problem);
+    let error = finding.filter(|finding| finding.severity == Severity::Error).map(|finding| finding.message);
+    error.or_else(|| check_planned_originals(&plan.run, &plan.shown))
+}
+
+fn compare_routes(current: &[String], planned: &[String]) -> Option<String> {
+    let current = Vec::from_iter(current.iter().take(MAX_PLAN_ITEMS).map(|route| cut(route, MAX_PLAN_VALUE)));
+    (current != planned).then(|| {
+        format!(
+            "the target reaches different queues than when the plan was made ({} and not {}): make a new replay",
+            current.join(", "),
+            planned.join(", ")
+        )
+    })
+}

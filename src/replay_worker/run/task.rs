@@ -1,0 +1,229 @@
+//! What a worker knows about its broker and its messages, and the transfer that follows from it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::round::RoundClassifier;
+use crate::api::{ReplayPlan, ReplayProgress};
+use crate::brokers::interface::{BrokerError, ExitWatch, LockPolicy, OpenOptions, ScanError, Transfer};
+use crate::replay::adaptive::{ReplayRound, TargetCounts};
+use crate::replay::classifier::{PlanScope, ReplayClassifier};
+use crate::replay::engine::{EngineOptions, PendingTest, ReadExtent, Setup};
+use crate::replay::plan::messages::PlanChecklist;
+use crate::replay::returns::{EarlierMessages, ReturnCriteria};
+use crate::replay::run::{Limits, ReplayControls, ReplayTarget, RunFence};
+use crate::replay::selection::ExpressionError;
+use crate::replay_worker::plan::{WorkerPlan, build_classifier};
+use crate::replay_worker::report::progress::Progress;
+use crate::replay_worker::transfer::{ReturnTracker, SharedChecklist, TransferJournal, TransferRun};
+
+/// After this wait for a lock, the broker's statistics include the messages from before it.
+const LOCK_WAIT: Duration = Duration::from_secs(6);
+
+pub(super) struct ReplayTask {
+    pub(super) plan: WorkerPlan,
+    pub(super) checklist: Option<SharedChecklist>,
+    pub(super) returns: ReturnTracker,
+    /// The contents of the other failure queues when this worker started.
+    depths_before: BTreeMap<String, EarlierMessages>,
+    /// The queues in which moved messages wait for their consumers, including retry queues.
+    draining: BTreeSet<String>,
+    /// Set once the broker has checked the run.
+    transfer: Option<Arc<dyn Transfer>>,
+}
+
+impl ReplayTask {
+    pub(super) fn new(plan: WorkerPlan, saved: &ReplayProgress) -> Self {
+        let WorkerPlan { run, shown, messages, .. } = &plan;
+        let moved = saved.moved_positions.as_ref().map_or(&[][..], |moved| &moved.0);
+        let checklist = messages.as_ref().map(|all| {
+            PlanChecklist::new(all, run.limits.messages, moved).after_crash(saved.under_way.unsigned_abs())
+        });
+        let work_queue = &run.rewriting.work_queue;
+        let mut draining = BTreeSet::from_iter(shown.routes.clone());
+        if matches!(run.target, ReplayTarget::Origin { .. }) || shown.routes.contains(work_queue) {
+            draining.extend(plan.retry_queues.iter().chain([work_queue]).cloned());
+        }
+        let criteria = ReturnCriteria {
+            request: run.rewriting.request.clone(),
+            queues: run.criteria.queues.clone(),
+            may_drop_headers: plan.may_drop_headers,
+        };
+        let returns = ReturnTracker::new(criteria, run.limits.scan);
+        Self {
+            plan,
+            checklist: checklist.map(SharedChecklist::new),
+            returns,
+            depths_before: BTreeMap::new(),
+            draining,
+            transfer: None,
+        }
+    }
+
+    /// The exits of the target, once they are checked.
+    pub(super) fn exits(&self) -> Option<&dyn ExitWatch> {
+        self.transfer.as_ref()?.exits()
+    }
+
+    /// The queues in which moved messages can be dead letters again.
+    pub(super) fn failure_queues(&self) -> Vec<String> {
+        let can_fail = self.plan.run.target != ReplayTarget::Discard;
+        let queues = self.plan.run.failure_queues.iter();
+        queues.filter(|queue| can_fail && !self.draining.contains(*queue)).cloned().collect()
+    }
+
+    /// The application's own queues in which failed messages wait.
+    pub(super) fn delay_queues(&self) -> BTreeSet<String> {
+        self.exits().map(|exits| exits.current().delay_queues).unwrap_or_default()
+    }
+
+    /// The messages of a failure queue that were there before the run. `left` are those of the replayed queue.
+    pub(super) fn earlier_messages(&self, queue: &str, left: EarlierMessages) -> EarlierMessages {
+        if queue == self.plan.run.from {
+            return left;
+        }
+        let unknown = EarlierMessages { count: u64::MAX, were_read: false, may_include_returns: true };
+        self.depths_before.get(queue).copied().unwrap_or(unknown)
+    }
+
+    pub(super) async fn read_depths_before(&mut self, is_first: bool) {
+        for other in self.failure_queues() {
+            if other == self.plan.run.from {
+                continue;
+            }
+            let depth = self.current_depth(&other).await.inspect_err(log_unknown_depth).ok().flatten();
+            let earlier = |count| EarlierMessages { count, were_read: false, may_include_returns: !is_first };
+            self.depths_before.extend(depth.map(|depth| (other, earlier(depth))));
+        }
+    }
+
+    /// The broker's statistics lack the messages of the last seconds, so they count only if another reader keeps the
+    /// lock.
+    async fn current_depth(&self, queue: &str) -> Result<Option<u64>, BrokerError> {
+        let WorkerPlan { broker, run, .. } = &self.plan;
+        let options = OpenOptions {
+            lock_policy: LockPolicy::IfPermitted,
+            lock_wait: LOCK_WAIT,
+            ..self.check_options()
+        };
+        if let Ok(open) = broker.open(&run.vhost, queue, options).await {
+            let ready = open.ready();
+            open.close().await;
+            if ready.is_some() {
+                return Ok(ready);
+            }
+        }
+        broker.count_messages(&run.vhost, queue).await
+    }
+
+    /// How the worker opens a queue for its checks.
+    pub(super) fn check_options(&self) -> OpenOptions<'static> {
+        OpenOptions::new("redrive check of a replay", self.plan.run.reader)
+    }
+
+    /// The ready and unacknowledged messages of the target and its retry queues. `None` if the broker does not report
+    /// them.
+    pub(super) async fn target_depth(&self) -> Option<u64> {
+        self.depth_of(&self.draining | &self.delay_queues()).await
+    }
+
+    pub(super) async fn depth_of(&self, queues: BTreeSet<String>) -> Option<u64> {
+        self.plan.broker.count_all(&self.plan.run.vhost, &queues).await.inspect_err(log_unknown_depth).ok()?
+    }
+
+    /// The depth, and the backlog of the queues that moved messages reach first.
+    pub(super) async fn target_counts(&self) -> TargetCounts {
+        let mut target = TargetCounts { depth: self.target_depth().await, ..TargetCounts::default() };
+        for queue in &self.draining {
+            if self.plan.retry_queues.contains(queue) {
+                continue;
+            }
+            let read = self.plan.broker.read_activity(&self.plan.run.vhost, queue).await;
+            let activity = read.inspect_err(log_unknown_depth).unwrap_or_default();
+            target.ready += activity.ready;
+            target.delivered += activity.delivered;
+        }
+        target
+    }
+
+    /// Lets the broker repeat its checks, and takes over its current routes and limits.
+    pub(super) async fn prepare_transfer(&mut self) -> Result<Arc<dyn Transfer>, ScanError> {
+        let WorkerPlan { broker, run, shown, .. } = &mut self.plan;
+        let transfer = broker.prepare_transfer(run).await?;
+        let facts = transfer.facts();
+        let mean_size = shown.matching_bytes.and_then(|bytes| bytes.checked_div(shown.matching));
+        run.limits.resources.mean_size = mean_size.unwrap_or_default().unsigned_abs();
+        run.limits.resources.channels = facts.channels;
+        run.limits.consumer_timeout = facts.consumer_timeout;
+        run.criteria.queues = facts.queues.clone();
+        run.replay_exchange.clone_from(&facts.replay_exchange);
+        self.returns.criteria.queues = facts.queues.clone();
+        self.transfer = Some(transfer.clone());
+        self.plan.has_retries |= !self.delay_queues().is_empty();
+        Ok(transfer)
+    }
+
+    pub(super) fn classifier(&self, max_header_size: u32) -> Result<ReplayClassifier, ExpressionError> {
+        let ReplayPlan { exact, cut_off, made, .. } = &self.plan.shown;
+        let cut_off = cut_off.as_ref().map(|time| PlanScope::CutOff(time.0));
+        let scope = exact.as_ref().map(|_| PlanScope::Exact(made.0)).or(cut_off);
+        Ok(build_classifier(&self.plan.run, max_header_size)?.within(scope))
+    }
+
+    /// The transfer of all remaining messages, or of those of one round.
+    pub(super) fn to_transfer_run(
+        &self,
+        parts: &RunParts,
+        progress: &Progress,
+        round: Option<&ReplayRound>,
+        controls: ReplayControls,
+    ) -> Result<TransferRun, ExpressionError> {
+        let WorkerPlan { run, shown, .. } = &self.plan;
+        let classifier = self.classifier(parts.transfer.facts().max_header_size)?;
+        let extent = match (&shown.exact, &shown.cut_off) {
+            (Some(_), _) => ReadExtent::WholeQueue,
+            (None, Some(_)) => ReadExtent::AtPlan,
+            (None, None) => ReadExtent::AtStart,
+        };
+        let pending_test = progress.update(|saved| {
+            Some(PendingTest {
+                at: saved.next_test.as_ref().filter(|_| round.is_none())?.0,
+                returned: saved.returned.unwrap_or_default().unsigned_abs(),
+            })
+        });
+        Ok(TransferRun {
+            transfer: parts.transfer.clone(),
+            queue: run.from.clone(),
+            classifier: Box::new(RoundClassifier::new(classifier, round)),
+            setup: Setup {
+                limits: Limits { unselected: shown.unselected().unsigned_abs(), ..run.limits.clone() },
+                controls,
+                checkpoint: progress.checkpoint_so_far(),
+                planned: Some(RunFence::at(shown.in_queue.unsigned_abs(), shown.made.0)),
+            },
+            options: EngineOptions {
+                wakes_consumers: run.criteria.recovery.is_some(),
+                is_round: round.is_some(),
+                extent,
+                pending_test,
+                originals_queue: run.originals_queue().cloned(),
+                ..EngineOptions::default()
+            },
+            returns: self.returns.clone(),
+            checklist: self.checklist.clone().inspect(|checklist| checklist.lock().rewind()),
+            audit_headers: Some(run.audit_headers.clone()),
+            journal: parts.journal.clone(),
+        })
+    }
+}
+
+/// What all transfers of one worker share.
+pub(super) struct RunParts {
+    pub(super) transfer: Arc<dyn Transfer>,
+    pub(super) journal: Arc<dyn TransferJournal>,
+}
+
+fn log_unknown_depth(error: &BrokerError) {
+    tracing::warn!(%error, "the depth of a queue can't be read");
+}

@@ -1,0 +1,246 @@
+//! Classifies messages on the blocking threads, so that expressions and rewriting don't delay IO.
+
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
+
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
+use tokio::task::spawn_blocking;
+
+use super::checklist::SharedChecklist;
+use crate::brokers::interface::{Delivered, PendingPublish, Transfer};
+use crate::replay::classifier::{MessageClassifier, arrived_later};
+use crate::replay::edit::{AppliedEdit, EditRecord};
+use crate::replay::engine::{MessageAction, Tag};
+use crate::replay::fingerprint::Fingerprint;
+use crate::replay::message::HeaderValue;
+use crate::replay::message::{Message, Outgoing, Properties};
+use crate::replay::origin;
+use crate::replay::plan::messages::PlanPosition;
+use crate::replay::returns::ReturnKey;
+use crate::replay::rewrite::header;
+use crate::replay::run::{KeptReason, MessageDecision, RunFence};
+use crate::replay::size;
+
+/// The parts of a selected message that are kept until it is settled.
+#[derive(Debug, Default)]
+pub(super) struct MessageContent {
+    pub(super) fingerprint: Option<Fingerprint>,
+    /// Its position in an exact plan.
+    pub(super) position: Option<PlanPosition>,
+    /// The message to publish; `None` for a discard that keeps no original, and while the publish is in flight.
+    pub(super) outgoing: Option<Arc<PendingPublish>>,
+    /// The message as it was read, without its body.
+    pub(super) original: Arc<Message>,
+    /// The exchange and routing key that it is published to.
+    pub(super) target: Option<(String, String)>,
+    pub(super) replay_id: Option<String>,
+    /// `None` unless the message goes to the target.
+    pub(super) return_key: Option<ReturnKey>,
+    pub(super) edit: Option<Box<EditRecord>>,
+}
+
+/// A classified message. The content of one that is left in the queue has been dropped.
+#[derive(Debug)]
+pub(super) struct ClassifiedMessage {
+    pub(super) tag: Tag,
+    pub(super) bytes: u64,
+    pub(super) decision: MessageAction,
+    pub(super) content: Option<MessageContent>,
+}
+
+/// The output of the classification, in the order of its input.
+#[derive(Debug)]
+pub(super) enum ClassifierOutput {
+    /// The messages, and the memory that the reader has reserved for them.
+    Classified(Vec<ClassifiedMessage>, OwnedSemaphorePermit),
+    Cancelled,
+    /// The classifier has panicked, and no more output follows.
+    Panicked,
+}
+
+pub(super) struct Classification {
+    pub(super) classifier: Box<dyn MessageClassifier>,
+    pub(super) transfer: Arc<dyn Transfer>,
+    pub(super) checklist: Option<SharedChecklist>,
+    /// The run as `namespace/name`.
+    pub(super) request: String,
+    pub(super) audit_headers: Option<Vec<String>>,
+    /// The driver sets it before it starts the first consumer.
+    pub(super) fence: Arc<OnceLock<RunFence>>,
+}
+
+impl Classification {
+    /// Classifies until one of its channels is closed. Each item comes with the number of its session.
+    pub(super) async fn run(
+        mut self,
+        mut deliveries: mpsc::Receiver<(u32, Delivered)>,
+        classified: mpsc::Sender<(u32, ClassifierOutput)>,
+    ) {
+        loop {
+            let next = tokio::select! {
+                next = deliveries.recv() => next,
+                () = classified.closed() => None,
+            };
+            let Some((session, delivered)) = next else { return };
+            let classify = move || (self.classify_batch(delivered), self);
+            let Ok((output, this)) = spawn_blocking(classify).await else {
+                let _ = classified.send((session, ClassifierOutput::Panicked)).await;
+                return;
+            };
+            self = this;
+            if classified.send((session, output)).await.is_err() {
+                return;
+            }
+        }
+    }
+
+    fn classify_batch(&mut self, delivered: Delivered) -> ClassifierOutput {
+        let Delivered::Messages(messages, memory) = delivered else { return ClassifierOutput::Cancelled };
+        let fence = *self.fence.get().expect("a consumer starts only after the fence is set");
+        let classified = messages.into_iter().map(|(tag, message)| self.classify(tag, message, fence));
+        ClassifierOutput::Classified(classified.collect(), memory)
+    }
+
+    fn classify(&mut self, tag: Tag, mut message: Message, fence: RunFence) -> ClassifiedMessage {
+        let fingerprint = Fingerprint::of(&message);
+        self.classifier.prepare(&mut message);
+        let size = size::header_frame(&message.properties).saturating_add(message.body.len());
+        let classified = |decision, content| ClassifiedMessage { tag, bytes: size as u64, decision, content };
+        let name = message.properties.message_id.clone();
+        let leave = |why| {
+            classified(
+                MessageAction::Leave { why, name: name.filter(|_| why == KeptReason::Unmovable) },
+                None,
+            )
+        };
+        let mut position = None;
+        let mut is_above_limit = false;
+        if let Some(mut checklist) = self.checklist.as_ref().map(SharedChecklist::lock) {
+            let Some(found) = checklist.find(fingerprint, tag.pass) else {
+                // The plan's read has flagged all earlier messages as redelivered.
+                let has_overtaken = !message.redelivered && message.properties.priority > Some(0);
+                let unplanned = if has_overtaken { KeptReason::BehindFence } else { KeptReason::NotSelected };
+                return leave(arrived_later(&message, &self.request, fence).unwrap_or(unplanned));
+            };
+            position = Some(found);
+            is_above_limit = !checklist.is_within_limit(found);
+        }
+        let original = Arc::new(match &self.audit_headers {
+            Some(listed) => audited_part(&message, listed),
+            None => without_body(&message),
+        });
+        let content = MessageContent {
+            fingerprint: Some(fingerprint),
+            position,
+            original,
+            ..MessageContent::default()
+        };
+        let return_key = ReturnKey::of(&message);
+        match self.classifier.classify(message, fence) {
+            MessageDecision::Leave(why) => leave(why),
+            _ if is_above_limit => leave(KeptReason::NotSelected),
+            MessageDecision::Discard => match self.prepare_discard(content) {
+                Some((action, content)) => classified(action, Some(content)),
+                None => leave(KeptReason::Unmovable),
+            },
+            MessageDecision::Publish { message, over_limit } => {
+                self.watch_exits(&message, over_limit);
+                let edit = self.classifier.take_edit();
+                // The original is in memory too.
+                let bytes = (size + edit.as_ref().map_or(0, |_| message.body.len())) as u64;
+                let content = MessageContent { return_key: (!over_limit).then_some(return_key), ..content };
+                let Some(content) = self.add_outgoing(content, *message, edit) else {
+                    return leave(KeptReason::Unmovable);
+                };
+                ClassifiedMessage {
+                    bytes,
+                    ..classified(MessageAction::Publish { over_limit }, Some(content))
+                }
+            }
+        }
+    }
+
+    /// A discard that keeps an original is a publish for the engine, which thus waits for the confirm. `None` if the
+    /// original can't be published.
+    fn prepare_discard(&mut self, content: MessageContent) -> Option<(MessageAction, MessageContent)> {
+        let Some(original) = self.classifier.take_edit().and_then(|edit| edit.original) else {
+            return Some((MessageAction::Discard, content));
+        };
+        let outgoing = Some(self.pack_original(original)?);
+        Some((MessageAction::Publish { over_limit: false }, MessageContent { outgoing, ..content }))
+    }
+
+    /// `None` if the message or its original can't be published.
+    fn add_outgoing(
+        &self,
+        mut content: MessageContent,
+        message: Outgoing,
+        edit: Option<AppliedEdit>,
+    ) -> Option<MessageContent> {
+        content.target = Some((message.exchange.clone(), message.routing_key.clone()));
+        let mut outgoing = self.pack(message)?;
+        if let Some(AppliedEdit { original, changes }) = edit {
+            if let Some(original) = original {
+                outgoing.original = Some(self.pack_original(original)?);
+            }
+            if let Some(changes) = changes {
+                content.return_key = Some(ReturnKey::of(&changes.edited));
+                content.edit = Some(Box::new(changes.record));
+            }
+        }
+        Some(MessageContent {
+            replay_id: Some(outgoing.replay_id.clone()),
+            outgoing: Some(Arc::new(outgoing)),
+            ..content
+        })
+    }
+
+    /// `None` also without a replay id, by which a broker matches its answer to the message.
+    fn pack(&self, message: Outgoing) -> Option<PendingPublish> {
+        let replay_id = message.properties.header(header::ID).and_then(HeaderValue::as_text)?.to_owned();
+        self.transfer.can_publish(&message).then(|| PendingPublish {
+            message,
+            replay_id,
+            original: None,
+            is_original: false,
+            is_kept: AtomicBool::new(false),
+        })
+    }
+
+    /// The exits of the target depend on the routing keys and the sizes of its messages.
+    fn watch_exits(&self, message: &Outgoing, over_limit: bool) {
+        match self.transfer.exits() {
+            Some(exits) if over_limit => exits.add_over_limit(),
+            Some(exits) => exits.add(message),
+            None => {}
+        }
+    }
+
+    fn pack_original(&self, original: Outgoing) -> Option<Arc<PendingPublish>> {
+        Some(Arc::new(PendingPublish { is_original: true, ..self.pack(original)? }))
+    }
+}
+
+/// The fields that the audit record needs. Copying all headers would take more memory and time than a typical body.
+fn audited_part(message: &Message, listed: &[String]) -> Message {
+    let (exchange, routing_key) = origin::arrival(message);
+    let (exchange, routing_key) = origin::origin(message).map_or_else(
+        || (exchange.to_owned(), routing_key.to_owned()),
+        |origin| (origin.exchange, origin.routing_key),
+    );
+    let headers =
+        listed.iter().filter_map(|name| Some((name.clone(), message.properties.header(name)?.clone())));
+    let message_id = message.properties.message_id.clone();
+    let properties = Properties { headers: Some(headers.collect()), message_id, ..Properties::default() };
+    Message { exchange, routing_key, properties, ..Message::default() }
+}
+
+fn without_body(message: &Message) -> Message {
+    Message {
+        exchange: message.exchange.clone(),
+        routing_key: message.routing_key.clone(),
+        redelivered: message.redelivered,
+        properties: message.properties.clone(),
+        body: Vec::new(),
+    }
+}

@@ -1,0 +1,114 @@
+//! Moves messages on any broker: the loop around the engine.
+//!
+//! The engine in `replay::engine` decides, and the `driver` carries its commands out on a broker's session. If the
+//! session is lost, `opening` connects again. Deliveries pass `classification` on their way to the engine. Bounded
+//! channels connect the parts, and a message that stays in the queue takes only a few bytes of memory.
+
+mod checklist;
+mod classification;
+mod driver;
+mod journal;
+mod opening;
+mod returns;
+
+use std::sync::Arc;
+
+use tokio::sync::{Notify, mpsc, watch};
+use tokio_util::sync::CancellationToken;
+
+pub(crate) use self::checklist::SharedChecklist;
+use self::classification::Classification;
+use self::driver::{Driver, DriverParts, Inputs};
+pub(crate) use self::journal::{JournalError, TransferJournal};
+pub use self::journal::{MovedMessage, RunReport};
+use self::opening::SessionOpening;
+pub(crate) use self::returns::{ReturnTracker, left_in_queue};
+use super::clock::WallClock;
+use crate::brokers::interface::{BrokerError, SessionOutput, Transfer};
+use crate::replay::classifier::MessageClassifier;
+use crate::replay::engine::{Engine, EngineOptions, Setup};
+use crate::replay::outcome::{ReplayOutcome, RunEnd};
+use crate::replay::run::ReplayControls;
+
+/// The classified batches that may wait for the driver.
+const CLASSIFIED_CAPACITY: usize = 16;
+
+/// One worker's part of a run, or one round of it.
+pub(crate) struct TransferRun {
+    pub(crate) transfer: Arc<dyn Transfer>,
+    /// The name of the replayed queue.
+    pub(crate) queue: String,
+    pub(crate) classifier: Box<dyn MessageClassifier>,
+    pub(crate) setup: Setup,
+    pub(crate) options: EngineOptions,
+    /// Remembers the moved messages, for the replay guard and for a count after the run.
+    pub(crate) returns: ReturnTracker,
+    /// The messages of an exact plan. The classifier gets no others.
+    pub(crate) checklist: Option<SharedChecklist>,
+    /// If set, the journal gets only these headers of each message, its id, and its origin as exchange and routing key.
+    pub(crate) audit_headers: Option<Vec<String>>,
+    pub(crate) journal: Arc<dyn TransferJournal>,
+}
+
+/// How a worker steers a transfer, and learns its state.
+pub(crate) struct TransferSteering {
+    /// Changes apply immediately.
+    pub(crate) controls: watch::Receiver<ReplayControls>,
+    /// Each notification ends a pause of the replay guard.
+    pub(crate) test_requests: Arc<Notify>,
+    /// Settles the messages in flight, and leaves the rest to another worker.
+    pub(crate) stop: CancellationToken,
+    /// Reports replace each other, at most five times a second. The last one is complete.
+    pub(crate) reports: watch::Sender<RunReport>,
+}
+
+impl TransferRun {
+    /// Returns when no message is unacknowledged and the session is closed.
+    ///
+    /// # Errors
+    /// A broker error that lasts until an administrator acts, and [`BrokerError::InUse`] if another reader has the lock
+    /// before the run has begun.
+    pub(crate) async fn run(self, steering: TransferSteering) -> Result<RunEnd, BrokerError> {
+        let Self { transfer, queue, classifier, setup, options, returns, checklist, audit_headers, journal } =
+            self;
+        let TransferSteering { controls, test_requests, stop, reports } = steering;
+        let (output, inbox) = SessionOutput::with_inbox();
+        let (classified_sender, classified) = mpsc::channel(CLASSIFIED_CAPACITY);
+        let fence = Arc::default();
+        let classification = Classification {
+            classifier,
+            transfer: transfer.clone(),
+            checklist: checklist.clone(),
+            request: returns.criteria.request.clone(),
+            audit_headers,
+            fence: Arc::clone(&fence),
+        };
+        let classification = tokio::spawn(classification.run(inbox.deliveries, classified_sender));
+        let clock = WallClock::start();
+        let opening =
+            SessionOpening::new(transfer.clone(), output, options.is_round, setup.checkpoint.is_some());
+        let options = EngineOptions { needs_permit: transfer.exits().is_some(), ..options };
+        let driver = Driver::new(DriverParts {
+            engine: Engine::start(setup, options, clock.now()),
+            queue: queue.clone(),
+            transfer,
+            fence,
+            returns,
+            checklist,
+            opening,
+            journal,
+            clock,
+            reports,
+        });
+        let end =
+            driver.run(Inputs { controls, classified, signals: inbox.signals, test_requests, stop }).await;
+        // A batch that is still being classified could mark messages in the checklist of the next round.
+        let _ = classification.await;
+        match end {
+            Err(BrokerError::NotFound { .. }) => {
+                Ok(RunEnd::Finished(ReplayOutcome::Failed(format!("the queue {queue:?} does not exist"))))
+            }
+            end => end,
+        }
+    }
+}

@@ -1,0 +1,185 @@
+//! Opens sessions and takes the lock, with retries. Closes them and releases the lock in the background.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use futures::future::{BoxFuture, Shared};
+use tokio::time::sleep;
+
+use crate::brokers::interface::{BrokerError, ScanError, SessionOutput, Transfer, TransferSession};
+
+const FIRST_DELAY: Duration = Duration::from_millis(500);
+const MAX_DELAY: Duration = Duration::from_secs(5);
+/// How long a round waits for the round of another replay of the same queue.
+const ROUND_LOCK_WAIT: Duration = Duration::from_secs(30);
+/// How long a round waits for missing messages. The other replay may have moved them, and they are then missing in
+/// every round.
+const ROUND_REQUEUE_WAIT: Duration = Duration::from_secs(1);
+
+/// How long the broker may take to requeue the messages of a lost session.
+const REQUEUE_WAIT: Duration = Duration::from_secs(10);
+
+#[derive(Clone)]
+pub(super) struct OpenSession {
+    /// Tells its events from those of earlier sessions.
+    pub(super) number: u32,
+    pub(super) link: Arc<dyn TransferSession>,
+}
+
+pub(super) struct OpenedQueue {
+    pub(super) session: OpenSession,
+    pub(super) ready: u64,
+}
+
+/// The result of an attempt to open the queue.
+pub(super) enum OpeningResult {
+    Opened(OpenedQueue),
+    /// Another attempt follows.
+    Retrying(ScanError),
+    /// Another attempt with the same credentials is unlikely to succeed.
+    Failed(BrokerError),
+}
+
+pub(super) struct SessionOpening {
+    transfer: Arc<dyn Transfer>,
+    output: SessionOutput,
+    is_round: bool,
+    attempt: Option<BoxFuture<'static, Result<OpenedQueue, ScanError>>>,
+    /// The ready messages that the attempt waits for.
+    expected: u64,
+    delay: Duration,
+    /// Completes when earlier sessions have released the lock.
+    released: Shared<BoxFuture<'static, ()>>,
+    /// Whether the run waits for a lock that is taken. That lock may be its own, until the broker misses three
+    /// heartbeats of a lost connection.
+    waits_for_lock: bool,
+}
+
+impl SessionOpening {
+    /// `resumes` is true if an earlier worker has begun the run.
+    pub(super) fn new(
+        transfer: Arc<dyn Transfer>,
+        output: SessionOutput,
+        is_round: bool,
+        resumes: bool,
+    ) -> Self {
+        let released = std::future::ready(()).boxed().shared();
+        Self {
+            transfer,
+            output,
+            is_round,
+            attempt: None,
+            expected: 0,
+            delay: Duration::ZERO,
+            released,
+            waits_for_lock: resumes,
+        }
+    }
+
+    /// Starts to open the queue, and reuses `session` if there is one.
+    pub(super) fn begin(&mut self, session: Option<OpenSession>, expected: u64) {
+        self.expected = expected;
+        self.delay = Duration::ZERO;
+        self.start_attempt(session);
+    }
+
+    fn start_attempt(&mut self, session: Option<OpenSession>) {
+        let attempt = OpeningAttempt {
+            transfer: self.transfer.clone(),
+            output: self.output.next(),
+            is_round: self.is_round,
+            expected: self.expected,
+        };
+        let released = self.released.clone();
+        let delay = self.delay;
+        let attempt = async move {
+            released.await;
+            sleep(delay).await;
+            attempt.open(session).await
+        };
+        self.attempt = Some(attempt.boxed());
+    }
+
+    /// Waits for the end of the current attempt. Safe to cancel.
+    pub(super) async fn next(&mut self) -> OpeningResult {
+        let Some(attempt) = &mut self.attempt else { return std::future::pending().await };
+        let result = attempt.await;
+        self.attempt = None;
+        let error = match result {
+            Ok(opened) => {
+                self.waits_for_lock = true;
+                return OpeningResult::Opened(opened);
+            }
+            Err(ScanError::Broker(error)) if !self.is_retried(&error) => return OpeningResult::Failed(error),
+            Err(error) => error,
+        };
+        self.delay = (self.delay * 2).clamp(FIRST_DELAY, MAX_DELAY);
+        tracing::warn!(%error, delay = ?self.delay, "the queue can't be opened: connecting again");
+        self.start_attempt(None);
+        OpeningResult::Retrying(error)
+    }
+
+    fn is_retried(&self, error: &BrokerError) -> bool {
+        match error {
+            BrokerError::InUse { .. } => self.waits_for_lock,
+            BrokerError::NotFound { .. } => false,
+            error => error.is_transient() || error.is_node_down(),
+        }
+    }
+
+    pub(super) fn close(&mut self, session: OpenSession) {
+        self.release_with(async move { session.link.close().await });
+    }
+
+    pub(super) fn unlock(&mut self, session: &OpenSession) {
+        let link = session.link.clone();
+        self.release_with(async move { link.unlock().await });
+    }
+
+    fn release_with(&mut self, release: impl Future<Output = ()> + Send + 'static) {
+        let task = tokio::spawn(self.released.clone().then(|()| release));
+        self.released = task.map(drop).boxed().shared();
+    }
+
+    pub(super) fn released(&self) -> impl Future<Output = ()> + use<> {
+        self.released.clone()
+    }
+
+    /// Cancels the current attempt, and waits until all closed sessions have ended.
+    pub(super) async fn finish(&mut self) {
+        self.attempt = None;
+        self.released.clone().await;
+    }
+}
+
+/// One attempt to connect, take the lock and count the queue.
+struct OpeningAttempt {
+    transfer: Arc<dyn Transfer>,
+    output: SessionOutput,
+    is_round: bool,
+    expected: u64,
+}
+
+impl OpeningAttempt {
+    async fn open(self, session: Option<OpenSession>) -> Result<OpenedQueue, ScanError> {
+        let number = self.output.number;
+        let session = match session {
+            Some(session) => session,
+            None => OpenSession { number, link: self.transfer.connect(self.output).await? },
+        };
+        let lock_wait = if self.is_round { ROUND_LOCK_WAIT } else { Duration::ZERO };
+        let requeue_wait = if self.is_round && number == 1 { ROUND_REQUEUE_WAIT } else { REQUEUE_WAIT };
+        let count = async {
+            session.link.lock(lock_wait).await?;
+            Ok(session.link.count_ready(self.expected, requeue_wait).await?)
+        };
+        match count.await {
+            Ok(ready) => Ok(OpenedQueue { session, ready }),
+            Err(error) => {
+                session.link.close().await;
+                Err(error)
+            }
+        }
+    }
+}

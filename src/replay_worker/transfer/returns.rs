@@ -1,0 +1,87 @@
+//! Counts the messages of a run that are dead letters again.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tokio_util::sync::CancellationToken;
+
+use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError};
+use crate::replay::coverage::{CoverageGap, ReadCoverage};
+use crate::replay::message::Message;
+use crate::replay::outcome::Counts;
+use crate::replay::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnObservation};
+use crate::replay::run::RunFence;
+
+/// Remembers the messages that a worker moves, and finds them again. Clones share the remembered messages.
+#[derive(Clone)]
+pub(crate) struct ReturnTracker {
+    pub(crate) criteria: ReturnCriteria,
+    /// The maximum number of messages to read.
+    pub(crate) scan_limit: u64,
+    moved: Arc<Mutex<MovedKeys>>,
+}
+
+impl ReturnTracker {
+    pub(crate) fn new(criteria: ReturnCriteria, scan_limit: u64) -> Self {
+        Self { criteria, scan_limit, moved: Arc::default() }
+    }
+
+    pub(super) fn moved(&self) -> MutexGuard<'_, MovedKeys> {
+        self.moved.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Why a read of the queue may have missed returns.
+    pub(crate) fn gap(&self, queue: &dyn DeadLetterQueue, coverage: &ReadCoverage) -> Option<String> {
+        let name = queue.state().map(|_| queue.name())?;
+        // Expired messages don't matter: they leave from the head of a queue, and returns are at its tail.
+        let other_client = coverage.may_miss_held_messages().then(|| {
+            if coverage.gaps().contains(&CoverageGap::HeldNotReported) {
+                format!("the broker does not report whether another client holds messages of {name}")
+            } else {
+                format!("another client reads {name}")
+            }
+        });
+        self.unreachable_end(queue).or(other_client)
+    }
+
+    /// Why a read of the queue can't reach its end, where the returns are.
+    fn unreachable_end(&self, queue: &dyn DeadLetterQueue) -> Option<String> {
+        let limit = self.scan_limit;
+        (queue.ready() > Some(limit))
+            .then(|| format!("{} has more than {limit} messages (select.scanLimit)", queue.name()))
+    }
+
+    /// Reads the queue, unless the read can't be complete.
+    pub(crate) async fn observe(
+        &self,
+        queue: &dyn DeadLetterQueue,
+        fence: RunFence,
+        earlier: EarlierMessages,
+        stop: &CancellationToken,
+    ) -> Result<ReturnObservation, ScanError> {
+        if let Some(why) = self.unreachable_end(queue) {
+            return Ok(ReturnObservation::unknown(why));
+        }
+        let scan = queue.scan(self.scan_limit, stop, self.counter(fence, earlier)).await?;
+        Ok(scan.visitor.observation(self.gap(queue, &scan.coverage)))
+    }
+
+    pub(crate) fn counter(&self, fence: RunFence, earlier: EarlierMessages) -> ReturnCounter {
+        ReturnCounter::new(self.criteria.clone(), &self.moved(), fence, earlier)
+    }
+}
+
+impl MessageVisitor for ReturnCounter {
+    fn visit(&mut self, message: Message) {
+        self.add(message);
+    }
+}
+
+/// The messages that a run has left in the replayed queue.
+pub(crate) fn left_in_queue(fence: RunFence, counts: &Counts) -> EarlierMessages {
+    let removed = counts.replayed + counts.quarantined + counts.disappeared + counts.uncounted;
+    EarlierMessages {
+        count: fence.count.saturating_sub(removed),
+        were_read: true,
+        may_include_returns: false,
+    }
+}

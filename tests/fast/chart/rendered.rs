@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::chart::check_fresh;
 use crate::command::tool;
-use crate::full::sample;
+use crate::full::{full, sample};
 use crate::helm::{CHART, HELMS, Helm, name_of, objects, text, value_files};
 
 /// The oldest supported Kubernetes version, and a recent one.
@@ -104,6 +104,9 @@ fn without_source(document: &str) -> String {
 
 #[test]
 fn rendered_objects_match_the_kubernetes_schemas() {
+    if !full("the chart against the schemas of Kubernetes") {
+        return;
+    }
     let directory = std::env::temp_dir().join(format!("redrive-rendered-{}", std::process::id()));
     fs::create_dir_all(&directory).unwrap();
     // Most values files change little, so each distinct document is validated only once.
@@ -114,7 +117,7 @@ fn rendered_objects_match_the_kubernetes_schemas() {
         fs::write(directory.join(name), fresh).unwrap();
     }
     let validate = tool("kubernetes-validate");
-    for version in sample("schemas of Kubernetes for the chart", VERSIONS.to_vec(), 2) {
+    for version in VERSIONS {
         let files = fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().path());
         let output = Command::new(&validate)
             .args(["--strict", "--quiet", "--kubernetes-version", version])

@@ -5,7 +5,7 @@ SHELL := bash
 # Outside the work tree, so that a new checkout finds its dependencies built.
 export CARGO_TARGET_DIR := $(or $(CARGO_TARGET_DIR),$(shell hack/target))
 
-.PHONY: help demo screenshots demo-down test test-fast test-full test-kubernetes dev-up dev-down dev-status crds references docs chart image release e2e frameworks soak fuzz lint advisories bench
+.PHONY: help demo screenshots demo-down test test-fast test-system test-full test-kubernetes dev-up dev-down dev-status crds references docs chart image release e2e frameworks soak fuzz lint advisories bench
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 17
@@ -19,14 +19,17 @@ screenshots: demo ## make the pictures of the console in docs/images
 demo-down: ## delete what the demo has created, and stop what it has started
 	@hack/demo down
 
-test: ## run all that CI runs: lint, tests without and with RabbitMQ and Kubernetes, the demo, the packages
-	@hack/test all
+test: ## run lint, the tests without services, and the main tests on RabbitMQ and Kubernetes
+	@hack/test main
 
 test-fast: ## run lint and the tests that need neither cluster nor broker
 	@hack/test fast
 
-test-full: ## run the tests with all combinations, whole series and the newest Kubernetes
-	@REDRIVE_TEST_FULL=1 hack/test all
+test-system: ## run the second stage of CI: outages, further failures and threats, the chart, the demo, the packages
+	@hack/test system
+
+test-full: ## run lint and all tests, with all combinations, whole series and the newest Kubernetes
+	@hack/test full
 
 test-kubernetes: ## run the tests of admission, approvals and the chart on another Kubernetes (VERSION=1.33)
 	@hack/test kubernetes $(VERSION)
@@ -61,7 +64,7 @@ release: ## build all packages of this version in dist/; fails if TAG=v0.1.0 nam
 e2e: ## test the chart with the built image on the development cluster
 	@hack/e2e
 
-frameworks: ## test all client frameworks; make test runs only pika and amqplib
+frameworks: ## test all client frameworks; make test-full runs only those of Python and JavaScript
 	@hack/frameworks
 
 soak: ## test random edits, damage, cut writes and killed nodes while messages flow (SEED=7 STEPS=500)

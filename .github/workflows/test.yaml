@@ -1,4 +1,4 @@
-# Runs `make test` in rootless mode, which lists the tests that it leaves out. The runner comes with conda and Chrome.
+# Runs `.ci/run` in rootless mode, which lists the tests that it leaves out. The runner comes with conda and Chrome.
 name: test
 on:
   pull_request:
@@ -20,9 +20,9 @@ jobs:
           persist-credentials: false
       - run: rustup toolchain install
       - run: hack/lib/install-packages umoci=umoci
-      - run: make test
+      - run: .ci/run
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
           name: test-reports
-          path: target/nextest/*/junit.xml
+          path: target/test-reports

@@ -1,4 +1,4 @@
-//! Every documented failure and threat has a test, and every test that a page names exists.
+//! Every documented failure and threat has a test that CI runs, and every test that a page or the list names exists.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -7,6 +7,16 @@ use std::path::{Path, PathBuf};
 /// The pages that refer to tests by name.
 const PAGES: [&str; 4] =
     ["tests/cases/README.md", "tests/failure-modes.md", "tests/threats.md", "tests/broker-facts.md"];
+
+/// The tests on real services that CI runs.
+const LIST: &str = "tests/real-services.tsv";
+
+/// The folders whose tests all need services.
+const SERVICE_FOLDERS: [&str; 4] =
+    ["tests/alone/", "tests/broker/", "tests/cluster/", "tests/internal/rabbitmq/"];
+
+/// The kinds of reasons for an entry of the list.
+const REASONS: [&str; 5] = ["guarantee", "loss", "failure", "threat", "feature"];
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).to_path_buf()
@@ -23,8 +33,11 @@ fn tests_in(text: &str) -> Vec<(String, String)> {
     named.map(|(file, name)| (format!("{file}.rs"), name.to_owned())).collect()
 }
 
-/// Whether the source defines this function with a test attribute.
+/// Whether the source defines this function with a test attribute, or for each framework.
 fn is_test(source: &str, name: &str) -> bool {
+    if source.contains(&format!("for_each_framework!({name},")) {
+        return true;
+    }
     let Some(start) = source.find(&format!("fn {name}(")) else { return false };
     let before = &source[..start];
     let attributes = before.rfind("\n\n").map_or(before, |end| &before[end..]);
@@ -37,6 +50,97 @@ fn rows_with<'a>(page: &'a str, column: &str) -> Vec<&'a str> {
     let has_column = |header: &str| header.contains(&format!("| {column} |"));
     let tables = tables.filter(|table| table.clone().next().is_some_and(has_column));
     tables.flat_map(|table| table.skip(2)).collect()
+}
+
+/// The Rust files below a folder, as paths from the repository's root.
+fn rust_files(folder: &str) -> Vec<String> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(root().join(folder)).unwrap().map(Result::unwrap) {
+        let path = format!("{folder}/{}", entry.file_name().to_string_lossy());
+        if entry.file_type().unwrap().is_dir() {
+            files.extend(rust_files(&path));
+        } else if path.ends_with(".rs") {
+            files.push(path);
+        }
+    }
+    files
+}
+
+/// An entry of the list.
+struct ListedTest {
+    stage: String,
+    /// The end of the test's module path, and its function.
+    path: String,
+    proves: String,
+}
+
+impl ListedTest {
+    fn function(&self) -> &str {
+        self.path.rsplit("::").next().unwrap()
+    }
+
+    fn is_defined_in(&self, file: &str, source: &str) -> bool {
+        if !source.contains(self.function()) {
+            return false;
+        }
+        let is_inline = |module: &&str| source.contains(&format!("mod {module} {{"));
+        let mut modules = self.path.rsplit("::").skip(1).skip_while(is_inline);
+        let mut folders = file.trim_end_matches(".rs").trim_end_matches("/mod").rsplit('/');
+        modules.all(|module| folders.next() == Some(module)) && is_test(source, self.function())
+    }
+}
+
+fn listed_tests() -> Vec<ListedTest> {
+    let parse = |line: &str| match line.split('\t').collect::<Vec<_>>()[..] {
+        [stage, path, cases, proves] if !cases.is_empty() => {
+            ListedTest { stage: stage.to_owned(), path: path.to_owned(), proves: proves.to_owned() }
+        }
+        _ => panic!("{LIST}: expected stage, test, cases and reason, separated by tabs: {line}"),
+    };
+    read(LIST).lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(parse).collect()
+}
+
+/// Whether CI runs a test: it needs no service, belongs to the contract suite, or is listed.
+fn runs_in_ci(listed: &[ListedTest], file: &str, function: &str) -> bool {
+    let needs_entry = SERVICE_FOLDERS.iter().any(|folder| file.starts_with(folder))
+        || file.contains("/on_broker") && !file.starts_with("src/brokers/contract/");
+    !needs_entry
+        || listed.iter().any(|test| test.function() == function && test.is_defined_in(file, &read(file)))
+}
+
+#[test]
+fn every_listed_test_has_a_stage_and_a_reason() {
+    let is_reason = |reason: &str| {
+        reason.split_once(": ").is_some_and(|(kind, text)| REASONS.contains(&kind) && !text.trim().is_empty())
+    };
+    for ListedTest { stage, path, proves } in listed_tests() {
+        assert!(["main", "system"].contains(&stage.as_str()), "{path}: the stage must be main or system");
+        assert!(proves.split("; ").all(is_reason), "{path}: write `KIND: text`, with one of {REASONS:?}");
+        assert!(stage == "main" || !proves.contains("loss: "), "{path}: the test of a loss belongs in main");
+    }
+}
+
+#[test]
+fn every_listed_test_exists() {
+    let mut missing = listed_tests();
+    assert!(missing.len() > 100, "{} entries are found", missing.len());
+    for file in ["src", "tests"].into_iter().flat_map(rust_files) {
+        let source = read(&file);
+        missing.retain(|test| !test.is_defined_in(&file, &source));
+    }
+    let missing: Vec<_> = missing.into_iter().map(|test| test.path).collect();
+    assert!(missing.is_empty(), "{LIST} names tests that don't exist: {missing:#?}");
+}
+
+#[test]
+fn every_failure_and_threat_has_a_test_that_runs_in_ci() {
+    let listed = listed_tests();
+    for page in ["tests/failure-modes.md", "tests/threats.md"] {
+        let text = read(page);
+        let mut rows = rows_with(&text, "test");
+        rows.retain(|row| !tests_in(row).iter().any(|(file, function)| runs_in_ci(&listed, file, function)));
+        assert!(rows.is_empty(), "{page}: add a test of each of these rows to {LIST}: {rows:#?}");
+    }
 }
 
 #[test]

@@ -6,6 +6,9 @@
 
 #![recursion_limit = "256"] // proving that lapin's nested types are `Send` exceeds the default
 
+#[cfg(test)]
+extern crate self as redrive;
+
 mod actions;
 pub mod api;
 mod brokers;
@@ -14,6 +17,9 @@ mod console;
 pub mod controller;
 #[cfg(any(test, fuzzing))]
 pub mod fuzz;
+#[cfg(test)]
+#[path = "../tests/internal/mod.rs"]
+mod internal_tests;
 mod kubernetes;
 pub mod ops;
 mod released;

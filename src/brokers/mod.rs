@@ -2,4 +2,6 @@
 
 pub(crate) mod address_guard;
 pub(crate) mod interface;
+#[cfg(test)]
+pub(crate) mod memory;
 pub(crate) mod rabbitmq;

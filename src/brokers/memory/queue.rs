@@ -1,0 +1,159 @@
+//! Reads, and the checks of a plan.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use tokio_util::sync::CancellationToken;
+
+use super::state::{BrokerState, Connection};
+use crate::brokers::interface::{
+    BrokerError, DeadLetterQueue, PlanCheck, PlanFacts, PlanFindings, QueueState, QueueSurroundings, ReadResult,
+    ScanError, ScanSink,
+};
+use crate::replay::coverage::{OtherClients, ReadCounts, ReadCoverage};
+use crate::replay::exits::OutgoingMessages;
+use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::plan::counts::SelectionCounts;
+use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
+use crate::replay::run::ReplayTarget;
+use crate::replay::settings::RunSettings;
+
+pub(super) const MAX_HEADER_SIZE: u32 = 128 << 10;
+
+pub(super) struct OpenQueue {
+    connection: Arc<Connection>,
+    name: String,
+    state: Option<QueueState>,
+}
+
+impl OpenQueue {
+    pub(super) async fn open(connection: Arc<Connection>, name: &str, wait: Duration) -> Result<Self, BrokerError> {
+        connection.lock(name, wait).await?;
+        let state = connection.read(|state| {
+            Ok(state.queues.get(name).map(|queue| QueueState {
+                ready: Some(queue.ready()),
+                consumers: Some(queue.consumers.len() as u64),
+                ..QueueState::default()
+            }))
+        })?;
+        Ok(Self { connection, name: name.to_owned(), state })
+    }
+}
+
+#[async_trait]
+impl DeadLetterQueue for OpenQueue {
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn state(&self) -> Option<QueueState> {
+        self.state
+    }
+
+    fn has_lock(&self) -> bool {
+        true
+    }
+
+    fn max_header_size(&self) -> u32 {
+        MAX_HEADER_SIZE
+    }
+
+    fn delivery_count(&self) -> i64 {
+        0
+    }
+
+    async fn size(&self) -> Result<Option<i64>, BrokerError> {
+        self.connection.read(|state| {
+            let bodies = state.queue(&self.name)?.messages.values().map(|stored| stored.message.body.len());
+            Ok(i64::try_from(bodies.sum::<usize>()).ok())
+        })
+    }
+
+    async fn with_routes(&self, queues: &PipelineQueues) -> Result<PipelineQueues, BrokerError> {
+        Ok(queues.clone())
+    }
+
+    async fn surroundings(&self) -> Result<QueueSurroundings, BrokerError> {
+        self.connection.read(|state| {
+            Ok(QueueSurroundings {
+                other_queues: state.queues.keys().filter(|name| **name != self.name).cloned().collect(),
+                with_replay_exchange: state.exchanges.values().cloned().collect(),
+                ..QueueSurroundings::default()
+            })
+        })
+    }
+
+    async fn check<'a>(
+        &'a self,
+        settings: &'a RunSettings,
+        assumes_exchange: bool,
+    ) -> Result<Box<dyn PlanCheck + 'a>, ScanError> {
+        Ok(Box::new(self.connection.read(|state| Ok(TargetCheck::new(state, settings, assumes_exchange)))?))
+    }
+
+    async fn read(&self, limit: u64, stop: &CancellationToken, sink: &mut dyn ScanSink) -> Result<ReadResult, ScanError> {
+        if self.state.is_none() {
+            return Err(ScanError::Missing { queue: self.name.clone() });
+        }
+        let ready_at_start = self.connection.read(|state| Ok(state.queue(&self.name)?.ready()))?;
+        let others = self.connection.read(|state| {
+            let queue = state.queue(&self.name)?;
+            let unacknowledged = Some(queue.depth() - queue.ready());
+            Ok(OtherClients { unacknowledged, consumers: queue.consumers.len() as u64 })
+        })?;
+        let held = self.connection.deliver(&self.name, usize::try_from(limit).unwrap_or(usize::MAX))?;
+        for one in held.iter().take_while(|_| !stop.is_cancelled()) {
+            sink.take(one.message.clone()).await;
+        }
+        self.connection.change(|state| {
+            let queue = state.queue_mut(&self.name)?;
+            held.iter().for_each(|one| queue.requeue(one.id));
+            Ok(())
+        })?;
+        let read = held.len() as u64;
+        let counts = ReadCounts { ready_at_start, read, ready_at_limit: ready_at_start - read, missing_after_requeue: 0 };
+        Ok(ReadResult { coverage: ReadCoverage::of_queue(counts, others), counts })
+    }
+
+    async fn close(self: Box<Self>) {
+        self.connection.close();
+    }
+}
+
+/// Only a missing target forbids a run.
+pub(super) struct TargetCheck {
+    pub(super) facts: PlanFacts,
+    pub(super) refusal: Option<String>,
+}
+
+impl TargetCheck {
+    pub(super) fn new(state: &BrokerState, settings: &RunSettings, assumes_exchange: bool) -> Self {
+        let target = match &settings.target {
+            ReplayTarget::Queue(name) => Some(name),
+            ReplayTarget::Discard => None,
+            other => unimplemented!("the in-memory broker has no target {other:?}"),
+        };
+        let missing = target.filter(|name| !state.queues.contains_key(*name));
+        let is_usable = |exchange: &String| assumes_exchange || state.exchanges.contains_key(exchange);
+        let facts = PlanFacts {
+            ready: state.queues.get(&settings.from).map(|queue| queue.ready()),
+            routes: Vec::from_iter(target.filter(|_| missing.is_none()).cloned()),
+            is_refused: missing.is_some(),
+            replay_exchange: settings.replay_exchange.clone().filter(is_usable),
+        };
+        Self { facts, refusal: missing.map(|name| format!("there is no queue {name:?}")) }
+    }
+}
+
+#[async_trait]
+impl PlanCheck for TargetCheck {
+    fn facts(&self) -> &PlanFacts {
+        &self.facts
+    }
+
+    async fn findings(&self, _: Option<&SelectionCounts>, _: &OutgoingMessages) -> Result<PlanFindings, BrokerError> {
+        let missing = |message| PreflightFinding { severity: PreflightSeverity::Error, check: "TargetMissing", message };
+        Ok(PlanFindings { hashed: Vec::from_iter(self.refusal.clone().map(missing)), ..PlanFindings::default() })
+    }
+}

@@ -1,0 +1,285 @@
+//! Transfers. A channel is the list of the deliveries that one consumer has got.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
+use tokio_util::task::AbortOnDropHandle;
+
+use super::MemoryBroker;
+use super::queue::{MAX_HEADER_SIZE, OpenQueue, TargetCheck};
+use super::state::{BrokerState, Connection};
+use crate::brokers::interface::{
+    BrokerError, DeadLetterQueue, ExitWatch, PendingPublish, Published, QueueCheck, ReadCommand, Requeue, ScanError,
+    SessionEnded, SessionOutput, SessionSignal, Transfer, TransferFacts, TransferSession,
+};
+use crate::replay::engine::{Tag, TargetObservation, TargetQueueState};
+use crate::replay::exits::{RunDepth, TargetExits, TargetPermit, UnverifiedExits};
+use crate::replay::message::Outgoing;
+use crate::replay::settings::RunSettings;
+
+/// The time between a publish and its confirm, in which a session can end.
+const CONFIRM_DELAY: Duration = Duration::from_millis(1);
+
+pub(super) struct MemoryTransfer {
+    broker: MemoryBroker,
+    facts: TransferFacts,
+    from: String,
+    /// `None` for a discard.
+    target: Option<String>,
+}
+
+impl MemoryTransfer {
+    pub(super) fn prepare(broker: MemoryBroker, settings: &RunSettings) -> Result<Self, BrokerError> {
+        let check = broker.connect()?.read(|state| Ok(TargetCheck::new(state, settings, false)))?;
+        let target = settings.target.only_queue(&check.facts.routes);
+        let facts = TransferFacts {
+            refusal: check.refusal,
+            routes: check.facts.routes,
+            queues: settings.criteria.queues.clone(),
+            max_header_size: MAX_HEADER_SIZE,
+            channels: u16::MAX,
+            replay_exchange: check.facts.replay_exchange,
+            ..TransferFacts::default()
+        };
+        Ok(Self { broker, facts, from: settings.from.clone(), target })
+    }
+}
+
+#[async_trait]
+impl Transfer for MemoryTransfer {
+    fn facts(&self) -> &TransferFacts {
+        &self.facts
+    }
+
+    fn exits(&self) -> Option<&dyn ExitWatch> {
+        self.target.as_ref().map(|_| &OnlyOverflow as &dyn ExitWatch)
+    }
+
+    fn can_publish(&self, _: &Outgoing) -> bool {
+        true
+    }
+
+    async fn connect(&self, output: SessionOutput) -> Result<Arc<dyn TransferSession>, BrokerError> {
+        let (commands, received) = mpsc::unbounded_channel();
+        let shared = Arc::new(SessionState {
+            connection: Arc::new(self.broker.connect()?),
+            from: self.from.clone(),
+            channels: Mutex::default(),
+        });
+        let task = AbortOnDropHandle::new(tokio::spawn(shared.clone().run(received, output)));
+        Ok(Arc::new(MemorySession { shared, target: self.target.clone(), commands, _task: task }))
+    }
+}
+
+/// The only exit is the length limit, which each check of the queues reads.
+struct OnlyOverflow;
+
+#[async_trait]
+impl ExitWatch for OnlyOverflow {
+    fn current(&self) -> TargetExits {
+        TargetExits::default()
+    }
+
+    fn unverified(&self) -> UnverifiedExits {
+        UnverifiedExits::default()
+    }
+
+    fn add(&self, _: &Outgoing) {}
+
+    fn add_over_limit(&self) {}
+
+    fn revision(&self) -> u64 {
+        0
+    }
+
+    async fn refresh(&self) -> Result<(), BrokerError> {
+        Ok(())
+    }
+}
+
+enum SessionCommand {
+    Read(ReadCommand),
+    Publish(Tag, Arc<PendingPublish>),
+}
+
+#[derive(Default)]
+struct Channel {
+    /// The id of each unacknowledged message, by its delivery number.
+    unacknowledged: BTreeMap<u64, u64>,
+    last_number: u64,
+}
+
+#[derive(Clone, Copy)]
+struct ActiveConsumer {
+    pass: u32,
+    channel: u16,
+    prefetch: u16,
+}
+
+struct SessionState {
+    connection: Arc<Connection>,
+    from: String,
+    channels: Mutex<BTreeMap<u16, Channel>>,
+}
+
+impl SessionState {
+    fn channels(&self) -> MutexGuard<'_, BTreeMap<u16, Channel>> {
+        self.channels.lock().expect("no test has panicked")
+    }
+
+    async fn run(self: Arc<Self>, mut commands: mpsc::UnboundedReceiver<SessionCommand>, output: SessionOutput) {
+        let mut consumer = None;
+        loop {
+            let can_deliver = |state: &BrokerState| {
+                self.credit(consumer) > 0 && state.queues.get(&self.from).is_none_or(|queue| queue.ready() > 0)
+            };
+            let command = tokio::select! {
+                biased;
+                command = commands.recv() => command,
+                () = self.connection.wait_for(can_deliver) => None,
+            };
+            let result = match command {
+                Some(SessionCommand::Read(ReadCommand::Consume { pass, channel, prefetch })) => {
+                    self.channels().insert(channel, Channel::default());
+                    consumer = Some(ActiveConsumer { pass, channel, prefetch });
+                    Ok(())
+                }
+                Some(SessionCommand::Read(ReadCommand::Cancel)) if consumer.take().is_some() => {
+                    output.confirm_cancellation().await
+                }
+                Some(SessionCommand::Read(ReadCommand::Cancel)) => Ok(()),
+                Some(SessionCommand::Publish(tag, message)) => self.publish(tag, message, &output).await,
+                None => self.deliver(consumer, &output).await,
+            };
+            if result.is_err() {
+                let _ = output.signal(SessionSignal::Lost).await;
+                return;
+            }
+        }
+    }
+
+    /// How many more messages the consumer may hold.
+    fn credit(&self, consumer: Option<ActiveConsumer>) -> usize {
+        let Some(consumer) = consumer else { return 0 };
+        let held = self.channels().get(&consumer.channel).map(|channel| channel.unacknowledged.len());
+        held.map_or(0, |held| usize::from(consumer.prefetch).saturating_sub(held))
+    }
+
+    async fn deliver(&self, consumer: Option<ActiveConsumer>, output: &SessionOutput) -> Result<(), SessionEnded> {
+        let held = self.connection.deliver(&self.from, self.credit(consumer)).map_err(|_| SessionEnded)?;
+        let ActiveConsumer { pass, channel, .. } = consumer.ok_or(SessionEnded)?;
+        let mut messages = Vec::new();
+        if let Some(open) = self.channels().get_mut(&channel) {
+            for one in held {
+                open.last_number += 1;
+                open.unacknowledged.insert(open.last_number, one.id);
+                messages.push((Tag { pass, channel, number: open.last_number }, one.message));
+            }
+        }
+        output.deliver(messages).await
+    }
+
+    async fn publish(&self, tag: Tag, pending: Arc<PendingPublish>, output: &SessionOutput) -> Result<(), SessionEnded> {
+        let publish = |one: &PendingPublish| {
+            self.connection.change(|state| Ok(state.publish(one.message.clone()))).map_err(|_| SessionEnded)
+        };
+        let mut is_kept = true;
+        if let Some(original) = pending.original.as_ref().filter(|one| !one.is_kept.load(Ordering::Relaxed)) {
+            is_kept = publish(original)?;
+            original.is_kept.store(is_kept, Ordering::Relaxed);
+        }
+        let answer = match is_kept && publish(&pending)? {
+            true => Published::Confirmed(tag),
+            false if !is_kept || pending.is_original => Published::Refused(tag, pending),
+            false => Published::Unroutable(tag),
+        };
+        sleep(CONFIRM_DELAY).await;
+        if !self.connection.is_open() {
+            return Err(SessionEnded);
+        }
+        output.signal(SessionSignal::Published(vec![answer])).await
+    }
+}
+
+struct MemorySession {
+    shared: Arc<SessionState>,
+    target: Option<String>,
+    commands: mpsc::UnboundedSender<SessionCommand>,
+    _task: AbortOnDropHandle<()>,
+}
+
+#[async_trait]
+impl TransferSession for MemorySession {
+    async fn lock(&self, wait: Duration) -> Result<(), ScanError> {
+        Ok(self.shared.connection.lock(&self.shared.from, wait).await?)
+    }
+
+    async fn unlock(&self) {
+        self.shared.connection.unlock();
+    }
+
+    async fn count_ready(&self, expected: u64, wait: Duration) -> Result<u64, BrokerError> {
+        let SessionState { connection, from, .. } = &*self.shared;
+        let is_settled = |state: &BrokerState| state.queues.get(from).is_none_or(|queue| queue.ready() >= expected);
+        let _ = timeout(wait, connection.wait_for(is_settled)).await;
+        connection.read(|state| Ok(state.queue(from)?.ready()))
+    }
+
+    async fn check_queues(&self, _: RunDepth) -> Result<QueueCheck, BrokerError> {
+        self.shared.connection.read(|state| {
+            let ready = state.queue(&self.shared.from)?.ready();
+            let Some(name) = &self.target else { return Ok(QueueCheck { ready, target: None, observation: None }) };
+            let queue = state.queues.get(name);
+            let target = queue.map_or(TargetQueueState::MISSING, |queue| TargetQueueState {
+                ready: queue.ready(),
+                consumers: queue.consumers.len() as u64,
+            });
+            let permit = queue.map_or(TargetPermit::Allows(0), |queue| queue.permit(name));
+            Ok(QueueCheck { ready, target: Some(target), observation: Some(TargetObservation { permit, delayed: None }) })
+        })
+    }
+
+    fn read(&self, command: ReadCommand) -> Result<(), SessionEnded> {
+        self.commands.send(SessionCommand::Read(command)).map_err(|_| SessionEnded)
+    }
+
+    fn publish(&self, tag: Tag, message: Arc<PendingPublish>) -> Result<(), SessionEnded> {
+        self.commands.send(SessionCommand::Publish(tag, message)).map_err(|_| SessionEnded)
+    }
+
+    fn acknowledge(&self, channel: u16, number: u64, multiple: bool) {
+        let numbers = if multiple { 0 } else { number }..=number;
+        let ids = match self.shared.channels().get_mut(&channel) {
+            Some(open) => Vec::from_iter(open.unacknowledged.extract_if(numbers, |_, _| true).map(|(_, id)| id)),
+            None => return,
+        };
+        // The next flush reports a closed connection.
+        let _ = self.shared.connection.change(|state| {
+            let queue = state.queue_mut(&self.shared.from)?;
+            ids.into_iter().for_each(|id| queue.acknowledge(id));
+            Ok(())
+        });
+    }
+
+    async fn flush(&self, requeues: Vec<Requeue>) -> Result<(), BrokerError> {
+        let closed = Vec::from_iter(requeues.iter().filter_map(|requeue| self.shared.channels().remove(&requeue.channel)));
+        self.shared.connection.change(|state| {
+            let queue = state.queue_mut(&self.shared.from)?;
+            closed.iter().flat_map(|channel| channel.unacknowledged.values()).for_each(|id| queue.requeue(*id));
+            Ok(())
+        })
+    }
+
+    async fn open_queue(&self) -> Result<Box<dyn DeadLetterQueue>, BrokerError> {
+        Ok(Box::new(OpenQueue::open(self.shared.connection.clone(), &self.shared.from, Duration::ZERO).await?))
+    }
+
+    async fn close(&self) {
+        self.shared.connection.close();
+    }
+}

@@ -1,0 +1,219 @@
+//! The queues of the broker, and the connections that hold their messages and locks.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::timeout;
+
+use super::USER;
+use crate::brokers::interface::{BrokerError, ClientActivity};
+use crate::replay::exits::TargetPermit;
+use crate::replay::message::{Message, Outgoing};
+
+pub(super) type ConnectionId = u64;
+
+#[derive(Default)]
+pub(super) struct BrokerState {
+    pub(super) queues: BTreeMap<String, MemoryQueue>,
+    /// The queue behind each replay exchange.
+    pub(super) exchanges: BTreeMap<String, String>,
+    /// The connection that has the lock on a queue, by the queue's name.
+    pub(super) locks: BTreeMap<String, ConnectionId>,
+    pub(super) connections: BTreeSet<ConnectionId>,
+    pub(super) is_down: bool,
+    /// The last id of a connection or a message.
+    last_id: u64,
+}
+
+#[derive(Default)]
+pub(super) struct MemoryQueue {
+    /// By the order of arrival. A requeued message keeps its place.
+    pub(super) messages: BTreeMap<u64, StoredMessage>,
+    pub(super) consumers: BTreeSet<ConnectionId>,
+    /// Above it the queue drops its oldest ready message.
+    pub(super) max_length: Option<u64>,
+    pub(super) dead_letter_queue: Option<String>,
+    pub(super) counters: ClientActivity,
+}
+
+pub(super) struct StoredMessage {
+    pub(super) message: Message,
+    pub(super) holder: Option<ConnectionId>,
+}
+
+/// A delivered message, and its key in [`MemoryQueue::messages`].
+pub(super) struct HeldMessage {
+    pub(super) id: u64,
+    pub(super) message: Message,
+}
+
+impl MemoryQueue {
+    pub(super) fn depth(&self) -> u64 {
+        self.messages.len() as u64
+    }
+
+    pub(super) fn ready(&self) -> u64 {
+        self.messages.values().filter(|stored| stored.holder.is_none()).count() as u64
+    }
+
+    /// Delivers at most `limit` ready messages, the oldest first.
+    pub(super) fn deliver(&mut self, holder: ConnectionId, limit: usize) -> Vec<HeldMessage> {
+        let ready = self.messages.iter_mut().filter(|(_, stored)| stored.holder.is_none());
+        let delivered = Vec::from_iter(ready.take(limit).map(|(id, stored)| {
+            let message = stored.message.clone();
+            stored.holder = Some(holder);
+            stored.message.redelivered = true;
+            HeldMessage { id: *id, message }
+        }));
+        self.counters.delivered += delivered.len() as u64;
+        delivered
+    }
+
+    pub(super) fn acknowledge(&mut self, id: u64) {
+        self.counters.acknowledged += u64::from(self.messages.remove(&id).is_some());
+    }
+
+    pub(super) fn requeue(&mut self, id: u64) {
+        self.messages.entry(id).and_modify(|stored| stored.holder = None);
+    }
+
+    /// How many messages the queue can take without dropping one.
+    pub(super) fn permit(&self, name: &str) -> TargetPermit {
+        match self.max_length.map_or(u64::MAX, |limit| limit.saturating_sub(self.depth())) {
+            0 => TargetPermit::Wait(format!("{name:?} is nearly full")),
+            room => TargetPermit::Allows(room),
+        }
+    }
+}
+
+impl BrokerState {
+    pub(super) fn queue(&self, name: &str) -> Result<&MemoryQueue, BrokerError> {
+        self.queues.get(name).ok_or_else(|| missing_queue(name))
+    }
+
+    pub(super) fn queue_mut(&mut self, name: &str) -> Result<&mut MemoryQueue, BrokerError> {
+        self.queues.get_mut(name).ok_or_else(|| missing_queue(name))
+    }
+
+    /// Routes a message by its exchange, or else by its routing key. Returns whether a queue has it.
+    pub(super) fn publish(&mut self, outgoing: Outgoing) -> bool {
+        let name = self.exchanges.get(&outgoing.exchange).unwrap_or(&outgoing.routing_key);
+        let Some(queue) = self.queues.get_mut(name) else { return false };
+        let Outgoing { exchange, routing_key, properties, body } = outgoing;
+        let message = Message { exchange, routing_key, redelivered: false, properties, body };
+        self.last_id += 1;
+        queue.messages.insert(self.last_id, StoredMessage { message, holder: None });
+        if queue.max_length.is_some_and(|limit| queue.ready() > limit) {
+            queue.messages.extract_if(.., |_, stored| stored.holder.is_none()).next();
+        }
+        true
+    }
+
+    pub(super) fn disconnect(&mut self, connection: ConnectionId) {
+        self.connections.remove(&connection);
+        self.locks.retain(|_, owner| *owner != connection);
+        for queue in self.queues.values_mut() {
+            queue.consumers.remove(&connection);
+            for stored in queue.messages.values_mut() {
+                stored.holder.take_if(|holder| *holder == connection);
+            }
+        }
+    }
+}
+
+fn missing_queue(name: &str) -> BrokerError {
+    BrokerError::NotFound { action: format!("use the queue {name:?}"), reason: "it does not exist".to_owned() }
+}
+
+fn unreachable() -> BrokerError {
+    BrokerError::Unreachable { address: "memory".to_owned(), why: "connection refused", source: None }
+}
+
+/// Every change wakes the tasks that wait for one.
+#[derive(Clone, Default)]
+pub(super) struct SharedState(pub(super) Arc<watch::Sender<BrokerState>>);
+
+impl SharedState {
+    pub(super) fn change<T>(&self, change: impl FnOnce(&mut BrokerState) -> T) -> T {
+        let mut result = None;
+        self.0.send_modify(|state| result = Some(change(state)));
+        result.expect("the change has run")
+    }
+
+    pub(super) fn connect(&self, may_read: bool) -> Result<Connection, BrokerError> {
+        let id = self.change(|state| {
+            state.last_id += 1;
+            (!state.is_down && state.connections.insert(state.last_id)).then_some(state.last_id)
+        });
+        Ok(Connection { id: id.ok_or_else(unreachable)?, state: self.clone(), may_read })
+    }
+}
+
+/// Dropping it requeues its messages and releases its locks.
+pub(super) struct Connection {
+    pub(super) id: ConnectionId,
+    state: SharedState,
+    may_read: bool,
+}
+
+impl Connection {
+    pub(super) fn is_open(&self) -> bool {
+        self.state.0.borrow().connections.contains(&self.id)
+    }
+
+    pub(super) fn read<T>(&self, read: impl FnOnce(&BrokerState) -> Result<T, BrokerError>) -> Result<T, BrokerError> {
+        if self.is_open() { read(&self.state.0.borrow()) } else { Err(unreachable()) }
+    }
+
+    pub(super) fn change<T>(
+        &self,
+        change: impl FnOnce(&mut BrokerState) -> Result<T, BrokerError>,
+    ) -> Result<T, BrokerError> {
+        if self.is_open() { self.state.change(change) } else { Err(unreachable()) }
+    }
+
+    /// Waits until the condition is true, or the connection is closed.
+    pub(super) async fn wait_for(&self, condition: impl Fn(&BrokerState) -> bool) {
+        let mut changes = self.state.0.subscribe();
+        drop(changes.wait_for(|state| !state.connections.contains(&self.id) || condition(state)).await);
+    }
+
+    pub(super) fn deliver(&self, queue: &str, limit: usize) -> Result<Vec<HeldMessage>, BrokerError> {
+        if !self.may_read {
+            return Err(BrokerError::Forbidden {
+                username: USER.to_owned(),
+                action: format!("read queue {queue:?}"),
+                reason: "no read permission".to_owned(),
+            });
+        }
+        self.change(|state| Ok(state.queue_mut(queue)?.deliver(self.id, limit)))
+    }
+
+    pub(super) async fn lock(&self, queue: &str, wait: Duration) -> Result<(), BrokerError> {
+        let is_free = |state: &BrokerState| state.locks.get(queue).is_none_or(|owner| *owner == self.id);
+        let _ = timeout(wait, self.wait_for(is_free)).await;
+        self.change(|state| {
+            if !is_free(state) {
+                return Err(BrokerError::InUse { action: format!("read the queue {queue:?}") });
+            }
+            state.locks.insert(queue.to_owned(), self.id);
+            Ok(())
+        })
+    }
+
+    pub(super) fn unlock(&self) {
+        self.state.change(|state| state.locks.retain(|_, owner| *owner != self.id));
+    }
+
+    pub(super) fn close(&self) {
+        self.state.change(|state| state.disconnect(self.id));
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        self.close();
+    }
+}

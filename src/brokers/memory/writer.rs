@@ -1,0 +1,81 @@
+//! Appends messages to one queue.
+
+use async_trait::async_trait;
+
+use super::USER;
+use super::state::Connection;
+use crate::brokers::interface::{
+    AppendedMessage, BatchReceipt, BrokerError, QueueLock, QueueRoom, QueueWriteError, QueueWriter,
+    UnpublishableMessage, WriteOutcome,
+};
+use crate::replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
+use crate::replay::message::{Outgoing, Properties};
+
+pub(super) struct MemoryWriter {
+    pub(super) connection: Connection,
+    pub(super) queue: String,
+}
+
+#[async_trait]
+impl QueueWriter for MemoryWriter {
+    fn user(&self) -> &str {
+        USER
+    }
+
+    fn check(&self, _: &Properties) -> Result<(), UnpublishableMessage> {
+        Ok(())
+    }
+
+    async fn append(&mut self, batch: &[AppendedMessage]) -> BatchReceipt {
+        let to_outgoing = |message: &AppendedMessage| Outgoing {
+            exchange: String::new(),
+            routing_key: self.queue.clone(),
+            properties: message.properties.clone(),
+            body: message.body.clone(),
+        };
+        let is_routed = self.connection.change(|state| Ok(batch.iter().all(|one| state.publish(to_outgoing(one)))));
+        let error = is_routed.map_or_else(|error| Some(error.into()), |all| (!all).then_some(QueueWriteError::Deleted));
+        let outcome = if error.is_some() { WriteOutcome::Absent } else { WriteOutcome::Confirmed };
+        BatchReceipt { outcomes: vec![outcome; batch.len()], error }
+    }
+
+    async fn close(self: Box<Self>) {}
+}
+
+pub(super) struct MemoryLock {
+    pub(super) connection: Connection,
+    pub(super) queue: String,
+}
+
+#[async_trait]
+impl QueueLock for MemoryLock {
+    fn is_taken(&self) -> bool {
+        true
+    }
+
+    fn is_lost(&self) -> bool {
+        !self.connection.is_open()
+    }
+
+    async fn watch_room<'a>(
+        &'a self,
+        _: ExitQuery,
+        _: OutgoingMessages,
+    ) -> Result<Option<Box<dyn QueueRoom + 'a>>, BrokerError> {
+        let exists = self.connection.read(|state| Ok(state.queues.contains_key(&self.queue)))?;
+        Ok(exists.then(|| Box::new(self) as Box<dyn QueueRoom>))
+    }
+
+    async fn release(self: Box<Self>) {}
+}
+
+#[async_trait]
+impl QueueRoom for &MemoryLock {
+    fn exits(&self) -> TargetExits {
+        TargetExits::default()
+    }
+
+    async fn permit(&self, _: OutgoingMessages, _: RunDepth) -> Result<TargetPermit, BrokerError> {
+        self.connection.read(|state| Ok(state.queue(&self.queue)?.permit(&self.queue)))
+    }
+}

@@ -1,0 +1,85 @@
+use std::sync::mpsc;
+
+use serde_json::json;
+use tokio_util::sync::CancellationToken;
+
+use crate::actions::export::MessageExport;
+use crate::actions::readable_queue::ReadableQueue;
+use crate::api::Selection;
+use crate::brokers::interface::{AppendedMessage, WriteOutcome};
+use crate::internal_tests::harness::{BrokerFixture, DLQ, ROUTING_KEY, TestReplay, WORK_QUEUE};
+use crate::replay::export::{ExportReader, ExportedMessage};
+use crate::replay::message::{HeaderTable, HeaderValue, Message, Properties};
+use crate::replay::relocate;
+
+fn message_with_every_type() -> Message {
+    let headers = [
+        ("bool", HeaderValue::Bool(true)),
+        ("i8", HeaderValue::I8(-8)),
+        ("i16", HeaderValue::I16(-16)),
+        ("i32", HeaderValue::I32(-32)),
+        ("i64", HeaderValue::I64(i64::MIN)),
+        ("f32", HeaderValue::F32(0.1)),
+        ("f64", HeaderValue::F64(1e300)),
+        ("decimal", HeaderValue::Decimal { scale: 2, value: 1999 }),
+        ("text", HeaderValue::Text("größe".into())),
+        ("time", HeaderValue::Timestamp(1_700_000_000)),
+        ("bytes", HeaderValue::Bytes(vec![0, 255])),
+        ("void", HeaderValue::Void),
+        ("array", HeaderValue::Array(vec![HeaderValue::I8(1), "two".into()])),
+        ("table", HeaderValue::Table(HeaderTable::from([("inner".to_owned(), HeaderValue::I16(3))]))),
+    ];
+    let properties = Properties {
+        headers: Some(headers.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()),
+        content_type: Some("application/octet-stream".to_owned()),
+        correlation_id: Some("checkout-7".to_owned()),
+        message_id: Some("order-7".to_owned()),
+        delivery_mode: Some(2),
+        timestamp: Some(1_700_000_001),
+        ..Properties::default()
+    };
+    Message { properties, body: (0..=255).collect(), ..Message::default() }
+}
+
+/// Compares everything except the headers that the broker and Redrive add.
+fn assert_unchanged(mut received: Message) {
+    received.properties.headers.as_mut().unwrap().retain(|name, _| !name.starts_with("x-"));
+    let sent = message_with_every_type();
+    assert_eq!(received.properties, sent.properties);
+    assert_eq!(received.body, sent.body);
+}
+
+pub(super) async fn replay_keeps_body_key_and_typed_headers(fixture: &impl BrokerFixture) {
+    fixture.dead_letter(vec![message_with_every_type()]).await;
+    let exchange = TestReplay::plan(fixture, json!({})).await.replay_exchange();
+    let refusal = fixture.client().declare_replay_exchange(fixture.vhost(), &exchange, WORK_QUEUE).await;
+    assert_eq!(refusal.unwrap(), None);
+
+    TestReplay::plan(fixture, json!({})).await.finish().await;
+
+    let [received] = fixture.take_ready(WORK_QUEUE).await.try_into().unwrap();
+    assert_eq!(received.routing_key, ROUTING_KEY);
+    assert_unchanged(received);
+}
+
+pub(super) async fn restored_export_keeps_body_and_typed_headers(fixture: &impl BrokerFixture) {
+    fixture.dead_letter(vec![message_with_every_type()]).await;
+    let broker = fixture.client();
+    let queue = ReadableQueue::without_pipeline(fixture.vhost().to_owned(), DLQ.to_owned());
+    let (file, lines) = mpsc::channel();
+    let write = move |message: &ExportedMessage| file.send(serde_json::to_vec(message)?).map_err(std::io::Error::other);
+    let export = MessageExport::new(&queue, &Selection::default(), write).unwrap();
+    export.run(10, &*broker, &CancellationToken::new()).await.unwrap();
+    assert_eq!(fixture.take_ready(DLQ).await.len(), 1);
+
+    let message = ExportReader::new(1, false).read_line(&lines.try_recv().unwrap()).unwrap().message;
+    let mut writer = broker.open_writer(fixture.vhost(), DLQ, "a test").await.unwrap();
+    let properties = relocate::restore(&message, DLQ, writer.user());
+    writer.check(&properties).unwrap();
+    let receipt = writer.append(&[AppendedMessage { properties, body: message.body }]).await;
+    writer.close().await;
+
+    assert_eq!(receipt.outcomes, [WriteOutcome::Confirmed]);
+    let [restored] = fixture.take_ready(DLQ).await.try_into().unwrap();
+    assert_unchanged(restored);
+}

@@ -1,0 +1,53 @@
+//! The contract of `brokers::interface`. Each test runs on the in-memory broker and on RabbitMQ.
+//!
+//! A new broker implements `BrokerFixture`, and gets a module in [`contract!`].
+
+mod content;
+mod moves;
+mod reads;
+mod results;
+
+macro_rules! contract {
+    ($($module:ident::$test:ident,)*) => {
+        mod in_memory {
+            use crate::internal_tests::harness::MemoryFixture;
+
+            $(
+                #[tokio::test(start_paused = true)]
+                async fn $test() {
+                    Box::pin(super::$module::$test(&MemoryFixture::new())).await;
+                }
+            )*
+        }
+
+        mod on_broker {
+            use crate::internal_tests::harness::RabbitMqFixture;
+            use crate::internal_tests::support::broker::Version;
+
+            $(
+                #[rstest::rstest]
+                #[case::on_4_3(Version::V43)]
+                #[case::on_4_0(Version::V40)]
+                #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+                async fn $test(#[case] version: Version) {
+                    let test = async |fixture: &RabbitMqFixture| Box::pin(super::$module::$test(fixture)).await;
+                    RabbitMqFixture::run(version, test).await;
+                }
+            )*
+        }
+    };
+}
+
+contract! {
+    reads::scan_changes_nothing_even_if_it_is_dropped,
+    reads::scan_is_partial_while_another_reader_holds_a_message,
+    reads::missing_permission_is_named_and_never_gives_an_empty_result,
+    moves::only_planned_messages_move_and_only_once,
+    moves::kill_at_each_step_loses_nothing_and_duplicates_at_most_a_window,
+    moves::two_replays_at_once_move_no_message_twice,
+    moves::target_with_a_length_limit_loses_nothing,
+    content::replay_keeps_body_key_and_typed_headers,
+    content::restored_export_keeps_body_and_typed_headers,
+    results::consumer_that_fails_everything_stops_the_replay,
+    results::every_count_equals_the_ledger_of_the_test,
+}

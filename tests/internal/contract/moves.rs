@@ -1,0 +1,86 @@
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+
+use serde_json::json;
+
+use crate::api::conditions::ReplayReason;
+use crate::brokers::memory::ConsumerVerdict;
+use crate::internal_tests::harness::{
+    BrokerFixture, DLQ, TestReplay, WORK_QUEUE, number_of, numbers_of, orders, wait_until,
+};
+
+pub(super) async fn only_planned_messages_move_and_only_once(fixture: &impl BrokerFixture) {
+    fixture.dead_letter(orders(0..20)).await;
+    let even = json!({"select": {"expression": "int(properties.messageId.substring(6)) % 2 == 0"}});
+    let replay = TestReplay::plan(fixture, even.clone()).await;
+    let repeated = TestReplay::plan(fixture, even).await;
+    fixture.dead_letter(orders(20..30)).await;
+
+    let outcome = replay.finish().await;
+
+    assert_eq!(outcome.result, ReplayReason::Completed, "{}", outcome.message);
+    assert_eq!(numbers_of(&fixture.take_ready(WORK_QUEUE).await), Vec::from_iter((0..20).step_by(2)));
+
+    repeated.finish().await;
+
+    assert_eq!(repeated.progress().replayed, 0);
+    assert_eq!(fixture.count_ready(WORK_QUEUE).await, 0);
+    let others = Vec::from_iter((1..20).step_by(2).chain(20..30));
+    assert_eq!(numbers_of(&fixture.take_ready(DLQ).await), others);
+}
+
+pub(super) async fn kill_at_each_step_loses_nothing_and_duplicates_at_most_a_window(fixture: &impl BrokerFixture) {
+    const WINDOW: usize = 4;
+    fixture.dead_letter(orders(0..40)).await;
+    let replay = TestReplay::plan(fixture, json!({"pace": {"window": WINDOW}})).await;
+
+    let mut kills = 0;
+    while replay.kill_at(kills as u64).await {
+        kills += 1;
+    }
+    let outcome = replay.finish().await;
+
+    assert!(kills > 6, "only {kills} workers were killed");
+    let moved = numbers_of(&fixture.take_ready(WORK_QUEUE).await);
+    let all = BTreeSet::from_iter(0..40);
+    assert_eq!(BTreeSet::from_iter(moved.iter().copied()), all, "{}", outcome.message);
+    assert_eq!(replay.audited(), all);
+    assert_eq!(fixture.count_ready(DLQ).await, 0);
+    let duplicates = moved.len() - all.len();
+    assert!(duplicates <= kills * WINDOW, "{duplicates} duplicates after {kills} kills");
+    assert!(duplicates as u64 <= replay.progress().duplicates_possible.unsigned_abs(), "{:?}", replay.progress());
+}
+
+pub(super) async fn two_replays_at_once_move_no_message_twice(fixture: &impl BrokerFixture) {
+    fixture.dead_letter(orders(0..40)).await;
+    let slow = json!({"pace": {"messagesPerSecond": 40, "window": 5}});
+    let first = TestReplay::plan(fixture, slow.clone()).await;
+    let second = TestReplay::plan(fixture, slow).await;
+
+    tokio::join!(Box::pin(first.finish()), Box::pin(second.finish()));
+
+    assert_eq!(numbers_of(&fixture.take_ready(WORK_QUEUE).await), Vec::from_iter(0..40));
+    assert_eq!(first.progress().replayed + second.progress().replayed, 40);
+}
+
+pub(super) async fn target_with_a_length_limit_loses_nothing(fixture: &impl BrokerFixture) {
+    fixture.dead_letter(orders(0..30)).await;
+    fixture.limit_work_queue(10).await;
+    let replay = TestReplay::plan(fixture, json!({})).await;
+    let received = Arc::new(Mutex::new(BTreeSet::new()));
+    let mut consumer = None;
+
+    let start_consumer_late = async {
+        replay.wait_for_pause().await;
+        let received = received.clone();
+        let handle = move |message: &_| {
+            received.lock().unwrap().insert(number_of(message));
+            ConsumerVerdict::Acknowledge
+        };
+        consumer = Some(fixture.consume(handle).await);
+    };
+    let outcome = replay.finish_while(start_consumer_late).await;
+
+    assert_eq!(outcome.result, ReplayReason::Completed, "{}", outcome.message);
+    wait_until("the consumer has all messages", async || received.lock().unwrap().len() == 30).await;
+}

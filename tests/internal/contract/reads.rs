@@ -1,0 +1,100 @@
+use std::future::pending;
+
+use async_trait::async_trait;
+use serde_json::json;
+use tokio_util::sync::CancellationToken;
+
+use crate::actions::readable_queue::ReadableQueue;
+use crate::brokers::interface::{
+    Broker, CoveredScan, DeadLetterQueue, MessageVisitor, ScanError, ScanSink,
+};
+use crate::internal_tests::harness::{
+    BrokerFixture, DLQ, TestReplay, number_of, numbers_of, orders, wait_until,
+};
+use crate::replay::message::Message;
+
+#[derive(Default)]
+struct SeenNumbers(Vec<u32>);
+
+impl MessageVisitor for SeenNumbers {
+    fn visit(&mut self, message: Message) {
+        self.0.push(number_of(&message));
+    }
+}
+
+/// Never returns from its first message.
+struct StuckSink(CancellationToken);
+
+#[async_trait]
+impl ScanSink for StuckSink {
+    async fn take(&mut self, _: Message) {
+        self.0.cancel();
+        pending::<()>().await;
+    }
+}
+
+async fn open(broker: &dyn Broker, vhost: &str) -> Result<Box<dyn DeadLetterQueue>, ScanError> {
+    let queue = ReadableQueue::without_pipeline(vhost.to_owned(), DLQ.to_owned());
+    queue.open(broker, "a test", &CancellationToken::new()).await
+}
+
+async fn scan(broker: &dyn Broker, vhost: &str) -> Result<CoveredScan<SeenNumbers>, ScanError> {
+    let queue = open(broker, vhost).await?;
+    let scan = queue.scan(1000, &CancellationToken::new(), SeenNumbers::default()).await;
+    queue.close().await;
+    scan
+}
+
+pub(super) async fn scan_changes_nothing_even_if_it_is_dropped(fixture: &impl BrokerFixture) {
+    fixture.dead_letter(orders(0..30)).await;
+    let all = Vec::from_iter(0..30);
+    for _ in 0..2 {
+        let scan = scan(&*fixture.client(), fixture.vhost()).await.unwrap();
+        assert_eq!(scan.visitor.0, all);
+        assert!(scan.coverage.is_complete(), "{:?}", scan.coverage);
+    }
+
+    let queue = open(&*fixture.client(), fixture.vhost()).await.unwrap();
+    let stuck = CancellationToken::new();
+    let mut sink = StuckSink(stuck.clone());
+    assert!(stuck.run_until_cancelled(queue.read(1000, &CancellationToken::new(), &mut sink)).await.is_none());
+    drop(queue);
+
+    wait_until("all messages are ready again", async || fixture.count_ready(DLQ).await == 30).await;
+    // A reader that dies can't restore the order.
+    let mut left = numbers_of(&fixture.take_ready(DLQ).await);
+    left.sort_unstable();
+    assert_eq!(left, all);
+}
+
+pub(super) async fn scan_is_partial_while_another_reader_holds_a_message(fixture: &impl BrokerFixture) {
+    fixture.dead_letter(orders(0..5)).await;
+    let _held = fixture.hold_one(DLQ).await;
+    let broker = fixture.client();
+    // A broker may publish its count of held messages some seconds late.
+    let is_counted = async || broker.read_activity(fixture.vhost(), DLQ).await.is_ok_and(|now| now.held == 1);
+    wait_until("the broker counts the held message", is_counted).await;
+
+    let scan = scan(&*broker, fixture.vhost()).await.unwrap();
+
+    assert_eq!(scan.visitor.0, [1, 2, 3, 4]);
+    assert!(!scan.coverage.is_complete());
+}
+
+pub(super) async fn missing_permission_is_named_and_never_gives_an_empty_result(fixture: &impl BrokerFixture) {
+    fixture.dead_letter(orders(0..5)).await;
+    let broker = fixture.client_without_read_permission().await;
+
+    let Err(error) = scan(&*broker, fixture.vhost()).await else { panic!("the scan has a result") };
+    assert!(error.to_string().contains("no permission to"), "{error}");
+
+    match TestReplay::plan_with(broker, fixture.vhost(), json!({})).await {
+        Err(error) => assert!(error.to_string().contains("no permission to"), "{error}"),
+        Ok(replay) => {
+            let findings = &replay.plan.shown.findings;
+            assert!(findings.iter().any(|finding| finding.message.contains("permission")), "{findings:?}");
+            assert_eq!(replay.plan.messages, None);
+        }
+    }
+    assert_eq!(fixture.count_ready(DLQ).await, 5);
+}

@@ -1,0 +1,65 @@
+//! What a test needs from a broker besides the interface.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use crate::brokers::interface::Broker;
+use crate::brokers::memory::ConsumerVerdict;
+use crate::replay::message::{Message, Properties};
+
+pub(crate) const WORK_QUEUE: &str = "orders";
+pub(crate) const DLQ: &str = "orders.dead";
+pub(crate) const ROUTING_KEY: &str = "order.created";
+
+/// The exchange to which the application publishes.
+pub(super) const EXCHANGE: &str = "shop";
+
+/// A broker on which [`WORK_QUEUE`] dead-letters to [`DLQ`]. The methods act as another program would: none of them
+/// calls the interface.
+pub(crate) trait BrokerFixture {
+    fn client(&self) -> Arc<dyn Broker>;
+
+    /// A client whose user may see the queues, but not read them.
+    async fn client_without_read_permission(&self) -> Arc<dyn Broker>;
+
+    fn vhost(&self) -> &str;
+
+    /// Publishes each message with [`ROUTING_KEY`], rejects it, and returns when it is in the DLQ.
+    async fn dead_letter(&self, messages: Vec<Message>);
+
+    /// Makes the work queue drop its oldest messages beyond this length.
+    async fn limit_work_queue(&self, length: u64);
+
+    async fn count_ready(&self, queue: &str) -> u64;
+
+    /// Removes the ready messages, and returns them in their order.
+    async fn take_ready(&self, queue: &str) -> Vec<Message>;
+
+    /// Holds the first ready message until the result is dropped.
+    async fn hold_one(&self, queue: &str) -> impl Sized;
+
+    /// Consumes from the work queue until the result is dropped.
+    async fn consume(&self, handle: impl FnMut(&Message) -> ConsumerVerdict + Send + 'static) -> impl Sized;
+}
+
+/// A message whose body is its number.
+pub(crate) fn order(number: u32) -> Message {
+    let properties = Properties {
+        message_id: Some(format!("order-{number}")),
+        delivery_mode: Some(2),
+        ..Properties::default()
+    };
+    Message { properties, body: number.to_string().into_bytes(), ..Message::default() }
+}
+
+pub(crate) fn orders(numbers: Range<u32>) -> Vec<Message> {
+    numbers.map(order).collect()
+}
+
+pub(crate) fn number_of(message: &Message) -> u32 {
+    str::from_utf8(&message.body).unwrap().parse().unwrap()
+}
+
+pub(crate) fn numbers_of(messages: &[Message]) -> Vec<u32> {
+    messages.iter().map(number_of).collect()
+}

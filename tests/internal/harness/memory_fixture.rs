@@ -1,0 +1,68 @@
+use std::future::ready;
+use std::sync::Arc;
+
+use super::fixture::{BrokerFixture, DLQ, EXCHANGE, ROUTING_KEY, WORK_QUEUE};
+use crate::brokers::interface::Broker;
+use crate::brokers::memory::{ConsumerVerdict, MemoryBroker};
+use crate::replay::message::{Message, Outgoing};
+
+pub(crate) struct MemoryFixture {
+    pub(crate) broker: MemoryBroker,
+}
+
+impl MemoryFixture {
+    pub(crate) fn new() -> Self {
+        let broker = MemoryBroker::default();
+        broker.declare(DLQ, None);
+        broker.declare(WORK_QUEUE, Some(DLQ));
+        broker.bind(EXCHANGE, WORK_QUEUE);
+        Self { broker }
+    }
+}
+
+impl BrokerFixture for MemoryFixture {
+    fn client(&self) -> Arc<dyn Broker> {
+        Arc::new(self.broker.clone())
+    }
+
+    fn client_without_read_permission(&self) -> impl Future<Output = Arc<dyn Broker>> {
+        ready(Arc::new(self.broker.without_read_permission()) as Arc<dyn Broker>)
+    }
+
+    fn vhost(&self) -> &'static str {
+        ""
+    }
+
+    async fn dead_letter(&self, messages: Vec<Message>) {
+        for Message { properties, body, .. } in messages {
+            let exchange = EXCHANGE.to_owned();
+            let routing_key = ROUTING_KEY.to_owned();
+            self.broker.dead_letter(WORK_QUEUE, Outgoing { exchange, routing_key, properties, body });
+            tokio::task::yield_now().await;
+        }
+    }
+
+    fn limit_work_queue(&self, length: u64) -> impl Future<Output = ()> {
+        self.broker.set_max_length(WORK_QUEUE, length);
+        ready(())
+    }
+
+    fn count_ready(&self, queue: &str) -> impl Future<Output = u64> {
+        ready(self.broker.count_ready(queue))
+    }
+
+    fn take_ready(&self, queue: &str) -> impl Future<Output = Vec<Message>> {
+        ready(self.broker.take_ready(queue))
+    }
+
+    fn hold_one(&self, queue: &str) -> impl Future<Output = impl Sized> {
+        ready(self.broker.hold_one(queue))
+    }
+
+    fn consume(
+        &self,
+        mut handle: impl FnMut(&Message) -> ConsumerVerdict + Send + 'static,
+    ) -> impl Future<Output = impl Sized> {
+        ready(self.broker.consume(WORK_QUEUE, move |message| handle(message)))
+    }
+}

@@ -1,0 +1,25 @@
+//! Runs the production planner and worker on any broker, without Kubernetes.
+
+mod fixture;
+mod memory_fixture;
+mod rabbitmq_fixture;
+mod replay;
+mod storage;
+
+use std::time::Duration;
+
+pub(super) use self::fixture::{BrokerFixture, DLQ, ROUTING_KEY, WORK_QUEUE, number_of, numbers_of, order, orders};
+pub(super) use self::memory_fixture::MemoryFixture;
+pub(super) use self::rabbitmq_fixture::RabbitMqFixture;
+pub(super) use self::replay::{TestReplay, to_spec};
+
+/// Waits for a condition by the runtime's clock, which may be paused.
+pub(super) async fn wait_until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
+    let poll = async {
+        while !condition().await {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    let patience = super::support::patience::PATIENCE;
+    tokio::time::timeout(patience, poll).await.unwrap_or_else(|_| panic!("timed out waiting until {what}"));
+}

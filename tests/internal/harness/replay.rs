@@ -1,0 +1,158 @@
+//! One replay, with the parts that a controller plays: it starts workers, and passes on what users ask for.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use serde_json::{Value, json};
+use tokio_util::sync::CancellationToken;
+
+use super::fixture::{BrokerFixture, DLQ, WORK_QUEUE};
+use super::storage::{ReplayStorage, WorkerStorage};
+use crate::api::conditions::ReplayReason;
+use crate::api::{DlqReplaySpec, ProgressOutcome, ProgressState, ReplayProgress, RunName};
+use crate::brokers::interface::{Broker, ScanError};
+use crate::replay::run::ReplayControls;
+use crate::replay::settings::RunSettings;
+use crate::replay_worker::audit::{AuditSubject, AuditTrail};
+use crate::replay_worker::plan::{NewPlan, make_plan, open_options};
+use crate::replay_worker::store::{Directive, RequestedEnd};
+use crate::replay_worker::{WorkerEnd, WorkerPlan, clock, work};
+
+/// A spec that moves at full speed, needs no consumer and waits for no returns, unless `changes` say otherwise.
+pub(crate) fn to_spec(changes: &Value) -> DlqReplaySpec {
+    let mut spec = json!({
+        "pipelineRef": {"name": WORK_QUEUE},
+        "justification": "a test",
+        "pace": {"messagesPerSecond": 100_000},
+        "guard": {"requireConsumers": false, "waitForReturns": "0s"},
+    });
+    json_patch::merge(&mut spec, changes);
+    serde_json::from_value(spec).unwrap()
+}
+
+pub(crate) struct TestReplay {
+    broker: Arc<dyn Broker>,
+    run: RunSettings,
+    pub(crate) plan: NewPlan,
+    admitted: Timestamp,
+    pub(crate) storage: Arc<ReplayStorage>,
+}
+
+impl TestReplay {
+    /// Plans a replay from the DLQ to the work queue. [`to_spec`] explains `changes`.
+    pub(crate) async fn plan(fixture: &impl BrokerFixture, changes: Value) -> Self {
+        Self::plan_with(fixture.client(), fixture.vhost(), changes).await.unwrap()
+    }
+
+    pub(crate) async fn plan_with(
+        broker: Arc<dyn Broker>,
+        vhost: &str,
+        changes: Value,
+    ) -> Result<Self, ScanError> {
+        let uid = format!("{:016x}", getrandom::u64().unwrap());
+        let name = RunName { namespace: "shop", name: &uid, uid: &uid };
+        let settings = to_spec(&changes).to_direct_settings(name, DLQ, WORK_QUEUE).unwrap();
+        let run = RunSettings { vhost: vhost.to_owned(), ..settings };
+        let mut options = open_options(&run);
+        options.lock_wait = Duration::from_secs(10);
+        let queue = broker.open(vhost, DLQ, options).await?;
+        let plan = make_plan(&*queue, &run, &CancellationToken::new()).await;
+        queue.close().await;
+        let storage = Arc::new(ReplayStorage::new(Directive::Go(run.initial_controls())));
+        Ok(Self { broker, run, plan: plan?, admitted: clock::now(), storage })
+    }
+
+    /// Starts one worker after another until the replay has an outcome.
+    pub(crate) async fn finish(&self) -> ProgressOutcome {
+        loop {
+            self.work(&CancellationToken::new(), u64::MAX).await;
+            if let Some(outcome) = self.progress().outcome {
+                return outcome;
+            }
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    }
+
+    /// Runs the replay to its end, while `user` does something else.
+    pub(crate) async fn finish_while(&self, user: impl Future<Output = ()>) -> ProgressOutcome {
+        tokio::join!(Box::pin(self.finish()), Box::pin(user)).0
+    }
+
+    /// Runs a worker until it is stopped in an orderly way.
+    pub(crate) async fn work_until(&self, stop: &CancellationToken) -> Option<WorkerEnd> {
+        self.work(stop, u64::MAX).await
+    }
+
+    /// Runs a worker, and drops it at this step of [`WorkerStorage`]. Returns whether it got that far.
+    pub(crate) async fn kill_at(&self, step: u64) -> bool {
+        self.work(&CancellationToken::new(), step).await.is_none()
+    }
+
+    /// `None` if the worker was killed or has failed.
+    async fn work(&self, stop: &CancellationToken, last_step: u64) -> Option<WorkerEnd> {
+        let plan = WorkerPlan {
+            broker: self.broker.clone(),
+            run: self.run.clone(),
+            shown: self.plan.shown.clone(),
+            messages: self.plan.messages.clone(),
+            broker_id: None,
+            retry_queues: Vec::new(),
+            has_retries: false,
+            may_drop_headers: true,
+            admitted: self.admitted,
+        };
+        let storage = Arc::new(WorkerStorage::new(self.storage.clone(), last_step));
+        let trail = AuditTrail::new(AuditSubject::default(), Some(storage.clone()), true, false);
+        let worker = Box::pin(work(plan, storage.clone(), trail, stop));
+        let result = storage.killed.run_until_cancelled(worker).await?;
+        result.inspect_err(|error| eprintln!("the worker has failed: {error}")).ok()
+    }
+
+    /// The exchange through which the messages would keep their routing key.
+    pub(crate) fn replay_exchange(&self) -> String {
+        self.run.replay_exchange.clone().unwrap()
+    }
+
+    pub(crate) fn progress(&self) -> ReplayProgress {
+        self.storage.progress.borrow().clone()
+    }
+
+    /// Returns the first saved progress that fulfils a condition.
+    pub(crate) async fn wait_for(&self, condition: impl Fn(&ReplayProgress) -> bool) -> ReplayProgress {
+        let mut saved = self.storage.progress.subscribe();
+        let progress = saved.wait_for(|progress| condition(progress) || progress.outcome.is_some()).await;
+        let progress = progress.unwrap().clone();
+        assert!(condition(&progress), "the replay has ended first: {progress:?}");
+        progress
+    }
+
+    /// Waits for a pause, and returns its reason.
+    pub(crate) async fn wait_for_pause(&self) -> String {
+        let progress = self.wait_for(|progress| progress.state == Some(ProgressState::Paused)).await;
+        progress.message.unwrap()
+    }
+
+    /// Applies a change to the first controls.
+    pub(crate) fn steer(&self, change: impl FnOnce(&mut ReplayControls)) {
+        let mut controls = self.run.initial_controls();
+        change(&mut controls);
+        self.storage.directive.send_replace(Directive::Go(controls));
+    }
+
+    pub(crate) fn cancel(&self) {
+        let end = RequestedEnd { reason: ReplayReason::Cancelled, why: "cancelled by the test".to_owned() };
+        self.storage.directive.send_replace(Directive::End(end));
+    }
+
+    /// The numbers of the messages that have an audit record.
+    pub(crate) fn audited(&self) -> BTreeSet<u32> {
+        let to_number = |record: &Vec<u8>| {
+            let record: Value = serde_json::from_slice(record).unwrap();
+            let id = record["messageId"].as_str().unwrap_or_else(|| panic!("no message id in {record}"));
+            id.trim_start_matches("order-").parse().unwrap()
+        };
+        self.storage.audit_records.lock().unwrap().iter().map(to_number).collect()
+    }
+}

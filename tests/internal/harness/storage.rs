@@ -1,0 +1,107 @@
+//! The progress and the audit records of a replay, which outlast its workers.
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
+
+use async_trait::async_trait;
+use futures::future::BoxFuture;
+use futures::stream::{self, BoxStream, StreamExt};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use crate::api::ReplayProgress;
+use crate::brokers::interface::{RecordStream, RecordStreamError};
+use crate::replay_worker::store::{Directive, ReplayStore, StoreError};
+
+pub(crate) struct ReplayStorage {
+    pub(crate) progress: watch::Sender<ReplayProgress>,
+    pub(crate) directive: watch::Sender<Directive>,
+    pub(crate) audit_records: Mutex<Vec<Vec<u8>>>,
+    pub(crate) refuses_records: AtomicBool,
+    pub(crate) refuses_progress: AtomicBool,
+    /// How often the progress was saved.
+    pub(crate) saves: AtomicU64,
+}
+
+impl ReplayStorage {
+    pub(super) fn new(directive: Directive) -> Self {
+        Self {
+            progress: watch::Sender::default(),
+            directive: watch::Sender::new(directive),
+            audit_records: Mutex::default(),
+            refuses_records: AtomicBool::default(),
+            refuses_progress: AtomicBool::default(),
+            saves: AtomicU64::default(),
+        }
+    }
+}
+
+/// One worker's access to the storage. The moments before and after each write are the steps at which it can be killed.
+pub(super) struct WorkerStorage {
+    storage: Arc<ReplayStorage>,
+    steps: AtomicU64,
+    last_step: u64,
+    pub(super) killed: CancellationToken,
+}
+
+impl WorkerStorage {
+    pub(super) fn new(storage: Arc<ReplayStorage>, last_step: u64) -> Self {
+        Self { storage, steps: AtomicU64::default(), last_step, killed: CancellationToken::new() }
+    }
+
+    /// Never returns once the worker is killed, so that its background tasks write nothing either.
+    async fn step(&self) {
+        if self.steps.fetch_add(1, Ordering::Relaxed) >= self.last_step {
+            self.killed.cancel();
+            std::future::pending::<()>().await;
+        }
+    }
+}
+
+impl ReplayStore for WorkerStorage {
+    fn saved_progress(&self) -> ReplayProgress {
+        self.storage.progress.borrow().clone()
+    }
+
+    fn save_progress<'a>(&'a self, progress: &'a ReplayProgress) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(async move {
+            self.step().await;
+            if self.storage.refuses_progress.load(Ordering::Relaxed) {
+                return Err(StoreError("the store is down".into()));
+            }
+            self.storage.progress.send_replace(progress.clone());
+            self.storage.saves.fetch_add(1, Ordering::Relaxed);
+            self.step().await;
+            Ok(())
+        })
+    }
+
+    fn directives(&self) -> BoxStream<'static, Directive> {
+        let mut directives = self.storage.directive.subscribe();
+        directives.mark_changed();
+        let next = async |mut directives: watch::Receiver<Directive>| {
+            directives.changed().await.ok()?;
+            let directive = directives.borrow_and_update().clone();
+            Some((directive, directives))
+        };
+        stream::unfold(directives, next).boxed()
+    }
+}
+
+#[async_trait]
+impl RecordStream for WorkerStorage {
+    async fn append(&self, _: &str, records: Vec<Vec<u8>>) -> Result<(), RecordStreamError> {
+        self.step().await;
+        if self.storage.refuses_records.load(Ordering::Relaxed) {
+            return Err(RecordStreamError::Refused);
+        }
+        self.storage.audit_records.lock().unwrap().extend(records);
+        self.step().await;
+        Ok(())
+    }
+
+    async fn read(&self, _: &str, visit: &mut (dyn FnMut(Vec<u8>) + Send)) -> Result<(), RecordStreamError> {
+        self.storage.audit_records.lock().unwrap().iter().cloned().for_each(visit);
+        Ok(())
+    }
+}

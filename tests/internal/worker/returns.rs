@@ -1,0 +1,105 @@
+//! The count of the moved messages that fail again.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use tokio::time::sleep;
+
+use super::with_dead_letters;
+use crate::api::conditions::ReplayReason;
+use crate::brokers::memory::ConsumerVerdict;
+use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, order};
+
+fn waiting_for_returns() -> Value {
+    json!({"guard": {"waitForReturns": "1m"}})
+}
+
+#[tokio::test(start_paused = true)]
+async fn acknowledged_messages_are_reported_as_none_came_back() {
+    let fixture = with_dead_letters(8).await;
+    let _consumer = fixture.broker.consume(WORK_QUEUE, |_| ConsumerVerdict::Acknowledge);
+
+    let outcome = TestReplay::plan(&fixture, waiting_for_returns()).await.finish().await;
+
+    assert_eq!(outcome.result, ReplayReason::Completed);
+    assert!(outcome.message.contains("none came back within 1m"), "{}", outcome.message);
+}
+
+#[tokio::test(start_paused = true)]
+async fn returns_are_unknown_without_a_consumer() {
+    let fixture = with_dead_letters(8).await;
+
+    let outcome = TestReplay::plan(&fixture, waiting_for_returns()).await.finish().await;
+
+    assert!(outcome.message.contains("unknown: the target has no consumer"), "{}", outcome.message);
+}
+
+#[tokio::test(start_paused = true)]
+async fn unrelated_dead_letters_neither_count_nor_keep_the_replay_from_ending() {
+    let fixture = with_dead_letters(200).await;
+    let _consumer = fixture.broker.consume(WORK_QUEUE, |_| ConsumerVerdict::Acknowledge);
+    let replay = TestReplay::plan(&fixture, json!({"pace": null, "guard": null})).await;
+    let keep_failing = async {
+        for number in 200.. {
+            fixture.dead_letter(vec![order(number)]).await;
+            sleep(Duration::from_secs(2)).await;
+        }
+    };
+
+    let outcome = tokio::select! {
+        outcome = Box::pin(replay.finish()) => outcome,
+        () = keep_failing => unreachable!(),
+    };
+
+    assert_eq!(outcome.result, ReplayReason::Completed, "{}", outcome.message);
+    assert_eq!(replay.progress().replayed, 200);
+    assert_eq!(replay.progress().returned, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn returns_that_another_reader_holds_are_never_reported_as_none() {
+    let fixture = with_dead_letters(1).await;
+    let _consumer = fixture.broker.consume(WORK_QUEUE, |_| ConsumerVerdict::Reject);
+    let replay = TestReplay::plan(&fixture, waiting_for_returns()).await;
+    let mut held = None;
+
+    let hold_the_return = async {
+        sleep(Duration::from_secs(30)).await;
+        held = Some(fixture.broker.hold_one(DLQ));
+    };
+    let outcome = replay.finish_while(hold_the_return).await;
+
+    assert!(!outcome.message.contains("none came back"), "{}", outcome.message);
+    assert_ne!(outcome.result, ReplayReason::Completed, "{}", outcome.message);
+}
+
+#[tokio::test(start_paused = true)]
+async fn cancellation_before_the_count_of_returns_is_no_success() {
+    let fixture = with_dead_letters(8).await;
+    let _consumer = fixture.broker.consume(WORK_QUEUE, |_| ConsumerVerdict::Acknowledge);
+    let replay = TestReplay::plan(&fixture, waiting_for_returns()).await;
+
+    let cancel = async {
+        sleep(Duration::from_secs(30)).await;
+        replay.cancel();
+    };
+
+    assert_eq!(replay.finish_while(cancel).await.result, ReplayReason::CompletedWithFailures);
+}
+
+#[tokio::test(start_paused = true)]
+async fn returns_include_messages_that_a_killed_worker_has_moved() {
+    for step in 0.. {
+        let fixture = with_dead_letters(6).await;
+        let _consumer = fixture.broker.consume(WORK_QUEUE, |_| ConsumerVerdict::Reject);
+        let replay = TestReplay::plan(&fixture, waiting_for_returns()).await;
+        if !replay.kill_at(step).await {
+            return;
+        }
+
+        let outcome = replay.finish().await;
+
+        assert_eq!(outcome.result, ReplayReason::MessagesReturned, "step {step}: {}", outcome.message);
+        assert!(replay.progress().returned >= Some(6), "step {step}: {:?}", replay.progress());
+    }
+}

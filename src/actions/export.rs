@@ -21,6 +21,7 @@ use crate::replay::message::Message;
 use crate::replay::run::RunFence;
 use crate::replay::search::{SearchGaps, SearchableText, TextSearch};
 use crate::replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
+use crate::replay::setting_names::SettingNames;
 
 /// The maximum number of omitted headers that a summary names.
 const MAX_OMITTED: usize = 10;
@@ -84,7 +85,12 @@ pub(crate) struct MessageExport<W> {
 impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExport<W> {
     pub(crate) fn new(readable: &ReadableQueue, select: &Selection, write: W) -> Result<Self, ActionError> {
         let mut problems = Vec::new();
-        let criteria = select.to_criteria(readable.queues.clone(), readable.allows_bodies, &mut problems);
+        let criteria = select.to_criteria(
+            readable.queues.clone(),
+            readable.allows_bodies,
+            SettingNames::Fields,
+            &mut problems,
+        );
         let selection =
             CompiledSelection::new(criteria, readable.allows_bodies).ok().filter(|_| problems.is_empty());
         let invalid =

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::schema;
 use crate::replay::cause::ID_PATTERN;
 use crate::replay::fingerprint::{FINGERPRINT_PATTERN, InvalidFingerprint};
+use crate::replay::setting_names::{NamedSetting, SettingNames};
 
 /// The rule for the names of pipelines and replays, which become part of names on the broker and of worker Jobs.
 pub(super) const OBJECT_NAME: (&str, &str) =
@@ -327,8 +328,11 @@ pub(super) fn bindings() -> Value {
 pub(crate) const NO_CAUSE_ID: &str =
     "the id of a cause has ten letters, and a variant adds a hyphen and six: copy it from `redrive inspect`";
 
-pub(super) const EMPTY_PERIOD: &str =
-    "no message fails after failedAfter and before failedBefore: make failedBefore the later time";
+pub(super) fn describe_empty_period(names: SettingNames) -> String {
+    let after = names.short_name(NamedSetting::FAILED_AFTER);
+    let before = names.short_name(NamedSetting::FAILED_BEFORE);
+    format!("no message fails after {after} and before {before}: make {before} the later time")
+}
 
 /// Rules over a selection.
 pub(super) fn select() -> Value {
@@ -346,7 +350,7 @@ pub(super) fn select() -> Value {
         ),
         (
             "!has(self.failedAfter) || !has(self.failedBefore) || self.failedAfter < self.failedBefore",
-            EMPTY_PERIOD,
+            &describe_empty_period(SettingNames::Fields),
         ),
     ])
 }
@@ -395,7 +399,13 @@ pub(super) const EDIT: [(&str, &str); 2] = [
     ),
 ];
 
-pub(super) const ADAPTIVE_REPLACES_BREAKER: &str = "adaptivePace replaces the failure check of the replay guard: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary";
+pub(super) fn describe_guard_of_adaptive_pace(names: SettingNames) -> String {
+    let sample = names.name(NamedSetting::SAMPLE);
+    let min_returns = names.name(NamedSetting::MIN_RETURNS);
+    format!(
+        "adaptivePace replaces the failure check of the replay guard: leave out guard.stopOnReturnPercent, {sample}, {min_returns} and guard.canary"
+    )
+}
 
 pub(super) const ADAPTIVE_NEEDS_CONSUMERS: &str =
     "adaptivePace needs a target with consumers: leave it out to set aside or discard";
@@ -448,7 +458,7 @@ pub(super) fn dlq_replay() -> Value {
         },
         {
             "rule": "!(has(self.adaptivePace) && self.adaptivePace && has(self.guard)) || !(has(self.guard.stopOnReturnPercent) || has(self.guard.sample) || has(self.guard.minReturns) || has(self.guard.canary))",
-            "message": ADAPTIVE_REPLACES_BREAKER,
+            "message": describe_guard_of_adaptive_pace(SettingNames::Fields),
         },
         {
             "rule": "!(has(self.adaptivePace) && self.adaptivePace && has(self.to)) || !(has(self.to.quarantine) || has(self.to.parkingLot) || has(self.to.discard))",

@@ -9,7 +9,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::filter::replay_flags;
 use super::scans::{QueueSource, Scans};
-use crate::actions::direct_replay::flag_names::name_form_fields;
 use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PartObserver};
 use crate::actions::edit_examples::EditExample;
 use crate::actions::error::ActionError;
@@ -17,6 +16,7 @@ use crate::api::conditions::ReplayReason;
 use crate::api::conditions::ReplayReason::{Cancelled, PreflightFailed};
 use crate::api::{DlqReplay, ReplayEdit, ReplaySummary, Time};
 use crate::replay::json_difference::compact;
+use crate::replay::setting_names::SettingNames;
 use crate::topology::names::shell_word;
 
 const MAX_REPLAYS: usize = 32;
@@ -83,7 +83,6 @@ impl ConsoleReplay {
                 let edit = spec.edit().map(edit_flags).unwrap_or_default();
                 refusal.with_advice(spec, replay_flags(spec).map(|flags| flags + &edit).as_deref())
             }
-            DirectReplayError::Invalid(error) => name_form_fields(&error.to_string()),
             _ => error.to_string(),
         }
     }
@@ -96,7 +95,7 @@ impl ConsoleReplay {
         let operation = spec.operation();
         for summary in state.parts.iter().filter_map(|part| part.summary().cloned()) {
             let count = summary.replayed;
-            let message = name_form_fields(&summary.message);
+            let message = &summary.message;
             report(&format!("{queue}: {count} {}: {message}", operation.participle()));
         }
         let Some(audit) = state.audit_file else { return };
@@ -109,8 +108,14 @@ impl ConsoleReplay {
     /// Plans, waits for the user's confirmation, and runs. An error means that no message was touched.
     async fn run(&self, source: &QueueSource, directory: &Path) -> Result<ReplayReason, String> {
         let (queue, broker) = source.open().await?;
-        let direct =
-            Box::pin(DirectReplay::plan(&queue, broker.client(), &self.request.spec, &self.cancel)).await;
+        let direct = Box::pin(DirectReplay::plan(
+            &queue,
+            broker.client(),
+            &self.request.spec,
+            SettingNames::Form,
+            &self.cancel,
+        ))
+        .await;
         let direct = direct.map_err(|error| self.explain(&error))?;
         let audit = directory.join(direct.default_audit_file());
         *self.state() = ConsoleReplayState {

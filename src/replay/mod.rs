@@ -52,6 +52,7 @@ pub mod rewrite;
 pub mod run;
 pub(crate) mod search;
 pub mod selection;
+pub(crate) mod setting_names;
 pub(crate) mod settings;
 pub mod size;
 pub mod sketch;

@@ -8,6 +8,7 @@ use super::exits::{ExitKind, ExitQuery, TargetUse};
 use super::plan::preflight::RequestedRun;
 use super::run::{Limits, ReplayControls, ReplayTarget, Rewriting, RunGuard, RunPace};
 use super::selection::Criteria;
+use super::setting_names::SettingNames;
 use crate::topology::read_safety::ReaderOptions;
 
 /// Plans, workers and brokers all take this type. `api` makes it from a spec, which flags and forms produce too.
@@ -52,6 +53,8 @@ pub(crate) struct RunSettings {
     pub(crate) accepted_losses: BTreeSet<ExitKind>,
     /// Which settings of the replayed queue forbid reading it.
     pub(crate) reader: ReaderOptions,
+    /// How findings, pauses and the result name the settings.
+    pub(crate) names: SettingNames,
 }
 
 impl RunSettings {
@@ -87,6 +90,7 @@ impl RunSettings {
             originals_queue: self.originals_queue().cloned(),
             has_own_retries: self.external_dlq.is_some(),
             accepted: self.accepted_losses.clone(),
+            names: self.names,
         })
     }
 }

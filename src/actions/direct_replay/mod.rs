@@ -7,7 +7,6 @@
 mod archive;
 mod assignment;
 mod files;
-pub(crate) mod flag_names;
 mod pipelines;
 mod plan;
 mod prepare;

@@ -21,6 +21,7 @@ use crate::replay::plan::preflight::NO_CONSUMER_CHECK;
 use crate::replay::rewrite::header;
 use crate::replay::run::RunFence;
 use crate::replay::selection::{CompiledSelection, Criteria};
+use crate::replay::setting_names::SettingNames;
 use crate::replay::settings::RunSettings;
 use crate::replay_worker::clock;
 use crate::replay_worker::plan::{
@@ -34,19 +35,21 @@ impl DirectReplay {
         queue: &ReadableQueue,
         broker: Arc<dyn Broker>,
         spec: &DlqReplaySpec,
+        names: SettingNames,
         stop: &CancellationToken,
     ) -> Result<Self, DirectReplayError> {
         let stem = queue.name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
         let name = generated_name(&stem, clock::now()).trim_start_matches('-').to_owned();
         let reader = ReaderOptions { is_periodic: spec.is_adaptive(), ..queue.reader };
         let readable = ReadableQueue { lock_policy: LockPolicy::Required, reader, ..queue.clone() };
-        let whole = to_settings(spec, &name, "", &readable, "")?;
+        let whole = to_settings(spec, &name, "", &readable, "", names)?;
         let open = readable.open(&*broker, "redrive plan of a replay", stop).await?;
         let plan = async {
             let planner = PartPlanner {
                 name,
                 spec: DlqReplaySpec { requested_by: Some(broker.user().await?), ..spec.clone() },
                 readable,
+                names,
                 surroundings: open.surroundings().await?,
                 made: plan_time(clock::now()),
             };
@@ -64,9 +67,10 @@ fn to_settings(
     uid: &str,
     queue: &ReadableQueue,
     work_queue: &str,
+    names: SettingNames,
 ) -> Result<RunSettings, InvalidRun> {
     let name = RunName { namespace: NAMESPACE, name, uid };
-    let settings = spec.to_direct_settings(name, &queue.name, work_queue).map_err(InvalidRun::Replay)?;
+    let settings = spec.to_direct_settings(name, &queue.name, work_queue, names)?;
     Ok(RunSettings { vhost: queue.vhost.clone(), reader: queue.reader, ..settings })
 }
 
@@ -75,6 +79,7 @@ struct PartPlanner {
     name: String,
     spec: DlqReplaySpec,
     readable: ReadableQueue,
+    names: SettingNames,
     surroundings: QueueSurroundings,
     made: Timestamp,
 }
@@ -148,7 +153,7 @@ impl PartPlanner {
         uid: &str,
         target: &str,
     ) -> Result<RunSettings, InvalidRun> {
-        let mut settings = to_settings(spec, name, uid, &self.readable, target)?;
+        let mut settings = to_settings(spec, name, uid, &self.readable, target, self.names)?;
         let Criteria { mut queues, mut headers, .. } = settings.criteria;
         if spec.to() != (ReplayTo::WorkQueue {}) {
             queues = PipelineQueues::default();

@@ -23,6 +23,7 @@ use self::places::ReplayPlaces;
 use super::{DlqReplay, DlqReplaySpec, Expiration, OnFailure, Selection};
 use crate::api::{Duration, ReplayOperation, ReplayPolicy, RetryPipeline, rules};
 use crate::replay::cause;
+use crate::replay::setting_names::{NamedSetting, SettingNames};
 use crate::replay::settings::RunSettings;
 use crate::topology::read_safety::ReaderOptions;
 
@@ -53,6 +54,8 @@ pub(crate) enum InvalidRun {
     Pipeline(Vec<Problem>),
     #[error("{}", joined(.0))]
     Replay(Vec<Problem>),
+    #[error("{}", .names.describe_problems(.problems))]
+    WithoutPipeline { problems: Vec<Problem>, names: SettingNames },
 }
 
 fn joined(problems: &[Problem]) -> String {
@@ -95,8 +98,8 @@ impl DlqReplaySpec {
         listed: &[&str],
         policy: &ReplayPolicy,
     ) -> Result<RunSettings, Vec<Problem>> {
-        let mut settings =
-            self.to_settings(name, ReplayPlaces::of_pipeline(self, pipeline, listed, policy), policy)?;
+        let places = ReplayPlaces::of_pipeline(self, pipeline, listed, policy);
+        let mut settings = self.to_settings(name, places, policy, SettingNames::Fields)?;
         settings.choose_originals_queue(pipeline, policy).map_err(|problem| vec![problem])?;
         Ok(settings)
     }
@@ -108,7 +111,8 @@ impl DlqReplaySpec {
         name: RunName<'_>,
         queue: &str,
         work_queue: &str,
-    ) -> Result<RunSettings, Vec<Problem>> {
+        names: SettingNames,
+    ) -> Result<RunSettings, InvalidRun> {
         // Only the broker user's permissions apply.
         let policy = ReplayPolicy {
             max_rate: Some(i32::MAX),
@@ -116,7 +120,9 @@ impl DlqReplaySpec {
             allow_edit: true,
             ..ReplayPolicy::default()
         };
-        self.to_settings(name, ReplayPlaces::without_pipeline(&self.to(), queue, work_queue), &policy)
+        let places = ReplayPlaces::without_pipeline(&self.to(), queue, work_queue, names);
+        self.to_settings(name, places, &policy, names)
+            .map_err(|problems| InvalidRun::WithoutPipeline { problems, names })
     }
 
     fn to_settings(
@@ -124,24 +130,21 @@ impl DlqReplaySpec {
         name: RunName<'_>,
         mut places: ReplayPlaces,
         policy: &ReplayPolicy,
+        names: SettingNames,
     ) -> Result<RunSettings, Vec<Problem>> {
         let mut problems = std::mem::take(&mut places.problems);
         let select = self.select.clone().unwrap_or_default();
-        let mut criteria = select.to_criteria(places.queues.clone(), policy.allow_body, &mut problems);
+        let mut criteria = select.to_criteria(places.queues.clone(), policy.allow_body, names, &mut problems);
         let rewriting = self.rewriting(name, &places, &mut problems);
-        criteria.recovery = self.recovery.as_ref().map(|recovery| RecoverySchedule {
-            delays: recovery.delays.iter().map(|delay| delay.to_std()).collect(),
-            others_succeed: recovery.others_succeed,
-            has_quarantine: rewriting.replay_limit_queue.is_some(),
-        });
+        criteria.recovery = self.recovery_schedule(rewriting.replay_limit_queue.is_some());
         criteria.recovery_scope = self.recovery_scope(places.has_native_retries);
         let limits = self.limits(&mut problems);
         let mut edit = collected(self.to_edit(policy), &mut problems).flatten();
         if self.string_headers || policy.string_headers {
             edit.get_or_insert_default().header_types = HeaderTypes::Strings;
         }
-        let pace = collected(self.to_pace(policy), &mut problems);
-        let guard = collected(self.to_guard(), &mut problems);
+        let pace = collected(self.validate_pace(policy, names), &mut problems);
+        let guard = collected(self.validate_guard(names), &mut problems);
         let replay_exchange = places.replay_exchange();
         let parts = (places.from, places.target, pace, guard, problems.is_empty());
         let (Some(from), Some(target), Some(pace), Some(guard), true) = parts else { return Err(problems) };
@@ -175,6 +178,7 @@ impl DlqReplaySpec {
             immutable: self.immutable(),
             accepted_losses: self.accept_loss.iter().map(|loss| (*loss).into()).collect(),
             reader: ReaderOptions { allows_unknown: false, is_periodic: self.is_adaptive() },
+            names,
         })
     }
 
@@ -187,6 +191,14 @@ impl DlqReplaySpec {
         let immutable = Self { requester_account: None, ..immutable };
         // A struct of strings and numbers always serializes to JSON.
         serde_json::to_string(&immutable).unwrap_or_default()
+    }
+
+    fn recovery_schedule(&self, has_quarantine: bool) -> Option<RecoverySchedule> {
+        self.recovery.as_ref().map(|recovery| RecoverySchedule {
+            delays: recovery.delays.iter().map(|delay| delay.to_std()).collect(),
+            others_succeed: recovery.others_succeed,
+            has_quarantine,
+        })
     }
 
     fn recovery_scope(&self, has_native_retries: bool) -> RecoveryScope {
@@ -281,6 +293,7 @@ impl Selection {
         &self,
         queues: PipelineQueues,
         allow_body: bool,
+        names: SettingNames,
         problems: &mut Vec<Problem>,
     ) -> Criteria {
         let fingerprints: Result<Vec<Fingerprint>, _> =
@@ -308,7 +321,7 @@ impl Selection {
             add(problems, "select.causes", rules::NO_CAUSE_ID);
         }
         if criteria.failed_before.is_some() && criteria.failed_after >= criteria.failed_before {
-            add(problems, "select.failedBefore", rules::EMPTY_PERIOD);
+            add(problems, "select.failedBefore", rules::describe_empty_period(names));
         }
         for field in &self.empty_fields {
             let message = "has no value, and would select all messages: give it a value, or leave it out";
@@ -321,7 +334,8 @@ impl Selection {
             && older >= newer
         {
             let message = format!(
-                "nothing is older than {older} and newer than {newer}: write a newerThan above {older}"
+                "nothing is older than {older} and newer than {newer}: write a {} above {older}",
+                names.short_name(NamedSetting::NEWER_THAN)
             );
             add(problems, "select.newerThan", message);
         }

@@ -12,7 +12,6 @@ use super::edit::describe_examples;
 use super::follow::Screen;
 use super::interactive::confirm_start;
 use super::{Ending, ReplayArguments, refused, text};
-use crate::actions::direct_replay::flag_names::{name_flags, with_renamed_fields};
 use crate::actions::direct_replay::{
     DirectReplay, DirectReplayError, PartObserver, PlanRefusal, UnplannedMessages,
 };
@@ -24,6 +23,7 @@ use crate::cli::delivery_limit::offer_to_lift;
 use crate::cli::print;
 use crate::cli::queue_access::ChosenQueue;
 use crate::cli::signals::stop_on_signals;
+use crate::replay::setting_names::SettingNames;
 use crate::topology::names::shell_word;
 
 /// The flags that need a DlqReplay or a pipeline.
@@ -108,12 +108,19 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
     }
     let chosen = choose_queue(arguments).await?;
     let spec = super::search::select_matches(arguments, spec, &chosen).await?;
-    let direct = match DirectReplay::plan(&chosen.queue, chosen.broker.client(), &spec, &chosen.stop).await {
+    let direct = match DirectReplay::plan(
+        &chosen.queue,
+        chosen.broker.client(),
+        &spec,
+        SettingNames::Flags,
+        &chosen.stop,
+    )
+    .await
+    {
         Ok(direct) => direct,
         Err(DirectReplayError::Scan(error)) if !matches!(error, ScanError::Unsafe(_)) => {
             return Err(text::lines(&chosen.explain(&error, &arguments.broker)));
         }
-        Err(DirectReplayError::Invalid(error)) => return Ok(refused(&name_flags(&error.to_string()))),
         Err(DirectReplayError::HasPipeline(refusal)) => {
             let flags = given_flags::for_pipeline(std::env::args_os().skip(1));
             return Ok(refused(&refusal.with_advice(&spec, flags.as_deref())));
@@ -176,8 +183,8 @@ fn describe_plans(arguments: &ReplayArguments, direct: &DirectReplay) -> String 
     let describe = if arguments.details { text::plan } else { text::short_plan };
     let mut out = String::new();
     for part in &direct.parts {
-        let replay = with_renamed_fields(&part.replay, name_flags);
-        out.extend(replay.plan().map(|plan| describe(&replay, plan) + "\n"));
+        let replay = &part.replay;
+        out.extend(replay.plan().map(|plan| describe(replay, plan) + "\n"));
         if let Some(exchange) = part.new_exchange() {
             text::paragraph(
                 &mut out,
@@ -252,15 +259,13 @@ impl PartObserver for PartPrinter<'_> {
     }
 
     fn on_progress(&mut self, _: usize, replay: &DlqReplay) {
-        let replay = with_renamed_fields(replay, name_flags);
         if let Some(screen) = &mut self.screen {
-            screen.show(&replay, replay.progress().is_some_and(|progress| progress.outcome.is_some()));
+            screen.show(replay, replay.progress().is_some_and(|progress| progress.outcome.is_some()));
         }
     }
 
-    fn on_end(&mut self, index: usize, replay: &DlqReplay, mut summary: ReplaySummary) {
+    fn on_end(&mut self, index: usize, replay: &DlqReplay, summary: ReplaySummary) {
         self.screen = None;
-        summary.message = name_flags(&summary.message);
         print(&text::wrap_for(&std::io::stdout(), text::summary(replay, &summary)));
         if let Some(archive) = self.direct.parts[index].kept_archive() {
             let file = archive.to_string_lossy();

@@ -6,13 +6,13 @@ use tokio_util::sync::CancellationToken;
 
 use super::flags::Header;
 use crate::actions::cluster::Connected;
-use crate::actions::direct_replay::flag_names::name_flags;
 use crate::actions::edit_examples::{EditExample, read_examples};
 use crate::api::{DlqReplay, DlqReplaySpec, EditedHeader, ReplayEdit};
 use crate::cli::escape::clean;
 use crate::cli::input_files::{SizeLimit, read_text};
 use crate::cli::print;
 use crate::cli::signals::stop_on_signals;
+use crate::replay::setting_names::SettingNames;
 
 const PATCH_LIMIT: SizeLimit = SizeLimit { mebibytes: 1, explanation: " and can't be a patch" };
 
@@ -57,9 +57,7 @@ impl EditArguments {
             return Ok(());
         }
         if let Err(problems) = edit.compile() {
-            return Err(clean(&name_flags(
-                &Vec::from_iter(problems.iter().map(ToString::to_string)).join("; "),
-            )));
+            return Err(clean(&SettingNames::Flags.describe_problems(&problems)));
         }
         spec.set_edit(edit).map_err(|why| format!("--to: {why}"))
     }

@@ -2,7 +2,6 @@
 
 use std::io;
 
-use crate::actions::direct_replay::flag_names::name_flags;
 use crate::brokers::interface::{BrokerError, QueueWriteError, ScanError, UnpublishableMessage};
 use crate::replay::export::ExportLineError;
 
@@ -22,9 +21,9 @@ pub(super) enum RestoreError {
     Shortened,
     #[error("the vhost {vhost:?} has no queue {queue:?}")]
     MissingQueue { vhost: String, queue: String },
-    #[error("{added} more messages may not fit. {}", name_flags(.limit))]
+    #[error("{added} more messages may not fit. {limit}")]
     NoRoom { added: u64, limit: String },
-    #[error("{}", name_flags(.0))]
+    #[error("{0}")]
     Exit(String),
     #[error("a replay or another reader still has the queue's lock: wait until it has ended")]
     Locked,

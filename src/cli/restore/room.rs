@@ -12,6 +12,7 @@ use crate::brokers::interface::{QueueLock, QueueRoom};
 use crate::replay::exits::{
     ExitEffect, ExitQuery, MessageSize, OutgoingMessages, RunDepth, TargetExit, TargetPermit,
 };
+use crate::replay::setting_names::SettingNames;
 
 /// Until the statistics have caught up, a size can be unknown, or restored messages can count twice.
 const MAX_WAIT_FOR_ROOM: Duration = Duration::from_secs(20);
@@ -32,7 +33,7 @@ impl<'a> RestoreTarget<'a> {
     ) -> Result<Self, RestoreError> {
         let ReadableQueue { vhost, name: queue, .. } = target;
         let accepted = accepted.iter().map(|loss| (*loss).into()).collect();
-        let query = ExitQuery { accepted, ..ExitQuery::for_storage(queue) };
+        let query = ExitQuery { accepted, names: SettingNames::Flags, ..ExitQuery::for_storage(queue) };
         let messages = OutgoingMessages::for_queue(queue, mean_size(totals));
         let missing = || RestoreError::MissingQueue { vhost: vhost.clone(), queue: queue.clone() };
         Ok(Self { queue, room: lock.watch_room(query, messages).await?.ok_or_else(missing)? })

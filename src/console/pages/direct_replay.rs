@@ -13,7 +13,6 @@ use super::layout::{PageLayout, PageRefresh};
 use super::parts::{ago, badge, capitalized, command, counted, facts, phase_badge, plain_text, seconds};
 use super::replay::ReplayPageQuery;
 use super::{ConsoleState, PageResult, edit, replay_sections as sections};
-use crate::actions::direct_replay::flag_names::{name_form_fields, with_renamed_fields};
 use crate::actions::error::ActionError;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayOperation};
@@ -36,8 +35,7 @@ pub(in crate::console) async fn show(
     let replay = find(&console, &page)?;
     let state = replay.state().clone();
     let spec = &replay.request.spec;
-    let parts: Vec<DlqReplay> =
-        state.parts.iter().map(|part| with_renamed_fields(part, name_form_fields)).collect();
+    let parts = &state.parts;
     let total: i64 = parts.iter().filter_map(|part| Some(sections::expected(part, part.plan()?))).sum();
     let counts = query.shown.zip(usize::try_from(total).ok()).filter(|(chosen, planned)| planned > chosen);
     let operation = spec.operation();
@@ -64,10 +62,10 @@ pub(in crate::console) async fn show(
             @else { button.button.danger name="action" value="Cancel" disabled[replay.cancel.is_cancelled()] { "Cancel the " (operation.noun()) } }
         } }
         div #progress .stack data-live {
-            @if matches!(state.stage, Running | Ended(_)) && state.refusal.is_none() { @for part in &parts { (progress(part)) } }
+            @if matches!(state.stage, Running | Ended(_)) && state.refusal.is_none() { @for part in parts { (progress(part)) } }
         }
         div #edit data-live { (edit::section(spec.edit(), &examples)) }
-        div #plan .columns data-live { @for part in &parts { (sections::plan(part)) } (sections::request(&replay.request)) }
+        div #plan .columns data-live { @for part in parts { (sections::plan(part)) } (sections::request(&replay.request)) }
     };
     let refresh = match state.stage {
         Ended(_) => PageRefresh::Never,

@@ -5,7 +5,6 @@ use serde::Deserialize;
 
 use super::body::FormattedBody;
 use super::parts::capitalized;
-use crate::actions::direct_replay::flag_names::name_form_fields;
 use crate::actions::edit_examples::{EditExample, describe_edit};
 use crate::api::{EditedHeader, ReplayEdit, ReplayPolicy};
 use crate::console::index::MessageDetails;
@@ -13,6 +12,7 @@ use crate::console::team::{MessageData, QueueAccess};
 use crate::replay::edit::MessageEdit;
 use crate::replay::export::ExportReader;
 use crate::replay::json_difference::{differences, to_patch};
+use crate::replay::setting_names::SettingNames;
 
 const EXAMPLE_PATCH: &str = r#"[{"op": "replace", "path": "/currency", "value": "EUR"}]"#;
 
@@ -74,9 +74,7 @@ impl EditFields {
         }
         match edit.compile() {
             Ok(_) => Ok(Some(edit)),
-            Err(problems) => {
-                Err(name_form_fields(&Vec::from_iter(problems.iter().map(ToString::to_string)).join("; ")))
-            }
+            Err(problems) => Err(SettingNames::Form.describe_problems(&problems)),
         }
     }
 

@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 
 use crate::replay::exits::TargetPermit;
+use crate::replay::setting_names::SettingNames;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct EngineOptions {
@@ -16,6 +17,8 @@ pub(crate) struct EngineOptions {
     pub(crate) pending_test: Option<PendingTest>,
     /// The queue that must confirm a copy of each message before it is published.
     pub(crate) originals_queue: Option<String>,
+    /// How the reason for a pause names a setting.
+    pub(crate) names: SettingNames,
 }
 
 impl EngineOptions {

@@ -8,6 +8,7 @@ use super::outbox::Outbox;
 use crate::replay::breaker::DepthCheck;
 use crate::replay::exits::TargetPermit;
 use crate::replay::run::RunGuard;
+use crate::replay::setting_names::SettingNames;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
@@ -124,7 +125,7 @@ impl QueueChecks {
     ) {
         let since = self.target_problem.as_ref().map_or(now, |(_, since)| *since);
         let unconsumed = options.wakes_consumers.then(|| (moved / 2).clamp(MIN_UNCONSUMED, MAX_UNCONSUMED));
-        let problem = target.and_then(|target| target_problem(target, guard, unconsumed));
+        let problem = target.and_then(|target| target_problem(target, guard, unconsumed, options.names));
         let waiting_since = self.waiting_since.take().unwrap_or(now);
         self.permitted = 0;
         let problem = match permit {
@@ -158,7 +159,12 @@ impl QueueChecks {
     }
 }
 
-fn target_problem(target: TargetQueueState, guard: &RunGuard, unconsumed: Option<u64>) -> Option<String> {
+fn target_problem(
+    target: TargetQueueState,
+    guard: &RunGuard,
+    unconsumed: Option<u64>,
+    names: SettingNames,
+) -> Option<String> {
     if target == TargetQueueState::MISSING {
         return Some("the target queue was deleted: declare it again, or cancel the replay".to_owned());
     }
@@ -168,7 +174,10 @@ fn target_problem(target: TargetQueueState, guard: &RunGuard, unconsumed: Option
         return (target.ready >= limit).then(|| why.to_owned());
     }
     if guard.require_consumers && target.consumers == 0 {
-        return Some("the target has no consumer (one that polls is not counted): start one, or use --without-consumers (guard.requireConsumers: false)".to_owned());
+        return Some(format!(
+            "the target has no consumer (one that polls is not counted): start one, or use {}",
+            names.without_consumers()
+        ));
     }
     let limit = guard.pause_above_target_depth.filter(|limit| target.ready > *limit)?;
     Some(format!("the target has more than {limit} messages"))

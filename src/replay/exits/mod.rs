@@ -28,6 +28,7 @@ use self::queue_exits::QueueExits;
 use self::route::RouteTracer;
 pub(crate) use self::vhost::{QueueStatistics, VhostState};
 use super::run::ReplayTarget;
+use super::setting_names::SettingNames;
 
 /// The shortest retention that counts as storage. A queue with a shorter one drops messages before a user can react.
 const MIN_RETENTION: Duration = Duration::from_secs(3_600);
@@ -78,6 +79,8 @@ pub(crate) struct TargetExit {
     pub(crate) cause: String,
     /// What the user can do, as an imperative. Empty if there is nothing to repair.
     pub(crate) repair: String,
+    /// How its remedies name the setting that accepts the loss.
+    pub(crate) names: SettingNames,
 }
 
 /// How the target uses the messages.
@@ -106,6 +109,7 @@ pub(crate) struct ExitQuery {
     /// Whether the application may delay failed messages in its own queues.
     pub(crate) has_own_retries: bool,
     pub(crate) accepted: BTreeSet<ExitKind>,
+    pub(crate) names: SettingNames,
 }
 
 impl ExitQuery {
@@ -121,6 +125,7 @@ impl ExitQuery {
             originals_queue: None,
             has_own_retries: false,
             accepted: BTreeSet::new(),
+            names: SettingNames::Fields,
         }
     }
 }
@@ -219,7 +224,7 @@ fn reached_queues(
             if messages.is_empty() || messages.has_more_keys() {
                 reached.receivers.extend(query.work_queue.clone());
             }
-            other_route = messages.has_more_keys().then(unchecked_keys_exit);
+            other_route = messages.has_more_keys().then(|| unchecked_keys_exit(query.names));
         }
     }
     for (exchange, key) in publishes {
@@ -227,7 +232,7 @@ fn reached_queues(
         let route = tracer.trace(exchange);
         let queues = route.queues();
         if let Some(alternate) = tracer.alternate.filter(|_| !queues.is_empty()) {
-            other_route.get_or_insert_with(|| alternate_exit(exchange, key, &alternate));
+            other_route.get_or_insert_with(|| alternate_exit(exchange, key, &alternate, query.names));
         }
         match query.work_queue.as_ref().filter(|queue| route.always_reaches(queue)) {
             Some(work_queue) => {
@@ -241,7 +246,7 @@ fn reached_queues(
     reached
 }
 
-fn alternate_exit(exchange: &str, key: &str, alternate: &str) -> TargetExit {
+fn alternate_exit(exchange: &str, key: &str, alternate: &str, names: SettingNames) -> TargetExit {
     TargetExit {
         kind: ExitKind::OtherRoute,
         queue: String::new(),
@@ -251,10 +256,11 @@ fn alternate_exit(exchange: &str, key: &str, alternate: &str) -> TargetExit {
             "messages for {exchange:?} with the key {key:?} go to the alternate exchange {alternate:?} and count as moved"
         ),
         repair: "bind a queue for that key".to_owned(),
+        names,
     }
 }
 
-fn unchecked_keys_exit() -> TargetExit {
+fn unchecked_keys_exit(names: SettingNames) -> TargetExit {
     TargetExit {
         kind: ExitKind::OtherRoute,
         queue: String::new(),
@@ -262,5 +268,6 @@ fn unchecked_keys_exit() -> TargetExit {
         check: "RoutesUnknown",
         cause: format!("only the routes of the first {} routing keys are checked", outgoing::MAX_KEYS),
         repair: String::new(),
+        names,
     }
 }

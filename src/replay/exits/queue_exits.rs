@@ -9,6 +9,7 @@ use super::vhost::{VhostQueue, VhostState};
 use super::{
     ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, REFUSING_LIMIT_CHECK, TargetExit, TargetExits, TargetUse,
 };
+use crate::replay::setting_names::NamedSetting;
 use crate::topology::external::dead_letter_senders;
 use crate::topology::model::QueueType;
 
@@ -60,7 +61,15 @@ impl QueueExits<'_> {
 
     fn add(&mut self, ExitName(kind, check): ExitName, effect: ExitEffect, cause: String, repair: &str) {
         let queue = self.queue.name.to_owned();
-        self.listed.exits.push(TargetExit { kind, queue, effect, check, cause, repair: repair.to_owned() });
+        self.listed.exits.push(TargetExit {
+            kind,
+            queue,
+            effect,
+            check,
+            cause,
+            repair: repair.to_owned(),
+            names: self.query.names,
+        });
     }
 
     fn add_deletion(&mut self) {
@@ -167,12 +176,12 @@ impl QueueExits<'_> {
         match &path.end {
             DeadLetterEnd::Watched => self.add(named("FailuresKept"), ExitEffect::Keeps, rejected, ""),
             DeadLetterEnd::Elsewhere(end) | DeadLetterEnd::Unknown(end) => {
-                let repair = "test it with select.limit 1 first";
+                let repair = format!("test it with {} 1 first", self.query.names.name(NamedSetting::LIMIT));
                 self.add(
                     named("FailuresElsewhere"),
                     ExitEffect::Unverified,
                     format!("{rejected} {end}"),
-                    repair,
+                    &repair,
                 );
             }
             DeadLetterEnd::Dropped { cause, repair } => {

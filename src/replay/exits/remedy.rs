@@ -24,7 +24,7 @@ impl TargetExit {
     pub(super) fn with_acceptance(&self, advice: &str) -> String {
         match self.kind.names().filter(|_| self.check != ORIGINALS_CHECK) {
             Some((field, flag)) => {
-                format!("{advice}. To accept the loss, use --accept-loss {flag} (acceptLoss: [{field}])")
+                format!("{advice}. To accept the loss, use {}", self.names.accepted_loss(flag, field))
             }
             None => advice.to_owned(),
         }

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::replay::message::{Outgoing, Properties};
+use crate::replay::setting_names::tests::assert_names_no_field;
 use crate::topology::model::{Arg, Args, Binding, Destination, QueueType};
 use crate::topology::observed::{Observed, ObservedExchange, ObservedQueue, Totals};
 
@@ -437,4 +438,13 @@ fn unknown_queue_size_is_reported_as_unmeasured() {
     let mut monitor = Replay::ordinary(json!({"x-max-length-bytes": 1_000_000})).monitor();
     let permit = monitor.permit(&depths(&[("work", 5)]), RunDepth::default(), Duration::ZERO);
     assert!(matches!(permit, TargetPermit::Unmeasured(_)), "{permit:?}");
+}
+
+#[test]
+fn refusal_of_an_exit_with_flags_names_no_field() {
+    let mut replay = Replay::to(json!({"x-dead-letter-exchange": "gone"}));
+    replay.query.names = SettingNames::Flags;
+    let refusal = replay.monitor().exits().dropping().unwrap().refusal();
+    assert!(refusal.ends_with("use --accept-loss rejection"), "{refusal}");
+    assert_names_no_field(&refusal);
 }

@@ -4,6 +4,7 @@ use crate::api::conditions::cut;
 use crate::api::{Finding, MAX_FINDING, ReplayPlan, Severity};
 use crate::replay::coverage::{CoverageGap, ReadCoverage};
 use crate::replay::exits::ORIGINALS_CHECK;
+use crate::replay::setting_names::NamedSetting;
 use crate::replay::settings::RunSettings;
 
 /// The finding for messages that the plan's read has missed.
@@ -30,7 +31,7 @@ pub(super) fn check_adaptive_reach(run: &RunSettings, in_queue: u64) -> Option<F
         severity: Severity::Error,
         check: "ReturnsUnseen".to_owned(),
         message: format!(
-            "an adaptive replay must read the whole queue to see the messages that fail again: raise select.scanLimit above {in_queue}"
+            "an adaptive replay must read the whole queue to see the messages that fail again: raise {} above {in_queue}", run.names.name(NamedSetting::SCAN_LIMIT)
         ),
     })
 }
@@ -56,8 +57,10 @@ pub(in crate::replay_worker) fn check_originals(
         check: check.to_owned(),
         message: cut(&message, MAX_FINDING),
     };
-    let is_target = routes.contains(queue).then_some("is also the target: correct spec.to");
-    Some(match problem.or(is_target) {
+    let is_target = routes
+        .contains(queue)
+        .then(|| format!("is also the target: correct {}", run.names.full_name(NamedSetting::TO)));
+    Some(match problem.or(is_target.as_deref()) {
         Some(why) => finding(
             Severity::Error,
             ORIGINALS_CHECK,

@@ -110,7 +110,7 @@ pub(crate) async fn complete_plan(
     let PlanFacts { ready, routes, .. } = check.facts();
     let is_discard = run.target == ReplayTarget::Discard;
     let read = PlannedRead { ready: *ready, max_header_size: queue.max_header_size(), is_discard };
-    let hashed = with_message_findings(found.hashed, read, run.asked, counts.as_ref());
+    let hashed = with_message_findings(found.hashed, read, run.asked, counts.as_ref(), run.names);
     let RunSettings { immutable, pace, guard, asked, limits, .. } = run;
     let input = plan::PlanInput { spec: immutable, pace, guard, asked: *asked, limit: limits.messages };
     let mut shown = ReplayPlan {

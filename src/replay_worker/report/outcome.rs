@@ -5,6 +5,7 @@ use crate::api::{ProgressOutcome, ReplayProgress, StayReason};
 use crate::replay::outcome::ReplayOutcome;
 use crate::replay::plan::preflight::{COLLIDING_IDS_CHECK, STAYING_CHECKS};
 use crate::replay::run::ReplayTarget;
+use crate::replay::setting_names::{NamedSetting, SettingNames};
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::store::RequestedEnd;
 
@@ -58,18 +59,22 @@ pub(in crate::replay_worker) fn outcome_of(
             ReplayReason::Unroutable,
             "the target routed messages to no queue, so they stayed: bind a queue for them, or choose another target in a new replay",
         ),
-        ReplayOutcome::ScanLimitReached => {
-            let limit = plan.run.limits.scan;
-            let text =
-                format!("{limit} messages were read: raise select.scanLimit in a new replay to read more");
-            outcome(ReplayReason::ScanLimitReached, &text)
-        }
-        ReplayOutcome::DeadlineExceeded => outcome(
-            ReplayReason::DeadlineExceeded,
-            "spec.deadline has passed: create a new replay for the remaining messages",
-        ),
+        ReplayOutcome::ScanLimitReached => scan_limit_reached(plan.run.limits.scan, plan.run.names),
+        ReplayOutcome::DeadlineExceeded => deadline_exceeded(plan.run.names),
         ReplayOutcome::Failed(why) => outcome(ReplayReason::Failed, &why),
     }
+}
+
+fn scan_limit_reached(limit: u64, names: SettingNames) -> ProgressOutcome {
+    let setting = names.name(NamedSetting::SCAN_LIMIT);
+    let text = format!("{limit} messages were read: raise {setting} in a new replay to read more");
+    outcome(ReplayReason::ScanLimitReached, &text)
+}
+
+fn deadline_exceeded(names: SettingNames) -> ProgressOutcome {
+    let setting = names.full_name(NamedSetting::DEADLINE);
+    let text = format!("{setting} has passed: create a new replay for the remaining messages");
+    outcome(ReplayReason::DeadlineExceeded, &text)
 }
 
 /// Adds the counts to the outcome of a run that has begun, and has ended early.
@@ -132,4 +137,16 @@ fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
     let clauses = stayed.chain(others).filter(|(count, _)| *count > 0);
     let first = format!("{} of {planned} planned messages were {moved}", progress.replayed);
     clauses.fold(first, |text, (count, clause)| format!("{text}; {count} {clause}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replay::setting_names::tests::assert_names_no_field;
+
+    #[test]
+    fn result_with_flags_names_no_field() {
+        assert_names_no_field(&scan_limit_reached(10, SettingNames::Flags).message);
+        assert_names_no_field(&deadline_exceeded(SettingNames::Flags).message);
+    }
 }

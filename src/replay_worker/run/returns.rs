@@ -15,6 +15,7 @@ use crate::replay::exits::UnverifiedExits;
 use crate::replay::outcome::{Checkpoint, Counts};
 use crate::replay::returns::{EarlierMessages, ReturnObservation};
 use crate::replay::run::{FailureHandling, RunFence, RunGuard};
+use crate::replay::setting_names::NamedSetting;
 use crate::replay_worker::report::outcome::with;
 use crate::replay_worker::report::verdict::{FinalCheck, failed_to_count, span, with_exits};
 use crate::replay_worker::store::RequestedEnd;
@@ -97,16 +98,16 @@ impl Worker<'_> {
         exits
     }
 
-    async fn reason_not_to_check(&self, guard: &RunGuard) -> Option<&'static str> {
+    async fn reason_not_to_check(&self, guard: &RunGuard) -> Option<String> {
         let task = &self.task;
         if guard.wait_for_returns.is_zero() {
             return Some(match task.plan.run.criteria.recovery {
-                Some(_) => "recovery finds later failures in its next read",
-                None => "guard.waitForReturns is 0s",
+                Some(_) => "recovery finds later failures in its next read".to_owned(),
+                None => format!("{} is 0s", task.plan.run.names.name(NamedSetting::WAIT_FOR_RETURNS)),
             });
         }
         if task.failure_queues().is_empty() {
-            return Some("the target is a queue for dead letters");
+            return Some("the target is a queue for dead letters".to_owned());
         }
         let target =
             task.plan.run.target.only_queue(&task.plan.shown.routes).filter(|_| !guard.require_consumers)?;
@@ -117,7 +118,7 @@ impl Worker<'_> {
             .await
             .inspect_err(|error| tracing::warn!(%error, "the consumers can't be counted"))
             .unwrap_or(true);
-        (!has_consumers).then_some("the target has no consumer")
+        (!has_consumers).then(|| "the target has no consumer".to_owned())
     }
 
     /// Waits for `at_least`, and then while consumers may still work on moved messages. `None` if the worker is stopped.

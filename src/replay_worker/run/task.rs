@@ -50,7 +50,7 @@ impl ReplayTask {
             queues: run.criteria.queues.clone(),
             may_drop_headers: plan.may_drop_headers,
         };
-        let returns = ReturnTracker::new(criteria, run.limits.scan);
+        let returns = ReturnTracker::new(criteria, run.limits.scan, run.names);
         Self {
             plan,
             checklist: checklist.map(SharedChecklist::new),
@@ -208,6 +208,7 @@ impl ReplayTask {
                 extent,
                 pending_test,
                 originals_queue: run.originals_queue().cloned(),
+                names: run.names,
                 ..EngineOptions::default()
             },
             returns: self.returns.clone(),

@@ -10,6 +10,7 @@ use crate::replay::message::Message;
 use crate::replay::outcome::Counts;
 use crate::replay::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnObservation};
 use crate::replay::run::RunFence;
+use crate::replay::setting_names::{NamedSetting, SettingNames};
 
 /// Remembers the messages that a worker moves, and finds them again. Clones share the remembered messages.
 #[derive(Clone)]
@@ -17,12 +18,13 @@ pub(crate) struct ReturnTracker {
     pub(crate) criteria: ReturnCriteria,
     /// The maximum number of messages to read.
     pub(crate) scan_limit: u64,
+    names: SettingNames,
     moved: Arc<Mutex<MovedKeys>>,
 }
 
 impl ReturnTracker {
-    pub(crate) fn new(criteria: ReturnCriteria, scan_limit: u64) -> Self {
-        Self { criteria, scan_limit, moved: Arc::default() }
+    pub(crate) fn new(criteria: ReturnCriteria, scan_limit: u64, names: SettingNames) -> Self {
+        Self { criteria, scan_limit, names, moved: Arc::default() }
     }
 
     pub(super) fn moved(&self) -> MutexGuard<'_, MovedKeys> {
@@ -46,8 +48,9 @@ impl ReturnTracker {
     /// Why a read of the queue can't reach its end, where the returns are.
     fn unreachable_end(&self, queue: &dyn DeadLetterQueue) -> Option<String> {
         let limit = self.scan_limit;
+        let setting = self.names.name(NamedSetting::SCAN_LIMIT);
         (queue.ready() > Some(limit))
-            .then(|| format!("{} has more than {limit} messages (select.scanLimit)", queue.name()))
+            .then(|| format!("{} has more than {limit} messages ({setting})", queue.name()))
     }
 
     /// Reads the queue, unless the read can't be complete.

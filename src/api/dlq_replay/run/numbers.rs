@@ -2,9 +2,10 @@
 
 use super::super::DlqReplaySpec;
 use super::add;
-use crate::api::rules::{ADAPTIVE_NEEDS_CONSUMERS, ADAPTIVE_REPLACES_BREAKER};
+use crate::api::rules::{ADAPTIVE_NEEDS_CONSUMERS, describe_guard_of_adaptive_pace};
 use crate::api::{Canary, Duration, Guard, Pace, Ramp, ReplayOperation, ReplayPolicy};
 use crate::replay::run as replay;
+use crate::replay::setting_names::{NamedSetting, SettingNames};
 use crate::topology::validate::Problem;
 
 /// The default of `guard.waitForReturns`.
@@ -22,6 +23,14 @@ impl DlqReplaySpec {
     /// # Errors
     /// All problems of the pace, each with what to write instead.
     pub fn to_pace(&self, policy: &ReplayPolicy) -> Result<replay::RunPace, Vec<Problem>> {
+        self.validate_pace(policy, SettingNames::Fields)
+    }
+
+    pub(super) fn validate_pace(
+        &self,
+        policy: &ReplayPolicy,
+        names: SettingNames,
+    ) -> Result<replay::RunPace, Vec<Problem>> {
         let mut problems = Vec::new();
         let found = &mut problems;
         let pace = self.pace.clone().unwrap_or_default();
@@ -41,7 +50,7 @@ impl DlqReplaySpec {
             per_second: within(found, "pace.messagesPerSecond", rate, 1, 100_000),
             batch: within(found, "pace.batch", batch.unwrap_or(50), 1, 100_000),
             pause: pause_between_batches.map_or(std::time::Duration::ZERO, Duration::to_std),
-            ramp: ramp.map(|ramp| to_ramp(&ramp, rate, found)),
+            ramp: ramp.map(|ramp| to_ramp(&ramp, rate, names, found)),
             window: within(found, "pace.window", window.unwrap_or(500), 1, 10_000),
         };
         if problems.is_empty() { Ok(pace) } else { Err(problems) }
@@ -52,6 +61,10 @@ impl DlqReplaySpec {
     /// # Errors
     /// All problems of the guard, each with what to write instead.
     pub fn to_guard(&self) -> Result<replay::RunGuard, Vec<Problem>> {
+        self.validate_guard(SettingNames::Fields)
+    }
+
+    pub(super) fn validate_guard(&self, names: SettingNames) -> Result<replay::RunGuard, Vec<Problem>> {
         let mut problems = Vec::new();
         let found = &mut problems;
         let guard = self.guard.clone().unwrap_or_default();
@@ -68,14 +81,15 @@ impl DlqReplaySpec {
         if self.adaptive_pace
             && (stop_on_return_percent.or(sample).or(min_returns).is_some() || canary.is_some())
         {
-            add(found, "guard", ADAPTIVE_REPLACES_BREAKER);
+            add(found, "guard", describe_guard_of_adaptive_pace(names));
         }
         let sample = sample.unwrap_or(50);
         // The default of minReturns is capped at the sample; otherwise a small sample would disable the replay guard.
         let returns = min_returns.unwrap_or(10.min(sample));
         if returns > sample {
             let message = format!(
-                "{returns} of the last {sample} can never come back: write at most {sample}, or a larger guard.sample"
+                "{returns} of the last {sample} can never come back: write at most {sample}, or a larger {}",
+                names.name(NamedSetting::SAMPLE)
             );
             add(found, "guard.minReturns", message);
         }
@@ -102,11 +116,12 @@ impl DlqReplaySpec {
     }
 }
 
-fn to_ramp(ramp: &Ramp, rate: i32, problems: &mut Vec<Problem>) -> replay::RunRamp {
+fn to_ramp(ramp: &Ramp, rate: i32, names: SettingNames, problems: &mut Vec<Problem>) -> replay::RunRamp {
     if ramp.from > rate {
         let message = format!(
-            "{} is above the full rate of {rate}: write at most {rate}, or a higher pace.messagesPerSecond",
-            ramp.from
+            "{} is above the full rate of {rate}: write at most {rate}, or a higher {}",
+            ramp.from,
+            names.name(NamedSetting::RATE)
         );
         add(problems, "pace.ramp.from", message);
     }

@@ -5,6 +5,7 @@ use super::add;
 use crate::api::{ReplayPolicy, rules};
 use crate::replay::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use crate::replay::run::ReplayTarget;
+use crate::replay::setting_names::{NamedSetting, SettingNames};
 use crate::topology::names;
 use crate::topology::pipeline::{Pipeline, PipelineNames, REPLAY_LIMIT_CATEGORY};
 use crate::topology::spec::Mode;
@@ -54,14 +55,14 @@ impl ReplayPlaces {
     }
 
     /// `dlq` belongs to an application, and may have the dead letters of other work queues too.
-    pub(super) fn without_pipeline(to: &ReplayTo, dlq: &str, work_queue: &str) -> Self {
+    pub(super) fn without_pipeline(to: &ReplayTo, dlq: &str, work_queue: &str, names: SettingNames) -> Self {
         let mut problems = Vec::new();
         let target = match to {
             ReplayTo::WorkQueue {} => {
-                Some(to_queue("to.workQueue", work_queue.to_owned(), Some(dlq), &mut problems))
+                Some(to_queue("to.workQueue", work_queue.to_owned(), Some(dlq), names, &mut problems))
             }
             ReplayTo::Queue(queue) => named("to.queue.name", "the queue", &queue.name, &mut problems)
-                .map(|queue| to_queue("to.queue.name", queue, Some(dlq), &mut problems)),
+                .map(|queue| to_queue("to.queue.name", queue, Some(dlq), names, &mut problems)),
             ReplayTo::Discard {} => Some(ReplayTarget::Discard),
             _ => {
                 add(&mut problems, "to", "without a pipeline, write work-queue, queue:NAME or discard");
@@ -154,13 +155,21 @@ fn target(
         ReplayTo::Discard {} => return Some(ReplayTarget::Discard),
         ReplayTo::Edited(edit) => return target(&edit.target(), from, pipeline, policy, problems),
     };
-    Some(to_queue(field, queue?, from, problems))
+    Some(to_queue(field, queue?, from, SettingNames::Fields, problems))
 }
 
-fn to_queue(field: &str, queue: String, from: Option<&str>, problems: &mut Vec<Problem>) -> ReplayTarget {
+fn to_queue(
+    field: &str,
+    queue: String,
+    from: Option<&str>,
+    names: SettingNames,
+    problems: &mut Vec<Problem>,
+) -> ReplayTarget {
     if from == Some(&queue) {
-        let message =
-            format!("{queue:?} is the queue that is read: choose another target, or another spec.from");
+        let message = format!(
+            "{queue:?} is the queue that is read: choose another target, or another {}",
+            names.full_name(NamedSetting::FROM)
+        );
         add(problems, field, message);
     }
     ReplayTarget::Queue(queue)

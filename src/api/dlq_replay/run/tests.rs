@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::api::RetryPipelineSpec;
+use crate::replay::setting_names::tests::assert_names_no_field;
 use crate::topology::spec::Identity;
 use crate::topology::validate::validate;
 
@@ -389,7 +390,7 @@ replayPolicy: {{keepOriginals: true, originalsQueue: {queue}, stringHeaders: tru
 #[test]
 fn string_headers_are_no_edit_and_are_hashed_only_if_they_are_set() {
     let with_strings = run("stringHeaders: true", "{}", "{}").unwrap();
-    assert!(!with_strings.edits_messages() && !with_strings.originals_queue().is_some());
+    assert!(!with_strings.edits_messages() && with_strings.originals_queue().is_none());
     assert!(with_strings.immutable.contains("stringHeaders"));
     assert_eq!(with_strings.edit.unwrap().header_types, HeaderTypes::Strings);
     assert!(!replay("").immutable().contains("stringHeaders"));
@@ -405,4 +406,24 @@ fn edit_that_a_released_crd_has_pruned_is_no_valid_replay() {
     pruned.as_object_mut().unwrap().retain(|name, _| fields.contains(&format!(" spec.{name}\t")));
     pruned["to"].as_object_mut().unwrap().retain(|name, _| fields.contains(&format!(" spec.to.{name}\t")));
     assert!(serde_json::from_value::<DlqReplaySpec>(pruned).is_err());
+}
+
+#[test]
+fn refusal_with_flags_names_no_field() {
+    let spec = replay(
+        "to: {queue: {name: orders.dlq}}
+select: {limit: 0, olderThan: 2h, newerThan: 1h, failedAfter: '2026-01-02T00:00:00Z', failedBefore: '2026-01-01T00:00:00Z'}
+maxReplaysPerMessage: 0
+idempotency: {header: x-death}
+deadline: 0s
+pace: {ramp: {from: 11, every: 0s, factor: 2}}
+guard: {sample: 5, minReturns: 6, waitForReturns: 1h}",
+    );
+    let refusal = spec.to_direct_settings(NAME, "orders.dlq", "orders", SettingNames::Flags).unwrap_err();
+    let refusal = refusal.to_string();
+    let first =
+        r#"--to: "orders.dlq" is the queue that is read: choose another target, or another --queue; "#;
+    assert!(refusal.starts_with(first), "{refusal}");
+    assert_eq!(refusal.split("; ").count(), 11, "{refusal}");
+    assert_names_no_field(&refusal);
 }

@@ -73,8 +73,8 @@ impl<'a> ObjectCheck<'a> {
         exits: Vec<PreflightFinding>,
         selected: Option<&SelectionCounts>,
     ) -> Vec<PreflightFinding> {
-        let RunSettings { asked, guard, .. } = self.settings;
-        object_findings(&self.objects, &self.refusals, exits, *asked, guard, selected)
+        let RunSettings { asked, guard, names, .. } = self.settings;
+        object_findings(&self.objects, &self.refusals, exits, *asked, guard, selected, *names)
     }
 
     /// Reads the exits of the target. `None` for a discard that keeps no originals.

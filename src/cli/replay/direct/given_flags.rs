@@ -36,7 +36,7 @@ mod tests {
     use rstest::rstest;
 
     use super::*;
-    use crate::actions::direct_replay::flag_names::REPLACEMENTS;
+    use crate::replay::setting_names::NamedSetting;
 
     #[rstest]
     #[case("--dry-run --to discard --archive a --limit 3", " --dry-run --to discard --limit 3")]
@@ -50,11 +50,8 @@ mod tests {
     #[test]
     fn every_named_flag_exists() {
         let command = ReplayArguments::augment_args(clap::Command::new("replay"));
-        for (_, flag) in REPLACEMENTS.iter().filter_map(|(_, text)| text.split_once("--")) {
-            assert!(
-                command.get_arguments().any(|argument| argument.get_long() == flag.split(' ').next()),
-                "{flag}"
-            );
+        for flag in NamedSetting::ALL.iter().filter_map(|setting| setting.flag.strip_prefix("--")) {
+            assert!(command.get_arguments().any(|argument| argument.get_long() == Some(flag)), "{flag}");
         }
     }
 }

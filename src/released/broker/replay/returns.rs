@@ -7,6 +7,7 @@ use crate::brokers::interface::ScanError;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::returns::{EarlierMessages, ReturnCriteria};
 use crate::replay::run::RunFence;
+use crate::replay::setting_names::SettingNames;
 use crate::replay_worker::transfer::ReturnTracker;
 
 /// Identifies the messages of a run by their headers.
@@ -39,6 +40,6 @@ impl ReturnSearch {
             queues: PipelineQueues::default(),
             may_drop_headers: false,
         };
-        ReturnTracker::new(criteria, self.scan_limit)
+        ReturnTracker::new(criteria, self.scan_limit, SettingNames::Fields)
     }
 }

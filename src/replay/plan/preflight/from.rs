@@ -2,19 +2,23 @@
 
 use super::super::facts::{PreflightFacts, QueueFacts, QueueKind};
 use super::{PreflightFindings, RequestedRun, span};
-use crate::topology::names;
+use crate::replay::setting_names::{NamedSetting, SettingNames};
+use crate::topology::names::duration;
 use crate::topology::read_safety::ReadRefusal;
 
 pub(super) fn check(
     facts: &PreflightFacts,
     refusals: &[ReadRefusal],
     asked: &RequestedRun,
+    names: SettingNames,
     found: &mut PreflightFindings,
 ) {
     let name = &facts.from;
     let Some(queue) = &facts.from_queue else {
-        let message =
-            format!("there is no queue {name:?}: wait until the pipeline is Ready, or correct spec.from");
+        let message = format!(
+            "there is no queue {name:?}: wait until the pipeline is Ready, or correct {}",
+            names.full_name(NamedSetting::FROM)
+        );
         return found.error("OriginMissing", message);
     };
     if !queue.available {
@@ -28,7 +32,7 @@ pub(super) fn check(
         return found.error("OriginIsStream", message);
     }
     refusals.iter().for_each(|refusal| found.error(refusal.check, &refusal.message));
-    check_expiry(queue, found);
+    check_expiry(queue, names, found);
     check_consumers(queue, found);
     check_deadline(facts, queue, asked, found);
     if queue.ready == Some(0) {
@@ -36,12 +40,13 @@ pub(super) fn check(
     }
 }
 
-fn check_expiry(queue: &QueueFacts, found: &mut PreflightFindings) {
+fn check_expiry(queue: &QueueFacts, names: SettingNames, found: &mut PreflightFindings) {
     let name = &queue.name;
     if let Some(ttl) = queue.message_ttl {
         let message = format!(
-            "messages leave the queue {name:?} after {}, moved or not: replay well before that, or raise its message TTL (deadLetter.retention, if Redrive declares the queue)",
-            names::duration(ttl)
+            "messages leave the queue {name:?} after {}, moved or not: replay well before that, or raise its message TTL{}",
+            duration(ttl),
+            names.pipeline_advice(" (deadLetter.retention, if Redrive declares the queue)")
         );
         found.info("OriginExpires", message);
     }

@@ -8,6 +8,7 @@ use super::{
 };
 use crate::replay::classifier::UnjudgedMessages;
 use crate::replay::run::KeptReason;
+use crate::replay::setting_names::{NamedSetting, SettingNames};
 
 /// Bytes that a replay may add to the headers, names included: ids and counts, and the origin
 /// with up to three names of 255 bytes.
@@ -17,56 +18,21 @@ pub(super) fn check(
     read: PlannedRead,
     asked: &RequestedRun,
     counts: &SelectionCounts,
+    names: SettingNames,
     found: &mut PreflightFindings,
 ) {
-    let left = |left: KeptReason| counts.left.get(&left).copied().unwrap_or_default();
-    let mut count = |check, count, message: &str| warn(found, check, count, message);
-    count(
-        "Unmovable",
-        left(KeptReason::Unmovable),
-        "can't be published again, as their headers or body are too large or they expect a reply on a closed channel: they stay in the queue",
-    );
-    count(
-        "UnknownOrigin",
-        left(KeptReason::UnknownOrigin),
-        "have no known origin, or one that is not an exchange of the pipeline: they stay in the queue, so use to.workQueue for them",
-    );
-    count(
-        "TooManyReplays",
-        left(KeptReason::TooManyReplays),
-        "have reached maxReplaysPerMessage and stay in the queue: raise that limit, or set a quarantine in the pipeline",
-    );
-    count(
-        "ReplayLimit",
-        counts.over_limit,
-        "have reached maxReplaysPerMessage: they move to the quarantine replay-limit",
-    );
-    count(
-        COLLIDING_IDS_CHECK,
-        counts.colliding,
-        "have the same replay id as another message, as they are identical: consumers that drop known ids drop them",
-    );
-    count(
-        "QueueAssumed",
-        counts.assumed_own,
-        "name no queue in which they have failed, and count as this pipeline's: if other applications publish to this dead-letter queue too, select yours by routingKeys or causes",
-    );
-    let kept = if asked.keep_expiration { counts.expiring } else { 0 };
-    count(
-        "ExpirationKept",
-        kept,
-        "keep their own time to live, and expire if no consumer takes them in that time: use expiration Drop, or start the consumers first",
-    );
+    check_selected(asked, counts, names, found);
     found.0.extend(counts.failure_route.clone());
-    check_compatibility(counts, found);
+    check_compatibility(counts, names, found);
     check_edit(counts, found);
-    check_unselected(counts, found);
+    check_unselected(counts, names, found);
     check_room(read, counts, found);
     let ready = read.ready.unwrap_or_default();
     if counts.examined >= asked.scan_limit && ready > counts.examined {
         let message = format!(
-            "only the first {} of {ready} messages were read, and all numbers of the plan refer to these: raise select.scanLimit to read more",
-            counts.examined
+            "only the first {} of {ready} messages were read, and all numbers of the plan refer to these: raise {} to read more",
+            counts.examined,
+            names.name(NamedSetting::SCAN_LIMIT)
         );
         found.warning(SCAN_LIMIT_CHECK, message);
     }
@@ -81,13 +47,70 @@ pub(super) fn check(
     }
 }
 
-fn check_compatibility(counts: &SelectionCounts, found: &mut PreflightFindings) {
-    let (check, result) = match counts.left.contains_key(&KeptReason::Incompatible) {
-        true => (
-            INCOMPATIBLE_CHECK,
-            "they stay in the queue; to move them anyway, set allowIncompatible (--allow-incompatible)",
+fn check_selected(
+    asked: &RequestedRun,
+    counts: &SelectionCounts,
+    names: SettingNames,
+    found: &mut PreflightFindings,
+) {
+    let left = |left: KeptReason| counts.left.get(&left).copied().unwrap_or_default();
+    let mut count = |check, count, message: &str| warn(found, check, count, message);
+    count(
+        "Unmovable",
+        left(KeptReason::Unmovable),
+        "can't be published again, as their headers or body are too large or they expect a reply on a closed channel: they stay in the queue",
+    );
+    count(
+        "UnknownOrigin",
+        left(KeptReason::UnknownOrigin),
+        "have no known origin, or one that is not an exchange of the pipeline: they stay in the queue, so use to.workQueue for them",
+    );
+    let max_replays = names.name(NamedSetting::MAX_REPLAYS);
+    let or_quarantine = names.pipeline_advice(", or set a quarantine in the pipeline");
+    count(
+        "TooManyReplays",
+        left(KeptReason::TooManyReplays),
+        &format!("have reached {max_replays} and stay in the queue: raise that limit{or_quarantine}"),
+    );
+    count(
+        "ReplayLimit",
+        counts.over_limit,
+        &format!("have reached {max_replays}: they move to the quarantine replay-limit"),
+    );
+    count(
+        COLLIDING_IDS_CHECK,
+        counts.colliding,
+        "have the same replay id as another message, as they are identical: consumers that drop known ids drop them",
+    );
+    count(
+        "QueueAssumed",
+        counts.assumed_own,
+        "name no queue in which they have failed, and count as this pipeline's: if other applications publish to this dead-letter queue too, select yours by routingKeys or causes",
+    );
+    let kept = if asked.keep_expiration { counts.expiring } else { 0 };
+    let expiration = names.name(NamedSetting::EXPIRATION);
+    let drop_expiration = match names {
+        SettingNames::Fields => format!("use {expiration} Drop"),
+        SettingNames::Flags | SettingNames::Form => format!("leave out {expiration}"),
+    };
+    count(
+        "ExpirationKept",
+        kept,
+        &format!(
+            "keep their own time to live, and expire if no consumer takes them in that time: {drop_expiration}, or start the consumers first"
         ),
-        false => ("IncompatibleAllowed", "they move, as allowIncompatible permits"),
+    );
+}
+
+fn check_compatibility(counts: &SelectionCounts, names: SettingNames, found: &mut PreflightFindings) {
+    let setting = names.name(NamedSetting::ALLOW_INCOMPATIBLE);
+    let allow = match names {
+        SettingNames::Fields => format!("set {setting} ({})", NamedSetting::ALLOW_INCOMPATIBLE.flag),
+        SettingNames::Flags | SettingNames::Form => format!("add {setting}"),
+    };
+    let (check, result) = match counts.left.contains_key(&KeptReason::Incompatible) {
+        true => (INCOMPATIBLE_CHECK, format!("they stay in the queue; to move them anyway, {allow}")),
+        false => ("IncompatibleAllowed", format!("they move, as {setting} permits")),
     };
     for ((name, why), count) in &counts.incompatible {
         warn(found, check, *count, &format!("({name}) {}: {result}", why.explanation()));
@@ -112,23 +135,22 @@ fn check_edit(counts: &SelectionCounts, found: &mut PreflightFindings) {
 }
 
 /// Messages that the selection leaves although its author may expect them to move.
-fn check_unselected(counts: &SelectionCounts, found: &mut PreflightFindings) {
+fn check_unselected(counts: &SelectionCounts, names: SettingNames, found: &mut PreflightFindings) {
     let mut count = |check, count, message: &str| warn(found, check, count, message);
     count(
         OTHER_QUEUES_CHECK,
         counts.left.get(&KeptReason::OtherQueue).copied().unwrap_or_default(),
-        "have failed in a queue other than the pipeline's work queue, and stay: replay them with their own pipeline, or name their queue in select.firstDeathQueues",
+        &format!(
+            "have failed in a queue other than the pipeline's work queue, and stay: replay them with their own pipeline, or name their queue in {}",
+            names.name(NamedSetting::FIRST_DEATH_QUEUES)
+        ),
     );
     count(
         SUPERSEDED_CHECK,
         counts.left.get(&KeptReason::Superseded).copied().unwrap_or_default(),
         SUPERSEDED_ADVICE,
     );
-    count(
-        "UnknownAge",
-        counts.unjudged.without_time,
-        "have no time of failure and no timestamp, so their age is unknown and they are not selected: select them without olderThan, newerThan, failedAfter and failedBefore",
-    );
+    count("UnknownAge", counts.unjudged.without_time, &describe_unknown_age(names));
     count(
         "UnknownReason",
         counts.unjudged.without_death,
@@ -139,16 +161,21 @@ fn check_unselected(counts: &SelectionCounts, found: &mut PreflightFindings) {
         counts.unjudged.without_queue,
         "have an unknown work queue, and stay because other queues share this dead-letter queue: select yours by routingKeys or messageIds",
     );
+    // Without a cluster, the plan lists the fingerprints of its parts.
+    let list = if names == SettingNames::Fields { "select.fingerprints" } else { "the plan" };
     count(
         NO_SUCH_MESSAGE_CHECK,
         counts.missing_fingerprints,
-        "of select.fingerprints were not found in the queue: a message gets a new fingerprint when it moves or fails again",
+        &format!(
+            "of {list} were not found in the queue: a message gets a new fingerprint when it moves or fails again"
+        ),
     );
+    let expression = names.name(NamedSetting::EXPRESSION);
     let error = counts.unjudged.first_error.as_deref().unwrap_or_default();
     count(
         "ExpressionFailed",
         counts.unjudged.failed,
-        &format!("make select.expression fail and are not selected; the first error: {error}"),
+        &format!("make {expression} fail and are not selected; the first error: {error}"),
     );
     let is_unexplained = counts.unjudged == UnjudgedMessages::default()
         && !counts.left.keys().any(|why| {
@@ -158,6 +185,16 @@ fn check_unselected(counts: &SelectionCounts, found: &mut PreflightFindings) {
         let message = "no message matches select.causes and the other selectors: redrive inspect PIPELINE prints the current ids";
         found.warning(NO_SUCH_CAUSE_CHECK, message);
     }
+}
+
+fn describe_unknown_age(names: SettingNames) -> String {
+    let older_than = names.short_name(NamedSetting::OLDER_THAN);
+    let newer_than = names.short_name(NamedSetting::NEWER_THAN);
+    let failed_after = names.short_name(NamedSetting::FAILED_AFTER);
+    let failed_before = names.short_name(NamedSetting::FAILED_BEFORE);
+    format!(
+        "have no time of failure and no timestamp, so their age is unknown and they are not selected: select them without {older_than}, {newer_than}, {failed_after} and {failed_before}"
+    )
 }
 
 fn warn(found: &mut PreflightFindings, check: &'static str, count: u64, message: &str) {

@@ -17,6 +17,7 @@ use super::counts::SelectionCounts;
 use super::facts::{PreflightFacts, QueueFacts};
 pub use super::finding::{PreflightFinding, PreflightSeverity};
 use crate::replay::run::RunGuard;
+use crate::replay::setting_names::SettingNames;
 use crate::topology::names;
 use crate::topology::read_safety::{ReadFacts, ReadRefusal, ReaderOptions};
 
@@ -73,8 +74,16 @@ pub fn findings(
     guard: &RunGuard,
     summary: Option<&SelectionCounts>,
 ) -> Vec<PreflightFinding> {
-    let found = object_findings(facts, &facts.read_refusals(), limit_warnings(facts), *asked, guard, summary);
-    with_message_findings(found, facts.planned_read(), *asked, summary)
+    let found = object_findings(
+        facts,
+        &facts.read_refusals(),
+        limit_warnings(facts),
+        *asked,
+        guard,
+        summary,
+        SettingNames::Fields,
+    );
+    with_message_findings(found, facts.planned_read(), *asked, summary, SettingNames::Fields)
 }
 
 /// The findings about RabbitMQ's objects. `refusals` concern the replayed queue, and `exits` the target.
@@ -85,10 +94,11 @@ pub(crate) fn object_findings(
     asked: RequestedRun,
     guard: &RunGuard,
     summary: Option<&SelectionCounts>,
+    names: SettingNames,
 ) -> Vec<PreflightFinding> {
     let mut found = PreflightFindings::default();
-    from::check(facts, refusals, &asked, &mut found);
-    target::check(facts, &asked, guard, summary, &mut found);
+    from::check(facts, refusals, &asked, names, &mut found);
+    target::check(facts, &asked, guard, summary, names, &mut found);
     // An exit knows the routes of the selected messages, so its finding is the more exact one.
     found.0.retain(|general| exits.iter().all(|exit| exit.check != general.check));
     found.0.extend(exits);
@@ -111,10 +121,11 @@ pub(crate) fn with_message_findings(
     read: PlannedRead,
     asked: RequestedRun,
     summary: Option<&SelectionCounts>,
+    names: SettingNames,
 ) -> Vec<PreflightFinding> {
     let mut found = PreflightFindings(of_broker);
     if let Some(summary) = summary {
-        messages::check(read, &asked, summary, &mut found);
+        messages::check(read, &asked, summary, names, &mut found);
     }
     let mut findings = found.0;
     // The sort is stable, so findings of one severity keep their order.

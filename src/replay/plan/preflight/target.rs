@@ -4,6 +4,7 @@ use super::super::counts::SelectionCounts;
 use super::super::facts::{ExchangeFacts, PreflightFacts, QueueFacts, Routes, TargetFacts};
 use super::{PreflightFindings, RequestedRun};
 use crate::replay::run::RunGuard;
+use crate::replay::setting_names::{NamedSetting, SettingNames};
 
 /// The maximum number of queues that a finding names.
 const NAMED: usize = 5;
@@ -13,23 +14,24 @@ pub(super) fn check(
     asked: &RequestedRun,
     guard: &RunGuard,
     summary: Option<&SelectionCounts>,
+    names: SettingNames,
     found: &mut PreflightFindings,
 ) {
     match &facts.target {
         TargetFacts::Queue(name, None) => {
-            let message =
-                format!("there is no queue {name:?}: correct spec.to, as a replay creates no queues");
+            let to = names.full_name(NamedSetting::TO);
+            let message = format!("there is no queue {name:?}: correct {to}, as a replay creates no queues");
             found.error("TargetMissing", message);
         }
         TargetFacts::Exchange(name, exchange, routes) => {
-            check_exchange(name, exchange.as_ref(), routes, found)
+            check_exchange(name, exchange.as_ref(), routes, names, found)
         }
         TargetFacts::Origin(exchanges) => check_origins(exchanges, found),
         TargetFacts::Queue(..) | TargetFacts::Discard => {}
     }
-    check_fanout(facts, asked, found);
+    check_fanout(facts, asked, names, found);
     for queue in facts.target.reached() {
-        check_queue(queue, guard, summary, found);
+        check_queue(queue, guard, summary, names, found);
     }
     check_limit_queue(facts, found);
     if facts.has_amqp10_clients && facts.target != TargetFacts::Discard {
@@ -52,28 +54,30 @@ fn check_exchange(
     name: &str,
     exchange: Option<&ExchangeFacts>,
     routes: &Routes,
+    names: SettingNames,
     found: &mut PreflightFindings,
 ) {
+    let to = names.full_name(NamedSetting::TO);
     let Some(exchange) = exchange else {
         let message =
-            format!("there is no exchange {name:?}: correct spec.to, as a replay creates no exchanges");
+            format!("there is no exchange {name:?}: correct {to}, as a replay creates no exchanges");
         return found.error("TargetMissing", message);
     };
     check_alternate(exchange, found);
     if exchange.internal {
-        let message = format!(
-            "the exchange {name:?} is internal and accepts no publishes: name another one in spec.to"
-        );
+        let message =
+            format!("the exchange {name:?} is internal and accepts no publishes: name another one in {to}");
         found.error("TargetInternal", message);
     }
     if let Some(why) = &routes.unknown {
         let message = format!(
-            "which queues the exchange {name:?} reaches can't be determined in advance ({why}): test it with select.limit 1 first"
+            "which queues the exchange {name:?} reaches can't be determined in advance ({why}): test it with {} 1 first",
+            names.name(NamedSetting::LIMIT)
         );
         found.warning("RoutesUnknown", message);
     } else if routes.queues.is_empty() {
         let message = format!(
-            "no queue is bound to the exchange {name:?} for this routing key, so no message would arrive: bind one, or correct spec.to"
+            "no queue is bound to the exchange {name:?} for this routing key, so no message would arrive: bind one, or correct {to}"
         );
         found.error("TargetUnroutable", message);
     }
@@ -98,12 +102,18 @@ fn check_alternate(exchange: &ExchangeFacts, found: &mut PreflightFindings) {
     }
 }
 
-fn check_fanout(facts: &PreflightFacts, asked: &RequestedRun, found: &mut PreflightFindings) {
+fn check_fanout(
+    facts: &PreflightFacts,
+    asked: &RequestedRun,
+    names: SettingNames,
+    found: &mut PreflightFindings,
+) {
     let routes = facts.target.routes();
     if routes.contains(&facts.from) {
         let message = format!(
-            "the target leads back into {:?}, from which the replay reads, so the replay would never end: correct spec.to",
-            facts.from
+            "the target leads back into {:?}, from which the replay reads, so the replay would never end: correct {}",
+            facts.from,
+            names.full_name(NamedSetting::TO)
         );
         found.error("TargetIsOrigin", message);
     }
@@ -130,6 +140,7 @@ fn check_queue(
     queue: &QueueFacts,
     guard: &RunGuard,
     summary: Option<&SelectionCounts>,
+    names: SettingNames,
     found: &mut PreflightFindings,
 ) {
     let name = &queue.name;
@@ -141,7 +152,8 @@ fn check_queue(
     }
     if queue.consumers == Some(0) && guard.require_consumers {
         let message = format!(
-            "{name:?} has no consumer: the replay waits for one, so start one, or use --without-consumers (guard.requireConsumers: false) where consumers poll"
+            "{name:?} has no consumer: the replay waits for one, so start one, or use {} where consumers poll",
+            names.without_consumers()
         );
         found.warning(super::NO_CONSUMER_CHECK, message);
     }
@@ -150,7 +162,8 @@ fn check_queue(
         && ready > most
     {
         let message = format!(
-            "{name:?} already has more messages than guard.pauseAboveTargetDepth ({most}): the replay waits until it has fewer"
+            "{name:?} already has more messages than {} ({most}): the replay waits until it has fewer",
+            names.name(NamedSetting::PAUSE_ABOVE_TARGET_DEPTH)
         );
         found.warning("TargetDepth", message);
     }

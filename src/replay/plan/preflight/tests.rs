@@ -2,7 +2,10 @@ use std::collections::BTreeMap;
 
 use super::super::facts::{ExchangeFacts, QueueFacts, QueueKind, Routes, TargetFacts};
 use super::*;
+use crate::replay::classifier::UnjudgedMessages;
+use crate::replay::compatibility::Incompatibility;
 use crate::replay::run::{KeptReason, RunCanary};
+use crate::replay::setting_names::tests::assert_names_no_field;
 
 fn queue(name: &str) -> QueueFacts {
     QueueFacts {
@@ -317,5 +320,37 @@ fn causes_that_select_nothing_are_reported() {
         let summary = SelectionCounts { examined: 1, selects_causes, matching, ..SelectionCounts::default() };
         let found = findings(&facts(), &asked(), &guard(), Some(&summary));
         assert_eq!(found.iter().any(|finding| finding.check == "NoSuchCause"), is_reported);
+    }
+}
+
+#[test]
+fn plan_with_flags_names_no_field() {
+    let asked = RequestedRun { keep_expiration: true, scan_limit: 10, ..asked() };
+    let guard = RunGuard { pause_above_target_depth: Some(1), ..guard() };
+    let left = [KeptReason::TooManyReplays, KeptReason::Incompatible, KeptReason::OtherQueue];
+    let counts = SelectionCounts {
+        examined: 10,
+        over_limit: 1,
+        expiring: 1,
+        missing_fingerprints: 1,
+        left: left.into_iter().map(|reason| (reason, 1)).collect(),
+        incompatible: [(("Celery", Incompatibility::Signed), 1)].into(),
+        unjudged: UnjudgedMessages { without_time: 1, failed: 1, ..UnjudgedMessages::default() },
+        ..SelectionCounts::default()
+    };
+    let cases = [
+        PreflightFacts { from_queue: None, ..facts() },
+        PreflightFacts { target: TargetFacts::Queue("orders".to_owned(), None), ..facts() },
+        PreflightFacts { target: exchange(None, &[]), ..facts() },
+        with_origin(|queue| queue.message_ttl = Some(60_000)),
+        with_target(|queue| queue.consumers = Some(0)),
+    ];
+    let names = SettingNames::Flags;
+    for facts in cases {
+        let read = PlannedRead { ready: Some(100), max_header_size: 0, is_discard: false };
+        let of_objects = object_findings(&facts, &[], Vec::new(), asked, &guard, Some(&counts), names);
+        let findings = with_message_findings(of_objects, read, asked, Some(&counts), names);
+        assert!(findings.len() > 9, "{findings:?}");
+        findings.iter().for_each(|finding| assert_names_no_field(&finding.message));
     }
 }

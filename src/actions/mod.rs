@@ -20,6 +20,7 @@ pub(crate) mod notes;
 pub(crate) mod overview;
 pub(crate) mod port_forward;
 pub(crate) mod readable_queue;
+pub(crate) mod replay_result;
 pub(crate) mod rights;
 
 /// Names the field manager of a user's change. Flux removes the fields of managers whose name begins with `kubectl`.

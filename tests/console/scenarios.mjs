@@ -157,7 +157,7 @@ async function markup(ownerAddress, viewerAddress, brokerAddress) {
   await button(page, "Make the plan").click();
   await see(page, "no message was set aside");
   await button(page, "Start").click();
-  await see(page, "Set aside, of 2");
+  await page.locator(".figure", { hasText: /^Set aside\s*2$/ }).waitFor();
   await link(page, "Back to orders").click();
   await link(page, "orders.queue.dlq.parking").click();
   await see(page, "Causes in orders.queue.dlq.parking");
@@ -250,7 +250,8 @@ async function operations(address) {
   await button(page, "Approve this plan: delete 3 messages").click();
   await button(page, "Start: delete 3 messages").click();
   await link(page, "Back to orders").waitFor();
-  assert.deepEqual([await figure("Deleted, of 3").innerText(), await figure("No longer in the queue").innerText()], ["2", "1"]);
+  assert.match(await figure("Disappeared").innerText(), /^1\s*no longer in the queue$/);
+  assert.deepEqual([await figure("Selected").innerText(), await figure("Deleted").innerText()], ["3", "2"]);
   await check(page, "discarded");
   await link(page, "History").click();
   await page.getByRole("row", { name: /cleanup.*2 deleted Discard/ }).waitFor();

@@ -11,6 +11,7 @@ use regex::Regex;
 
 use super::settings::settings;
 use crate::actions::edit_examples::describe_edit;
+use crate::actions::replay_result::result_figures;
 use crate::api::conditions::{ReplayReason, cut};
 use crate::api::{
     Bucket, CauseCount, DlqReplay, Finding, Histogram, ReplayFrom, ReplayOperation, ReplayPlan,
@@ -390,35 +391,15 @@ pub(in crate::cli) fn progress(replay: &DlqReplay, progress: &ReplayProgress) ->
 /// The result of a replay.
 pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary) -> String {
     let mut out = format!("{}: {}\n", ended.result, lines(&ended.message));
-    if replay.spec.dry_run {
+    let figures = result_figures(replay, ended, number);
+    if figures.is_empty() {
         return out;
     }
-    let selected = ended.selected.unwrap_or(ended.matched);
-    if selected == 0 && ended.replayed == 0 {
-        // The replay was refused before it read the queue, or selected nothing. The message reports which.
-        return out;
+    for figure in figures {
+        row(&mut out, figure.label, &number(figure.count));
+        figure.details.iter().for_each(|detail| row(&mut out, "", &format!("- {detail}")));
     }
-    row(&mut out, "Selected", &number(selected));
-    row(&mut out, &capitalize(replay.spec.operation().participle()), &number(ended.replayed));
-    let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
-    let reasons =
-        ended.stayed_because.iter().map(|one| format!("{} {}", number(one.count), one.reason.explanation()));
-    for (name, count, details) in [
-        ("Quarantined", ended.quarantined, vec![]),
-        ("Stayed", ended.stayed, reasons.collect()),
-        ("Failed", Some(ended.failed), vec![]),
-        ("Skipped", Some(ended.skipped), vec![]),
-        ("Disappeared", ended.disappeared, vec!["no longer in the queue".to_owned()]),
-        ("Uncounted", ended.uncounted, vec![]),
-        ("Failed again", ended.returned, vec![]),
-        ("Unaudited", ended.unaudited, vec![]),
-        ("Maybe twice", Some(ended.duplicates_possible), vec![]),
-    ] {
-        if let Some(count @ 1..) = count {
-            row(&mut out, name, &number(count));
-            details.iter().for_each(|detail| row(&mut out, "", &format!("- {detail}")));
-        }
-    }
+    let progress = replay.progress();
     if let Some(count) = progress.map(|progress| progress.beyond_fence).filter(|count| *count > 0) {
         row(&mut out, "Newer", &format!("up to {}, which arrived after the start", number(count)));
     }

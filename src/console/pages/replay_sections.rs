@@ -9,9 +9,11 @@ use super::parts::{
 };
 use crate::actions::approve::has_unmapped_requester;
 use crate::actions::audit::{needs_stream, read_records};
+use crate::actions::replay_result::result_figures;
 use crate::api::conditions::ReplayReason;
 use crate::api::{
-    AdmittedBy, DlqReplay, ReplayOperation, ReplayPlan, ReplayProgress, Selection, Severity, Time,
+    AdmittedBy, DlqReplay, ReplayOperation, ReplayPlan, ReplayProgress, ReplaySummary, Selection, Severity,
+    Time,
 };
 use crate::console::error::PageError;
 use crate::replay::edit::EditRecord;
@@ -109,26 +111,33 @@ pub(super) fn bar(replay: &DlqReplay, progress: &ReplayProgress, total: i64) -> 
 }
 
 pub(super) fn figures(replay: &DlqReplay, progress: &ReplayProgress, total: i64) -> Markup {
+    match replay.summary() {
+        Some(summary) => figures_of_result(replay, summary),
+        None => figures_of_progress(replay, progress, total),
+    }
+}
+
+fn figures_of_result(replay: &DlqReplay, summary: &ReplaySummary) -> Markup {
+    html! { div.figures {
+        @for shown in result_figures(replay, summary, number) {
+            (figure(shown.label, html! {
+                (number(shown.count))
+                @for detail in &shown.details { small { (detail) } }
+            }))
+        }
+    } }
+}
+
+fn figures_of_progress(replay: &DlqReplay, progress: &ReplayProgress, total: i64) -> Markup {
     let operation = replay.spec.operation();
     let unknown = || "–".to_owned();
-    let if_any = |label: &str, count: Option<i64>| html! { @if let Some(count @ 1..) = count { (figure(label, number(count))) } };
     html! { div.figures {
         (figure(&format!("{}, of {}", capitalized(operation.participle()), number(total)), number(progress.replayed)))
         @if let Some(returned) = progress.returned.filter(|_| operation == ReplayOperation::Replay) { (figure("Failed again", number(returned))) }
-        (if_any("Quarantined", Some(progress.quarantined)))
-        @if let Some(summary) = replay.summary() {
-            (figure("Stayed", html! {
-                (summary.stayed.map_or_else(unknown, number))
-                @for stayed in &summary.stayed_because { small { (number(stayed.count)) " " (stayed.reason.explanation()) } }
-            }))
-            (if_any("No longer in the queue", summary.disappeared))
-            (if_any(&format!("Possibly {}", operation.participle()), summary.uncounted))
-            @if operation != ReplayOperation::Discard { (figure("Possible duplicates", number(summary.duplicates_possible))) }
-        } @else {
-            (figure(&format!("Could not {}", operation.verb()), number(progress.failed + progress.skipped)))
-            (figure("Per second", progress.rate.clone().unwrap_or_else(unknown)))
-            (figure("Time left", progress.eta.map_or_else(unknown, |eta| eta.to_string())))
-        }
+        @if progress.quarantined > 0 { (figure("Quarantined", number(progress.quarantined))) }
+        (figure(&format!("Could not {}", operation.verb()), number(progress.failed + progress.skipped)))
+        (figure("Per second", progress.rate.clone().unwrap_or_else(unknown)))
+        (figure("Time left", progress.eta.map_or_else(unknown, |eta| eta.to_string())))
     } }
 }
 

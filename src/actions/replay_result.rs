@@ -1,0 +1,61 @@
+//! The figures of a replay's result, which the command and the console show.
+
+use crate::api::{DlqReplay, ReplayOperation, ReplaySummary};
+
+/// A number of messages with its label.
+pub(crate) struct ResultFigure {
+    pub(crate) label: &'static str,
+    pub(crate) count: i64,
+    pub(crate) details: Vec<String>,
+}
+
+/// The selected and the moved messages, and every other count above zero. `format_count` writes the counts in details.
+///
+/// Empty for a dry run, and for a replay that was refused before it read the queue or has selected nothing. The message
+/// of the summary reports which.
+pub(crate) fn result_figures(
+    replay: &DlqReplay,
+    summary: &ReplaySummary,
+    format_count: fn(i64) -> String,
+) -> Vec<ResultFigure> {
+    let selected = summary.selected.unwrap_or(summary.matched);
+    if replay.spec.dry_run || selected == 0 && summary.replayed == 0 {
+        return Vec::new();
+    }
+    let figure = |label, count| ResultFigure { label, count, details: Vec::new() };
+    let stay_reasons = summary
+        .stayed_because
+        .iter()
+        .map(|stayed| format!("{} {}", format_count(stayed.count), stayed.reason.explanation()));
+    let others = [
+        figure("Quarantined", summary.quarantined.unwrap_or_default()),
+        ResultFigure {
+            label: "Stayed",
+            count: summary.stayed.unwrap_or_default(),
+            details: stay_reasons.collect(),
+        },
+        figure("Failed", summary.failed),
+        figure("Skipped", summary.skipped),
+        ResultFigure {
+            label: "Disappeared",
+            count: summary.disappeared.unwrap_or_default(),
+            details: vec!["no longer in the queue".to_owned()],
+        },
+        figure("Uncounted", summary.uncounted.unwrap_or_default()),
+        figure("Failed again", summary.returned.unwrap_or_default()),
+        figure("Unaudited", summary.unaudited.unwrap_or_default()),
+        figure("Maybe twice", summary.duplicates_possible),
+    ];
+    let mut figures =
+        vec![figure("Selected", selected), figure(moved_label(replay.spec.operation()), summary.replayed)];
+    figures.extend(others.into_iter().filter(|other| other.count > 0));
+    figures
+}
+
+const fn moved_label(operation: ReplayOperation) -> &'static str {
+    match operation {
+        ReplayOperation::Replay => "Moved",
+        ReplayOperation::SetAside => "Set aside",
+        ReplayOperation::Discard => "Deleted",
+    }
+}

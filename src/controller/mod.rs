@@ -12,6 +12,7 @@ mod broker_budget;
 mod broker_events;
 mod claims;
 mod cluster_watch;
+mod consumer_verdicts;
 mod crds;
 mod delivery_counts;
 mod dlq_identity;
@@ -111,6 +112,7 @@ pub(crate) struct Context {
     pub(crate) queue_metrics: queue_metrics::QueueMetrics,
     pub(crate) survey_times: survey_times::SurveyTimes,
     pub(crate) delivery_counts: delivery_counts::DeliveryCounts,
+    pub(crate) consumer_verdicts: consumer_verdicts::ConsumerVerdicts,
     pub(crate) unlisted_bindings: retry_pipeline::UnlistedBindings,
     pub(crate) backoff: backoff::ReconcileBackoff,
     pub(crate) events: events::EventPublisher,
@@ -305,6 +307,7 @@ fn context(
         queue_metrics: queue_metrics::QueueMetrics::default(),
         survey_times: survey_times::SurveyTimes::default(),
         delivery_counts: delivery_counts::DeliveryCounts::default(),
+        consumer_verdicts: consumer_verdicts::ConsumerVerdicts::default(),
         unlisted_bindings: retry_pipeline::UnlistedBindings::default(),
         store,
         backoff: backoff::ReconcileBackoff::default(),

@@ -86,6 +86,9 @@ pub(crate) struct SearchReport {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct CountsBy {
     pub(crate) by: String,
+    /// The name of the header, if the attribute is one.
+    #[serde(skip)]
+    pub(crate) header: Option<String>,
     /// Whether there were too many values to count each exactly.
     pub(crate) at_least: bool,
     pub(crate) values: Vec<Bucket>,
@@ -113,22 +116,27 @@ impl InspectReport {
         });
         let causes = causes.collect();
         rows.truncate(MAX_ROWS);
-        let fixed = histogram.parts().into_iter().map(|(by, top)| (by.to_owned(), top));
-        let headers = histogram.headers.iter().map(|(name, top)| (format!("header {name}"), top));
-        let with_values = fixed.chain(headers).filter(|(_, top)| !top.values.is_empty());
-        let counts = |(by, top): (String, &TopValues)| CountsBy {
-            by,
-            at_least: top.lower_bounds,
-            values: values(top, self.counted()),
+        let counts_by = |by: String, header: Option<String>, top: &TopValues| {
+            (!top.values.is_empty()).then(|| CountsBy {
+                by,
+                header,
+                at_least: top.lower_bounds,
+                values: values(top, self.counted()),
+            })
         };
-        let counts = with_values.map(counts).collect();
+        let fixed = histogram.parts().into_iter().map(|(by, top)| counts_by(by.to_owned(), None, top));
+        let headers = histogram
+            .headers
+            .iter()
+            .map(|(name, top)| counts_by(format!("header {name}"), Some(name.clone()), top));
+        let counts = fixed.chain(headers).flatten().collect();
         Self { causes, rows, causes_at_least: histogram.has_uncounted_causes, counts, ..self }
     }
 
     /// All strings that come from messages or resources, for a caller that escapes them.
     pub(crate) fn strings_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        let counts = self.counts.iter_mut().flat_map(|CountsBy { by, values, .. }| {
-            values.iter_mut().map(|bucket| &mut bucket.value).chain([by])
+        let counts = self.counts.iter_mut().flat_map(|CountsBy { by, header, values, .. }| {
+            values.iter_mut().map(|bucket| &mut bucket.value).chain([by]).chain(header)
         });
         let causes = self.causes.iter_mut().chain(&mut self.rows).flat_map(CauseReport::strings_mut);
         counts

@@ -40,10 +40,11 @@ pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_shor
     }
     // Causes don't list the values of headers such as x-error-message, but --show-header can name them.
     let is_listed = |name: &str| report.rows.iter().flat_map(|row| &row.headers).any(|one| one.name == name);
-    let is_requested =
-        |by: &str| !commands.has_pipeline && by.strip_prefix("header ").is_some_and(|name| !is_listed(name));
-    for CountsBy { by, at_least, values } in
-        report.counts.iter().filter(|one| !is_short || is_requested(&one.by))
+    let is_requested = |counts: &CountsBy| {
+        !commands.has_pipeline && counts.header.as_deref().is_some_and(|name| !is_listed(name))
+    };
+    for CountsBy { by, at_least, values, .. } in
+        report.counts.iter().filter(|one| !is_short || is_requested(one))
     {
         buckets(&mut out, &format!("{by}{}", if *at_least { " (at least)" } else { "" }), values);
     }

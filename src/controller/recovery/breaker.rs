@@ -4,9 +4,10 @@ use crate::api::conditions::ReplayReason;
 use crate::api::{
     BreakerMode, BreakerState, BreakerStatus, DlqReplay, RecoveryState, RecoveryStatus, RetryPipeline, Time,
 };
+use crate::controller::consumer_verdicts::LastConsumerCheck;
 use crate::replay::recovery::retry_breaker::RetryBreaker;
 use crate::replay::recovery::traffic::TrafficHistory;
-use crate::topology::consumers::BlindSpot;
+use crate::topology::consumers::{BlindSpot, ConsumerVerdict};
 
 /// The state that the status reports.
 pub(super) fn current(pipeline: &RetryPipeline) -> Option<&BreakerStatus> {
@@ -41,6 +42,7 @@ pub(super) fn next(
     pipeline: &RetryPipeline,
     breaker: &mut RetryBreaker,
     traffic: Option<&TrafficHistory>,
+    consumers: LastConsumerCheck,
     is_blocked: bool,
     now: Time,
 ) -> Option<BreakerStatus> {
@@ -57,7 +59,7 @@ pub(super) fn next(
             format!("{} of the last {} messages failed", window.failures, window.failures + window.successes)
         }),
     };
-    let (state, message) = match (spec.mode.unwrap_or_default(), outage, blind_spot(pipeline)) {
+    let (state, message) = match (spec.mode.unwrap_or_default(), outage, why_unavailable(consumers, last)) {
         (BreakerMode::ForceOpen, ..) => (BreakerState::ForcedOpen, "the mode is ForceOpen".to_owned()),
         _ if is_blocked => (
             BreakerState::Closed,
@@ -65,16 +67,22 @@ pub(super) fn next(
         ),
         (BreakerMode::Enforce, Some(why), _) => (BreakerState::Open, why),
         (BreakerMode::Report, Some(why), _) => (BreakerState::WouldOpen, why),
-        (_, None, Some(why)) => (BreakerState::Unavailable, why.to_owned()),
+        (_, None, Some(why)) => (BreakerState::Unavailable, why),
         (_, None, None) => (BreakerState::Closed, "no outage is detected".to_owned()),
     };
     let since = last.filter(|last| last.state == state).map_or(now, |last| last.since.clone());
     Some(BreakerStatus { state, message, since })
 }
 
-/// Why the broker counts no deliveries, according to the condition ConsumersHealthy.
-fn blind_spot(pipeline: &RetryPipeline) -> Option<&'static str> {
-    let conditions = &pipeline.status.as_ref()?.conditions;
-    let mut reasons = [BlindSpot::NoStatistics, BlindSpot::Amqp10].map(BlindSpot::reason).into_iter();
-    reasons.find(|reason| conditions.iter().any(|condition| condition.message.ends_with(reason)))
+/// Why the broker counts no deliveries. After a restart, the last status applies until the pipeline is reconciled.
+fn why_unavailable(consumers: LastConsumerCheck, last: Option<&BreakerStatus>) -> Option<String> {
+    match consumers {
+        LastConsumerCheck::Done(Some(ConsumerVerdict::Unknown(
+            blind_spot @ (BlindSpot::NoStatistics | BlindSpot::Amqp10),
+        ))) => Some(blind_spot.reason().to_owned()),
+        LastConsumerCheck::Done(_) => None,
+        LastConsumerCheck::Pending => {
+            last.filter(|last| last.state == BreakerState::Unavailable).map(|last| last.message.clone())
+        }
+    }
 }

@@ -170,7 +170,9 @@ impl RecoveryTask {
         let is_blocked =
             status.as_ref().is_some_and(|status| breaker::prevents_draining(&pipeline, status, &replays));
         let traffic = is_sampled.then_some(&self.traffic);
-        let circuit_breaker = breaker::next(&pipeline, &mut self.breaker, traffic, is_blocked, now());
+        let consumers = self.context.consumer_verdicts.get(&self.uid);
+        let circuit_breaker =
+            breaker::next(&pipeline, &mut self.breaker, traffic, consumers, is_blocked, now());
         let status = status.map(|status| RecoveryStatus { circuit_breaker, ..status });
         if let Some(status) = status.as_ref().filter(|status| pipeline.recovery_status() != Some(status)) {
             tracing::info!(

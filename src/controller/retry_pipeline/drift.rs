@@ -29,7 +29,7 @@ pub(super) fn repairable_drift(
         } else {
             changes.author_of(&object)
         };
-        DetectedDrift { object, what, by, action }
+        DetectedDrift { object, what, by, names_author: false, action }
     };
     found.into_iter().map(drift).collect()
 }
@@ -46,7 +46,10 @@ pub(super) fn blocked_drift(
     let blocked = diff.plan.blocked.iter().filter(is_drift);
     let blocked = blocked.map(|blocked| drift(blocked, author(blocked, changes)));
     let troubles = troubles.iter().filter(|trouble| !trouble.blocked.by.may_recover());
-    let troubles = troubles.map(|trouble| drift(&trouble.blocked, trouble.by.clone()));
+    let troubles = troubles.map(|trouble| DetectedDrift {
+        names_author: trouble.blocked.by == BlockedBy::Consumer,
+        ..drift(&trouble.blocked, trouble.by.clone())
+    });
     blocked.chain(troubles).collect()
 }
 
@@ -61,5 +64,11 @@ fn author(blocked: &Blocked, changes: &ChangeFeed) -> Option<String> {
 
 fn drift(blocked: &Blocked, by: Option<String>) -> DetectedDrift {
     let action = DriftAction::Blocked;
-    DetectedDrift { object: blocked.object.clone(), what: blocked.why.clone(), by, action }
+    DetectedDrift {
+        object: blocked.object.clone(),
+        what: blocked.why.clone(),
+        by,
+        names_author: false,
+        action,
+    }
 }

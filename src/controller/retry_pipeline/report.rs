@@ -138,6 +138,7 @@ pub(super) async fn report_state(
     found: &PipelineState,
     context: &Context,
 ) -> Result<(), WriteError> {
+    context.consumer_verdicts.record(uid(object), found.consumers);
     let mut next = update_status::status_after(object, pipeline, found);
     if context.survey_times.affects_counts(&uid(object)) {
         update_status::keep_dlq_depth(&mut next, object);
@@ -179,7 +180,7 @@ async fn publish_finding(object: &RetryPipeline, finding: &DetectedDrift, contex
 /// The user who made the change, unless the finding already names them.
 fn author(finding: &DetectedDrift) -> Option<&str> {
     let user = finding.by.as_deref().filter(|user| user.len() <= update_status::MAX_USER)?;
-    (!finding.what.starts_with("the user ")).then_some(user)
+    (!finding.names_author).then_some(user)
 }
 
 /// Reports the obstacle that blocks a pipeline's reconciliation.
@@ -283,6 +284,7 @@ pub(super) fn forget(object: &RetryPipeline, context: &Context) {
     context.reported.forget(&uid(object));
     context.last_written.forget(&uid(object));
     context.convergence.forget(&uid(object));
+    context.consumer_verdicts.forget(&uid(object));
 }
 
 /// Publishes an event that lists the objects kept on the broker, if there are any.
@@ -345,6 +347,7 @@ mod tests {
             object: "queue orders".to_owned(),
             what: what.to_owned(),
             by: None,
+            names_author: false,
             action,
         };
         let in_repair = vec![finding((earlier, Repaired))];

@@ -95,6 +95,8 @@ pub(crate) struct DetectedDrift {
     pub(crate) what: String,
     /// The RabbitMQ user who made the change, if the broker reports it.
     pub(crate) by: Option<String>,
+    /// Whether `what` already names that user.
+    pub(crate) names_author: bool,
     pub(crate) action: DriftAction,
 }
 

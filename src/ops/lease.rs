@@ -80,14 +80,19 @@ impl Candidate {
                         watched = Some((seen, Instant::now()));
                     }
                 }
-                Err(why) => tracing::warn!(lease = self.name, why, "can't read or take the Lease"),
+                Err(error) => {
+                    tracing::warn!(lease = self.name, why = error.to_string(), "can't read or take the Lease")
+                }
             }
             sleep(BETWEEN).await;
         }
     }
 
     /// Takes the Lease if it is free.
-    async fn attempt(&self, watched: Option<&(ObservedLease, Instant)>) -> Result<AcquireAttempt, String> {
+    async fn attempt(
+        &self,
+        watched: Option<&(ObservedLease, Instant)>,
+    ) -> Result<AcquireAttempt, LeaseRequestError> {
         let found = within(self.api.get_opt(&self.name)).await?;
         let seen = match (found, watched) {
             (Some(found), _) => ObservedLease::of(found),
@@ -104,7 +109,11 @@ impl Candidate {
     }
 
     /// Writes the Lease, unless it has changed since `seen` was read.
-    async fn write(&self, seen: &ObservedLease, holder: Option<&str>) -> Result<ObservedLease, String> {
+    async fn write(
+        &self,
+        seen: &ObservedLease,
+        holder: Option<&str>,
+    ) -> Result<ObservedLease, LeaseRequestError> {
         let now = MicroTime(Timestamp::now());
         let begins = holder.is_some() && seen.holder.as_deref() != holder;
         let metadata = ObjectMeta {
@@ -130,6 +139,15 @@ impl Candidate {
         };
         written.map(ObservedLease::of)
     }
+}
+
+/// Why a request for the Lease has failed.
+#[derive(Debug, thiserror::Error)]
+enum LeaseRequestError {
+    #[error(transparent)]
+    Api(Box<kube::Error>),
+    #[error("the API server did not answer within {API_TIMEOUT:?}")]
+    Timeout,
 }
 
 enum AcquireAttempt {
@@ -174,8 +192,12 @@ impl Leader<'_> {
                     self.seen = seen;
                     self.term.prolong(sent + TERM);
                 }
-                Err(why) => {
-                    tracing::warn!(lease = self.candidate.name, why, "the Lease can't be renewed");
+                Err(error) => {
+                    tracing::warn!(
+                        lease = self.candidate.name,
+                        why = error.to_string(),
+                        "the Lease can't be renewed"
+                    );
                     if self.read_lease().await == Some(false) {
                         break;
                     }
@@ -203,17 +225,21 @@ impl Leader<'_> {
         self.term.end();
         match self.candidate.write(&self.seen, None).await {
             Ok(_) => tracing::info!(lease = self.candidate.name, "no longer the leader"),
-            Err(why) => {
-                tracing::info!(lease = self.candidate.name, why, "can't release the Lease; it expires")
+            Err(error) => {
+                tracing::info!(
+                    lease = self.candidate.name,
+                    why = error.to_string(),
+                    "can't release the Lease; it expires"
+                )
             }
         }
     }
 }
 
-async fn within<T>(call: impl Future<Output = kube::Result<T>>) -> Result<T, String> {
+async fn within<T>(call: impl Future<Output = kube::Result<T>>) -> Result<T, LeaseRequestError> {
     match timeout(API_TIMEOUT, call).await {
         Ok(Ok(answer)) => Ok(answer),
-        Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err(format!("the API server did not answer within {API_TIMEOUT:?}")),
+        Ok(Err(error)) => Err(LeaseRequestError::Api(Box::new(error))),
+        Err(_) => Err(LeaseRequestError::Timeout),
     }
 }

@@ -27,7 +27,7 @@ const FORBIDDEN: [(&str, &str); 13] = [
 
 /// The pure modules, each with the crates that it may use.
 const ALLOWED: [(&str, &[&str]); 2] = [
-    ("topology", &["std", "serde", "serde_json", "sha2", "fancy_regex", "litemap"]),
+    ("topology", &["std", "serde", "serde_json", "sha2", "fancy_regex", "litemap", "thiserror"]),
     (
         "replay",
         &["std", "serde", "serde_json", "sha2", "cel", "regex", "flate2", "jiff", "base64", "thiserror"],

@@ -156,7 +156,10 @@ impl ReplayEdit {
             Some(text) if text.chars().count() > MAX_PATCH => {
                 add("to.edited.patch", format!("has more than {MAX_PATCH} characters: shorten it"));
             }
-            Some(text) => edit.patch = JsonPatch::parse(text).map_err(|why| add("to.edited.patch", why)).ok(),
+            Some(text) => {
+                edit.patch =
+                    JsonPatch::parse(text).map_err(|error| add("to.edited.patch", error.to_string())).ok()
+            }
             None => {}
         }
         if problems.is_empty() { Ok(edit) } else { Err(problems) }

@@ -42,20 +42,50 @@ fn including_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<S
     <&RawValue>::deserialize(deserializer).map(|value| Some(value.get().to_owned()))
 }
 
+const EXAMPLE: &str = r#"[{"op": "replace", "path": "/currency", "value": "EUR"}]"#;
+
+/// Why a text is not a valid patch. The message continues a sentence that starts with the name of the field.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum JsonPatchError {
+    #[error("is not a JSON Patch ({0}): write a list such as {EXAMPLE}")]
+    Syntax(#[from] serde_json::Error),
+    #[error("has {0} operations: write 1 to {MAX_OPERATIONS}")]
+    OperationCount(usize),
+    #[error("in operation {number}, {source}")]
+    Operation { number: usize, source: PatchOperationError },
+}
+
+/// Why one operation of a patch is invalid.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum PatchOperationError {
+    #[error("{0:?} is unknown: write add, remove, replace, move, copy or test")]
+    UnknownOperation(String),
+    #[error("{0} takes exactly path and value")]
+    NeedsPathAndValue(String),
+    #[error("{0} takes exactly from and path")]
+    NeedsFromAndPath(String),
+    #[error("remove takes only path: use test to check the value first")]
+    NeedsOnlyPath,
+    #[error("the whole body can't be removed: use replace")]
+    RemovesBody,
+    #[error("a value can't move into itself: use copy")]
+    MovesIntoItself,
+    #[error("{0:?} is not a JSON Pointer: write it as /items/0/price, with ~0 for ~ and ~1 for / in names")]
+    InvalidPointer(String),
+    #[error("a path has more than {MAX_SEGMENTS} segments: replace a value further up")]
+    LongPath,
+}
+
 impl JsonPatch {
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str) -> Result<Self, JsonPatchError> {
         // Parsing a tree also limits the depth of values, and so the recursion of a test.
         let written = serde_json::from_str::<serde_json::Value>(text)
-            .and_then(|_| serde_json::from_str::<Vec<WrittenOperation>>(text))
-            .map_err(|error| {
-                let example = r#"[{"op": "replace", "path": "/currency", "value": "EUR"}]"#;
-                format!("is not a JSON Patch ({error}): write a list such as {example}")
-            })?;
+            .and_then(|_| serde_json::from_str::<Vec<WrittenOperation>>(text))?;
         if !(1..=MAX_OPERATIONS).contains(&written.len()) {
-            return Err(format!("has {} operations: write 1 to {MAX_OPERATIONS}", written.len()));
+            return Err(JsonPatchError::OperationCount(written.len()));
         }
         let checked = written.into_iter().zip(1..).map(|(operation, number)| {
-            operation.check().map_err(|why| format!("in operation {number}, {why}"))
+            operation.check().map_err(|source| JsonPatchError::Operation { number, source })
         });
         checked.collect::<Result<_, _>>().map(Self)
     }
@@ -76,13 +106,13 @@ impl JsonPatch {
 }
 
 impl WrittenOperation {
-    fn check(self) -> Result<(Vec<String>, PatchOperation), String> {
+    fn check(self) -> Result<(Vec<String>, PatchOperation), PatchOperationError> {
         let op = self.op.as_str();
         let path = parse_pointer(&self.path)?;
         let operation = match (op, self.value, self.from.as_deref().map(parse_pointer).transpose()?) {
-            ("remove", ..) if path.is_empty() => Err("the whole body can't be removed: use replace".into()),
+            ("remove", ..) if path.is_empty() => Err(PatchOperationError::RemovesBody),
             ("move", _, Some(from)) if path.len() > from.len() && path.starts_with(&from) => {
-                Err("a value can't move into itself: use copy".into())
+                Err(PatchOperationError::MovesIntoItself)
             }
             ("add", Some(value), None) => Ok(PatchOperation::Add(value)),
             ("replace", Some(value), None) => Ok(PatchOperation::Replace(value)),
@@ -90,24 +120,22 @@ impl WrittenOperation {
             ("remove", None, None) => Ok(PatchOperation::Remove),
             ("move", None, Some(from)) => Ok(PatchOperation::Move(from)),
             ("copy", None, Some(from)) => Ok(PatchOperation::Copy(from)),
-            ("add" | "replace" | "test", ..) => Err(format!("{op} takes exactly path and value")),
-            ("move" | "copy", ..) => Err(format!("{op} takes exactly from and path")),
-            ("remove", ..) => Err("remove takes only path: use test to check the value first".into()),
-            _ => Err(format!("{op:?} is unknown: write add, remove, replace, move, copy or test")),
+            ("add" | "replace" | "test", ..) => Err(PatchOperationError::NeedsPathAndValue(op.to_owned())),
+            ("move" | "copy", ..) => Err(PatchOperationError::NeedsFromAndPath(op.to_owned())),
+            ("remove", ..) => Err(PatchOperationError::NeedsOnlyPath),
+            _ => Err(PatchOperationError::UnknownOperation(op.to_owned())),
         };
         Ok((path, operation?))
     }
 }
 
-fn parse_pointer(pointer: &str) -> Result<Vec<String>, String> {
+fn parse_pointer(pointer: &str) -> Result<Vec<String>, PatchOperationError> {
     let mut segments = pointer.split('/');
     if segments.next() != Some("") || !pointer.split('~').skip(1).all(|rest| rest.starts_with(['0', '1'])) {
-        return Err(format!(
-            "{pointer:?} is not a JSON Pointer: write it as /items/0/price, with ~0 for ~ and ~1 for / in names"
-        ));
+        return Err(PatchOperationError::InvalidPointer(pointer.to_owned()));
     }
     if segments.clone().count() > MAX_SEGMENTS {
-        return Err(format!("a path has more than {MAX_SEGMENTS} segments: replace a value further up"));
+        return Err(PatchOperationError::LongPath);
     }
     Ok(segments.map(|segment| segment.replace("~1", "/").replace("~0", "~")).collect())
 }

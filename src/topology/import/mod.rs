@@ -173,13 +173,13 @@ impl ImportState<'_> {
                 _ if !self.input.observed.exchanges.contains_key(OWNER_EXCHANGE) => {
                     // An External work queue has no marker.
                     self.taken.described.insert(known.to_owned());
-                    Err("the file lacks its internal exchanges".to_owned())
+                    Err(own::OwnedPipelineError::NoInternalExchanges)
                 }
                 Some(queue) => own::read(self.input, &owner, &objects, queue),
-                None => Err("its ownership markers name no work queue".to_owned()),
+                None => Err(own::OwnedPipelineError::NoWorkQueue),
             };
             let evaluated = guesses
-                .map_err(|why| Refused::new(why, MANIFEST))
+                .map_err(|error| Refused::new(error.to_string(), MANIFEST))
                 .and_then(|guesses| self.best(&owner, guesses));
             match evaluated {
                 Ok(mut described) => {

@@ -23,8 +23,8 @@ use super::super::validate::binding_arguments_problem;
 use super::naming::{self, RetryQueueNaming};
 use super::numbers::{self, SettingsPlace};
 use super::{ImportInput, PipelineGuess};
-use retries::FoundRetries;
-use routing::FoundRouting;
+use retries::{FoundRetries, RetryQueueError};
+use routing::{FoundRouting, FoundRoutingError};
 
 /// The maximum number of bindings in a spec.
 const MAX_BINDINGS: usize = 64;
@@ -87,18 +87,35 @@ struct OwnedPipelineReader<'a> {
     ownership: SourceOwnership,
 }
 
+/// Why the objects with one owner's markers give no spec.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum OwnedPipelineError {
+    #[error("the file lacks its internal exchanges")]
+    NoInternalExchanges,
+    #[error("its ownership markers name no work queue")]
+    NoWorkQueue,
+    #[error("its work queue {0} does not exist any more")]
+    MissingWorkQueue(String),
+    #[error("its work queue {0} has no dead-letter routing")]
+    NoRouting(String),
+    #[error(transparent)]
+    Routing(#[from] FoundRoutingError),
+    #[error(transparent)]
+    RetryQueues(#[from] RetryQueueError),
+}
+
 /// Guesses the spec of the pipeline that owns a work queue.
 pub(super) fn read(
     input: &ImportInput<'_>,
     owner: &Identity,
     objects: &OwnedObjects<'_>,
     queue: &str,
-) -> Result<Vec<PipelineGuess>, String> {
+) -> Result<Vec<PipelineGuess>, OwnedPipelineError> {
     let source = input
         .observed
         .queues
         .get(queue)
-        .ok_or_else(|| format!("its work queue {queue} does not exist any more"))?;
+        .ok_or_else(|| OwnedPipelineError::MissingWorkQueue(queue.to_owned()))?;
     let has_dead_letter_policy = input.policies.named(&policy_name(owner, "source")).is_some_and(|policy| {
         policy.definition.contains_key("dead-letter-exchange")
             && !source.arguments.contains_key("x-dead-letter-exchange")
@@ -112,7 +129,7 @@ pub(super) fn read(
 }
 
 impl OwnedPipelineReader<'_> {
-    fn guesses(&self) -> Result<Vec<PipelineGuess>, String> {
+    fn guesses(&self) -> Result<Vec<PipelineGuess>, OwnedPipelineError> {
         let routing = FoundRouting::read(self.input, self.queue, self.objects)?;
         let own = self.input.policies.named(&policy_name(self.owner, "source"));
         let dlq = match &routing {
@@ -188,13 +205,11 @@ impl OwnedPipelineReader<'_> {
     }
 
     /// The DLQ of a work queue that dead-letters through the default exchange.
-    fn straight(&self, own: Option<&Policy>) -> Result<String, String> {
+    fn straight(&self, own: Option<&Policy>) -> Result<String, OwnedPipelineError> {
         let by_argument = numbers::text(&self.source.arguments, "x-dead-letter-routing-key");
         let by_policy = own.and_then(|policy| numbers::text(&policy.definition, "dead-letter-routing-key"));
         let found = by_argument.or(by_policy);
-        found
-            .map(str::to_owned)
-            .ok_or_else(|| format!("its work queue {} has no dead-letter routing", self.queue))
+        found.map(str::to_owned).ok_or_else(|| OwnedPipelineError::NoRouting(self.queue.to_owned()))
     }
 
     fn base(&self, dlq: &str, holding: Option<&ObservedQueue>, policy: Option<&Policy>) -> PipelineSpec {
@@ -231,9 +246,13 @@ impl OwnedPipelineReader<'_> {
         matching.into_iter().find(|policy| !is_policy_of(self.owner, policy))
     }
 
-    fn read_retries(&self, routing: Option<&FoundRouting>, dlq: &str) -> Result<Vec<FoundRetries>, String> {
+    fn read_retries(
+        &self,
+        routing: Option<&FoundRouting>,
+        dlq: &str,
+    ) -> Result<Vec<FoundRetries>, OwnedPipelineError> {
         if let Some(routing) = routing.filter(|routing| routing.has_tiers()) {
-            return routing.walk(self.input, self.queue, dlq);
+            return Ok(routing.walk(self.input, self.queue, dlq)?);
         }
         let own = self.input.policies.named(&policy_name(self.owner, "source"));
         let numbers = SettingsPlace::new(self.by_arguments(), own);

@@ -5,7 +5,7 @@ use super::super::super::model::Policy;
 use super::super::super::names;
 use super::super::super::observed::ObservedQueue;
 use super::super::ImportInput;
-use super::super::own::retries::shown;
+use super::super::own::retries::{RetryQueueError, shown};
 use super::super::verify::NEW_WORK_QUEUE;
 
 const SWITCH: &str = "let the application publish to them, and delete the old ones once they are empty";
@@ -45,7 +45,7 @@ pub(super) enum UnfitReason {
     Untimed(String),
     /// Messages expire after this TTL, and then go to the queue that their own routing key names.
     SharedWait(i64),
-    Names(String),
+    Names(RetryQueueError),
     /// It is a retry queue of this work queue, but the imported pipeline does not include it.
     Stray(String),
     Marked,
@@ -112,7 +112,7 @@ impl UnfitReason {
                 "holds messages for {} and returns each to the queue that its routing key names",
                 names::duration(*time)
             ),
-            Self::Names(why) => why.clone(),
+            Self::Names(error) => error.to_string(),
             Self::Stray(work) => format!(
                 "returns messages to {work}, but its name does not match the naming template of the RetryPipeline \
                  for that queue"

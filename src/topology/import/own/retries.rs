@@ -21,6 +21,23 @@ pub(in super::super) struct FoundRetries {
     pub(in super::super) naming: Option<RetryQueueNaming>,
 }
 
+/// Why existing retry queues give no retry settings.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(in super::super) enum RetryQueueError {
+    #[error("its retry queue {0} does not exist")]
+    Missing(String),
+    #[error("the retry queue {0} does not lead back to its work queue")]
+    NoWayBack(String),
+    #[error("its retry queues have delays that no jitter gives")]
+    IrregularDelays,
+    #[error(
+        "the names of its retry queues ({}) follow no template with {{attempt}}, numbered without a gap, or with \
+         {{delay}} as in 5s",
+        shown(&Vec::from_iter(.0.iter().map(String::as_str)))
+    )]
+    IrregularNames(Vec<String>),
+}
+
 /// An existing tier.
 #[derive(Clone, Debug)]
 pub(super) struct FoundTier {
@@ -47,9 +64,13 @@ impl FoundRetries {
     }
 
     /// The possible retry settings of these tiers: a name's suffix may be a generation, or only resemble one.
-    pub(super) fn of_steps(queue: &str, mode: Mode, steps: &[FoundTier]) -> Result<Vec<Self>, String> {
+    pub(super) fn of_steps(
+        queue: &str,
+        mode: Mode,
+        steps: &[FoundTier],
+    ) -> Result<Vec<Self>, RetryQueueError> {
         let Some(one) = steps.first() else { return Ok(Vec::new()) };
-        let (delays, jitter) = delays(steps).ok_or("its retry queues have delays that no jitter gives")?;
+        let (delays, jitter) = delays(steps).ok_or(RetryQueueError::IrregularDelays)?;
         let first = (mode == Mode::Broker).then_some(one.number);
         let named = |name: &dyn Fn(&FoundTier) -> String| -> Vec<RetryQueueName> {
             let tier = |(step, delay): (&FoundTier, &i64)| RetryQueueName { name: name(step), delay: *delay };
@@ -74,21 +95,11 @@ impl FoundRetries {
             })
             .collect();
         if candidates.is_empty() {
-            Err(no_template(steps.iter().map(|step| step.name.as_str())))
+            Err(RetryQueueError::IrregularNames(steps.iter().map(|step| step.name.clone()).collect()))
         } else {
             Ok(candidates)
         }
     }
-}
-
-/// The message for names that follow no template.
-pub(in super::super) fn no_template<'a>(names: impl Iterator<Item = &'a str>) -> String {
-    let names: Vec<&str> = names.collect();
-    format!(
-        "the names of its retry queues ({}) follow no template with {{attempt}}, numbered without a gap, or with \
-         {{delay}} as in 5s",
-        shown(&names)
-    )
 }
 
 /// A few names, and how many more there are.
@@ -105,7 +116,7 @@ impl FoundTier {
         input: &ImportInput<'_>,
         names: &PipelineNames<'_>,
         target: &Destination,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, RetryQueueError> {
         let (name, queues): (String, Vec<&String>) = match target {
             Destination::Queue(name) => (name.clone(), vec![name]),
             Destination::Exchange(exchange) => {
@@ -118,7 +129,7 @@ impl FoundTier {
                 (name, shards.collect())
             }
         };
-        let missing = || format!("its retry queue {name} does not exist");
+        let missing = || RetryQueueError::Missing(name.clone());
         let found: Vec<&ObservedQueue> = queues
             .iter()
             .map(|queue| input.observed.queues.get(*queue))
@@ -128,7 +139,7 @@ impl FoundTier {
         let back = numbers::text(&one.arguments, "x-dead-letter-exchange");
         let number = back
             .and_then(|back| names.return_number(back))
-            .ok_or_else(|| format!("the retry queue {name} does not lead back to its work queue"))?;
+            .ok_or_else(|| RetryQueueError::NoWayBack(name.clone()))?;
         Ok(Self::new(number, name, &found))
     }
 
@@ -151,7 +162,7 @@ pub(in super::super) fn of_application<'a>(
     input: &ImportInput<'_>,
     source: &str,
     queues: impl Iterator<Item = &'a str>,
-) -> Result<Vec<FoundRetries>, String> {
+) -> Result<Vec<FoundRetries>, RetryQueueError> {
     let tiers: Vec<(&str, &ObservedQueue)> = queues
         .filter_map(|name| Some((name, input.observed.queues.get(name)?)))
         .filter(|(name, queue)| *name != source && numbers::ttl(queue).is_some() && queue.leads_to(source))

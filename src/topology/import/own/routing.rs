@@ -7,7 +7,7 @@ use super::super::super::validate::MAX_TIERS;
 use super::super::ImportInput;
 use super::super::numbers;
 use super::OwnedObjects;
-use super::retries::{FoundRetries, FoundTier};
+use super::retries::{FoundRetries, FoundTier, RetryQueueError};
 
 /// An upper bound on the number of exchanges in a chain.
 const LONGEST: usize = 32;
@@ -25,20 +25,43 @@ pub(super) struct FoundRouting {
     first: Option<String>,
 }
 
+/// Why the route of a dead letter can't be followed. `head` is the exchange at which the routing starts.
+#[derive(Debug, thiserror::Error)]
+pub(in super::super) enum FoundRoutingError {
+    #[error("{}: no exchange leads into it", incomplete(.head))]
+    NoEntry { head: String },
+    #[error("{}: it leads to the unknown exchange {exchange}", incomplete(.head))]
+    UnknownExchange { head: String, exchange: String },
+    #[error("{}: {exchange} is missing", incomplete(.head))]
+    MissingExchange { head: String, exchange: String },
+    #[error("{}: its end leads to no queue", incomplete(.head))]
+    NoDeadLetterQueue { head: String },
+    #[error("its dead-letter routing names no first retry queue")]
+    NoFirstRetryQueue,
+    #[error("its dead-letter routing leads to no retry queue")]
+    NoRetryQueue,
+    #[error("its retry queues form a loop")]
+    Loop,
+    #[error(transparent)]
+    RetryQueues(#[from] RetryQueueError),
+}
+
+fn incomplete(head: &str) -> String {
+    format!("its dead-letter routing around {head} is incomplete")
+}
+
 impl FoundRouting {
     /// Reads the chain in use; `None` where the pipeline has none.
     pub(super) fn read(
         input: &ImportInput<'_>,
         queue: &str,
         objects: &OwnedObjects<'_>,
-    ) -> Result<Option<Self>, String> {
+    ) -> Result<Option<Self>, FoundRoutingError> {
         let names = PipelineNames::new(queue, "");
         if !objects.exchanges.contains(names.fallback().as_str()) {
             return Ok(None);
         }
-        let broken =
-            |what: &str| format!("its dead-letter routing around {} is incomplete: {what}", names.head());
-        let entry = entry(input, &names).ok_or_else(|| broken("no exchange leads into it"))?;
+        let entry = entry(input, &names).ok_or_else(|| FoundRoutingError::NoEntry { head: names.head() })?;
         let generation = names.chain_generation(&entry).unwrap_or(1);
         let suffix = if generation > 1 { format!(".g{generation}") } else { String::new() };
         let mut chain = Self { dlq: String::new(), categories: Vec::new(), ladder: None, first: None };
@@ -57,17 +80,15 @@ impl FoundRouting {
                         chain.categories.push(category(input, &exchange, name));
                     }
                 }
-                None => return Err(broken(&format!("it leads to the unknown exchange {exchange}"))),
+                None => return Err(FoundRoutingError::UnknownExchange { head: names.head(), exchange }),
             }
-            let found = input
-                .observed
-                .exchanges
-                .get(&exchange)
-                .ok_or_else(|| broken(&format!("{exchange} is missing")))?;
+            let found = input.observed.exchanges.get(&exchange).ok_or_else(|| {
+                FoundRoutingError::MissingExchange { head: names.head(), exchange: exchange.clone() }
+            })?;
             at = numbers::text(&found.arguments, "alternate-exchange").map(str::to_owned);
         }
         if chain.dlq.is_empty() {
-            return Err(broken("its end leads to no queue"));
+            return Err(FoundRoutingError::NoDeadLetterQueue { head: names.head() });
         }
         Ok(Some(chain))
     }
@@ -83,9 +104,9 @@ impl FoundRouting {
         input: &ImportInput<'_>,
         queue: &str,
         dlq: &str,
-    ) -> Result<Vec<FoundRetries>, String> {
+    ) -> Result<Vec<FoundRetries>, FoundRoutingError> {
         let (Some(ladder), Some(first)) = (&self.ladder, &self.first) else {
-            return Err("its dead-letter routing names no first retry queue".to_owned());
+            return Err(FoundRoutingError::NoFirstRetryQueue);
         };
         let names = PipelineNames::new(queue, dlq);
         let end = Destination::Queue(dlq.to_owned());
@@ -95,7 +116,7 @@ impl FoundRouting {
         let mut steps = Vec::new();
         while let Some(target) = next.filter(|target| *target != end) {
             if steps.len() == MAX_TIERS {
-                return Err("its retry queues form a loop".to_owned());
+                return Err(FoundRoutingError::Loop);
             }
             let step = FoundTier::at(input, &names, &target)?;
             let back = names.returns(step.number);
@@ -109,9 +130,9 @@ impl FoundRouting {
             steps.push(step);
         }
         if steps.is_empty() {
-            return Err("its dead-letter routing leads to no retry queue".to_owned());
+            return Err(FoundRoutingError::NoRetryQueue);
         }
-        FoundRetries::of_steps(queue, Mode::Broker, &steps)
+        Ok(FoundRetries::of_steps(queue, Mode::Broker, &steps)?)
     }
 }
 

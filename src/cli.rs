@@ -58,7 +58,7 @@ mod yaml;
 
 use std::ffi::{OsStr, OsString};
 use std::fmt::Display;
-use std::io::Write;
+use std::io::{self, Write};
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -68,6 +68,7 @@ use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 pub use self::replay::text::plan as replay_plan_text;
 use crate::actions::control::ReplayAction;
 use crate::actions::error::ActionError;
+use crate::brokers::interface::BrokerError;
 
 /// The binary name under which kubectl runs this as `kubectl redrive`.
 const PLUGIN: &str = "kubectl-redrive";
@@ -153,6 +154,85 @@ impl CommandOutcome {
             Self::Changes => 2,
             Self::Failed => 1,
         })
+    }
+}
+
+/// Why a command has failed: in a step that commands share, or in a step of its own. The message of each variant
+/// includes those of its sources.
+#[derive(Debug, thiserror::Error)]
+enum CommandError {
+    #[error("no thread can be started: {0}")]
+    Thread(#[source] io::Error),
+    #[error("no runtime can be started: {0}")]
+    Runtime(#[source] io::Error),
+    /// Escaped, because it can contain text from resources and messages.
+    #[error("{}", escape::lines(&.0.to_string()))]
+    Action(#[from] ActionError),
+    #[error("{0}")]
+    Manifest(Box<manifest::ManifestProblem>),
+    #[error(transparent)]
+    Signals(#[from] signals::SignalError),
+    #[error(transparent)]
+    Confirm(#[from] confirm::ConfirmError),
+    #[error(transparent)]
+    Output(#[from] output::OutputError),
+    #[error(transparent)]
+    Cluster(#[from] cluster::ClusterError),
+    #[error(transparent)]
+    BrokerAccess(#[from] broker_access::BrokerAccessError),
+    #[error(transparent)]
+    Broker(#[from] BrokerError),
+    #[error(transparent)]
+    QueueAccess(#[from] queue_access::QueueAccessError),
+    #[error(transparent)]
+    DeliveryLimit(#[from] delivery_limit::DeliveryLimitError),
+    #[error(transparent)]
+    Scan(#[from] queue_access::ExplainedScanError),
+    #[error(transparent)]
+    Selection(#[from] replay::selection::SelectionFlagError),
+    #[error(transparent)]
+    Plan(#[from] plan::PlanFlagError),
+    #[error(transparent)]
+    Apply(#[from] plan::apply::ApplyError),
+    #[error(transparent)]
+    Delete(#[from] plan::delete::DeleteError),
+    #[error(transparent)]
+    Import(#[from] import::ImportError),
+    #[error(transparent)]
+    Client(#[from] client::ClientCodeError),
+    #[error(transparent)]
+    Check(#[from] check::ConsumerCheckError),
+    #[error(transparent)]
+    Status(#[from] status::StatusCommandError),
+    #[error(transparent)]
+    Inspect(#[from] inspect::InspectError),
+    #[error(transparent)]
+    Console(#[from] console::ConsoleCommandError),
+    #[error(transparent)]
+    Restore(#[from] restore::RestoreCommandError),
+    #[error(transparent)]
+    ReplayFlags(#[from] replay::ReplayFlagError),
+    #[error(transparent)]
+    ReplaySearch(#[from] replay::ReplaySearchError),
+    #[error(transparent)]
+    ReplayStart(#[from] replay::ReplayStartError),
+    #[error(transparent)]
+    ReplayBatch(#[from] replay::ReplayBatchError),
+    #[error(transparent)]
+    Follow(#[from] replay::follow::FollowError),
+    #[error(transparent)]
+    Approve(#[from] approve::ApproveError),
+    #[error(transparent)]
+    Audit(#[from] audit::AuditCommandError),
+    #[error(transparent)]
+    Operator(#[from] controller::OperatorProcessError),
+    #[error(transparent)]
+    ReplayWorker(#[from] replay_worker::WorkerProcessError),
+}
+
+impl From<manifest::ManifestProblem> for CommandError {
+    fn from(problem: manifest::ManifestProblem) -> Self {
+        Self::Manifest(Box::new(problem))
     }
 }
 
@@ -246,18 +326,17 @@ fn as_plugin(command: clap::Command) -> clap::Command {
 }
 
 /// Runs a future to completion on a new runtime.
-fn block_on<T>(work: impl Future<Output = Result<T, String>>) -> Result<T, String> {
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .enable_all()
-        .build()
-        .map_err(|error| format!("no runtime can be started: {error}"))?;
+fn block_on<T>(work: impl Future<Output = Result<T, CommandError>>) -> Result<T, CommandError> {
+    let runtime =
+        tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(CommandError::Runtime)?;
     let outcome = runtime.block_on(work);
     // A DNS lookup that hangs must not keep the process alive.
     runtime.shutdown_timeout(Duration::from_secs(1));
     outcome
 }
 
-/// Escapes the error, because it can contain text from resources and messages.
+/// For the examples of an edit and the console's scans, which keep their failures as text. Escapes the error like
+/// [`CommandError::Action`].
 impl From<ActionError> for String {
     fn from(error: ActionError) -> Self {
         escape::lines(&error.to_string())
@@ -265,8 +344,13 @@ impl From<ActionError> for String {
 }
 
 /// Prints an error to standard error.
-fn fail(why: impl Display) -> CommandOutcome {
-    let _ = writeln!(std::io::stderr(), "error: {why}");
+fn fail(error: impl Into<CommandError>) -> CommandOutcome {
+    print_problem(error.into())
+}
+
+/// Prints a finding of a plan or a refusal in the form of an error.
+fn print_problem(problem: impl Display) -> CommandOutcome {
+    let _ = writeln!(std::io::stderr(), "error: {problem}");
     CommandOutcome::Failed
 }
 
@@ -275,7 +359,7 @@ fn print(text: &str) -> CommandOutcome {
     let mut out = std::io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
-            fail(format!("standard output can't be written: {error}"))
+            fail(output::OutputError::StandardOutput(error))
         }
         _ => CommandOutcome::Nothing,
     }

@@ -32,9 +32,9 @@ impl ReplayAction {
 /// The replay with this name, or else the only open replay of the pipeline with this name.
 pub(crate) async fn find_replay(cluster: &Connected, name: &str) -> Result<DlqReplay, ActionError> {
     let api = cluster.api::<DlqReplay>();
-    let missing = match api.get(name).await.map_err(ActionError::from) {
-        Err(missing @ ActionError::NotFound(_)) => missing,
-        found => return found,
+    let missing = match api.get(name).await {
+        Err(kube::Error::Api(status)) if status.code == 404 => kube::Error::Api(status),
+        found => return Ok(found?),
     };
     let mut replays = api.list(&ListParams::default()).await?.items;
     replays.retain(|replay| replay.spec.pipeline_ref.name == name);

@@ -24,7 +24,9 @@ pub(crate) async fn create(
 ) -> Result<DlqReplay, ActionError> {
     // A replay of a missing pipeline would wait a minute before it fails. The user may have no right to read pipelines.
     let pipeline = cluster.api::<RetryPipeline>().get_metadata(&replay.spec.pipeline_ref.name).await;
-    if let Err(missing @ ActionError::NotFound(_)) = pipeline.map_err(ActionError::from) {
+    if let Err(missing) = pipeline
+        && matches!(&missing, kube::Error::Api(status) if status.code == 404)
+    {
         return Err(explain_pipeline(cluster, &replay.spec.pipeline_ref.name, missing).await);
     }
     // Required if no admission policy sets it. A policy sets the same name.

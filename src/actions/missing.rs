@@ -21,10 +21,17 @@ pub(super) fn suggest_nearest(wanted: &str, names: impl IntoIterator<Item = Stri
     nearest.map(|(_, name)| format!(": did you mean {name:?}?")).unwrap_or_default()
 }
 
-/// Adds the namespace and a suggestion to the `NotFound` error for the pipeline `name`.
-pub(crate) async fn explain_pipeline(cluster: &Connected, name: &str, error: ActionError) -> ActionError {
-    // Without the CRD, the error has its own advice.
-    if !matches!(&error, ActionError::NotFound(text) if text.ends_with("not found")) {
+/// Whether the API server knows the kind, but has no object of the name. Without the CRD, its 404 names no object.
+fn is_missing_object(error: &kube::Error) -> bool {
+    let kube::Error::Api(status) = error else { return false };
+    status.code == 404 && status.details.as_ref().is_some_and(|details| !details.name.is_empty())
+}
+
+/// The error of a request for the pipeline `name`. If the pipeline is missing, it has the namespace and a suggestion.
+pub(crate) async fn explain_pipeline(cluster: &Connected, name: &str, error: kube::Error) -> ActionError {
+    let is_missing = is_missing_object(&error);
+    let error = ActionError::from(error);
+    if !is_missing {
         return error;
     }
     let all = list::everywhere::<RetryPipeline>(cluster).await.unwrap_or_default();
@@ -40,8 +47,13 @@ pub(crate) async fn explain_pipeline(cluster: &Connected, name: &str, error: Act
 
 /// The text of an error, with the nearest name if a vhost is missing.
 pub(crate) async fn explain_vhost(broker: &dyn Broker, error: &BrokerError) -> String {
-    let BrokerError::VhostNotFound { vhost } = error else { return error.to_string() };
-    format!("{error}{}", suggest_nearest(vhost, broker.vhosts().await.unwrap_or_default()))
+    format!("{error}{}", suggest_vhost(broker, error).await)
+}
+
+/// The suffix that [`explain_vhost`] appends.
+pub(crate) async fn suggest_vhost(broker: &dyn Broker, error: &BrokerError) -> String {
+    let BrokerError::VhostNotFound { vhost } = error else { return String::new() };
+    suggest_nearest(vhost, broker.vhosts().await.unwrap_or_default())
 }
 
 /// Fails if the queue is not in this vhost. Other errors are left to the later read or write.

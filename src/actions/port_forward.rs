@@ -83,25 +83,35 @@ impl ReachedBroker {
 
     /// Appends the reason of the last port-forwarding failure to an error.
     pub(crate) fn explain(&self, error: impl std::fmt::Display) -> String {
-        self.failure.borrow().as_ref().map_or_else(|| error.to_string(), |why| format!("{error} ({why})"))
+        format!("{error}{}", self.forwarding_note())
+    }
+
+    /// The suffix that [`Self::explain`] appends. Empty if no port forwarding has failed.
+    pub(crate) fn forwarding_note(&self) -> String {
+        self.failure.borrow().as_ref().map(|why| format!(" ({why})")).unwrap_or_default()
     }
 
     /// Like [`Self::explain`], and adds a remedy if the AMQP address may be wrong. Another broker may listen on it.
     pub(crate) fn explain_scan(&self, error: &ScanError, has_pipeline: bool) -> String {
+        format!("{error}{}", self.scan_advice(error, has_pipeline))
+    }
+
+    /// The suffix that [`Self::explain_scan`] appends.
+    pub(crate) fn scan_advice(&self, error: &ScanError, has_pipeline: bool) -> String {
         let ScanError::Broker(
             BrokerError::Unreachable { address, .. }
             | BrokerError::Timeout { address, .. }
             | BrokerError::Unauthorized { address, .. },
         ) = error
         else {
-            return self.explain(error);
+            return self.forwarding_note();
         };
         if *address != self.endpoint.amqp_address() {
-            return self.explain(error);
+            return self.forwarding_note();
         }
         let remedy =
             if has_pipeline { "put it into the Secret's key amqpUri, or use --amqp" } else { USE_AMQP_FLAG };
-        self.explain(format!("{error}: if AMQP has another address, {remedy}"))
+        format!(": if AMQP has another address, {remedy}{}", self.forwarding_note())
     }
 
     /// Forwards all ports of these hosts, because their names then resolve to this machine.

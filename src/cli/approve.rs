@@ -3,10 +3,10 @@
 use super::cluster::Cluster;
 use super::confirm::ask;
 use super::output::OutputFormat;
-use super::print;
 use super::replay::edit::print_examples;
 use super::replay::follow::{Until, follow};
 use super::replay::{Ending, failed, text};
+use super::{CommandError, print};
 use crate::actions::approve::{self, PendingApproval};
 use crate::api::ReplayOperation;
 
@@ -61,11 +61,20 @@ pub(super) struct ApproveArguments {
     cluster: Cluster,
 }
 
+/// How the user has ended `redrive approve` early.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ApproveError {
+    #[error("not approved")]
+    Declined,
+    #[error("interrupted, but the replay continues")]
+    Interrupted,
+}
+
 pub(super) fn run(arguments: &ApproveArguments) -> Ending {
     super::block_on(approve(arguments)).unwrap_or_else(failed)
 }
 
-async fn approve(arguments: &ApproveArguments) -> Result<Ending, String> {
+async fn approve(arguments: &ApproveArguments) -> Result<Ending, CommandError> {
     let cluster = arguments.cluster.connect().await?;
     let pending = approve::review(&cluster, &arguments.name, arguments.plan_hash.as_deref(), None).await?;
     let PendingApproval { replay, plan, approver } = &pending;
@@ -76,7 +85,7 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, String> {
     let (question, consequence) = wording(&pending, most);
     let answer = stop.run_until_cancelled(ask(format!("As {me}, approve {question}?")));
     if !arguments.yes && !answer.await.unwrap_or(Ok(false))? {
-        return Err("not approved".to_owned());
+        return Err(ApproveError::Declined.into());
     }
     let approved = approve::approve(&cluster, &pending, most, arguments.comment.as_deref()).await?;
     print(&format!("approved by {me}: {consequence}\n"));
@@ -84,7 +93,7 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, String> {
         true => stop
             .run_until_cancelled(follow(&cluster, &approved, Until::Ended, OutputFormat::Text))
             .await
-            .ok_or("interrupted, but the replay continues")?,
+            .ok_or(ApproveError::Interrupted)?,
         false => Ok(Ending::Good),
     }
 }

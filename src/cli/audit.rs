@@ -6,9 +6,9 @@ use clap::ValueEnum;
 use kube::ResourceExt;
 use serde::Serialize;
 
-use super::broker_access::{BrokerAccess, with_advice};
-use super::cluster::Cluster;
-use super::{CommandOutcome, fail, print, version};
+use super::broker_access::{BrokerAccess, BrokerAccessError};
+use super::cluster::{Cluster, ClusterError};
+use super::{CommandError, CommandOutcome, fail, print, version};
 use crate::actions::audit::{AuditCoverage, needs_stream, read_records};
 use crate::actions::credentials::from_secret;
 use crate::actions::error::ActionError;
@@ -73,13 +73,32 @@ impl RecordFormat {
     }
 }
 
+const NAME_THE_STREAM: &str = "name the stream with --audit-vhost and --broker";
+
+/// Why `redrive audit` has no records to print.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum AuditCommandError {
+    #[error("there are no records of the replay {0:?}")]
+    NoRecords(String),
+    #[error("{}", missing_records(*.0))]
+    AllRecordsMissing(usize),
+    #[error("{0}: {NAME_THE_STREAM}")]
+    ListOperators(#[source] ClusterError),
+    #[error("{0} installed operators have an audit stream: {NAME_THE_STREAM}")]
+    NoSingleStream(usize),
+    #[error(transparent)]
+    StreamAccess(#[from] BrokerAccessError),
+    #[error("{replay_error}; {source}")]
+    NoReplayAndNoStream { replay_error: Box<CommandError>, source: Box<AuditCommandError> },
+}
+
 pub(super) fn run(arguments: &AuditArguments) -> CommandOutcome {
     match super::block_on(show(arguments)) {
         Ok(AuditCoverage { records: 0, missing: 0 }) => {
-            fail(format!("there are no records of the replay {:?}", arguments.name))
+            fail(AuditCommandError::NoRecords(arguments.name.clone()))
         }
         Ok(AuditCoverage { missing: 0, .. }) => CommandOutcome::Nothing,
-        Ok(AuditCoverage { records: 0, missing }) => fail(missing_records(missing)),
+        Ok(AuditCoverage { records: 0, missing }) => fail(AuditCommandError::AllRecordsMissing(missing)),
         Ok(AuditCoverage { missing, .. }) => {
             eprintln!("warning: {}", missing_records(missing));
             CommandOutcome::Nothing
@@ -97,8 +116,7 @@ fn missing_records(missing: usize) -> String {
 }
 
 /// The audit stream that the flags name, or else the stream of the only operator that has one.
-async fn find_stream(arguments: &AuditArguments) -> Result<AuditStreamAddress, String> {
-    const INSTEAD: &str = "name the stream with --audit-vhost and --broker";
+async fn find_stream(arguments: &AuditArguments) -> Result<AuditStreamAddress, AuditCommandError> {
     let access = arguments.broker.clone().or_environment();
     if let Some(vhost) = arguments.audit_vhost.clone() {
         return Ok(AuditStreamAddress {
@@ -106,26 +124,27 @@ async fn find_stream(arguments: &AuditArguments) -> Result<AuditStreamAddress, S
             vhost,
         });
     }
-    let unknown = |why| format!("{why}: {INSTEAD}");
-    let cluster = arguments.cluster.connect().await.map_err(unknown)?;
-    let operators = version::deployments(&cluster).await.map_err(unknown)?;
+    let cluster = arguments.cluster.connect().await.map_err(AuditCommandError::ListOperators)?;
+    let operators = version::deployments(&cluster).await.map_err(AuditCommandError::ListOperators)?;
     let streams: Vec<_> =
         operators.iter().filter_map(|one| one.namespace().zip(version::audit_settings(one))).collect();
     let [(namespace, (vhost, secret))] = streams.as_slice() else {
-        return Err(format!("{} installed operators have an audit stream: {INSTEAD}", streams.len()));
+        return Err(AuditCommandError::NoSingleStream(streams.len()));
     };
     let endpoint = match access.endpoint()? {
         Some(endpoint) => access.with_amqp_port(endpoint).await,
-        None => from_secret(&cluster, namespace, secret).await.map_err(with_advice)?,
+        None => {
+            from_secret(&cluster, namespace, secret).await.map_err(BrokerAccessError::from_credentials)?
+        }
     };
     Ok(AuditStreamAddress { endpoint: Arc::new(endpoint), vhost: vhost.clone() })
 }
 
-async fn show(arguments: &AuditArguments) -> Result<AuditCoverage, String> {
+async fn show(arguments: &AuditArguments) -> Result<AuditCoverage, CommandError> {
     let namespace = arguments.cluster.default_namespace()?.name;
     let name = &arguments.name;
     let read = async {
-        Ok::<_, String>(
+        Ok::<_, CommandError>(
             arguments
                 .cluster
                 .connect()
@@ -140,7 +159,14 @@ async fn show(arguments: &AuditArguments) -> Result<AuditCoverage, String> {
     let (replay, stream) = match read.await {
         Ok(replay) if arguments.audit_vhost.is_none() && !needs_stream(&replay) => (Some(replay), None),
         Ok(replay) => (Some(replay), Some(find_stream(arguments).await?)),
-        Err(unread) => (None, Some(find_stream(arguments).await.map_err(|why| format!("{unread}; {why}"))?)),
+        Err(replay_error) => {
+            let stream =
+                find_stream(arguments).await.map_err(|error| AuditCommandError::NoReplayAndNoStream {
+                    replay_error: Box::new(replay_error),
+                    source: Box::new(error),
+                })?;
+            (None, Some(stream))
+        }
     };
     // Loopback is allowed: the caller typed the address. The address check is for Secrets of other users.
     let guard = AddressGuard::new(true, []);

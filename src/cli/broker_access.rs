@@ -1,6 +1,7 @@
 //! Credentials for a broker: from flags and variables, or from a pipeline's Secret.
 
 pub(super) mod address;
+mod error;
 
 use std::io::{self, IsTerminal as _};
 use std::path::PathBuf;
@@ -9,6 +10,7 @@ use std::sync::OnceLock;
 use console::Term;
 
 use self::address::GivenAddress;
+pub(super) use self::error::BrokerAccessError;
 use super::escape::clean;
 use super::suggested_command::SuggestedCommand;
 use crate::actions::cluster::Connected;
@@ -17,8 +19,8 @@ use crate::actions::port_forward::ReachedBroker;
 use crate::actions::{credentials, missing};
 use crate::api::{Broker, RetryPipeline};
 use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::Endpoint;
 use crate::brokers::rabbitmq::connection::EndpointParts;
-use crate::brokers::rabbitmq::{Endpoint, EndpointError};
 
 /// The variable with the password of the broker user.
 const PASSWORD: &str = "REDRIVE_BROKER_PASSWORD";
@@ -78,7 +80,7 @@ impl BrokerAccess {
     }
 
     /// The broker that the flags name. Errors omit the address, which may contain a password.
-    pub(super) fn endpoint(&self) -> Result<Option<Endpoint>, String> {
+    pub(super) fn endpoint(&self) -> Result<Option<Endpoint>, BrokerAccessError> {
         let Some(uri) = &self.broker else {
             let others = [
                 ("--amqp", self.amqp.is_some()),
@@ -87,7 +89,7 @@ impl BrokerAccess {
                 ("--token-file", self.token_file.is_some()),
             ];
             return match others.into_iter().find(|(_, is_given)| *is_given) {
-                Some((flag, _)) => Err(format!("{flag} needs --broker")),
+                Some((flag, _)) => Err(BrokerAccessError::FlagWithoutBroker(flag)),
                 None => Ok(None),
             };
         };
@@ -95,24 +97,23 @@ impl BrokerAccess {
     }
 
     /// Like [`Self::endpoint`], but fails without `--broker`.
-    pub(super) fn required_endpoint(&self) -> Result<Endpoint, String> {
-        let missing =
-            "--broker is missing: write one such as http://USER@HOST:15672, or set REDRIVE_BROKER_URI";
-        self.endpoint()?.ok_or_else(|| missing.to_owned())
+    pub(super) fn required_endpoint(&self) -> Result<Endpoint, BrokerAccessError> {
+        self.endpoint()?.ok_or(BrokerAccessError::MissingBroker)
     }
 
     /// As [`Self::required_endpoint`], with the AMQP port that the broker reports.
-    pub(super) async fn connect(&self) -> Result<ReachedBroker, String> {
+    pub(super) async fn connect(&self) -> Result<ReachedBroker, BrokerAccessError> {
         let mut endpoint = self.required_endpoint()?;
         let Err(error) = self.ask_amqp_port(&mut endpoint).await else {
             return Ok(ReachedBroker::direct(endpoint));
         };
         let is_wrong_port = error.concerns_connection() && !matches!(error, BrokerError::Unauthorized { .. });
         Err(match self.addresses().find(|(_, given)| given.is_amqp() && is_wrong_port) {
-            Some((_, given)) => {
-                format!("{error}: if the management API has another address, {}", given.management_advice())
-            }
-            None => error.to_string(),
+            Some((_, given)) => BrokerAccessError::AssumedManagementPort {
+                source: Box::new(error),
+                advice: given.management_advice(),
+            },
+            None => BrokerAccessError::Connection(error),
         })
     }
 
@@ -122,11 +123,13 @@ impl BrokerAccess {
         &self,
         vhost: Option<&str>,
         queue: &str,
-    ) -> Result<(ReachedBroker, String), String> {
+    ) -> Result<(ReachedBroker, String), BrokerAccessError> {
         let access = self.clone().or_environment();
         let vhost = vhost.map(str::to_owned).or_else(|| access.vhost()).unwrap_or_else(|| "/".to_owned());
         let broker = access.connect().await?;
-        missing::require_queue(&*broker.client(), &vhost, queue).await?;
+        missing::require_queue(&*broker.client(), &vhost, queue)
+            .await
+            .map_err(BrokerAccessError::MissingQueue)?;
         Ok((broker, vhost))
     }
 
@@ -154,11 +157,11 @@ impl BrokerAccess {
     }
 
     /// Fails if an address names a different vhost than that of the pipeline which the command would change.
-    pub(super) fn require_vhost(&self, of_pipeline: &str) -> Result<(), String> {
+    pub(super) fn require_vhost(&self, of_pipeline: &str) -> Result<(), BrokerAccessError> {
         match self.vhost().filter(|vhost| vhost != of_pipeline) {
-            Some(vhost) => Err(format!(
-                "the broker's address names the vhost {vhost:?}, but a pipeline is in {of_pipeline:?}: change spec.vhost, or remove the vhost from the address"
-            )),
+            Some(in_address) => {
+                Err(BrokerAccessError::OtherVhost { in_address, of_pipeline: of_pipeline.to_owned() })
+            }
             None => Ok(()),
         }
     }
@@ -201,8 +204,10 @@ impl BrokerAccess {
         &self,
         cluster: &Connected,
         pipeline: &RetryPipeline,
-    ) -> Result<ReachedBroker, String> {
-        self.reach_with(cluster, pipeline, &pipeline.spec.broker_for_replays()).await.map_err(with_advice)
+    ) -> Result<ReachedBroker, BrokerAccessError> {
+        self.reach_with(cluster, pipeline, &pipeline.spec.broker_for_replays())
+            .await
+            .map_err(BrokerAccessError::from_credentials)
     }
 
     /// Like [`Self::reach`], with a specific connection of the pipeline.
@@ -212,50 +217,43 @@ impl BrokerAccess {
         pipeline: &RetryPipeline,
         broker: &Broker,
     ) -> Result<ReachedBroker, ActionError> {
-        let endpoint = match self.endpoint().map_err(ActionError::Invalid)? {
+        let endpoint = match self.endpoint().map_err(|error| ActionError::Invalid(error.to_string()))? {
             Some(endpoint) => self.with_amqp_port(endpoint).await,
             None => credentials::of_broker(cluster, pipeline, broker).await?,
         };
         ReachedBroker::through(cluster, endpoint).await
     }
 
-    /// Appends the source of the connection that [`Self::reach`] used to an error.
-    pub(super) fn explain(&self, pipeline: &RetryPipeline, error: String) -> String {
-        self.explain_for(&pipeline.spec.broker_for_replays(), error)
-    }
-
-    /// Appends the Secret or RabbitmqCluster of the connection to an error, unless flags override it.
-    pub(super) fn explain_for(&self, broker: &Broker, error: String) -> String {
+    /// The suffix of an error that names the Secret or RabbitmqCluster of the connection. Empty if flags override it.
+    pub(super) fn connection_note(&self, broker: &Broker) -> String {
         match broker {
-            _ if self.is_given() => error,
-            Broker::SecretRef(secret) => format!("{error} (connection from the Secret {})", secret.name),
-            Broker::ClusterRef(cluster) => {
-                format!("{error} (connection from the RabbitmqCluster {})", cluster.name)
-            }
+            _ if self.is_given() => String::new(),
+            Broker::SecretRef(secret) => format!(" (connection from the Secret {})", secret.name),
+            Broker::ClusterRef(cluster) => format!(" (connection from the RabbitmqCluster {})", cluster.name),
         }
     }
 
-    fn parse(&self, uri: &str) -> Result<Endpoint, String> {
+    fn parse(&self, uri: &str) -> Result<Endpoint, BrokerAccessError> {
         let broker = GivenAddress::parse("--broker", uri)?;
         let amqp = self.amqp.as_deref().filter(|uri| !uri.trim().is_empty());
         let amqp = amqp.map(|uri| GivenAddress::parse("--amqp", uri)).transpose()?;
         if broker.is_amqp() && amqp.is_some() {
-            return Err(
-                "--broker and --amqp are both AMQP addresses: pass the management UI as --broker".to_owned()
-            );
+            return Err(BrokerAccessError::TwoAmqpAddresses);
         }
         let uri = broker.management_uri()?;
         let named = self.addresses().find_map(|(flag, given)| Some((flag, given.user?)));
         let token = self.token_file.as_ref().map(|file| read_secret("--token-file", file)).transpose()?;
         let (user, password) = match (&token, named) {
-            (Some(_), Some((flag, _))) => {
-                return Err(format!("{flag} names a user, and --token-file replaces it: remove one of them"));
-            }
+            (Some(_), Some((flag, _))) => return Err(BrokerAccessError::UserWithToken(flag)),
             (Some(_), None) => Default::default(),
             (None, named) => self.user_and_password(named.map(|(_, user)| user))?,
         };
         let ca = self.ca.as_ref().map(|file| {
-            std::fs::read(file).map_err(|error| format!("--ca {} can't be read: {error}", file.display()))
+            std::fs::read(file).map_err(|source| BrokerAccessError::UnreadableFile {
+                flag: "--ca",
+                path: file.clone(),
+                source,
+            })
         });
         let ca = ca.transpose()?;
         let parts = EndpointParts {
@@ -266,20 +264,19 @@ impl BrokerAccess {
             ca: ca.as_deref(),
             ..EndpointParts::default()
         };
-        let endpoint = Endpoint::with_token(parts, token.as_deref()).map_err(|error| explained(&error))?;
+        let endpoint = Endpoint::with_token(parts, token.as_deref())?;
         self.token_file.iter().for_each(|file| endpoint.credentials.renew_from(file));
         Ok(endpoint)
     }
 
-    fn user_and_password(&self, in_address: Option<String>) -> Result<(String, String), String> {
+    fn user_and_password(&self, in_address: Option<String>) -> Result<(String, String), BrokerAccessError> {
         if self.addresses().any(|(_, given)| given.user.is_some() && given.user != in_address) {
-            return Err("--broker and --amqp (or REDRIVE_BROKER_AMQP_URI) name different users: remove one"
-                .to_owned());
+            return Err(BrokerAccessError::DifferentUsers);
         }
         let read_line = |_: &Term| io::stdin().lines().next().unwrap_or_else(|| Ok(String::new()));
         let user = (self.username.clone().or(in_address).filter(|user| !user.is_empty()))
             .or_else(|| prompt_once(&TYPED_USER, "Broker user", read_line))
-            .ok_or("--broker names no user: write one such as http://USER@HOST:15672")?;
+            .ok_or(BrokerAccessError::MissingUser)?;
         let password = match &self.password_file {
             Some(file) => read_secret("--password-file", file)?,
             None => variable(PASSWORD)
@@ -287,7 +284,7 @@ impl BrokerAccess {
                 .or_else(|| {
                     prompt_once(&TYPED_PASSWORD, &format!("Password for {user}"), Term::read_secure_line)
                 })
-                .ok_or_else(|| format!("there is no password: use --password-file, or set {PASSWORD}"))?,
+                .ok_or(BrokerAccessError::MissingPassword)?,
         };
         Ok((user, password))
     }
@@ -314,37 +311,10 @@ fn variable(name: &str) -> Option<String> {
 }
 
 /// Reads a password or token file without the trailing line break that editors and `echo` add.
-fn read_secret(flag: &str, file: &PathBuf) -> Result<String, String> {
+fn read_secret(flag: &'static str, file: &PathBuf) -> Result<String, BrokerAccessError> {
     std::fs::read_to_string(file)
         .map(|text| text.trim_end_matches(['\r', '\n']).to_owned())
-        .map_err(|error| format!("{flag} {} can't be read: {error}", file.display()))
-}
-
-/// Formats an endpoint error with flags in place of the Secret keys that it names.
-fn explained(error: &EndpointError) -> String {
-    let (key, problem, advice) = match error {
-        EndpointError::Missing { key, advice } => (*key, "is missing", *advice),
-        EndpointError::Invalid { key, problem, advice } => (*key, *problem, *advice),
-    };
-    let flag = match key {
-        "ca.crt" => "--ca",
-        "username" => "the broker user",
-        "token" => "--token-file",
-        "password" => "the password",
-        "amqpUri" => "--amqp",
-        _ => "--broker",
-    };
-    format!("{flag} {problem}: {advice}")
-}
-
-/// Why the credentials of a broker can't be read, with advice for users who may not read them.
-pub(super) fn with_advice(error: ActionError) -> String {
-    match error {
-        ActionError::Forbidden(why) | ActionError::Unavailable(why) => {
-            format!("{why}: use --broker with a broker user of your own")
-        }
-        other => other.into(),
-    }
+        .map_err(|source| BrokerAccessError::UnreadableFile { flag, path: file.clone(), source })
 }
 
 #[cfg(test)]

@@ -11,7 +11,8 @@ use super::broker_access::BrokerAccess;
 use super::cluster::{Cluster, answered, get_pipeline};
 use super::output::OutputFormat;
 use super::plan::text::paragraph;
-use super::{CommandOutcome, fail};
+use super::{CommandError, CommandOutcome, fail};
+use crate::brokers::interface::BrokerError;
 
 const AFTER_HELP: &str = "\
 With a pipeline the command checks that it is Ready, that its dead letters can be
@@ -53,11 +54,20 @@ pub(super) struct CheckArguments {
     cluster: Cluster,
 }
 
+/// The consumers of a work queue can't be read. The notes say how the command has reached the broker.
+#[derive(Debug, thiserror::Error)]
+#[error("{source}{forwarding_note}{connection_note}")]
+pub(super) struct ConsumerCheckError {
+    source: Box<BrokerError>,
+    forwarding_note: String,
+    connection_note: String,
+}
+
 pub(super) fn run(arguments: &CheckArguments) -> CommandOutcome {
     super::block_on(check(arguments)).unwrap_or_else(fail)
 }
 
-async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, String> {
+async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandError> {
     let cluster = arguments.cluster.connect().await?;
     let Some(name) = &arguments.pipeline else {
         // Fails early if the API server is unreachable, instead of reporting every part as a problem.
@@ -69,7 +79,11 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, String> {
     let pipeline = get_pipeline(&cluster, name).await?;
     let broker = arguments.broker.reach(&cluster, &pipeline).await?;
     let report = consumers::check(&broker, &pipeline).await;
-    let report = report.map_err(|error| arguments.broker.explain(&pipeline, broker.explain(error)))?;
+    let report = report.map_err(|error| ConsumerCheckError {
+        source: Box::new(error),
+        forwarding_note: broker.forwarding_note(),
+        connection_note: arguments.broker.connection_note(&pipeline.spec.broker_for_replays()),
+    })?;
     Ok(report.outcome().max(arguments.output.print(&report, &report.text())))
 }
 

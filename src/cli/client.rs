@@ -10,7 +10,7 @@ use super::cluster::{Cluster, DefaultNamespace, get_pipeline};
 use super::input_files::InputFiles;
 use super::manifest::Manifests;
 use super::output::OutputFormat;
-use super::{CommandOutcome, fail};
+use super::{CommandError, CommandOutcome, fail};
 use crate::api::{Ownership, RetryMode, RetryPipelineSpec};
 use crate::topology::names;
 use template::TemplateSyntax::{
@@ -112,14 +112,42 @@ pub(super) struct ClientArguments {
     cluster: Cluster,
 }
 
+/// Why `redrive client` has no code to print.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ClientCodeError {
+    #[error("name a pipeline, or use --file FILE, or --work-queue QUEUE --dlq QUEUE")]
+    NoPipeline,
+    #[error("{0}")]
+    InvalidQueueName(String),
+    #[error("--dlq is the work queue: name the queue that receives its failed messages")]
+    SameQueue,
+    #[error(transparent)]
+    InvalidSpec(serde_json::Error),
+    #[error("{0} has no RetryPipeline")]
+    EmptyFile(String),
+    #[error("{file} has several pipelines: name one of {}", .known.join(", "))]
+    SeveralPipelines { file: String, known: Vec<String> },
+    #[error("{file} has no RetryPipeline {pipeline:?} but {}", .known.join(", "))]
+    UnknownPipeline { file: String, pipeline: String, known: Vec<String> },
+    #[error(
+        "with an External dead-letter queue, the only code is for reporting the cause: remove --without-cause"
+    )]
+    ExternalWithoutCause,
+    #[error(
+        "the pipeline has mode {0:?}, and this command has code only for the modes Broker and None: see \
+         docs/reference/pipelines.md for what consumers do on failure"
+    )]
+    UnsupportedMode(RetryMode),
+}
+
 pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
     let pipeline = arguments.pipeline.as_deref();
     let spec = match (&arguments.file, &arguments.work_queue, &arguments.dlq) {
         (Some(file), ..) => from_file(file, pipeline),
-        (_, Some(work_queue), Some(dlq)) => from_queues(work_queue, dlq),
+        (_, Some(work_queue), Some(dlq)) => from_queues(work_queue, dlq).map_err(CommandError::from),
         _ => match pipeline {
             Some(pipeline) => super::block_on(from_cluster(&arguments.cluster, pipeline)),
-            None => Err("name a pipeline, or use --file FILE, or --work-queue QUEUE --dlq QUEUE".to_owned()),
+            None => Err(ClientCodeError::NoPipeline.into()),
         },
     };
     let spec = match spec {
@@ -127,16 +155,11 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
         Err(why) => return fail(why),
     };
     if spec.has_external_dlq() && arguments.without_cause {
-        return fail(
-            "with an External dead-letter queue, the only code is for reporting the cause: remove --without-cause",
-        );
+        return fail(ClientCodeError::ExternalWithoutCause);
     }
     let mode = spec.mode();
     if matches!(mode, RetryMode::Native | RetryMode::Application) {
-        return fail(format!(
-            "the pipeline has mode {mode:?}, and this command has code only for the modes Broker and None: see \
-             docs/reference/pipelines.md for what consumers do on failure"
-        ));
+        return fail(ClientCodeError::UnsupportedMode(mode));
     }
     let queue = &spec.source.queue.name;
     let note = match spec.source.ownership() {
@@ -160,41 +183,45 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
     arguments.output.print(&fields, &code)
 }
 
-fn from_queues(work_queue: &str, dlq: &str) -> Result<RetryPipelineSpec, String> {
+fn from_queues(work_queue: &str, dlq: &str) -> Result<RetryPipelineSpec, ClientCodeError> {
     if let Some(why) = names::problem("--work-queue", work_queue).or_else(|| names::problem("--dlq", dlq)) {
-        return Err(why);
+        return Err(ClientCodeError::InvalidQueueName(why));
     }
     if work_queue == dlq {
-        return Err("--dlq is the work queue: name the queue that receives its failed messages".to_owned());
+        return Err(ClientCodeError::SameQueue);
     }
     let spec = serde_json::json!({
         "broker": {"secretRef": {"name": "unused"}},
         "source": {"ownership": "External", "queue": {"name": work_queue}},
         "deadLetter": {"ownership": "External", "name": dlq},
     });
-    serde_json::from_value(spec).map_err(|error| error.to_string())
+    serde_json::from_value(spec).map_err(ClientCodeError::InvalidSpec)
 }
 
-fn from_file(file: &str, pipeline: Option<&str>) -> Result<RetryPipelineSpec, String> {
+fn from_file(file: &str, pipeline: Option<&str>) -> Result<RetryPipelineSpec, CommandError> {
     let Manifests { pipelines, problems, .. } =
         Manifests::read(&InputFiles::one(file), &DefaultNamespace::default());
-    if let Some(problem) = problems.first() {
-        return Err(problem.to_string());
+    if let Some(problem) = problems.into_iter().next() {
+        return Err(problem.into());
     }
     let known: Vec<String> = pipelines.iter().map(|manifest| manifest.name.clone()).collect();
     let pipeline = match (pipeline, known.as_slice()) {
         (Some(name), _) => name,
         (None, [only]) => only,
-        (None, _) => return Err(format!("{file} has several pipelines: name one of {}", known.join(", "))),
+        (None, _) => return Err(ClientCodeError::SeveralPipelines { file: file.to_owned(), known }.into()),
     };
     let found = pipelines.into_iter().find(|manifest| manifest.name == pipeline);
-    found.map(|manifest| manifest.spec).ok_or_else(|| match known.as_slice() {
-        [] => format!("{file} has no RetryPipeline"),
-        known => format!("{file} has no RetryPipeline {pipeline:?} but {}", known.join(", ")),
-    })
+    match found {
+        Some(manifest) => Ok(manifest.spec),
+        None if known.is_empty() => Err(ClientCodeError::EmptyFile(file.to_owned()).into()),
+        None => {
+            let pipeline = pipeline.to_owned();
+            Err(ClientCodeError::UnknownPipeline { file: file.to_owned(), pipeline, known }.into())
+        }
+    }
 }
 
-async fn from_cluster(cluster: &Cluster, pipeline: &str) -> Result<RetryPipelineSpec, String> {
+async fn from_cluster(cluster: &Cluster, pipeline: &str) -> Result<RetryPipelineSpec, CommandError> {
     let cluster = cluster.connect().await?;
     Ok(get_pipeline(&cluster, pipeline).await?.spec)
 }

@@ -5,13 +5,41 @@ use std::path::PathBuf;
 
 use http::{HeaderName, HeaderValue};
 use kube::Config;
-use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
+use kube::config::{InferConfigError, KubeConfigOptions, Kubeconfig, KubeconfigError};
 
+use super::escape::lines;
 use crate::actions::cluster::Connected;
 use crate::actions::error::{API_SERVER, ActionError, chain};
 use crate::actions::missing;
 use crate::api::RetryPipeline;
 use crate::ops::kubernetes::{self, apply_no_proxy};
+
+/// Why the cluster can't be reached, or has refused a request.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ClusterError {
+    #[error("there is no kubeconfig at {}: set KUBECONFIG or --kubeconfig", .0.display())]
+    MissingKubeconfig(PathBuf),
+    #[error("{}", chain(.0))]
+    Kubeconfig(#[source] Box<KubeconfigError>),
+    #[error("{}", chain(.0))]
+    InferConfig(#[source] Box<InferConfigError>),
+    #[error("the kubeconfig has no context {0:?}")]
+    MissingContext(String),
+    #[error("--as: {0:?} is not a user name")]
+    InvalidUser(String),
+    #[error("{}", chain(.0))]
+    Client(#[source] Box<kube::Error>),
+    #[error(transparent)]
+    Request(ActionError),
+    #[error("{}", lines(&.0.to_string()))]
+    Pipeline(#[source] ActionError),
+}
+
+impl From<KubeconfigError> for ClusterError {
+    fn from(error: KubeconfigError) -> Self {
+        Self::Kubeconfig(Box::new(error))
+    }
+}
 
 /// Flags that choose the cluster and the namespace.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -68,7 +96,7 @@ impl Default for DefaultNamespace {
 
 impl Cluster {
     /// The namespace that `kubectl apply` would use. Without a kubeconfig it is the pod's namespace or `default`.
-    pub(super) fn default_namespace(&self) -> Result<DefaultNamespace, String> {
+    pub(super) fn default_namespace(&self) -> Result<DefaultNamespace, ClusterError> {
         if let Some(name) = &self.namespace {
             return Ok(DefaultNamespace { name: name.clone(), is_required: true });
         }
@@ -79,13 +107,13 @@ impl Cluster {
         };
         let config = match config {
             Ok(config) => config,
-            Err(error) if kubeconfig.is_some() || wanted.is_some() => return Err(chain(&error)),
+            Err(error) if kubeconfig.is_some() || wanted.is_some() => return Err(error.into()),
             Err(_) => return Ok(DefaultNamespace::of_pod()),
         };
         let current = wanted.as_ref().or(config.current_context.as_ref());
         let context = config.contexts.iter().find(|context| Some(&context.name) == current);
         if let (Some(name), None) = (wanted, context) {
-            return Err(format!("the kubeconfig has no context {name:?}"));
+            return Err(ClusterError::MissingContext(name.clone()));
         }
         let namespace = context.and_then(|context| context.context.as_ref()?.namespace.clone());
         let namespace = namespace.filter(|name| !name.is_empty());
@@ -107,66 +135,66 @@ impl Cluster {
     }
 
     /// Reads the kubeconfig. Nothing is sent yet.
-    pub(super) async fn connect(&self) -> Result<Connected, String> {
+    pub(super) async fn connect(&self) -> Result<Connected, ClusterError> {
         let config = self.access.config().await?;
         let namespace = self.namespace.clone().unwrap_or_else(|| config.default_namespace.clone());
-        let client = kubernetes::client(config).map_err(|error| chain(&error))?;
+        let client = kubernetes::client(config).map_err(|error| ClusterError::Client(Box::new(error)))?;
         Ok(Connected { client, namespace })
     }
 }
 
 impl ClusterAccess {
     /// The client configuration for the API server. Sends no request.
-    pub(super) async fn config(&self) -> Result<Config, String> {
+    pub(super) async fn config(&self) -> Result<Config, ClusterError> {
         let mut config = apply_no_proxy(self.configured().await?);
         let _ = API_SERVER.set(config.cluster_url.to_string());
         if let Some(user) = &self.impersonated {
-            let user =
-                HeaderValue::from_str(user).map_err(|_| format!("--as: {user:?} is not a user name"))?;
+            let user = HeaderValue::from_str(user).map_err(|_| ClusterError::InvalidUser(user.clone()))?;
             config.headers.push((HeaderName::from_static("impersonate-user"), user));
         }
         Ok(config)
     }
 
-    async fn configured(&self) -> Result<Config, String> {
+    async fn configured(&self) -> Result<Config, ClusterError> {
         let options = KubeConfigOptions { context: self.context.clone(), ..KubeConfigOptions::default() };
         match &self.kubeconfig {
             Some(file) => {
-                let read = Kubeconfig::read_from(file).map_err(|error| chain(&error))?;
-                Config::from_custom_kubeconfig(read, &options).await.map_err(|error| chain(&error))
+                let read = Kubeconfig::read_from(file)?;
+                Ok(Config::from_custom_kubeconfig(read, &options).await?)
             }
-            None if self.context.is_some() => {
-                Config::from_kubeconfig(&options).await.map_err(|error| chain(&error))
-            }
-            None => {
-                Config::infer().await.map_err(|error| missing_kubeconfig().unwrap_or_else(|| chain(&error)))
-            }
+            None if self.context.is_some() => Ok(Config::from_kubeconfig(&options).await?),
+            None => Config::infer().await.map_err(|error| match missing_kubeconfig() {
+                Some(file) => ClusterError::MissingKubeconfig(file),
+                None => ClusterError::InferConfig(Box::new(error)),
+            }),
         }
     }
 }
 
-/// The error message if there is no kubeconfig and the command runs outside a pod.
-fn missing_kubeconfig() -> Option<String> {
+/// The path of the kubeconfig, if it does not exist and the command runs outside a pod.
+fn missing_kubeconfig() -> Option<PathBuf> {
     let is_in_pod = std::env::var_os("KUBERNETES_SERVICE_HOST").is_some();
     match Kubeconfig::read() {
         Err(KubeconfigError::ReadConfig(error, file))
             if error.kind() == ErrorKind::NotFound && !is_in_pod =>
         {
-            Some(format!("there is no kubeconfig at {}: set KUBECONFIG or --kubeconfig", file.display()))
+            Some(file)
         }
         _ => None,
     }
 }
 
 /// Reads a pipeline. If it is missing, the error suggests the nearest name.
-pub(super) async fn get_pipeline(cluster: &Connected, name: &str) -> Result<RetryPipeline, String> {
+pub(super) async fn get_pipeline(cluster: &Connected, name: &str) -> Result<RetryPipeline, ClusterError> {
     match cluster.api().get(name).await {
         Ok(pipeline) => Ok(pipeline),
-        Err(error) => Err(missing::explain_pipeline(cluster, name, error.into()).await.into()),
+        Err(error) => Err(ClusterError::Pipeline(missing::explain_pipeline(cluster, name, error).await)),
     }
 }
 
 /// Awaits a request to the API server, and formats its error as one sentence.
-pub(super) async fn answered<T>(answer: impl Future<Output = Result<T, kube::Error>>) -> Result<T, String> {
-    answer.await.map_err(|error| ActionError::from(error).to_string())
+pub(super) async fn answered<T>(
+    answer: impl Future<Output = Result<T, kube::Error>>,
+) -> Result<T, ClusterError> {
+    answer.await.map_err(|error| ClusterError::Request(error.into()))
 }

@@ -13,6 +13,7 @@ use kube::core::NamespaceResourceScope;
 use serde::de::DeserializeOwned;
 
 use super::cluster::{Cluster, answered};
+use super::output::OutputError;
 use super::{Arguments, CommandOutcome, fail, print};
 use crate::api::{DlqReplay, RetryPipeline};
 
@@ -62,7 +63,7 @@ pub(super) fn run(arguments: &CompletionArguments) -> CommandOutcome {
     let mut script = Vec::new();
     match completer.write_registration(VARIABLE, "redrive", "redrive", "redrive", &mut script) {
         Ok(()) => print(&String::from_utf8_lossy(&script)),
-        Err(error) => fail(error),
+        Err(error) => fail(OutputError::CompletionScript(error)),
     }
 }
 
@@ -93,9 +94,12 @@ where
         answered(api.list_metadata(&ListParams::default().limit(MOST_NAMES))).await
     };
     let listed = super::block_on(async {
-        tokio::time::timeout(TIME_LIMIT, list).await.unwrap_or_else(|_| Err("no answer in time".to_owned()))
+        match tokio::time::timeout(TIME_LIMIT, list).await {
+            Ok(answer) => Ok(answer?.items),
+            Err(_elapsed) => Ok(Vec::new()),
+        }
     });
-    let objects = listed.map(|list| list.items).unwrap_or_default();
+    let objects = listed.unwrap_or_default();
     objects.iter().map(|object| CompletionCandidate::new(object.name_any())).collect()
 }
 

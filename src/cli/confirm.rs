@@ -2,28 +2,36 @@
 
 use std::io::{BufRead as _, IsTerminal as _, Write as _};
 
+/// Why the user can't be asked.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ConfirmError {
+    #[error(
+        "standard input is not a terminal, so the command can't ask for confirmation: review the plan, and add \
+         --yes"
+    )]
+    NoTerminal,
+    #[error("the answer can't be read: {0}")]
+    UnreadableAnswer(#[source] std::io::Error),
+}
+
 /// Fails unless standard input is a terminal.
-pub(super) fn require_terminal() -> Result<(), String> {
-    let advice = "standard input is not a terminal, so the command can't ask for confirmation: review the plan, and add --yes";
-    if std::io::stdin().is_terminal() { Ok(()) } else { Err(advice.to_owned()) }
+pub(super) fn require_terminal() -> Result<(), ConfirmError> {
+    if std::io::stdin().is_terminal() { Ok(()) } else { Err(ConfirmError::NoTerminal) }
 }
 
 /// Whether the user answers yes.
-pub(super) fn confirm(question: &str) -> Result<bool, String> {
+pub(super) fn confirm(question: &str) -> Result<bool, ConfirmError> {
     require_terminal()?;
     let mut error = std::io::stderr();
     let _ = write!(error, "{question} [y/N] ");
     let _ = error.flush();
     let mut answer = String::new();
-    std::io::stdin()
-        .lock()
-        .read_line(&mut answer)
-        .map_err(|error| format!("the answer can't be read: {error}"))?;
+    std::io::stdin().lock().read_line(&mut answer).map_err(ConfirmError::UnreadableAnswer)?;
     Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
 }
 
 /// Prompts on a detached thread, so that the process can exit after Ctrl-C without an answer.
-pub(super) async fn ask(question: String) -> Result<bool, String> {
+pub(super) async fn ask(question: String) -> Result<bool, ConfirmError> {
     let (sender, answer) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || sender.send(confirm(&question)));
     answer.await.unwrap_or(Ok(false))

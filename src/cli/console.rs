@@ -2,6 +2,7 @@
 
 mod team;
 
+use std::io;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
@@ -9,11 +10,12 @@ use kube::config::Kubeconfig;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use super::broker_access::BrokerAccess;
-use super::cluster::Cluster;
+use self::team::TeamConsoleError;
+use super::broker_access::{BrokerAccess, BrokerAccessError};
+use super::cluster::{Cluster, ClusterError};
 use super::escape::clean;
 use super::signals::stop_on_signals;
-use super::{CommandOutcome, fail, print};
+use super::{CommandError, CommandOutcome, fail, print};
 use crate::actions::error::API_SERVER;
 use crate::actions::port_forward::ReachedBroker;
 use crate::console::{self, ConsoleReplays, ConsoleSource};
@@ -69,19 +71,46 @@ pub(super) struct ConsoleArguments {
     cluster: Cluster,
 }
 
+/// Why the console does not start, or has ended.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ConsoleCommandError {
+    #[error("with --broker the console uses no cluster: remove {0}")]
+    ClusterFlagWithBroker(&'static str),
+    #[error("--allow-writes needs --broker: in a cluster, your roles decide whether you may replay")]
+    WritesWithoutBroker,
+    #[error(
+        "--allow-unknown-settings needs --broker: set deadLetter.allowUnknownSettings in a pipeline instead"
+    )]
+    UnknownSettingsWithoutBroker,
+    #[error("--trace-url needs --broker: set replayPolicy.traceUrl in a pipeline instead")]
+    TraceUrlWithoutBroker,
+    #[error(transparent)]
+    BrokerAccess(#[from] BrokerAccessError),
+    #[error("{0}, or use --broker")]
+    Cluster(#[source] ClusterError),
+    #[error("the current directory can't take audit files: {0}: change to another one")]
+    CurrentDirectory(#[source] io::Error),
+    #[error("port {port} can't be opened: {source}: choose another --port")]
+    Listen { port: u16, source: io::Error },
+    #[error("the console has failed: {0}")]
+    Serve(#[source] io::Error),
+    #[error(transparent)]
+    Team(TeamConsoleError),
+}
+
 pub(super) fn run(arguments: &ConsoleArguments) -> CommandOutcome {
     super::block_on(serve(arguments)).map_or_else(fail, |()| CommandOutcome::Nothing)
 }
 
-async fn serve(arguments: &ConsoleArguments) -> Result<(), String> {
+async fn serve(arguments: &ConsoleArguments) -> Result<(), CommandError> {
     if let Some(file) = &arguments.team_config {
-        return team::serve(file, &arguments.cluster).await;
+        return Ok(team::serve(file, &arguments.cluster).await.map_err(ConsoleCommandError::Team)?);
     }
     let source = source(arguments).await?;
     let port = arguments.port.unwrap_or_default();
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
         .await
-        .map_err(|error| format!("port {port} can't be opened: {error}: choose another --port"))?;
+        .map_err(|source| ConsoleCommandError::Listen { port, source })?;
     let stop = CancellationToken::new();
     stop_on_signals(stop.clone())?;
     let stopping = stop.clone();
@@ -94,9 +123,7 @@ async fn serve(arguments: &ConsoleArguments) -> Result<(), String> {
         let purpose = if is_first { "Open the console" } else { "For another browser" };
         print(&format!("{purpose}: {address}\n"));
     };
-    console::serve(listener, source, announce, stop)
-        .await
-        .map_err(|error| format!("the console has failed: {error}"))
+    Ok(console::serve(listener, source, announce, stop).await.map_err(ConsoleCommandError::Serve)?)
 }
 
 /// `None` in a pod without a kubeconfig.
@@ -108,11 +135,11 @@ fn context_name(cluster: &Cluster) -> Option<String> {
 
 async fn source(
     ConsoleArguments { broker, cluster, allow_unknown_settings, allow_writes, trace_url, .. }: &ConsoleArguments,
-) -> Result<ConsoleSource, String> {
+) -> Result<ConsoleSource, ConsoleCommandError> {
     let flags = cluster.flags();
     if let Some(endpoint) = broker.endpoint()? {
         return match flags.first() {
-            Some((flag, _)) => Err(format!("with --broker the console uses no cluster: remove {flag}")),
+            Some((flag, _)) => Err(ConsoleCommandError::ClusterFlagWithBroker(flag)),
             None => {
                 let access = broker.clone();
                 let restore = move |archive: &str, vhost: &str, queue: &str| {
@@ -120,9 +147,10 @@ async fn source(
                 };
                 let report = |line: &str| eprintln!("{}", clean(line));
                 let broker = ReachedBroker::direct(broker.with_amqp_port(endpoint).await).into();
-                let directory = allow_writes.then(std::env::current_dir).transpose().map_err(|error| {
-                    format!("the current directory can't take audit files: {error}: change to another one")
-                })?;
+                let directory = allow_writes
+                    .then(std::env::current_dir)
+                    .transpose()
+                    .map_err(ConsoleCommandError::CurrentDirectory)?;
                 let replays =
                     directory.map(|directory| ConsoleReplays::new(directory, Box::new(restore), report));
                 Ok(ConsoleSource::Broker {
@@ -135,16 +163,15 @@ async fn source(
         };
     }
     if *allow_writes {
-        return Err("--allow-writes needs --broker: in a cluster, your roles decide whether you may replay"
-            .to_owned());
+        return Err(ConsoleCommandError::WritesWithoutBroker);
     }
     if *allow_unknown_settings {
-        return Err("--allow-unknown-settings needs --broker: set deadLetter.allowUnknownSettings in a pipeline instead".to_owned());
+        return Err(ConsoleCommandError::UnknownSettingsWithoutBroker);
     }
     if trace_url.is_some() {
-        return Err("--trace-url needs --broker: set replayPolicy.traceUrl in a pipeline instead".to_owned());
+        return Err(ConsoleCommandError::TraceUrlWithoutBroker);
     }
-    let connected = cluster.connect().await.map_err(|why| format!("{why}, or use --broker"))?;
+    let connected = cluster.connect().await.map_err(ConsoleCommandError::Cluster)?;
     // Many installers give every cluster the same context name.
     let server =
         API_SERVER.get().and_then(|url| url.split('/').nth(2)?.rsplit('@').next()).unwrap_or_default();

@@ -9,11 +9,11 @@ use clap::ValueEnum;
 use clap::builder::FalseyValueParser;
 use tracing_subscriber::EnvFilter;
 
+pub(super) use self::process::OperatorProcessError;
 use self::process::ProcessArguments;
 use super::cluster::ClusterAccess;
 use super::log::{self, LOG, LOG_FORMAT, LogFormat};
-use super::{CommandOutcome, fail};
-use crate::actions::error::chain;
+use super::{CommandError, CommandOutcome, fail};
 use crate::api::Duration;
 use crate::controller::{
     AuditStream, BROKER_TIME_PERCENT, EventSettings, OperatorSettings, PROOF_INTERVAL, ReplaySettings,
@@ -292,12 +292,12 @@ pub(super) fn run(arguments: ControllerArguments) -> CommandOutcome {
     let traces = log::before(arguments.log_format, || collector.map(|url| Traces::to(&url)).transpose());
     let traces = match traces {
         Ok(traces) => traces,
-        Err(error) => return fail(format!("traces can't be sent: {}", chain(&error))),
+        Err(error) => return fail(OperatorProcessError::Traces(error)),
     };
     log::start_logging(arguments.log, arguments.log_format, traces.as_ref());
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,
-        Err(error) => return fail(format!("no runtime can be started: {error}")),
+        Err(error) => return fail(CommandError::Runtime(error)),
     };
     let outcome = match runtime.block_on(process::serve(settings, arguments.process, &arguments.cluster)) {
         Ok(()) => CommandOutcome::Nothing,

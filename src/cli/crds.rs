@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use super::output::OutputError;
 use super::{CommandOutcome, fail, print};
 use crate::api::crds;
 
@@ -16,7 +17,7 @@ pub(super) struct CrdsArguments {
 pub(super) fn run(arguments: &CrdsArguments) -> CommandOutcome {
     let files = match crds::render() {
         Ok(files) => files,
-        Err(error) => return fail(format!("the CRDs can't be written as YAML: {error}")),
+        Err(error) => return fail(OutputError::Crds(error)),
     };
     match &arguments.dir {
         None => {
@@ -29,12 +30,12 @@ pub(super) fn run(arguments: &CrdsArguments) -> CommandOutcome {
 
 fn write(dir: &Path, files: &[(String, String)]) -> CommandOutcome {
     if let Err(error) = std::fs::create_dir_all(dir) {
-        return fail(format!("{} can't be created: {error}", dir.display()));
+        return fail(OutputError::Directory { path: dir.to_owned(), source: error });
     }
     for (name, yaml) in files {
         let path = dir.join(name);
         if let Err(error) = std::fs::write(&path, yaml) {
-            return fail(format!("{} can't be written: {error}", path.display()));
+            return fail(OutputError::File { path, source: error });
         }
         print(&format!("{}\n", path.display()));
     }

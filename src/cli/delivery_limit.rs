@@ -1,6 +1,6 @@
 //! Offers to lift the delivery limit that keeps `redrive inspect` or `redrive export` from reading a queue.
 
-use super::confirm::{confirm, require_terminal};
+use super::confirm::{ConfirmError, confirm, require_terminal};
 use super::escape::clean;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
@@ -8,13 +8,22 @@ use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::Management;
 use crate::topology::read_safety::{DELIVERY_LIMIT_CHECK, read_refusals};
 
+/// Why a delivery limit was not lifted.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum DeliveryLimitError {
+    #[error(transparent)]
+    Confirm(#[from] ConfirmError),
+    #[error("{source}. An administrator can {remedy}")]
+    WritePolicy { source: Box<BrokerError>, remedy: String },
+}
+
 /// Writes the policy if the limit is the only obstacle, and the flag or the user's answer permits it. In all other
 /// cases the read reports why it is refused.
 pub(super) async fn offer_to_lift(
     queue: &ReadableQueue,
     broker: &ReachedBroker,
     has_flag: bool,
-) -> Result<(), String> {
+) -> Result<(), DeliveryLimitError> {
     if !has_flag && require_terminal().is_err() {
         return Ok(());
     }
@@ -42,7 +51,10 @@ pub(super) async fn offer_to_lift(
     }
     let written =
         management.lift_delivery_limit(&queue.vhost, policy, limit.is_default && !limit.has_user_policy);
-    let kind = written.await.map_err(|error| format!("{error}. An administrator can {}", limit.remedy))?;
+    let kind = written.await.map_err(|error| DeliveryLimitError::WritePolicy {
+        source: Box::new(error),
+        remedy: limit.remedy.clone(),
+    })?;
     eprintln!("The {kind} {policy_name} lifts the delivery limit of {name}. Keep it permanently.");
     Ok(())
 }

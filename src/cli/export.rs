@@ -8,7 +8,7 @@ use super::cluster::Cluster;
 use super::queue_access::QueueAccess;
 use super::replay::selection::{SelectionArguments, scan_limit, selection_gaps};
 use super::replay::text::{clean, is_invisible};
-use super::{CommandOutcome, fail};
+use super::{CommandError, CommandOutcome, fail};
 use crate::actions::export::{ExportSummary, MessageExport};
 use crate::replay::coverage::CoverageGap;
 use crate::replay::export::ExportedMessage;
@@ -53,13 +53,13 @@ pub(super) fn run(arguments: &ExportArguments) -> CommandOutcome {
     super::block_on(export(arguments)).unwrap_or_else(fail)
 }
 
-async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, String> {
+async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandError> {
     let select = arguments.select.to_selection()?;
     let chosen = arguments.queue.choose(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
     let export =
         MessageExport::new(&chosen.queue, &select, write_line)?.with_search(arguments.select.to_search());
     let summary = export.run(scan_limit(&select), &*chosen.broker.client(), &chosen.stop).await;
-    let summary = summary.map_err(|error| chosen.explain(&error, &arguments.broker))?;
+    let summary = summary.map_err(|error| chosen.explain(error, &arguments.broker))?;
     eprintln!("{}: {}", clean(&chosen.queue.name), totals(&summary));
     if summary.of_other_queues > 0 {
         eprintln!("{} messages have failed in other queues, and are not exported", summary.of_other_queues);

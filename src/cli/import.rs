@@ -2,6 +2,7 @@
 //! to a broker.
 
 mod definitions;
+mod error;
 mod manifest;
 mod read;
 mod text;
@@ -11,10 +12,12 @@ use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
+pub(super) use self::error::ImportError;
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
-use super::{CommandOutcome, fail, print};
-use crate::actions::missing::explain_vhost;
+use super::output::OutputError;
+use super::{CommandError, CommandOutcome, fail, print};
+use crate::actions::missing::suggest_vhost;
 use crate::api::{Broker, ClusterRef, SecretRef};
 use crate::topology::effective::PolicyIndex;
 use crate::topology::import::{self, AdoptionEffect, ImportInput, ImportResult, QueueClients, UnfitQueue};
@@ -162,7 +165,7 @@ impl ImportRequest {
 }
 
 impl ImportSettings {
-    fn new(arguments: ImportArguments, vhost: String) -> Result<Self, String> {
+    fn new(arguments: ImportArguments, vhost: String) -> Result<Self, CommandError> {
         let queues = arguments.queues.iter().map(|glob| pattern(glob)).collect::<Result<_, _>>()?;
         let reference = match &arguments.cluster_ref {
             Some(text) => Broker::ClusterRef(cluster_ref(text)),
@@ -192,15 +195,14 @@ impl ImportSettings {
 }
 
 /// Compiles a glob: `*` matches any string, and `?` one character.
-fn pattern(glob: &str) -> Result<fancy_regex::Regex, String> {
+fn pattern(glob: &str) -> Result<fancy_regex::Regex, ImportError> {
     let literal = |character: char| match character {
         '*' => ".*".to_owned(),
         '?' => ".".to_owned(),
         other => fancy_regex::escape(&other.to_string()).into_owned(),
     };
     let text: String = glob.chars().map(literal).collect();
-    fancy_regex::Regex::new(&format!("^{text}$"))
-        .map_err(|_| format!("--queue {glob:?} is not a valid pattern: use * and ?"))
+    fancy_regex::Regex::new(&format!("^{text}$")).map_err(|_| ImportError::InvalidPattern(glob.to_owned()))
 }
 
 fn queue_pair(text: &str) -> Result<(String, String), &'static str> {
@@ -220,22 +222,30 @@ fn cluster_ref(text: &str) -> ClusterRef {
 }
 
 /// Reads the vhost from the broker, or from a definitions file, which has no information about clients.
-fn load(arguments: ImportArguments) -> Result<(ImportSettings, BrokerFacts, Observed, QueueClients), String> {
+fn load(
+    arguments: ImportArguments,
+) -> Result<(ImportSettings, BrokerFacts, Observed, QueueClients), CommandError> {
     if let Some(file) = &arguments.file {
-        let (vhost, facts, observed) = definitions::read(file, arguments.vhost.clone())?;
+        let (vhost, facts, observed) =
+            definitions::read(file, arguments.vhost.clone()).map_err(|source| {
+                let input = if file == "-" { "standard input" } else { file };
+                ImportError::Definitions { input: input.to_owned(), source }
+            })?;
         return Ok((ImportSettings::new(arguments, vhost)?, facts, observed, QueueClients::default()));
     }
     let access = arguments.broker.clone().or_environment();
     let vhost = arguments.vhost.clone().or_else(|| access.vhost());
-    let vhost =
-        vhost.ok_or("--vhost is missing: name a vhost of --broker, or read a definitions export with -f")?;
+    let vhost = vhost.ok_or(ImportError::MissingVhost)?;
     let settings = ImportSettings::new(arguments, vhost)?;
     let read = async {
         let broker = access.connect().await?;
-        let management = broker.management().map_err(|error| error.to_string())?;
+        let management = broker.management()?;
         match read::vhost(&management, &settings.wanted).await {
             Ok(found) => Ok(found),
-            Err(error) => Err(explain_vhost(&*broker.client(), &error).await),
+            Err(error) => {
+                let suggestion = suggest_vhost(&*broker.client(), &error).await;
+                Err(ImportError::ReadVhost { source: Box::new(error), suggestion }.into())
+            }
         }
     };
     let (facts, observed, clients) = super::block_on(read)?;
@@ -249,12 +259,16 @@ pub(super) fn run(arguments: ImportArguments) -> CommandOutcome {
     };
     for (queue, dlq) in &settings.wanted.dead_letter_queues {
         if let Some(missing) = [queue, dlq].into_iter().find(|name| !observed.queues.contains_key(*name)) {
-            return fail(format!("--dead-letter-queue {queue}={dlq}: the vhost has no queue {missing}"));
+            return fail(ImportError::MissingQueueOfPair {
+                work_queue: queue.clone(),
+                dlq: dlq.clone(),
+                missing: missing.clone(),
+            });
         }
     }
     let mut named = settings.wanted.work_queues.iter();
     if let Some(missing) = named.find(|queue| !observed.queues.contains_key(*queue)) {
-        return fail(format!("--work-queue {missing}: the vhost has no such queue"));
+        return fail(ImportError::MissingWorkQueue(missing.clone()));
     }
     let (written, found) = describe(&settings.wanted, &facts, &observed, &clients);
     let saved = match &settings.output {
@@ -295,10 +309,10 @@ fn describe(
         described.remarks.extend(warnings.iter().map(|text| format!("Warning: {text}")));
         match ImportedManifest::new(&described, &text::comments(&described), &wanted.vhost, &wanted.broker) {
             Ok(manifest) => written.push(ImportedManifest { warnings, ..manifest }),
-            Err(why) => found.unfit.push(UnfitQueue {
+            Err(error) => found.unfit.push(UnfitQueue {
                 queue: described.pipeline.spec.source.queue.clone(),
                 related: Vec::new(),
-                why,
+                why: error.to_string(),
                 instead: import::BY_HAND.to_owned(),
             }),
         }
@@ -315,21 +329,16 @@ fn outcome(written: &[ImportedManifest], found: &ImportResult) -> CommandOutcome
 /// Writes one file for each manifest. Never overwrites a file.
 fn save(folder: &Path, written: &[ImportedManifest]) -> CommandOutcome {
     if let Err(error) = fs::create_dir_all(folder) {
-        return fail(format!("{} can't be created: {error}", folder.display()));
+        return fail(OutputError::Directory { path: folder.to_owned(), source: error });
     }
     for manifest in written {
         let path = folder.join(manifest.file_name());
         let file = fs::OpenOptions::new().write(true).create_new(true).open(&path);
         if let Err(error) = file.and_then(|mut file| file.write_all(manifest.text.as_bytes())) {
-            return fail(match error.kind() {
-                std::io::ErrorKind::AlreadyExists => {
-                    format!(
-                        "{} exists already: choose another directory with --dir, or move the file",
-                        path.display()
-                    )
-                }
-                _ => format!("{} can't be written: {error}", path.display()),
-            });
+            return match error.kind() {
+                std::io::ErrorKind::AlreadyExists => fail(ImportError::ExistingFile(path)),
+                _ => fail(OutputError::File { path, source: error }),
+            };
         }
     }
     CommandOutcome::Nothing

@@ -1,11 +1,11 @@
 //! Files of manifests, as `kubectl apply -f` takes them: files, directories and standard input.
 
 use std::fs::File;
-use std::io::{ErrorKind, Read};
+use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 /// The size above which an input is refused.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct SizeLimit {
     pub(super) mebibytes: u64,
     /// The end of the error message.
@@ -16,6 +16,23 @@ const MANIFEST_LIMIT: SizeLimit = SizeLimit { mebibytes: 16, explanation: " and 
 
 /// The extensions of the files that are read from a directory.
 const ENDINGS: [&str; 3] = ["yaml", "yml", "json"];
+
+/// Why an input can't be used. The message continues a sentence that starts with the name of the input.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum InputFileError {
+    #[error("does not exist")]
+    Missing,
+    #[error("can't be read: {0}")]
+    Unreadable(#[from] io::Error),
+    #[error("is larger than {} MiB{}", .0.mebibytes, .0.explanation)]
+    TooLarge(SizeLimit),
+    #[error("is not text in UTF-8 or UTF-16")]
+    UnknownEncoding,
+    #[error("is not text: it contains a zero byte")]
+    ZeroByte,
+    #[error("contains no file that ends with .yaml, .yml or .json")]
+    NoManifestInDirectory,
+}
 
 /// The flags that name manifests.
 #[derive(Clone, Debug, clap::Args)]
@@ -35,12 +52,12 @@ impl InputFiles {
     }
 
     /// The content of each file, with the file's name for error messages.
-    pub(super) fn read(&self) -> impl Iterator<Item = (String, Result<String, String>)> {
+    pub(super) fn read(&self) -> impl Iterator<Item = (String, Result<String, InputFileError>)> {
         self.files.iter().flat_map(|argument| read(argument, self.recursive))
     }
 }
 
-fn read(argument: &str, recursive: bool) -> Vec<(String, Result<String, String>)> {
+fn read(argument: &str, recursive: bool) -> Vec<(String, Result<String, InputFileError>)> {
     if argument == "-" {
         return vec![("standard input".to_owned(), read_text(argument, MANIFEST_LIMIT))];
     }
@@ -49,14 +66,14 @@ fn read(argument: &str, recursive: bool) -> Vec<(String, Result<String, String>)
         return vec![(argument.to_owned(), file(path, MANIFEST_LIMIT))];
     }
     let problem = match files_in(path, recursive) {
-        Ok(files) if files.is_empty() => "contains no file that ends with .yaml, .yml or .json".to_owned(),
+        Ok(files) if files.is_empty() => InputFileError::NoManifestInDirectory,
         Ok(files) => {
             return files
                 .iter()
                 .map(|path| (path.display().to_string(), file(path, MANIFEST_LIMIT)))
                 .collect();
         }
-        Err(error) => format!("can't be read: {error}"),
+        Err(error) => InputFileError::Unreadable(error),
     };
     vec![(argument.to_owned(), Err(problem))]
 }
@@ -78,12 +95,12 @@ fn files_in(directory: &Path, recursive: bool) -> std::io::Result<Vec<PathBuf>> 
 }
 
 /// The text of a file, or of standard input for `-`.
-pub(super) fn read_text(argument: &str, limit: SizeLimit) -> Result<String, String> {
+pub(super) fn read_text(argument: &str, limit: SizeLimit) -> Result<String, InputFileError> {
     to_text(read_bytes(argument, limit)?)
 }
 
 /// The content of a file, or of standard input for `-`.
-pub(super) fn read_bytes(argument: &str, limit: SizeLimit) -> Result<Vec<u8>, String> {
+pub(super) fn read_bytes(argument: &str, limit: SizeLimit) -> Result<Vec<u8>, InputFileError> {
     if argument == "-" {
         read_limited(std::io::stdin().lock(), limit)
     } else {
@@ -91,32 +108,32 @@ pub(super) fn read_bytes(argument: &str, limit: SizeLimit) -> Result<Vec<u8>, St
     }
 }
 
-fn file(path: &Path, limit: SizeLimit) -> Result<String, String> {
+fn file(path: &Path, limit: SizeLimit) -> Result<String, InputFileError> {
     to_text(file_bytes(path, limit)?)
 }
 
-fn file_bytes(path: &Path, limit: SizeLimit) -> Result<Vec<u8>, String> {
+fn file_bytes(path: &Path, limit: SizeLimit) -> Result<Vec<u8>, InputFileError> {
     match File::open(path) {
         Ok(open) => read_limited(open, limit),
-        Err(error) if error.kind() == ErrorKind::NotFound => Err("does not exist".to_owned()),
-        Err(error) => Err(format!("can't be read: {error}")),
+        Err(error) if error.kind() == ErrorKind::NotFound => Err(InputFileError::Missing),
+        Err(error) => Err(InputFileError::Unreadable(error)),
     }
 }
 
-fn read_limited(file: impl Read, limit: SizeLimit) -> Result<Vec<u8>, String> {
+fn read_limited(file: impl Read, limit: SizeLimit) -> Result<Vec<u8>, InputFileError> {
     let max_bytes = limit.mebibytes * 1024 * 1024;
     let mut bytes = Vec::new();
-    file.take(max_bytes + 1).read_to_end(&mut bytes).map_err(|error| format!("can't be read: {error}"))?;
+    file.take(max_bytes + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > max_bytes {
-        return Err(format!("is larger than {} MiB{}", limit.mebibytes, limit.explanation));
+        return Err(InputFileError::TooLarge(limit));
     }
     Ok(bytes)
 }
 
-pub(super) fn to_text(bytes: Vec<u8>) -> Result<String, String> {
-    let text = decode(bytes).ok_or("is not text in UTF-8 or UTF-16")?;
+pub(super) fn to_text(bytes: Vec<u8>) -> Result<String, InputFileError> {
+    let text = decode(bytes).ok_or(InputFileError::UnknownEncoding)?;
     if text.contains('\0') {
-        return Err("is not text: it contains a zero byte".to_owned());
+        return Err(InputFileError::ZeroByte);
     }
     Ok(text)
 }

@@ -8,7 +8,6 @@ mod text;
 use std::io::IsTerminal as _;
 
 use self::commands::InspectCommands;
-use super::CommandOutcome;
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
 use super::escape::clean;
@@ -16,11 +15,12 @@ use super::output::OutputFormat;
 use super::queue_access::{ChosenQueue, QueueAccess};
 use super::replay::selection::cause_id;
 use super::replay::{Ending, failed};
+use super::{CommandError, CommandOutcome};
 use crate::actions::inspect::{self, InspectReport, InspectRequest};
 use crate::actions::overview::only_work_queue;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::replay::cause::cause_of_id;
-use crate::replay::search::TextSearch;
+use crate::replay::search::{TextSearch, TextSearchError};
 use crate::replay::trace_link::TraceUrl;
 
 const AFTER_HELP: &str = "\
@@ -122,42 +122,48 @@ pub(super) struct InspectArguments {
     cluster: Cluster,
 }
 
+/// Why `redrive inspect` shows no message. `gaps` has the reasons why a wanted message may still exist.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum InspectError {
+    #[error(
+        "--show-bodies: the pipeline's replayPolicy.allowBody is false: set the field to true, or read the queue \
+         as your own broker user, with --broker and --queue instead of the pipeline"
+    )]
+    BodiesNotAllowed,
+    #[error(transparent)]
+    InvalidSearch(#[from] TextSearchError),
+    #[error("replayPolicy.traceUrl: {0}")]
+    InvalidTraceUrl(&'static str),
+    #[error("no message has the id {id:?} among the {read} that were read{}", on_next_line(.gaps))]
+    NoSuchId { id: String, read: u64, gaps: String },
+    #[error("none of the {read} messages that were read has the cause {cause}{}", on_next_line(.gaps))]
+    NoSuchCause { cause: String, read: u64, gaps: String },
+    #[error("--search: no match among {searched} messages{}", on_next_line(.gaps))]
+    NoMatch { searched: u64, gaps: String },
+}
+
 pub(super) fn run(arguments: &InspectArguments) -> Ending {
     super::block_on(inspect(arguments)).unwrap_or_else(failed)
 }
 
-async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
-    let check = |queue: &mut ReadableQueue| {
-        match arguments.show_bodies && !queue.allows_bodies {
-            true => Err("--show-bodies: the pipeline's replayPolicy.allowBody is false: set the field to true, or read the queue as your own broker user, with --broker and --queue instead of the pipeline".to_owned()),
-            false => Ok(()),
-        }
+async fn inspect(arguments: &InspectArguments) -> Result<Ending, CommandError> {
+    let check = |queue: &mut ReadableQueue| match arguments.show_bodies && !queue.allows_bodies {
+        true => Err(InspectError::BodiesNotAllowed.into()),
+        false => Ok(()),
     };
     let chosen = arguments.queue.choose(&arguments.broker, &arguments.cluster, check).await?;
     let is_short =
         arguments.output == OutputFormat::Text && !arguments.details && std::io::stdout().is_terminal();
     let request = arguments.to_request(&chosen, is_short)?;
     let report = inspect::inspect(&chosen.queue, request, &*chosen.broker.client(), &chosen.stop).await;
-    let mut report = report.map_err(|error| chosen.explain(&error, &arguments.broker))?;
+    let mut report = report.map_err(|error| chosen.explain(error, &arguments.broker))?;
     for warning in report.redelivery_warning.iter().chain(&report.requeue_warning) {
         eprintln!("warning: {warning}");
     }
     if report.is_unlocked {
         eprintln!("{UNLOCKED}");
     }
-    if let Some(id) = arguments.message_id.as_ref().filter(|_| report.with_other_ids == report.read) {
-        let error = format!("no message has the id {id:?} among the {} that were read", report.read);
-        return Err(with_gaps(error, &report));
-    }
-    if let Some(id) = arguments.cause.as_ref().filter(|_| report.shown() == 0) {
-        let error = format!("none of the {} messages that were read has the cause {id}", report.read);
-        return Err(with_gaps(error, &report));
-    }
-    if report.search.is_some() && report.shown() == 0 {
-        let searched = report.without_match;
-        let gaps = text::not_searched(&report);
-        return Err(format!("--search: no match among {searched} messages\n{gaps}").trim_end().to_owned());
-    }
+    arguments.require_match(&report)?;
     let commands = arguments.to_commands(&chosen, &report).await;
     let text = describe(&mut report, &commands, is_short);
     let outcome = arguments.output.print(&report, &text);
@@ -173,7 +179,7 @@ fn describe(report: &mut InspectReport, commands: &InspectCommands, is_short: bo
 }
 
 impl InspectArguments {
-    fn to_request(&self, chosen: &ChosenQueue, is_short: bool) -> Result<InspectRequest, String> {
+    fn to_request(&self, chosen: &ChosenQueue, is_short: bool) -> Result<InspectRequest, InspectError> {
         let default_samples = match (self.search.is_some(), is_short) {
             (true, false) => DEFAULT_MATCHES,
             (false, true) if !self.show_bodies && self.message_id.is_none() => 0,
@@ -190,10 +196,26 @@ impl InspectArguments {
             search: search.map(|search| search.with_whole_word(self.whole_word)),
             cause: self.cause.clone(),
             headers: self.headers.clone(),
-            trace_url: of_pipeline
-                .map_err(|error| format!("replayPolicy.traceUrl: {error}"))?
-                .or(self.trace_url.clone()),
+            trace_url: of_pipeline.map_err(InspectError::InvalidTraceUrl)?.or(self.trace_url.clone()),
         })
+    }
+
+    /// Fails if no message matches `--message-id`, `--cause` or `--search`.
+    fn require_match(&self, report: &InspectReport) -> Result<(), InspectError> {
+        let read = report.read;
+        if let Some(id) = self.message_id.clone().filter(|_| report.with_other_ids == read) {
+            return Err(InspectError::NoSuchId { id, read, gaps: text::not_read(report) });
+        }
+        if let Some(cause) = self.cause.clone().filter(|_| report.shown() == 0) {
+            return Err(InspectError::NoSuchCause { cause, read, gaps: text::not_read(report) });
+        }
+        if report.search.is_some() && report.shown() == 0 {
+            return Err(InspectError::NoMatch {
+                searched: report.without_match,
+                gaps: text::not_searched(report),
+            });
+        }
+        Ok(())
     }
 
     async fn to_commands(&self, chosen: &ChosenQueue, report: &InspectReport) -> InspectCommands {
@@ -224,7 +246,7 @@ impl InspectArguments {
     }
 }
 
-/// Adds the reasons why a message that was not found may still exist.
-fn with_gaps(error: String, report: &InspectReport) -> String {
-    format!("{error}\n{}", text::not_read(report)).trim_end().to_owned()
+/// Empty for an empty text.
+fn on_next_line(text: &str) -> String {
+    format!("\n{text}").trim_end().to_owned()
 }

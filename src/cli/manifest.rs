@@ -113,7 +113,7 @@ impl Manifests {
         for (file, text) in files.read() {
             match text {
                 Ok(text) => manifests.file(&file, &text, namespace),
-                Err(message) => manifests.problems.push(problem(&file, None, None, message)),
+                Err(error) => manifests.problems.push(problem(&file, None, None, error.to_string())),
             }
         }
         manifests.find_doubles();

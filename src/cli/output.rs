@@ -1,11 +1,33 @@
 //! The output formats of commands that read.
 
-use std::fmt::Display;
+use std::io;
+use std::path::PathBuf;
 
 use clap::ValueEnum;
 use serde::Serialize;
 
 use super::{CommandOutcome, fail, print};
+
+/// Why the result of a command can't be encoded or written.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum OutputError {
+    #[error("standard output can't be written: {0}")]
+    StandardOutput(#[source] io::Error),
+    #[error("the resource can't be written: {0}")]
+    Resource(#[source] serde_json::Error),
+    #[error("the result can't be written: {0}")]
+    Json(#[source] serde_json::Error),
+    #[error("the result can't be written: {0}")]
+    Yaml(#[source] serde_yaml::Error),
+    #[error("the CRDs can't be written as YAML: {0}")]
+    Crds(#[source] serde_yaml::Error),
+    #[error(transparent)]
+    CompletionScript(io::Error),
+    #[error("{} can't be created: {source}", .path.display())]
+    Directory { path: PathBuf, source: io::Error },
+    #[error("{} can't be written: {source}", .path.display())]
+    File { path: PathBuf, source: io::Error },
+}
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(super) enum OutputFormat {
@@ -27,7 +49,7 @@ impl OutputFormat {
         // Converted to JSON first, because the YAML serializer writes enums as tags.
         match serde_json::to_value(resource) {
             Ok(value) => self.print(&value, text),
-            Err(error) => fail(format!("the resource can't be written: {error}")),
+            Err(error) => fail(OutputError::Resource(error)),
         }
     }
 
@@ -36,19 +58,19 @@ impl OutputFormat {
         match self {
             Self::Text => print(text),
             Self::Json => print_json(value),
-            Self::Yaml => print_encoded(serde_yaml::to_string(value)),
+            Self::Yaml => print_encoded(serde_yaml::to_string(value).map_err(OutputError::Yaml)),
         }
     }
 }
 
 /// Prints a value as JSON.
 pub(super) fn print_json(value: &impl Serialize) -> CommandOutcome {
-    print_encoded(serde_json::to_string_pretty(value).map(|json| json + "\n"))
+    print_encoded(serde_json::to_string_pretty(value).map(|json| json + "\n").map_err(OutputError::Json))
 }
 
-fn print_encoded(text: Result<String, impl Display>) -> CommandOutcome {
+fn print_encoded(text: Result<String, OutputError>) -> CommandOutcome {
     match text {
         Ok(text) => print(&text),
-        Err(error) => fail(format!("the result can't be written: {error}")),
+        Err(error) => fail(error),
     }
 }

@@ -26,7 +26,7 @@ use super::input_files::InputFiles;
 use super::manifest::{Manifest, ManifestProblem, Manifests};
 use super::output::{OutputFormat, print_json};
 use super::units::{Days, MessageRate, Percent, Size, Version};
-use super::{CommandOutcome, fail};
+use super::{CommandError, CommandOutcome, fail, print_problem};
 use crate::brokers::rabbitmq::Endpoint;
 use compare::{DeclaredNames, PlanBroker};
 use report::PlanReport;
@@ -125,6 +125,17 @@ enum PlanOutput {
     Asyncapi,
 }
 
+/// Why the flags of `redrive plan` are invalid.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum PlanFlagError {
+    #[error("--details applies only to text: remove it, or remove --output")]
+    DetailsWithoutText,
+    #[error("--rabbitmq can't be used with a broker: unset REDRIVE_BROKER_URI")]
+    VersionWithBroker,
+    #[error("{0}")]
+    InvalidVersion(String),
+}
+
 /// Validated arguments.
 struct PlanSettings {
     files: InputFiles,
@@ -145,13 +156,15 @@ enum PlanTarget {
 }
 
 impl PlanSettings {
-    fn new(arguments: PlanArguments) -> Result<Self, String> {
+    fn new(arguments: PlanArguments) -> Result<Self, CommandError> {
         let target = match (arguments.broker.or_environment().endpoint()?, arguments.rabbitmq) {
             (Some(_), Some(_)) => {
-                return Err("--rabbitmq can't be used with a broker: unset REDRIVE_BROKER_URI".to_owned());
+                return Err(PlanFlagError::VersionWithBroker.into());
             }
             (Some(endpoint), None) => PlanTarget::Broker(Box::new(endpoint)),
-            (None, version) => PlanTarget::Empty(version.map_or_else(|| DEFAULT_VERSION.parse(), Ok)?),
+            (None, version) => PlanTarget::Empty(
+                version.map_or_else(|| DEFAULT_VERSION.parse(), Ok).map_err(PlanFlagError::InvalidVersion)?,
+            ),
         };
         let load = match (arguments.capacity, arguments.rate, arguments.message_size) {
             (true, Some(rate), Some(size)) => Some(Load {
@@ -173,7 +186,7 @@ impl PlanSettings {
 
 pub(super) fn run(arguments: PlanArguments) -> CommandOutcome {
     if arguments.details && arguments.output != PlanOutput::Text {
-        return fail("--details applies only to text: remove it, or remove --output");
+        return fail(PlanFlagError::DetailsWithoutText);
     }
     let is_summary = !arguments.details && std::io::stdout().is_terminal();
     let settings = match PlanSettings::new(arguments) {
@@ -185,7 +198,7 @@ pub(super) fn run(arguments: PlanArguments) -> CommandOutcome {
     let printed = match settings.output {
         PlanOutput::Text => {
             for problem in &report.errors {
-                fail(problem);
+                print_problem(problem);
             }
             super::print(&if is_summary { summary::render(&report) } else { text::render(&report) })
         }
@@ -202,7 +215,7 @@ pub(super) fn run(arguments: PlanArguments) -> CommandOutcome {
 fn print_whole(report: &PlanReport, document: fn(&PlanReport) -> serde_json::Value) -> CommandOutcome {
     let errors = report.errors.iter().map(ToString::to_string);
     let blocked = report.pipelines.iter().flat_map(|planned| &planned.plan.blocked).map(ToString::to_string);
-    match errors.chain(blocked).map(fail).max() {
+    match errors.chain(blocked).map(print_problem).max() {
         Some(failed) => failed,
         None => print_json(&document(report)),
     }
@@ -216,8 +229,8 @@ fn plan(settings: &PlanSettings, manifests: Manifests) -> PlanReport {
         PlanTarget::Broker(_) if pipelines.is_empty() => return report.finish(),
         PlanTarget::Broker(endpoint) => match broker::read_broker(endpoint, &pipelines) {
             Ok(broker_state) => broker_state,
-            Err(message) => {
-                report.errors.push(ManifestProblem::of_no_file(message));
+            Err(error) => {
+                report.errors.push(ManifestProblem::of_no_file(error.to_string()));
                 return report.finish();
             }
         },

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
+use super::CommandError;
 use super::broker_access::BrokerAccess;
-use super::cluster::{Cluster, get_pipeline};
+use super::cluster::{Cluster, ClusterError, get_pipeline};
 use super::escape::clean;
 use super::signals::stop_on_signals;
 use super::suggested_command::SuggestedCommand;
@@ -14,7 +15,28 @@ use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
 use crate::api::{Category, ReplayFrom, RetryPipeline, TargetQueue};
 use crate::brokers::interface::ScanError;
 
-const NO_QUEUE: &str = "name a pipeline, or a queue with --broker and --queue: `redrive status` lists them";
+/// Why the flags name no queue.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum QueueAccessError {
+    #[error("name a pipeline, or a queue with --broker and --queue: `redrive status` lists them")]
+    NoQueue,
+    #[error("--vhost cannot be used with a pipeline")]
+    VhostWithPipeline,
+    #[error(transparent)]
+    Pipeline(#[from] ClusterError),
+    #[error("{source}\nFor a queue without a pipeline, write --queue {}", clean(.name))]
+    QueueAsPipeline { name: String, source: Box<QueueAccessError> },
+    #[error("{flag}: {source}")]
+    NotInPipeline { flag: &'static str, source: ReadableQueueError },
+}
+
+/// A failed scan, with what the user needs to correct the connection.
+#[derive(Debug, thiserror::Error)]
+#[error("{source}{advice}")]
+pub(super) struct ExplainedScanError {
+    source: Box<ScanError>,
+    advice: String,
+}
 
 #[derive(Debug, clap::Args)]
 pub(super) struct QueueArguments {
@@ -71,19 +93,19 @@ impl QueueArguments {
         &self,
         access: &BrokerAccess,
         cluster: &Cluster,
-        check: impl FnOnce(&mut ReadableQueue) -> Result<(), String>,
-    ) -> Result<(ReadableQueue, ReachedBroker, Option<RetryPipeline>), String> {
+        check: impl FnOnce(&mut ReadableQueue) -> Result<(), CommandError>,
+    ) -> Result<(ReadableQueue, ReachedBroker, Option<RetryPipeline>), CommandError> {
         if let Some(name) = &self.pipeline {
             // With --broker, the user has often meant a queue name.
-            let or_queue = |why: String| match access.is_given() || self.vhost.is_some() {
-                true => format!("{why}\nFor a queue without a pipeline, write --queue {}", clean(name)),
-                false => why,
+            let or_queue = |error: QueueAccessError| match access.is_given() || self.vhost.is_some() {
+                true => QueueAccessError::QueueAsPipeline { name: name.clone(), source: Box::new(error) },
+                false => error,
             };
             if self.vhost.is_some() {
-                return Err(or_queue("--vhost cannot be used with a pipeline".to_owned()));
+                return Err(or_queue(QueueAccessError::VhostWithPipeline).into());
             }
-            let cluster = cluster.connect().await.map_err(or_queue)?;
-            let pipeline = get_pipeline(&cluster, name).await.map_err(or_queue)?;
+            let cluster = cluster.connect().await.map_err(|error| or_queue(error.into()))?;
+            let pipeline = get_pipeline(&cluster, name).await.map_err(|error| or_queue(error.into()))?;
             let (flag, from) = match self.quarantine.clone() {
                 Some(category) => ("--quarantine", ReplayFrom::Quarantine(Category { category })),
                 None if self.parking_lot => ("--parking-lot", ReplayFrom::ParkingLot {}),
@@ -94,17 +116,16 @@ impl QueueArguments {
                         .map_or(ReplayFrom::DeadLetter {}, |name| ReplayFrom::Queue(TargetQueue { name })),
                 ),
             };
-            let mut queue = ReadableQueue::of_pipeline(&cluster, &pipeline, &from).await.map_err(
-                |error| match error {
-                    ReadableQueueError::NoSuchQueue(why) => format!("{flag}: {why}"),
-                    ReadableQueueError::Cluster(error) => error.into(),
-                },
-            )?;
+            let mut queue = match ReadableQueue::of_pipeline(&cluster, &pipeline, &from).await {
+                Ok(queue) => queue,
+                Err(ReadableQueueError::Cluster(error)) => return Err(error.into()),
+                Err(source) => return Err(QueueAccessError::NotInPipeline { flag, source }.into()),
+            };
             check(&mut queue)?;
             Ok((queue, access.reach(&cluster, &pipeline).await?, Some(pipeline)))
         } else {
             let name = self.queue.clone().or_else(|| access.queue());
-            let name = name.filter(|name| !name.is_empty()).ok_or(NO_QUEUE)?;
+            let name = name.filter(|name| !name.is_empty()).ok_or(QueueAccessError::NoQueue)?;
             let (broker, vhost) = access.find_queue(self.vhost.as_deref(), &name).await?;
             let mut queue = ReadableQueue::without_pipeline(vhost, name);
             check(&mut queue)?;
@@ -119,8 +140,8 @@ impl QueueAccess {
         &self,
         access: &BrokerAccess,
         cluster: &Cluster,
-        check: impl FnOnce(&mut ReadableQueue) -> Result<(), String>,
-    ) -> Result<ChosenQueue, String> {
+        check: impl FnOnce(&mut ReadableQueue) -> Result<(), CommandError>,
+    ) -> Result<ChosenQueue, CommandError> {
         let (mut queue, broker, pipeline) = self.source.find(access, cluster, check).await?;
         queue.reader.allows_unknown |= self.allow_unknown_settings;
         ChosenQueue::prepare(queue, broker, pipeline, self.lift_delivery_limit).await
@@ -166,7 +187,7 @@ impl ChosenQueue {
         broker: ReachedBroker,
         pipeline: Option<RetryPipeline>,
         lift_delivery_limit: bool,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, CommandError> {
         queue.on_wait = report_lock_wait;
         super::delivery_limit::offer_to_lift(&queue, &broker, lift_delivery_limit).await?;
         let stop = CancellationToken::new();
@@ -174,16 +195,14 @@ impl ChosenQueue {
         Ok(Self { queue, broker, stop, pipeline })
     }
 
-    /// Formats a scan error, and names the source of the connection settings so that the user can correct them.
-    pub(super) fn explain(&self, error: &ScanError, access: &BrokerAccess) -> String {
-        let text = self.broker.explain_scan(error, self.pipeline.is_some());
-        match &self.pipeline {
-            Some(pipeline)
-                if !matches!(error, ScanError::Cancelled | ScanError::Unsafe(_) | ScanError::Failed(_)) =>
-            {
-                access.explain(pipeline, text)
-            }
-            _ => text,
+    /// Adds the source of the connection settings to a scan error, so that the user can correct them.
+    pub(super) fn explain(&self, error: ScanError, access: &BrokerAccess) -> ExplainedScanError {
+        let mut advice = self.broker.scan_advice(&error, self.pipeline.is_some());
+        if let Some(pipeline) = &self.pipeline
+            && !matches!(error, ScanError::Cancelled | ScanError::Unsafe(_) | ScanError::Failed(_))
+        {
+            advice.push_str(&access.connection_note(&pipeline.spec.broker_for_replays()));
         }
+        ExplainedScanError { source: Box::new(error), advice }
     }
 }

@@ -5,7 +5,7 @@ use kube::api::Patch;
 use serde_json::json;
 
 use super::cluster::Cluster;
-use super::{CommandOutcome, fail, print};
+use super::{CommandError, CommandOutcome, fail, print};
 use crate::actions::missing::explain_pipeline;
 use crate::api::RetryPipeline;
 use crate::api::annotations::REQUESTED_AT;
@@ -27,12 +27,12 @@ pub(super) fn run(arguments: &ReconcileArguments) -> CommandOutcome {
     }
 }
 
-async fn request(arguments: &ReconcileArguments) -> Result<(), String> {
+async fn request(arguments: &ReconcileArguments) -> Result<(), CommandError> {
     let cluster = arguments.cluster.connect().await?;
     let patch = json!({"metadata": {"annotations": {REQUESTED_AT: Timestamp::now().to_string()}}});
     let api = cluster.api::<RetryPipeline>();
     match api.patch(&arguments.pipeline, &crate::actions::patch_parameters(), &Patch::Merge(patch)).await {
         Ok(_) => Ok(()),
-        Err(error) => Err(explain_pipeline(&cluster, &arguments.pipeline, error.into()).await.into()),
+        Err(error) => Err(explain_pipeline(&cluster, &arguments.pipeline, error).await.into()),
     }
 }

@@ -4,6 +4,7 @@ mod batch;
 mod direct;
 pub(super) mod edit;
 mod ending;
+mod error;
 mod fingerprints;
 mod flags;
 pub(super) mod follow;
@@ -14,7 +15,10 @@ pub(super) mod selection;
 mod settings;
 pub(super) mod text;
 
+pub(super) use batch::ReplayBatchError;
 pub(super) use ending::Ending;
+pub(super) use error::{ReplayFlagError, ReplayStartError};
+pub(super) use search::ReplaySearchError;
 
 use std::io::{IsTerminal as _, stdin, stdout};
 
@@ -29,7 +33,7 @@ use self::selection::SelectionArguments;
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
 use super::output::OutputFormat;
-use super::{CommandOutcome, fail, print};
+use super::{CommandError, CommandOutcome, fail, print, print_problem};
 use crate::actions;
 use crate::api::{DlqReplay, DlqReplaySpec, Duration, ReplayPlan};
 
@@ -324,7 +328,7 @@ pub(super) fn run(arguments: &ReplayArguments) -> Ending {
     if arguments.select.search.is_some() {
         return match arguments.pipeline.is_some() && !arguments.follow {
             true => super::block_on(search::run(arguments, manifest)).unwrap_or_else(failed),
-            false => failed("--search selects messages for one new replay: name a pipeline, without --all, --selector and --follow".to_owned()),
+            false => failed(ReplayFlagError::SearchWithoutPipeline),
         };
     }
     if arguments.pipeline.is_none() {
@@ -340,13 +344,13 @@ pub(super) fn run(arguments: &ReplayArguments) -> Ending {
 }
 
 /// Prints an error to standard error.
-pub(super) fn failed(why: String) -> Ending {
-    let _ = fail(why);
+pub(super) fn failed(error: impl Into<CommandError>) -> Ending {
+    let _ = fail(error);
     Ending::Failed
 }
 
 fn refused(why: &str) -> Ending {
-    let _ = fail(text::lines(why));
+    let _ = print_problem(text::lines(why));
     Ending::Refused
 }
 
@@ -359,7 +363,7 @@ fn show(manifest: &DlqReplay, output: OutputFormat) -> Ending {
     }
 }
 
-async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Ending, String> {
+async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Ending, CommandError> {
     let cluster = arguments.cluster.connect().await?;
     // A script that requests JSON or YAML reads the refusal from the resource's status.
     if arguments.output == OutputFormat::Text
@@ -385,11 +389,11 @@ async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Endi
     arguments.screen(&created).follow(&cluster, &created, until).await
 }
 
-async fn follow_existing(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, String> {
+async fn follow_existing(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, CommandError> {
     let pipeline_ref = spec.pipeline_ref.clone();
     let justification = manifest::NO_JUSTIFICATION.to_owned();
     if spec != (DlqReplaySpec { pipeline_ref, justification, ..DlqReplaySpec::default() }) {
-        return Err("--follow changes no replay: leave out the flags that describe a new one".to_owned());
+        return Err(ReplayFlagError::FollowWithSettings.into());
     }
     let cluster = arguments.cluster.connect().await?;
     let replay = actions::control::find_replay(&cluster, &spec.pipeline_ref.name).await?;

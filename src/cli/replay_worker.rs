@@ -8,13 +8,14 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
+use super::cluster::ClusterError;
 use super::log::{self, LOG, LOG_FORMAT, LogFormat};
-use super::signals::stop_on_signals;
-use super::{CommandOutcome, fail};
+use super::signals::{SignalError, stop_on_signals};
+use super::{CommandError, CommandOutcome, fail};
 use crate::actions::error::chain;
 use crate::brokers::address_guard::AddressGuard;
 use crate::controller::api_server_addresses;
-use crate::kubernetes::replay::{INTERRUPTED, MEMORY, WorkerInput, files, job, work};
+use crate::kubernetes::replay::{INTERRUPTED, KubernetesWorkerError, MEMORY, WorkerInput, files, job, work};
 use crate::ops::kubernetes;
 use crate::replay::plan::messages::PlannedMessages;
 use crate::replay::run::ReadResources;
@@ -72,12 +73,27 @@ pub(super) struct ReplayWorkerArguments {
     log_format: LogFormat,
 }
 
+/// Why the process of a replay worker has failed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum WorkerProcessError {
+    #[error(transparent)]
+    Signals(#[from] SignalError),
+    #[error(transparent)]
+    Cluster(#[from] ClusterError),
+    #[error(transparent)]
+    Connection(#[from] files::ConnectionFilesError),
+    #[error("--plan can't be read: {0}")]
+    ReadPlan(#[source] std::io::Error),
+    #[error("{}", chain(.0))]
+    Work(#[source] Box<KubernetesWorkerError>),
+}
+
 /// Runs until the replay ends or a signal arrives. Only audit records go to standard output.
 pub(super) fn run(arguments: ReplayWorkerArguments) -> ExitCode {
     log::start_logging(EnvFilter::new(arguments.log.to_string()), arguments.log_format, None);
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,
-        Err(error) => return fail(format!("no runtime can be started: {error}")).exit_code(),
+        Err(error) => return fail(CommandError::Runtime(error)).exit_code(),
     };
     let code = match runtime.block_on(serve(arguments)) {
         Ok(WorkerEnd::Finished) => CommandOutcome::Nothing.exit_code(),
@@ -104,24 +120,21 @@ async fn await_network(client: &kube::Client) {
     let _ = tokio::time::timeout(Duration::from_secs(60), retry).await;
 }
 
-async fn serve(arguments: ReplayWorkerArguments) -> Result<WorkerEnd, String> {
+async fn serve(arguments: ReplayWorkerArguments) -> Result<WorkerEnd, WorkerProcessError> {
     let stop = CancellationToken::new();
     stop_on_signals(stop.clone())?;
-    let config = kubernetes::infer_config().await.map_err(|error| chain(&error))?;
-    let client = kubernetes::client(config).map_err(|error| chain(&error))?;
-    let endpoint = files::read(&arguments.connection).map_err(|error| error.to_string())?;
+    let config =
+        kubernetes::infer_config().await.map_err(|error| ClusterError::InferConfig(Box::new(error)))?;
+    let client = kubernetes::client(config).map_err(|error| ClusterError::Client(Box::new(error)))?;
+    let endpoint = files::read(&arguments.connection)?;
     let stream = match arguments.audit.as_deref().zip(arguments.audit_vhost) {
         Some((directory, vhost)) => {
-            let endpoint = files::read(directory).map_err(|error| error.to_string())?;
+            let endpoint = files::read(directory)?;
             Some(job::stream(endpoint, vhost))
         }
         None => None,
     };
-    let plan = arguments
-        .plan
-        .map(std::fs::read)
-        .transpose()
-        .map_err(|error| format!("--plan can't be read: {error}"))?;
+    let plan = arguments.plan.map(std::fs::read).transpose().map_err(WorkerProcessError::ReadPlan)?;
     stop.run_until_cancelled(await_network(&client)).await;
     // Looks up the API server's addresses only if brokers must not use them.
     let refused = match arguments.allow_local_brokers {
@@ -142,14 +155,16 @@ async fn serve(arguments: ReplayWorkerArguments) -> Result<WorkerEnd, String> {
         memory: arguments.replay_memory.unwrap_or(ReadResources::DEFAULT_MEMORY),
     };
     let end = loop {
-        let end = work(job.clone(), stop.clone()).await.map_err(|error| chain(&error))?;
+        let end = work(job.clone(), stop.clone())
+            .await
+            .map_err(|error| WorkerProcessError::Work(Box::new(error)))?;
         if end != WorkerEnd::Disconnected {
             break end;
         }
         // The kubelet renews these files when their Secret changes.
-        job.endpoint = Arc::new(files::read(&arguments.connection).map_err(|error| error.to_string())?);
+        job.endpoint = Arc::new(files::read(&arguments.connection)?);
         if let (Some(stream), Some(directory)) = (&mut job.stream, &arguments.audit) {
-            stream.endpoint = Arc::new(files::read(directory).map_err(|error| error.to_string())?);
+            stream.endpoint = Arc::new(files::read(directory)?);
         }
     };
     tracing::info!(?end, "the worker ends");

@@ -1,5 +1,6 @@
 //! `redrive restore`: publishes the messages of an export to a queue.
 
+mod command_error;
 mod error;
 mod file;
 mod messages;
@@ -12,6 +13,7 @@ use std::collections::BTreeSet;
 use indicatif::ProgressBar;
 use tokio_util::sync::CancellationToken;
 
+pub(super) use self::command_error::RestoreCommandError;
 use self::error::RestoreError;
 use self::file::ExportFile;
 use self::messages::{CheckedExport, ExportMessages, RestoreTotals};
@@ -24,7 +26,7 @@ use super::cluster::Cluster;
 use super::queue_access::{ChosenQueue, QueueArguments, report_lock_wait};
 use super::replay::text::clean;
 use super::signals::stop_on_signals;
-use super::{CommandOutcome, fail, print};
+use super::{CommandError, CommandOutcome, fail, print};
 use crate::api::AcceptedLoss;
 use crate::brokers::interface::{QueueLock, QueueWriteError, QueueWriter};
 use crate::replay::export::ExportReader;
@@ -102,24 +104,22 @@ pub(super) fn run(arguments: &RestoreArguments) -> CommandOutcome {
     super::block_on(restore(arguments)).unwrap_or_else(fail)
 }
 
-async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, String> {
+async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, CommandError> {
     if arguments.accept_loss.contains(&ExitArgument::Rejection) {
-        return Err(
-            "--accept-loss: a restore does not check rejections: write expiry, overflow or queue-deletion"
-                .to_owned(),
-        );
+        return Err(RestoreCommandError::AcceptsRejection.into());
     }
     let name = if arguments.file == "-" { "standard input" } else { &arguments.file };
-    let mut file = ExportFile::open(&arguments.file).map_err(|why| clean(&format!("{name} {why}")))?;
-    let untouched = |why: String| format!("{}\nNo message was restored.", clean(&why));
-    let undeleted_lines = arguments.unfinished.undeleted_lines(&mut file).map_err(untouched)?;
+    let mut file = ExportFile::open(&arguments.file)
+        .map_err(|source| RestoreCommandError::OpenFile { input: name.to_owned(), source })?;
+    let undeleted_lines =
+        arguments.unfinished.undeleted_lines(&mut file).map_err(RestoreCommandError::UnfinishedArchive)?;
     let (mut queue, broker, pipeline) =
         arguments.queue.find(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
     queue.on_wait = report_lock_wait;
     let chosen = ChosenQueue { queue, broker, stop: CancellationToken::new(), pipeline };
     let explain = |error| match error {
-        RestoreError::Broker(error) => chosen.explain(&error, &arguments.broker),
-        error => clean(&error.to_string()),
+        RestoreError::Broker(error) => RestoreCommandError::Broker(chosen.explain(error, &arguments.broker)),
+        error => RestoreCommandError::Publish(Box::new(error)),
     };
     let target = &chosen.queue;
     let writer = chosen.broker.client().open_writer(&target.vhost, &target.name, COMMAND).await;
@@ -138,7 +138,7 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, String>
         Ok(checked) => checked,
         Err(error) => {
             writer.close().await;
-            return Err(untouched(error.to_string()));
+            return Err(RestoreCommandError::CheckFile(Box::new(error)).into());
         }
     };
     print_warnings(&checked, undeleted_lines.as_ref());
@@ -151,11 +151,11 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, String>
     restore.writer.close().await;
     match result {
         Ok(()) => Ok(print(&format!("{}: {total} of {total} messages restored\n", clean(&target.name)))),
-        Err(RestoreError::Write(QueueWriteError::Deleted)) => {
-            Err("the queue was deleted with the restored messages: declare it, and restore the whole file"
-                .to_owned())
+        Err(RestoreError::Write(QueueWriteError::Deleted)) => Err(RestoreCommandError::QueueDeleted.into()),
+        Err(error) => {
+            let progress = restore.progress.describe_stop();
+            Err(RestoreCommandError::Stopped { source: Box::new(explain(error)), progress }.into())
         }
-        Err(error) => Err(format!("{}\n{}", explain(error), restore.progress.describe_stop())),
     }
 }
 
@@ -234,8 +234,4 @@ impl QueueRestore<'_> {
             }
         }
     }
-}
-
-fn unreadable(error: std::io::Error) -> String {
-    RestoreError::Unreadable(error).to_string()
 }

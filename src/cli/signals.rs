@@ -6,8 +6,12 @@ use futures::stream::{self, Stream, StreamExt as _};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
+#[derive(Debug, thiserror::Error)]
+#[error("signals can't be received: {0}")]
+pub(super) struct SignalError(#[source] std::io::Error);
+
 /// Cancels the token on the first signal, and ends the process on the second SIGINT or SIGTERM.
-pub(super) fn stop_on_signals(shutdown: CancellationToken) -> Result<(), String> {
+pub(super) fn stop_on_signals(shutdown: CancellationToken) -> Result<(), SignalError> {
     let mut signals = stop_signals()?;
     tokio::spawn(async move {
         let mut is_requested = false;
@@ -25,17 +29,17 @@ pub(super) fn stop_on_signals(shutdown: CancellationToken) -> Result<(), String>
 }
 
 /// Completes on the first signal.
-pub(super) fn interruption() -> Result<impl Future<Output = ()>, String> {
+pub(super) fn interruption() -> Result<impl Future<Output = ()>, SignalError> {
     Ok(stop_signals()?.take(1).for_each(|_| async {}))
 }
 
-fn stop_signals() -> Result<impl Stream<Item = SignalKind> + Unpin, String> {
+fn stop_signals() -> Result<impl Stream<Item = SignalKind> + Unpin, SignalError> {
     // A handler would undo `nohup`. Without procfs, only the redirected output indicates it.
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let has_nohup = ignores_hangup(&status).unwrap_or_else(|| !stdout().is_terminal());
     let kinds = [SignalKind::interrupt(), SignalKind::terminate()];
     let listen = |kind| {
-        let mut signal = signal(kind).map_err(|error| format!("signals can't be received: {error}"))?;
+        let mut signal = signal(kind).map_err(SignalError)?;
         Ok(stream::poll_fn(move |context| signal.poll_recv(context)).map(move |()| kind))
     };
     kinds

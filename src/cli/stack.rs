@@ -27,6 +27,6 @@ pub(super) fn with_large_stacks(program: fn() -> ExitCode) -> ExitCode {
     }
     match std::thread::Builder::new().stack_size(BYTES).spawn(program) {
         Ok(thread) => thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
-        Err(error) => super::fail(format!("no thread can be started: {error}")).exit_code(),
+        Err(error) => super::fail(super::CommandError::Thread(error)).exit_code(),
     }
 }

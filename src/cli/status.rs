@@ -6,11 +6,13 @@ mod queues;
 use std::io::IsTerminal as _;
 
 use super::broker_access::BrokerAccess;
-use super::cluster::Cluster;
+use super::cluster::{Cluster, ClusterError};
 use super::output::OutputFormat;
-use super::replay::text::{clean, number};
+use super::replay::text::{clean, lines, number};
 use super::table::table;
-use super::{CommandOutcome, fail};
+use super::{CommandError, CommandOutcome, fail};
+use crate::actions::error::ActionError;
+use crate::brokers::interface::BrokerError;
 
 const AFTER_HELP: &str = "\
 With --broker or REDRIVE_BROKER_URI the command lists the dead-letter queues of
@@ -54,22 +56,41 @@ pub(super) struct StatusArguments {
     cluster: Cluster,
 }
 
+const ADD_BROKER: &str = "Without a cluster, add --broker http://USER@HOST:15672";
+
+/// Why `redrive status` has no list.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum StatusCommandError {
+    #[error("with --broker the command uses no cluster: remove {0}")]
+    ClusterFlagWithBroker(&'static str),
+    #[error("--vhost needs --broker")]
+    VhostWithoutBroker,
+    #[error("{0}\n{ADD_BROKER}")]
+    Cluster(#[source] ClusterError),
+    #[error("{}\n{ADD_BROKER}", lines(&.0.to_string()))]
+    ListResources(#[source] ActionError),
+    #[error("the broker user sees no vhost: give it read permission in one")]
+    NoVhost,
+    #[error("{}", clean(&format!("{source}{suggestion}")))]
+    ListQueues { source: Box<BrokerError>, suggestion: String },
+}
+
 pub(super) fn run(arguments: &StatusArguments) -> CommandOutcome {
     super::block_on(show(arguments)).unwrap_or_else(fail)
 }
 
-async fn show(arguments: &StatusArguments) -> Result<CommandOutcome, String> {
+async fn show(arguments: &StatusArguments) -> Result<CommandOutcome, CommandError> {
     let access = arguments.broker.clone().or_environment();
     match arguments.cluster.flags().first() {
         None if access.is_given() => queues::show(arguments, &access).await,
         Some((flag, _)) if arguments.broker.is_given() => {
-            Err(format!("with --broker the command uses no cluster: remove {flag}"))
+            Err(StatusCommandError::ClusterFlagWithBroker(flag).into())
         }
-        _ if arguments.vhost.is_some() => Err("--vhost needs --broker".to_owned()),
+        _ if arguments.vhost.is_some() => Err(StatusCommandError::VhostWithoutBroker.into()),
         _ => {
             // Refuses broker flags that are given without --broker.
             arguments.broker.endpoint()?;
-            pipelines::show(arguments).await
+            Ok(pipelines::show(arguments).await?)
         }
     }
 }

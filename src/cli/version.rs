@@ -5,9 +5,9 @@ use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 use serde::Serialize;
 
-use super::CommandOutcome;
-use super::cluster::{Cluster, answered};
+use super::cluster::{Cluster, ClusterError, answered};
 use super::output::OutputFormat;
+use super::{CommandError, CommandOutcome};
 use crate::actions::cluster::Connected;
 
 /// The label selector for the chart's Deployment.
@@ -44,18 +44,18 @@ struct Operator {
 pub(super) fn run(arguments: &VersionArguments) -> CommandOutcome {
     let (operators, error) = match super::block_on(operators(&arguments.cluster)) {
         Ok(operators) => (operators, None),
-        Err(error) => (Vec::new(), Some(error)),
+        Err(error) => (Vec::new(), Some(error.to_string())),
     };
     let versions = Versions { client: env!("CARGO_PKG_VERSION"), operators, error };
     arguments.output.print(&versions, &versions.text())
 }
 
-async fn operators(cluster: &Cluster) -> Result<Vec<Operator>, String> {
+async fn operators(cluster: &Cluster) -> Result<Vec<Operator>, CommandError> {
     Ok(deployments(&cluster.connect().await?).await?.iter().map(Operator::new).collect())
 }
 
 /// The operators that the chart has installed; for a user who may not list all, those of the user's namespace.
-pub(super) async fn deployments(cluster: &Connected) -> Result<Vec<Deployment>, String> {
+pub(super) async fn deployments(cluster: &Connected) -> Result<Vec<Deployment>, ClusterError> {
     let labelled = ListParams::default().labels(SELECTOR);
     let mut found = Api::<Deployment>::all(cluster.client.clone()).list(&labelled).await;
     if matches!(&found, Err(kube::Error::Api(status)) if status.code == 403)

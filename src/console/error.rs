@@ -19,7 +19,7 @@ impl From<kube::Error> for PageError {
 }
 
 impl PageError {
-    pub(super) fn invalid(why: impl Into<String>) -> Self {
-        Self(ActionError::Invalid(why.into()))
+    pub(super) fn invalid(why: impl ToString) -> Self {
+        Self(ActionError::Invalid(why.to_string()))
     }
 }

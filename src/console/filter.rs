@@ -1,13 +1,15 @@
 //! The filter in a page's URL: the rows that it shows, and the `select` that replays them.
 
+mod error;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use self::error::FilterError;
 use super::error::PageError;
 use super::index::{ContentQuery, MAX_HEADER_BYTES, MessageIndex, MessageRow};
-use crate::api::rules::NO_CAUSE_ID;
 use crate::api::{
     Category, DlqReplaySpec, Duration, MAX_SELECTED_FINGERPRINTS, ReplayFrom, ReplayTo, Selection,
     TargetQueue, Time,
@@ -103,7 +105,7 @@ impl MessageFilter {
     }
 
     pub(super) fn is_filtered(&self) -> bool {
-        self.has_text() || self.criteria() != Ok(Selection::default())
+        self.has_text() || !self.criteria().is_ok_and(|criteria| criteria == Selection::default())
     }
 
     pub(super) fn has_text(&self) -> bool {
@@ -114,7 +116,7 @@ impl MessageFilter {
         !(self.newer.is_empty() && self.older.is_empty())
     }
 
-    pub(super) fn text_search(&self) -> Result<Option<TextSearch>, String> {
+    pub(super) fn text_search(&self) -> Result<Option<TextSearch>, FilterError> {
         self.has_text().then(|| Ok(TextSearch::new(&self.text)?.with_whole_word(self.whole))).transpose()
     }
 
@@ -137,37 +139,30 @@ impl MessageFilter {
     }
 
     /// The selection for all filter fields except the text.
-    fn criteria(&self) -> Result<Selection, String> {
+    fn criteria(&self) -> Result<Selection, FilterError> {
         let given = |text: &String| Some(text.clone()).filter(|text| !text.is_empty());
-        let age = |text| {
-            given(text)
-                .map(|text| text.trim().parse::<Duration>())
-                .transpose()
-                .map_err(|error| error.to_string())
-        };
+        let age = |text| given(text).map(|text| text.trim().parse::<Duration>()).transpose();
         let header = given(&self.header).map(|header| match header.split_once('=') {
             Some((name, value)) if !name.is_empty() && value.len() <= MAX_HEADER_BYTES => {
                 Ok((name.to_owned(), value.to_owned()))
             }
-            _ => Err(format!(
-                "write the header as NAME=VALUE, with a value of at most {MAX_HEADER_BYTES} bytes"
-            )),
+            _ => Err(FilterError::Header),
         });
         let list = |text: &str| text.split_terminator(',').map(str::to_owned).collect::<Vec<_>>();
         let causes = list(&self.cause);
         let fingerprints = list(&self.fingerprint);
         if !causes.iter().all(|id| cause::is_id(id)) {
-            return Err(NO_CAUSE_ID.to_owned());
+            return Err(FilterError::CauseId);
         }
         if causes.len() > MAX_SELECTED_CAUSES {
-            return Err(format!("select at most {MAX_SELECTED_CAUSES} causes"));
+            return Err(FilterError::TooManyCauses);
         }
         if let Some(error) = fingerprints.iter().find_map(|text| text.parse::<Fingerprint>().err()) {
-            return Err(error.to_string());
+            return Err(error.into());
         }
         Ok(Selection {
             causes,
-            expression: self.body_trait()?.map(|wanted| wanted.expression()),
+            expression: self.body_trait().map_err(FilterError::BodyTrait)?.map(|wanted| wanted.expression()),
             headers: header.into_iter().collect::<Result<_, _>>()?,
             message_ids: given(&self.id).into_iter().collect(),
             fingerprints,
@@ -182,23 +177,25 @@ impl MessageFilter {
         &self,
         index: &'a MessageIndex,
         now: Timestamp,
-    ) -> Result<Vec<(usize, &'a MessageRow)>, String> {
+    ) -> Result<Vec<(usize, &'a MessageRow)>, FilterError> {
         let Selection { headers, fingerprints, newer_than, older_than, .. } = self.criteria()?;
         if let Some(name) = headers.keys().find(|name| !index.has_header(name)) {
             return Err(if is_failure_header(name) {
-                format!("the header {name} records the failure: search errors as text, or open a cause")
+                FilterError::FailureHeader(name.clone())
             } else {
-                format!("the pipeline doesn't show the header {name}: add it to replayPolicy.visibleHeaders")
+                FilterError::HiddenHeader(name.clone())
             });
         }
         if !self.body.is_empty() && !index.queue.allows_bodies {
-            return Err("the pipeline doesn't show bodies: set replayPolicy.allowBody".to_owned());
+            return Err(FilterError::HiddenBodies);
         }
         if !["", NEWEST_FIRST].contains(&&*self.order) {
-            return Err(format!("write order={NEWEST_FIRST}, or omit the order"));
+            return Err(FilterError::Order);
         }
-        let has_content =
-            index.search(&ContentQuery { text: self.text_search()?, body_trait: self.body_trait()? });
+        let has_content = index.search(&ContentQuery {
+            text: self.text_search()?,
+            body_trait: self.body_trait().map_err(FilterError::BodyTrait)?,
+        });
         let mut wanted = BTreeMap::<Fingerprint, usize>::new();
         fingerprints
             .iter()
@@ -227,7 +224,7 @@ impl MessageFilter {
         &self,
         index: &'a MessageIndex,
         now: Timestamp,
-    ) -> Result<Vec<&'a MessageRow>, String> {
+    ) -> Result<Vec<&'a MessageRow>, FilterError> {
         let is_named = !(self.id.is_empty() && self.fingerprint.is_empty());
         let rows = self.rows(index, now)?.into_iter().map(|(_, row)| row);
         Ok(rows.filter(|row| is_named || !row.has_unknown_queue).collect())
@@ -239,14 +236,14 @@ impl MessageFilter {
         &self,
         index: Option<&MessageIndex>,
         now: Timestamp,
-    ) -> Result<ShownSelection, String> {
+    ) -> Result<ShownSelection, FilterError> {
         let mut criteria = self.criteria()?;
         if index.is_none() && !self.has_text() {
             return Ok(ShownSelection { select: criteria, ..ShownSelection::default() });
         }
-        let index = index.ok_or("a search for text needs the messages: wait until the queue is read")?;
+        let index = index.ok_or(FilterError::QueueNotRead)?;
         let rows = self.selectable_rows(index, now)?;
-        let first = rows.first().ok_or("no message of this work queue matches")?;
+        let first = rows.first().ok_or(FilterError::NoMatch)?;
         if !self.id.is_empty() {
             // The filter ignores spaces around an id, but `select` does not.
             let ids: BTreeSet<&str> = rows.iter().filter_map(|row| row.id.as_deref()).collect();
@@ -257,18 +254,16 @@ impl MessageFilter {
             let fingerprints = rows.iter().map(|row| row.fingerprint.to_string()).collect();
             Selection { fingerprints, newer_than: None, older_than: None, ..criteria }
         } else if has_inexact_trait {
-            return Err(format!(
-                "more than {MAX_SELECTED_FINGERPRINTS} messages have this trait: narrow the search, or use the selection that redrive inspect prints"
-            ));
+            return Err(FilterError::TooManyWithTrait);
         } else if !self.has_text() {
             within_period(&criteria, &rows).unwrap_or(criteria)
         } else {
             // `select` has no text search.
             let candidates = Self { text: String::new(), ..self.clone() }.selectable_rows(index, now)?;
             let causes = whole_causes(&rows, &candidates).filter(|_| index.is_complete);
-            causes.and_then(|causes| within_period(&Selection { causes, ..criteria }, &rows)).ok_or_else(|| {
-                format!("this text matches more than {MAX_SELECTED_FINGERPRINTS} messages: narrow the search, or filter only by cause, header or age")
-            })?
+            causes
+                .and_then(|causes| within_period(&Selection { causes, ..criteria }, &rows))
+                .ok_or(FilterError::TooManyWithText)?
         };
         Ok(ShownSelection { select, count: Some(rows.len()), example: Some(first.error.to_string()) })
     }
@@ -501,8 +496,11 @@ mod tests {
     #[case("fingerprint=4711", "16 letters")]
     #[case("newer=yesterday", "duration")]
     fn a_filter_that_can_not_be_applied_is_refused(#[case] query: &str, #[case] remedy: &str) {
-        let error =
-            serde_urlencoded::from_str::<MessageFilter>(query).unwrap().rows(&index(), NOW).unwrap_err();
+        let error = serde_urlencoded::from_str::<MessageFilter>(query)
+            .unwrap()
+            .rows(&index(), NOW)
+            .unwrap_err()
+            .to_string();
         assert!(error.contains(remedy), "{error}");
     }
 }

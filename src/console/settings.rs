@@ -99,10 +99,19 @@ pub(super) fn is_confidential(url: &Url) -> bool {
     matches!((url.scheme(), url.host_str()), ("https", _) | ("http", Some("localhost" | "127.0.0.1")))
 }
 
+/// Why the settings of the team console can't be used.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum TeamSettingsError {
+    #[error(transparent)]
+    Syntax(#[from] serde_yaml::Error),
+    #[error("{0}")]
+    BrokenRule(&'static str),
+}
+
 impl TeamSettings {
-    pub(crate) fn from_yaml(text: &str) -> Result<Self, String> {
-        let mut settings: Self = serde_yaml::from_str(text).map_err(|error| error.to_string())?;
-        settings.validate()?;
+    pub(crate) fn from_yaml(text: &str) -> Result<Self, TeamSettingsError> {
+        let mut settings: Self = serde_yaml::from_str(text)?;
+        settings.validate().map_err(TeamSettingsError::BrokenRule)?;
         if settings.cluster_name.is_empty() {
             settings.cluster_name = settings.url.authority().to_owned();
         }
@@ -157,7 +166,7 @@ pub(super) mod tests {
     #[case("clientId", "clientID", "unknown field `clientID`")]
     #[case("names: ''", "names: Same", "SameAsCluster")]
     fn invalid_settings_are_refused(#[case] from: &str, #[case] to: &str, #[case] expected: &str) {
-        let error = TeamSettings::from_yaml(&MINIMAL.replace(from, to)).unwrap_err();
+        let error = TeamSettings::from_yaml(&MINIMAL.replace(from, to)).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
 }

@@ -56,14 +56,23 @@ pub(crate) struct SearchGaps {
     pub(crate) hidden_headers: u32,
 }
 
+/// Why a text can't be searched for.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum TextSearchError {
+    #[error("search for a text of 1 to {MAX_SEARCH_CHARACTERS} characters")]
+    Length,
+    #[error(transparent)]
+    Pattern(#[from] regex::Error),
+}
+
 impl TextSearch {
-    pub(crate) fn new(text: &str) -> Result<Self, String> {
+    pub(crate) fn new(text: &str) -> Result<Self, TextSearchError> {
         let text = text.trim();
         if !(1..=MAX_SEARCH_CHARACTERS).contains(&text.chars().count()) {
-            return Err(format!("search for a text of 1 to {MAX_SEARCH_CHARACTERS} characters"));
+            return Err(TextSearchError::Length);
         }
         let pattern = RegexBuilder::new(&regex::escape(text)).case_insensitive(true).build();
-        Ok(Self { pattern: pattern.map_err(|error| error.to_string())?, is_whole_word: false })
+        Ok(Self { pattern: pattern?, is_whole_word: false })
     }
 
     /// A whole word does not continue in a letter or digit: `4711` is in `order-4711`, but not in `a47110`.

@@ -3,6 +3,21 @@
 use percent_encoding::percent_decode_str;
 use reqwest::Url;
 
+/// Why an address can't be used. No variant has the address, which may contain a password.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum GivenAddressError {
+    #[error(
+        "{flag} is not a URL: write one such as {scheme}://USER@HOST:{port}{}",
+        if *.has_user { ", and percent-encode / ? # in a password" } else { "" }
+    )]
+    NotUrl { flag: &'static str, scheme: &'static str, port: u16, has_user: bool },
+    #[error(
+        "--broker is an AMQP address with a non-standard port, so the port of the management API is unknown: \
+         {advice}"
+    )]
+    UnknownManagementPort { advice: String },
+}
+
 /// The parts of `--broker` or `--amqp`.
 pub(in crate::cli) struct GivenAddress {
     /// The URL without the user, password, vhost and queue.
@@ -14,17 +29,15 @@ pub(in crate::cli) struct GivenAddress {
 }
 
 impl GivenAddress {
-    /// Errors omit the address, which may contain a password.
-    pub(in crate::cli) fn parse(flag: &str, text: &str) -> Result<Self, String> {
+    pub(in crate::cli) fn parse(flag: &'static str, text: &str) -> Result<Self, GivenAddressError> {
         let (scheme, port) = if flag == "--amqp" { ("amqp", 5672) } else { ("http", 15672) };
         let text = if text.contains("://") { text.to_owned() } else { format!("{scheme}://{text}") };
         // After an unescaped / or # in a password, the user would be taken for the host.
         let is_split = |url: &Url| url.username().is_empty() && text.contains('@') && !text.contains("/#/");
-        let mut url =
-            Url::parse(&text).ok().filter(|url| url.has_host() && !is_split(url)).ok_or_else(|| {
-                let advice = if text.contains('@') { ", and percent-encode / ? # in a password" } else { "" };
-                format!("{flag} is not a URL: write one such as {scheme}://USER@HOST:{port}{advice}")
-            })?;
+        let mut url = Url::parse(&text)
+            .ok()
+            .filter(|url| url.has_host() && !is_split(url))
+            .ok_or(GivenAddressError::NotUrl { flag, scheme, port, has_user: text.contains('@') })?;
         let user = decode(url.username());
         let password = url.password().and_then(decode);
         let mut vhost = None;
@@ -55,16 +68,15 @@ impl GivenAddress {
 
     /// The address of the management API. Fails for a non-standard AMQP port: the standard management port may then
     /// belong to another broker, whose settings don't show whether a read is safe.
-    pub(in crate::cli) fn management_uri(&self) -> Result<String, String> {
+    pub(in crate::cli) fn management_uri(&self) -> Result<String, GivenAddressError> {
         let host = self.url.host_str().unwrap_or_default();
         match (self.url.scheme(), self.url.port()) {
             ("amqp", None | Some(5672)) => Ok(format!("http://{host}:15672")),
             ("amqps", None | Some(5671)) if host.ends_with(".cloudamqp.com") => Ok(format!("https://{host}")),
             ("amqps", None | Some(5671)) => Ok(format!("https://{host}:15671")),
-            _ if self.is_amqp() => Err(format!(
-                "--broker is an AMQP address with a non-standard port, so the port of the management API is unknown: {}",
-                self.management_advice()
-            )),
+            _ if self.is_amqp() => {
+                Err(GivenAddressError::UnknownManagementPort { advice: self.management_advice() })
+            }
             _ => Ok(self.url.to_string()),
         }
     }

@@ -38,7 +38,7 @@ fn copied_addresses_name_the_listeners_the_user_and_the_queue(
 #[case("http://ann:12#secret@mq", "percent-encode")]
 #[case("amqp://ann:/secret@mq", "percent-encode")]
 fn ambiguous_addresses_are_refused_without_their_password(#[case] addresses: &str, #[case] advice: &str) {
-    let error = access(addresses).required_endpoint().unwrap_err();
+    let error = access(addresses).required_endpoint().unwrap_err().to_string();
     assert!(error.contains(advice) && !error.contains("secret"), "{error}");
 }
 

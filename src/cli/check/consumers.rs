@@ -62,18 +62,14 @@ struct CheckedConsumer {
 pub(super) async fn check(
     broker: &ReachedBroker,
     pipeline: &RetryPipeline,
-) -> Result<ConsumersReport, String> {
+) -> Result<ConsumersReport, BrokerError> {
     let vhost = pipeline.spec.vhost();
     let queue = pipeline.spec.source.queue.name.as_str();
-    let read = async {
-        let management = Management::new(&broker.endpoint, broker.guard.clone())?;
-        let default_type = management.default_queue_type(vhost).await?;
-        let has_statistics = !management.overview().await?.statistics_disabled;
-        let counts = management.counts_of(vhost, queue).await?.unwrap_or_default();
-        Ok((management.consumers_of(vhost, queue).await?, counts, has_statistics, default_type))
-    };
-    let (consumers, counts, has_statistics, default_type) =
-        read.await.map_err(|error: BrokerError| error.to_string())?;
+    let management = Management::new(&broker.endpoint, broker.guard.clone())?;
+    let default_type = management.default_queue_type(vhost).await?;
+    let has_statistics = !management.overview().await?.statistics_disabled;
+    let counts = management.counts_of(vhost, queue).await?.unwrap_or_default();
+    let consumers = management.consumers_of(vhost, queue).await?;
     let nothing_consumes = consumers.as_ref().is_none_or(Vec::is_empty);
     let has_consumed = counts.delivered > 0 || counts.given_back > 0;
     let why_no_consumer =
@@ -89,7 +85,7 @@ pub(super) async fn check(
     Ok(ConsumersReport {
         queue: clean(queue),
         not_ready: not_ready(pipeline),
-        unreadable: unreadable_queues(broker, pipeline).await.map_err(|error| error.to_string())?,
+        unreadable: unreadable_queues(broker, pipeline).await?,
         consumers: consumers.map(|all| all.iter().map(|one| CheckedConsumer::new(one, queue)).collect()),
         why_no_consumer,
         declaration: declaration(pipeline, default_type).filter(|_| nothing_consumes && !has_consumed),

@@ -18,11 +18,11 @@ use crate::actions::error::{ActionError, chain, explain};
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::{GROUP, RetryPipeline};
 use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, RecordStreamError};
 use crate::brokers::rabbitmq::audit_stream::AuditStreamAddress;
-use crate::brokers::rabbitmq::{Endpoint, Management, amqp};
-use crate::cli::broker_access::{BrokerAccess, with_advice};
-use crate::cli::cluster::answered;
+use crate::brokers::rabbitmq::{Endpoint, EndpointError, Management, amqp};
+use crate::cli::broker_access::{BrokerAccess, BrokerAccessError};
+use crate::cli::cluster::{ClusterError, answered};
 use crate::cli::version;
 use crate::controller::check_crds_once;
 use crate::controller::dlq_replay::verifiability;
@@ -40,6 +40,26 @@ const RIGHTS: [(&str, &str, &str); 4] = [
     ("create", "dlqreplays", "redrive-requester"),
     ("approve", "dlqreplays", "redrive-approver"),
 ];
+
+/// Why an operator's audit stream does not work.
+#[derive(Debug, thiserror::Error)]
+enum AuditStreamCheckError {
+    #[error(transparent)]
+    ReadSecret(#[from] ClusterError),
+    #[error(transparent)]
+    InvalidSecret(#[from] EndpointError),
+    #[error(transparent)]
+    Append(#[from] RecordStreamError),
+}
+
+/// Which listener of a broker does not respond.
+#[derive(Debug, thiserror::Error)]
+enum BrokerCheckError {
+    #[error("management API: {source}{remedy}")]
+    Management { source: BrokerError, remedy: &'static str },
+    #[error("AMQP: {0}: if AMQP has another address, put it into the Secret's key amqpUri")]
+    Amqp(#[source] BrokerError),
+}
 
 pub(super) async fn check(cluster: &Connected, access: &BrokerAccess) -> Vec<CheckedPart> {
     let (crds, policies, rights, operators, pipelines) = futures::join!(
@@ -96,7 +116,7 @@ async fn rights(cluster: &Connected) -> CheckedPart {
     CheckedPart::new("your rights", PartState::Works, message)
 }
 
-async fn is_allowed(cluster: &Connected, verb: &str, resource: &str) -> Result<bool, String> {
+async fn is_allowed(cluster: &Connected, verb: &str, resource: &str) -> Result<bool, ClusterError> {
     let attributes = ResourceAttributes {
         group: Some(GROUP.to_owned()),
         resource: Some(resource.to_owned()),
@@ -166,7 +186,7 @@ async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPa
     };
     let check = async {
         let data = secret?.data.unwrap_or_default().into_iter().map(|(key, value)| (key, value.0)).collect();
-        let endpoint = Endpoint::from_secret(&data).map_err(|error| error.to_string())?;
+        let endpoint = Endpoint::from_secret(&data)?;
         let guard = AddressGuard::new(true, []);
         match amqp::connect_small(&endpoint, &guard, &vhost, "redrive check", amqp::SMALL_FRAME).await {
             Ok(connection) => amqp::close(&connection).await,
@@ -180,13 +200,16 @@ async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPa
         AuditStreamAddress { endpoint: Arc::new(endpoint), vhost: vhost.clone() }
             .to_client(&guard)
             .check()
-            .await
-            .map_err(|error| error.to_string())?;
-        Ok(CheckedPart::of(part, Ok(format!("redrive.audit in the vhost {vhost} accepts records"))))
+            .await?;
+        Ok(CheckedPart::new(
+            part,
+            PartState::Works,
+            format!("redrive.audit in the vhost {vhost} accepts records"),
+        ))
     };
-    check
-        .await
-        .unwrap_or_else(|why: String| CheckedPart::of(part, Err(format!("Secret {namespace}/{name}: {why}"))))
+    check.await.unwrap_or_else(|error: AuditStreamCheckError| {
+        CheckedPart::new(part, PartState::Problem, format!("Secret {namespace}/{name}: {error}"))
+    })
 }
 
 /// The number of Ready pipelines, and why the others are not Ready.
@@ -241,13 +264,11 @@ async fn broker(
     match access.reach_with(cluster, pipeline, &pipeline.spec.broker).await {
         Ok(broker) => {
             let answer = answers(&broker, pipeline.spec.vhost(), remedy).await;
-            CheckedPart::of(
-                part,
-                answer.map_err(|error| access.explain_for(&pipeline.spec.broker, broker.explain(error))),
-            )
+            let connection_note = access.connection_note(&pipeline.spec.broker);
+            CheckedPart::of(part, answer.map_err(|error| broker.explain(error) + &connection_note))
         }
         Err(ActionError::Forbidden(why)) => CheckedPart::new(part, PartState::NotChecked, why),
-        Err(error) => CheckedPart::new(part, PartState::Problem, with_advice(error)),
+        Err(error) => CheckedPart::new(part, PartState::Problem, BrokerAccessError::from_credentials(error)),
     }
 }
 
@@ -255,7 +276,11 @@ async fn broker(
 const UNREACHABLE: &str = ": if only pods reach this address, forward its port and add --broker; if it is wrong, correct `uri` in the Secret";
 
 /// Checks that a broker responds over HTTP and AMQP. `remedy` is appended if the management API is unreachable.
-async fn answers(broker: &ReachedBroker, vhost: &str, remedy: &str) -> Result<String, String> {
+async fn answers(
+    broker: &ReachedBroker,
+    vhost: &str,
+    remedy: &'static str,
+) -> Result<String, BrokerCheckError> {
     let ReachedBroker { endpoint, guard, .. } = broker;
     let management = async {
         let management = Management::new(endpoint, guard.clone())?;
@@ -266,12 +291,10 @@ async fn answers(broker: &ReachedBroker, vhost: &str, remedy: &str) -> Result<St
     };
     let version = management.await.map_err(|error: BrokerError| {
         let is_unreachable = matches!(error, BrokerError::Unreachable { .. } | BrokerError::Timeout { .. });
-        format!("management API: {error}{}", if is_unreachable { remedy } else { "" })
+        BrokerCheckError::Management { source: error, remedy: if is_unreachable { remedy } else { "" } }
     })?;
     let connection = amqp::connect_small(endpoint, guard, vhost, "redrive check", amqp::SMALL_FRAME).await;
-    let connection = connection.map_err(|error| {
-        format!("AMQP: {error}: if AMQP has another address, put it into the Secret's key amqpUri")
-    })?;
+    let connection = connection.map_err(BrokerCheckError::Amqp)?;
     amqp::close(&connection).await;
     Ok(format!("RabbitMQ {version} answers over HTTP and AMQP, vhost {vhost}"))
 }

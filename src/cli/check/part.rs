@@ -1,5 +1,7 @@
 //! The result of checking one part of an installation.
 
+use std::fmt::Display;
+
 use serde::Serialize;
 
 use super::write_finding;
@@ -24,11 +26,11 @@ pub(super) enum PartState {
 }
 
 impl CheckedPart {
-    pub(super) fn new(part: &str, state: PartState, message: impl Into<String>) -> Self {
-        Self { part: part.to_owned(), state, message: message.into() }
+    pub(super) fn new(part: &str, state: PartState, message: impl Display) -> Self {
+        Self { part: part.to_owned(), state, message: message.to_string() }
     }
 
-    pub(super) fn of(part: &str, result: Result<String, String>) -> Self {
+    pub(super) fn of(part: &str, result: Result<String, impl Display>) -> Self {
         match result {
             Ok(message) => Self::new(part, PartState::Works, message),
             Err(message) => Self::new(part, PartState::Problem, message),

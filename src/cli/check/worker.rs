@@ -14,6 +14,15 @@ use crate::kubernetes::replay::job::{JobError, Jobs};
 const PART: &str = "replay worker";
 const POD_TEMPLATE: &str = "REDRIVE_REPLAY_POD_TEMPLATE";
 
+/// Which variable of the operator's Deployment is invalid. Each variant has the message of the flag's parser.
+#[derive(Debug, thiserror::Error)]
+enum WorkerVariableError {
+    #[error("{0}")]
+    Memory(String),
+    #[error("{0}")]
+    PodTemplate(String),
+}
+
 /// Starts a replay worker pod as the operator would. Only a real pod reveals every refusal by admission, the scheduler
 /// and the node.
 pub(super) async fn check(cluster: &Connected, deployment: &Deployment) -> CheckedPart {
@@ -65,16 +74,21 @@ fn lacks_right(JobError::Refused { source, .. }: &JobError) -> bool {
     matches!(&**source, kube::Error::Api(status) if status.code == 403 && status.message.contains(" in API group "))
 }
 
-fn settings(deployment: &Deployment) -> Result<ReplaySettings, String> {
+fn settings(deployment: &Deployment) -> Result<ReplaySettings, WorkerVariableError> {
     let defaults = ReplaySettings::default();
     let value = |name| variable(deployment, name);
     Ok(ReplaySettings {
         namespace: value("REDRIVE_REPLAY_NAMESPACE"),
         image: value("REDRIVE_REPLAY_IMAGE").unwrap_or(defaults.image),
         service_account: value("REDRIVE_REPLAY_SERVICE_ACCOUNT").unwrap_or(defaults.service_account),
-        memory: value(MEMORY).map_or(Ok(defaults.memory), |text| worker_memory(&text))?,
+        memory: value(MEMORY)
+            .map_or(Ok(defaults.memory), |text| worker_memory(&text))
+            .map_err(WorkerVariableError::Memory)?,
         host_network: value("REDRIVE_REPLAY_HOST_NETWORK").is_some_and(|text| text == "true"),
-        pod_template: value(POD_TEMPLATE).unwrap_or_default().parse()?,
+        pod_template: value(POD_TEMPLATE)
+            .unwrap_or_default()
+            .parse()
+            .map_err(WorkerVariableError::PodTemplate)?,
         ..defaults
     })
 }

@@ -9,14 +9,32 @@ use tokio_util::sync::CancellationToken;
 
 use crate::actions::error::chain;
 use crate::actions::error::explain;
-use crate::cli::cluster::ClusterAccess;
-use crate::cli::signals::stop_on_signals;
-use crate::controller::{self, OperatorProcess, OperatorSettings};
+use crate::cli::cluster::{ClusterAccess, ClusterError};
+use crate::cli::signals::{SignalError, stop_on_signals};
+use crate::controller::{self, ControllerError, OperatorProcess, OperatorSettings};
 use crate::ops::admin::{self, Health, ProcessStage};
 use crate::ops::kubernetes;
 use crate::ops::lease::Candidate;
 use crate::ops::metrics::Metrics;
 use crate::ops::term::Term;
+use crate::ops::traces::TracesError;
+
+/// Why the operator does not start, or has ended without a signal.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum OperatorProcessError {
+    #[error("traces can't be sent: {}", chain(.0))]
+    Traces(#[source] TracesError),
+    #[error(transparent)]
+    Signals(#[from] SignalError),
+    #[error(transparent)]
+    Cluster(#[from] ClusterError),
+    #[error("the operator can't listen at {address}: {source}")]
+    Listen { address: SocketAddr, source: std::io::Error },
+    #[error("{}", explain(.0))]
+    Controller(#[from] ControllerError),
+    #[error("this process has lost the Lease: another one leads now")]
+    LeaseLost,
+}
 
 /// Flags for leader election, probes and metrics.
 #[derive(Debug, clap::Args)]
@@ -59,7 +77,7 @@ pub(super) async fn serve(
     settings: OperatorSettings,
     arguments: ProcessArguments,
     cluster: &ClusterAccess,
-) -> Result<(), String> {
+) -> Result<(), OperatorProcessError> {
     let shutdown = CancellationToken::new();
     stop_on_signals(shutdown.clone())?;
     // No read timeout: an idle watch is not an error, and the controller sets timeouts on its own calls.
@@ -71,10 +89,10 @@ pub(super) async fn serve(
     let health = Health::default();
     arguments.answer(&metrics, &health, &shutdown).await?;
     let client = kubernetes::client_of_term(config.clone(), Term::unlimited(), metrics.calls.clone());
-    let client = client.map_err(|error| chain(&error))?;
+    let client = client.map_err(|error| ClusterError::Client(Box::new(error)))?;
     // Checked before leader election, so that the old leader keeps running during an upgrade while CRDs are missing.
     tokio::select! {
-        checked = controller::check_crds(&client) => checked.map_err(|error| explain(&error))?,
+        checked = controller::check_crds(&client) => checked?,
         () = shutdown.cancelled() => return Ok(()),
     }
     match arguments.leader_elect {
@@ -82,7 +100,10 @@ pub(super) async fn serve(
         false => {
             health.reach(ProcessStage::Leads);
             let process = OperatorProcess { client, term: Term::unlimited(), metrics };
-            controller::run(process, settings, shutdown).await.map(|_| ()).map_err(|error| explain(&error))
+            controller::run(process, settings, shutdown)
+                .await
+                .map(|_| ())
+                .map_err(OperatorProcessError::Controller)
         }
     }
 }
@@ -94,15 +115,14 @@ impl ProcessArguments {
         metrics: &Metrics,
         health: &Health,
         shutdown: &CancellationToken,
-    ) -> Result<(), String> {
-        let describe = |address, error| format!("the operator can't listen at {address}: {error}");
+    ) -> Result<(), OperatorProcessError> {
         if let Some(ListenAddress(Some(address))) = self.metrics_address {
             let served = admin::serve_metrics(address, metrics.clone(), shutdown.clone());
-            served.await.map_err(|error| describe(address, error))?;
+            served.await.map_err(|source| OperatorProcessError::Listen { address, source })?;
         }
         if let Some(ListenAddress(Some(address))) = self.health_address {
             let served = admin::serve_health(address, health.clone(), shutdown.clone());
-            served.await.map_err(|error| describe(address, error))?;
+            served.await.map_err(|source| OperatorProcessError::Listen { address, source })?;
         }
         let health = health.clone();
         let shutdown = shutdown.clone();
@@ -123,7 +143,7 @@ async fn lead(
     metrics: Metrics,
     health: &Health,
     shutdown: &CancellationToken,
-) -> Result<(), String> {
+) -> Result<(), OperatorProcessError> {
     let candidate = Candidate::new(unlimited, &config.default_namespace, lease, identity());
     metrics.leads(lease, false);
     let mut leader = tokio::select! {
@@ -135,13 +155,13 @@ async fn lead(
     health.reach(ProcessStage::Leads);
     let term = leader.term();
     let client = kubernetes::client_of_term(config, term.clone(), metrics.calls.clone());
-    let client = client.map_err(|error| chain(&error))?;
+    let client = client.map_err(|error| ClusterError::Client(Box::new(error)))?;
     let process = OperatorProcess { client, term, metrics };
     let outcome = tokio::select! {
         outcome = controller::run(process, settings, shutdown.clone()) =>
-            outcome.map(|_| ()).map_err(|error| explain(&error)),
+            outcome.map(|_| ()).map_err(OperatorProcessError::Controller),
         // Running work is cancelled; the next leader continues it.
-        () = leader.lead() => return Err("this process has lost the Lease: another one leads now".to_owned()),
+        () = leader.lead() => return Err(OperatorProcessError::LeaseLost),
     };
     leader.release().await;
     outcome

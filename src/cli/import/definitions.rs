@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::brokers::rabbitmq::definitions::DefinitionsExport;
-use crate::cli::input_files::{SizeLimit, read_text};
+use crate::cli::input_files::{InputFileError, SizeLimit, read_text};
 use crate::cli::replay::text::clean;
 use crate::topology::model::Destination;
 use crate::topology::observed::{BrokerFacts, Observed};
@@ -14,31 +14,45 @@ const LIMIT: SizeLimit = SizeLimit { mebibytes: 128, explanation: ": export only
 /// The maximum number of names in a message.
 const MAX_NAMES: usize = 10;
 
-/// The name of the vhost, its broker and its objects.
-pub(super) fn read(file: &str, vhost: Option<String>) -> Result<(String, BrokerFacts, Observed), String> {
-    let name = if file == "-" { "standard input" } else { file };
-    read_text(file, LIMIT).and_then(|text| parse(&text, vhost)).map_err(|why| clean(&format!("{name} {why}")))
+/// Why a file gives no vhost to import. The message continues a sentence that starts with the name of the file.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum DefinitionsFileError {
+    #[error(transparent)]
+    Input(#[from] InputFileError),
+    #[error(
+        "is not a definitions export ({0}): use the JSON of `rabbitmqctl export_definitions`, or of Export \
+         definitions in the management UI"
+    )]
+    Syntax(#[from] serde_json::Error),
+    #[error("has queues in several vhosts: set --vhost to one of {}", listed(.0))]
+    SeveralVhosts(BTreeSet<String>),
+    #[error("does not name the vhost of any queue: add --vhost")]
+    NoVhost,
+    #[error("has no queues in the vhost {vhost:?}: set --vhost to one of {}", listed(.others))]
+    EmptyVhost { vhost: String, others: BTreeSet<String> },
 }
 
-fn parse(text: &str, vhost: Option<String>) -> Result<(String, BrokerFacts, Observed), String> {
-    let export: DefinitionsExport = serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(|error| {
-        format!(
-            "is not a definitions export ({error}): use the JSON of `rabbitmqctl export_definitions`, or of \
-             Export definitions in the management UI"
-        )
-    })?;
+/// The name of the vhost, its broker and its objects.
+pub(super) fn read(
+    file: &str,
+    vhost: Option<String>,
+) -> Result<(String, BrokerFacts, Observed), DefinitionsFileError> {
+    parse(&read_text(file, LIMIT)?, vhost)
+}
+
+fn parse(text: &str, vhost: Option<String>) -> Result<(String, BrokerFacts, Observed), DefinitionsFileError> {
+    let export: DefinitionsExport = serde_json::from_str(text.trim_start_matches('\u{feff}'))?;
     let vhosts = export.vhosts();
     let version = export.version();
-    let choice = || format!("set --vhost to one of {}", listed(&vhosts));
     let vhost = match (vhost, vhosts.first()) {
         (Some(vhost), _) => vhost,
         (None, Some(only)) if vhosts.len() == 1 => only.clone(),
-        (None, Some(_)) => return Err(format!("has queues in several vhosts: {}", choice())),
-        (None, None) => return Err("does not name the vhost of any queue: add --vhost".to_owned()),
+        (None, Some(_)) => return Err(DefinitionsFileError::SeveralVhosts(vhosts)),
+        (None, None) => return Err(DefinitionsFileError::NoVhost),
     };
     let mut observed = export.into_vhost(&vhost);
     if observed.queues.is_empty() && !vhosts.is_empty() && !vhosts.contains(&vhost) {
-        return Err(format!("has no queues in the vhost {vhost:?}: {}", choice()));
+        return Err(DefinitionsFileError::EmptyVhost { vhost, others: vhosts });
     }
     let version = version.unwrap_or_else(|| {
         eprintln!(

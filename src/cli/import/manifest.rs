@@ -13,6 +13,31 @@ use crate::topology::import::{AdoptionEffect, ImportedPipeline};
 use crate::topology::model::{Arg, QueueType as TopologyQueueType};
 use crate::topology::spec as topology;
 
+/// Why a recognised pipeline can't be written as a manifest.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ManifestWriteError {
+    #[error("it can't be written as YAML: {0}")]
+    Yaml(#[from] serde_yaml::Error),
+    #[error("it can't be written as YAML: {0}")]
+    Encoding(#[from] std::string::FromUtf8Error),
+    #[error("a manifest can't express this: {field}: {problem}")]
+    InvalidField { field: String, problem: String },
+    #[error("a manifest can't express this")]
+    DifferentSpec,
+    #[error("its delays are not a list")]
+    DelaysWithoutList,
+    #[error("the quarantine {category} is for the unknown reason {reason:?}")]
+    UnknownReason { category: String, reason: String },
+    #[error("the quarantine {category} matches {header} by {value}, which is not a string")]
+    HeaderType { category: String, header: String, value: Arg },
+    #[error("a pipeline can't use a stream as a queue")]
+    Stream,
+    #[error("a pipeline can't declare an exchange of type {0}")]
+    ExchangeType(String),
+    #[error("{0} is too large for a manifest")]
+    LargeNumber(String),
+}
+
 #[derive(Debug)]
 pub(super) struct ImportedManifest {
     pub(super) namespace: String,
@@ -49,7 +74,7 @@ impl ImportedManifest {
         comments: &str,
         vhost: &str,
         broker: &Broker,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, ManifestWriteError> {
         let identity = &described.pipeline.identity;
         let spec = specification(&described.pipeline.spec, vhost, broker)?;
         let document = Document {
@@ -58,7 +83,7 @@ impl ImportedManifest {
             metadata: Metadata { name: &identity.name, namespace: &identity.namespace },
             spec: &spec,
         };
-        let mut yaml = yaml(&document).map_err(|error| format!("it can't be written as YAML: {error}"))?;
+        let mut yaml = yaml(&document)?;
         if check(&yaml, &described.pipeline.spec).is_err() {
             // Strings such as `no` are written without quotes, and Kubernetes reads them as booleans.
             yaml = format!("{:#}\n", serde_json::json!(document));
@@ -82,21 +107,23 @@ impl ImportedManifest {
 }
 
 /// Writes enums as maps with one key, as Kubernetes expects, instead of YAML tags.
-fn yaml(document: &Document<'_>) -> Result<String, String> {
+fn yaml(document: &Document<'_>) -> Result<String, ManifestWriteError> {
     let mut out = Vec::new();
     let mut serializer = serde_yaml::Serializer::new(&mut out);
-    serde_yaml::with::singleton_map_recursive::serialize(document, &mut serializer)
-        .map_err(|error| error.to_string())?;
+    serde_yaml::with::singleton_map_recursive::serialize(document, &mut serializer)?;
     drop(serializer);
-    String::from_utf8(out).map_err(|error| error.to_string())
+    Ok(String::from_utf8(out)?)
 }
 
 /// Parses a manifest as `redrive plan` would, and fails if it differs from `meant`.
-fn check(yaml: &str, meant: &topology::PipelineSpec) -> Result<(), String> {
+fn check(yaml: &str, meant: &topology::PipelineSpec) -> Result<(), ManifestWriteError> {
     let read = Manifests::of_text("import", yaml);
     if let Some(problem) = read.problems.first() {
         let field = problem.field.as_deref().unwrap_or("the manifest");
-        return Err(format!("a manifest can't express this: {field}: {}", problem.message));
+        return Err(ManifestWriteError::InvalidField {
+            field: field.to_owned(),
+            problem: problem.message.clone(),
+        });
     }
     let found = read.pipelines.first().map(|found| found.spec.to_topology());
     let same = found.is_some_and(|mut found| {
@@ -105,14 +132,14 @@ fn check(yaml: &str, meant: &topology::PipelineSpec) -> Result<(), String> {
         }
         found == *meant
     });
-    if same { Ok(()) } else { Err("a manifest can't express this".to_owned()) }
+    if same { Ok(()) } else { Err(ManifestWriteError::DifferentSpec) }
 }
 
 fn specification(
     spec: &topology::PipelineSpec,
     vhost: &str,
     broker: &Broker,
-) -> Result<RetryPipelineSpec, String> {
+) -> Result<RetryPipelineSpec, ManifestWriteError> {
     Ok(RetryPipelineSpec {
         recovery: None,
         owner: None,
@@ -132,7 +159,7 @@ fn specification(
     })
 }
 
-fn source(source: &topology::SourceSpec) -> Result<Source, String> {
+fn source(source: &topology::SourceSpec) -> Result<Source, ManifestWriteError> {
     let exchange = match &source.exchange {
         Some(exchange) => {
             Some(SourceExchange { name: exchange.name.clone(), type_: exchange_type(&exchange.kind)? })
@@ -163,7 +190,7 @@ fn source(source: &topology::SourceSpec) -> Result<Source, String> {
     })
 }
 
-fn retry(spec: &topology::PipelineSpec) -> Result<Retry, String> {
+fn retry(spec: &topology::PipelineSpec) -> Result<Retry, ManifestWriteError> {
     let mode = match spec.mode {
         topology::Mode::Broker => RetryMode::Broker,
         topology::Mode::Application => RetryMode::Application,
@@ -179,7 +206,7 @@ fn retry(spec: &topology::PipelineSpec) -> Result<Retry, String> {
         });
     }
     let topology::Delays::List(delays) = &spec.delays else {
-        return Err("its delays are not a list".to_owned());
+        return Err(ManifestWriteError::DelaysWithoutList);
     };
     if spec.mode.has_tiers() {
         retry.delays = Some(delays.iter().copied().map(Duration::from_millis).collect());
@@ -190,11 +217,14 @@ fn retry(spec: &topology::PipelineSpec) -> Result<Retry, String> {
     Ok(retry)
 }
 
-fn retry_queues(spec: &topology::PipelineSpec, retry: &mut Retry) -> Result<(), String> {
+fn retry_queues(spec: &topology::PipelineSpec, retry: &mut Retry) -> Result<(), ManifestWriteError> {
     retry.jitter = spec
         .jitter
         .map(|jitter| {
-            Ok::<_, String>(Jitter { percent: small(jitter.percent)?, shards: small(jitter.shards)? })
+            Ok::<_, ManifestWriteError>(Jitter {
+                percent: small(jitter.percent)?,
+                shards: small(jitter.shards)?,
+            })
         })
         .transpose()?;
     let numbered = spec.retry_template.contains("{attempt}");
@@ -207,7 +237,7 @@ fn retry_queues(spec: &topology::PipelineSpec, retry: &mut Retry) -> Result<(), 
     Ok(())
 }
 
-fn dead_letter(dead_letter: &topology::DeadLetterSpec) -> Result<Option<DeadLetter>, String> {
+fn dead_letter(dead_letter: &topology::DeadLetterSpec) -> Result<Option<DeadLetter>, ManifestWriteError> {
     let quarantine = dead_letter.quarantine.iter().map(quarantine).collect::<Result<_, _>>()?;
     Ok(Some(DeadLetter {
         ownership: dead_letter.is_external.then_some(DeadLetterOwnership::External),
@@ -224,18 +254,23 @@ fn dead_letter(dead_letter: &topology::DeadLetterSpec) -> Result<Option<DeadLett
     }))
 }
 
-fn quarantine(category: &topology::QuarantineSpec) -> Result<Quarantine, String> {
+fn quarantine(category: &topology::QuarantineSpec) -> Result<Quarantine, ManifestWriteError> {
     let reason = |reason: &String| {
         let known =
             [DeathReason::Rejected, DeathReason::Expired, DeathReason::Maxlen, DeathReason::DeliveryLimit];
         let found = known.into_iter().find(|known| known.as_str() == reason);
-        found.ok_or_else(|| format!("the quarantine {} is for the unknown reason {reason:?}", category.name))
+        found.ok_or_else(|| ManifestWriteError::UnknownReason {
+            category: category.name.clone(),
+            reason: reason.clone(),
+        })
     };
     let header = |(key, value): (&String, &Arg)| match value {
         Arg::Str(text) => Ok((key.clone(), text.clone())),
-        other => {
-            Err(format!("the quarantine {} matches {key} by {other}, which is not a string", category.name))
-        }
+        other => Err(ManifestWriteError::HeaderType {
+            category: category.name.clone(),
+            header: key.clone(),
+            value: other.clone(),
+        }),
     };
     Ok(Quarantine {
         category: category.name.clone(),
@@ -244,7 +279,7 @@ fn quarantine(category: &topology::QuarantineSpec) -> Result<Quarantine, String>
     })
 }
 
-fn settings(settings: topology::SettingsSpec) -> Result<Option<Settings>, String> {
+fn settings(settings: topology::SettingsSpec) -> Result<Option<Settings>, ManifestWriteError> {
     Ok(match settings {
         topology::SettingsSpec::Arguments => Some(Settings::Arguments {}),
         topology::SettingsSpec::Policy { priority: 10 } => None,
@@ -254,20 +289,20 @@ fn settings(settings: topology::SettingsSpec) -> Result<Option<Settings>, String
     })
 }
 
-fn queue_type(kind: TopologyQueueType) -> Result<ChosenQueueType, String> {
+fn queue_type(kind: TopologyQueueType) -> Result<ChosenQueueType, ManifestWriteError> {
     match kind {
         TopologyQueueType::Quorum => Ok(ChosenQueueType::Quorum),
         TopologyQueueType::Classic => Ok(ChosenQueueType::Classic),
-        TopologyQueueType::Stream => Err("a pipeline can't use a stream as a queue".to_owned()),
+        TopologyQueueType::Stream => Err(ManifestWriteError::Stream),
     }
 }
 
-fn exchange_type(kind: &str) -> Result<ExchangeType, String> {
+fn exchange_type(kind: &str) -> Result<ExchangeType, ManifestWriteError> {
     let known = [ExchangeType::Direct, ExchangeType::Fanout, ExchangeType::Headers, ExchangeType::Topic];
     let found = known.into_iter().find(|known| known.as_str() == kind);
-    found.ok_or_else(|| format!("a pipeline can't declare an exchange of type {kind}"))
+    found.ok_or_else(|| ManifestWriteError::ExchangeType(kind.to_owned()))
 }
 
-fn small(number: impl TryInto<i32> + Copy + std::fmt::Display) -> Result<i32, String> {
-    number.try_into().map_err(|_| format!("{number} is too large for a manifest"))
+fn small(number: impl TryInto<i32> + Copy + std::fmt::Display) -> Result<i32, ManifestWriteError> {
+    number.try_into().map_err(|_| ManifestWriteError::LargeNumber(number.to_string()))
 }

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use super::compare::{self, DeclaredNames, PlanBroker};
+use super::compare::{self, DeclaredNames, PlanBroker, UnreadVhostError};
 use super::report::PlannedPipeline;
 use super::{broker, local};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::cli::manifest::Manifest;
-use crate::cli::{CommandOutcome, fail, print};
+use crate::cli::{CommandError, CommandOutcome, fail, print};
 use crate::controller::vhost::{VhostError, write_plan};
 use crate::topology::model::Binding;
 use crate::topology::observed::Observed;
@@ -42,6 +42,34 @@ pub(in crate::cli) struct ApplyArguments {
     input: local::LocalArguments,
 }
 
+/// Why a pipeline was not declared completely. `pipeline` is its namespace and name.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum ApplyError {
+    #[error(transparent)]
+    ReadBroker(BrokerError),
+    #[error(transparent)]
+    ReadVhost(#[from] UnreadVhostError),
+    #[error(transparent)]
+    CountMessages(#[from] local::QueueCountError),
+    #[error("{pipeline}: {}", .problems.join("; "))]
+    Plan { pipeline: String, problems: Vec<String> },
+    #[error(
+        "{pipeline}: this edit recreates queues, which only the operator can do without losing messages: run \
+         `redrive delete` with the former manifest, and apply this one"
+    )]
+    NeedsRecreation { pipeline: String },
+    #[error("{pipeline}: {}", .obstacles.join("; "))]
+    Blocked { pipeline: String, obstacles: Vec<String> },
+    #[error(transparent)]
+    QueueLimit(BrokerError),
+    #[error(transparent)]
+    Write(VhostError),
+    #[error(
+        "the topology on the broker keeps changing: check whether an operator or another tool manages it"
+    )]
+    KeepsChanging,
+}
+
 pub(in crate::cli) fn run(arguments: ApplyArguments) -> CommandOutcome {
     let (endpoint, manifests) = match arguments.input.read() {
         Ok(input) => input,
@@ -50,8 +78,8 @@ pub(in crate::cli) fn run(arguments: ApplyArguments) -> CommandOutcome {
     crate::cli::block_on(apply(&endpoint, &manifests)).unwrap_or_else(fail)
 }
 
-async fn apply(endpoint: &Endpoint, manifests: &[Manifest]) -> Result<CommandOutcome, String> {
-    let broker_state = broker::read(endpoint, manifests).await.map_err(|error| error.to_string())?;
+async fn apply(endpoint: &Endpoint, manifests: &[Manifest]) -> Result<CommandOutcome, CommandError> {
+    let broker_state = broker::read(endpoint, manifests).await.map_err(ApplyError::ReadBroker)?;
     // Plans all manifests first, so that nothing is written if one of them has a problem.
     let mut claims = DeclaredNames::default();
     for manifest in manifests {
@@ -64,7 +92,7 @@ async fn apply(endpoint: &Endpoint, manifests: &[Manifest]) -> Result<CommandOut
     Ok(outcome)
 }
 
-async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, String> {
+async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, ApplyError> {
     let vhost = manifest.spec.vhost();
     let mut written = 0;
     // Queues that were empty in the round before.
@@ -73,7 +101,7 @@ async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, S
     let mut limit = None;
     for _ in 0..ROUNDS {
         let broker_state = broker::read(endpoint, std::slice::from_ref(manifest)).await;
-        let mut broker_state = broker_state.map_err(|error| error.to_string())?;
+        let mut broker_state = broker_state.map_err(ApplyError::ReadBroker)?;
         let mut planned = plan(manifest, &broker_state, &mut DeclaredNames::default())?;
         if planned.plan.steps.is_empty() || limit.is_some() {
             let draining: BTreeSet<local::QueueAt> =
@@ -96,13 +124,12 @@ async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, S
         limit = match write_plan(endpoint, vhost, planned.plan, broker_state.vhost(vhost)?).await {
             Ok(()) => None,
             Err(VhostError::Broker(error @ BrokerError::QuotaExceeded { .. })) => {
-                (!makes_room).then(|| error.to_string())
+                (!makes_room).then_some(ApplyError::QueueLimit(error))
             }
-            Err(error) => return Err(error.to_string()),
+            Err(error) => return Err(ApplyError::Write(error)),
         };
     }
-    Err("the topology on the broker keeps changing: check whether an operator or another tool manages it"
-        .to_owned())
+    Err(ApplyError::KeepsChanging)
 }
 
 /// Plans a pipeline, or reports what blocks it.
@@ -110,18 +137,15 @@ fn plan(
     manifest: &Manifest,
     broker_state: &PlanBroker,
     claims: &mut DeclaredNames,
-) -> Result<PlannedPipeline, String> {
-    let who = format!("{}/{}", manifest.namespace, manifest.name);
+) -> Result<PlannedPipeline, ApplyError> {
+    let pipeline = format!("{}/{}", manifest.namespace, manifest.name);
     let planned = compare::pipeline(manifest, broker_state, Some(local::CLUSTER), claims);
-    let planned = planned.map_err(|problems| format!("{who}: {}", problems.join("; ")))?;
+    let planned = planned.map_err(|problems| ApplyError::Plan { pipeline: pipeline.clone(), problems })?;
     if planned.recreates || planned.plan.pending.is_some() {
-        return Err(format!(
-            "{who}: this edit recreates queues, which only the operator can do without losing messages: run \
-             `redrive delete` with the former manifest, and apply this one"
-        ));
+        return Err(ApplyError::NeedsRecreation { pipeline });
     }
-    let blocked: Vec<String> = planned.plan.blocked.iter().map(ToString::to_string).collect();
-    if blocked.is_empty() { Ok(planned) } else { Err(format!("{who}: {}", blocked.join("; "))) }
+    let obstacles: Vec<String> = planned.plan.blocked.iter().map(ToString::to_string).collect();
+    if obstacles.is_empty() { Ok(planned) } else { Err(ApplyError::Blocked { pipeline, obstacles }) }
 }
 
 fn report(manifest: &Manifest, written: usize, planned: &PlannedPipeline, observed: &Observed) -> String {

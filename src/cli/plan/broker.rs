@@ -6,6 +6,7 @@ use super::compare::PlanBroker;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::{Endpoint, Management};
+use crate::cli::CommandError;
 use crate::cli::manifest::Manifest;
 use crate::topology::model::QueueType;
 use crate::topology::observed::Observed;
@@ -13,12 +14,10 @@ use crate::topology::ownership::is_marked;
 use crate::topology::spec::Identity;
 
 /// Reads every vhost that has a pipeline, once.
-pub(super) fn read_broker(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result<PlanBroker, String> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(|error| format!("no runtime can be started: {error}"))?;
-    runtime.block_on(read(endpoint, pipelines)).map_err(|error| error.to_string())
+pub(super) fn read_broker(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result<PlanBroker, CommandError> {
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(CommandError::Runtime)?;
+    Ok(runtime.block_on(read(endpoint, pipelines))?)
 }
 
 /// As [`read_broker`], in a runtime.
@@ -27,12 +26,10 @@ pub(super) async fn read(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result<
     // Loopback is allowed: the caller typed the address. The address check is for Secrets of other users.
     let management = Management::new(endpoint, AddressGuard::new(true, []))?;
     let overview = management.overview().await?;
-    let mut found: BTreeMap<String, Result<Observed, String>> = BTreeMap::new();
+    let mut found: BTreeMap<String, Result<Observed, BrokerError>> = BTreeMap::new();
     for vhost in vhosts {
         let observed = match management.snapshot(vhost).await {
-            Err(error @ (BrokerError::VhostNotFound { .. } | BrokerError::Forbidden { .. })) => {
-                Err(error.to_string())
-            }
+            Err(error @ (BrokerError::VhostNotFound { .. } | BrokerError::Forbidden { .. })) => Err(error),
             other => {
                 let mut observed = other?;
                 observed.default_queue_type = management.default_queue_type(vhost).await?;

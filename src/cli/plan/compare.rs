@@ -6,6 +6,7 @@ use super::cost::Cost;
 use super::notes::{self, NoteContext};
 use super::ownership;
 use super::report::{BrokerReport, PlannedPipeline};
+use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::Overview;
 use crate::cli::manifest::Manifest;
 use crate::cli::units::Version;
@@ -20,6 +21,15 @@ use crate::topology::validate::{Pipeline, Unsupported};
 use crate::topology::warnings::warnings;
 use crate::topology::{diff, validate};
 
+/// Why the objects of a vhost are unknown.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum UnreadVhostError {
+    #[error(transparent)]
+    Refused(BrokerError),
+    #[error("the vhost {0} was not read")]
+    NotRequested(String),
+}
+
 /// A broker and the objects in its vhosts: read with `--broker`, or else assumed to be empty.
 pub(super) struct PlanBroker {
     facts: BrokerFacts,
@@ -27,7 +37,7 @@ pub(super) struct PlanBroker {
     version: String,
     /// `None` without `--broker`.
     address: Option<String>,
-    vhosts: BTreeMap<String, Result<Observed, String>>,
+    vhosts: BTreeMap<String, Result<Observed, BrokerError>>,
     /// Queues that are empty and that no route leads to, by vhost and name.
     pub(super) proven_empty: BTreeSet<(String, String)>,
 }
@@ -52,7 +62,7 @@ impl PlanBroker {
         address: String,
         overview: Overview,
         why_unmanageable: Option<String>,
-        vhosts: BTreeMap<String, Result<Observed, String>>,
+        vhosts: BTreeMap<String, Result<Observed, BrokerError>>,
     ) -> Self {
         Self {
             facts: overview.facts,
@@ -65,11 +75,11 @@ impl PlanBroker {
     }
 
     /// A vhost, or why it could not be read.
-    pub(super) fn vhost(&self, name: &str) -> Result<&Observed, String> {
+    pub(super) fn vhost(&self, name: &str) -> Result<&Observed, UnreadVhostError> {
         match self.vhosts.get(name) {
             Some(Ok(observed)) => Ok(observed),
-            Some(Err(why)) => Err(why.clone()),
-            None => Err(format!("the vhost {name} was not read")),
+            Some(Err(error)) => Err(UnreadVhostError::Refused(error.clone())),
+            None => Err(UnreadVhostError::NotRequested(name.to_owned())),
         }
     }
 
@@ -121,11 +131,12 @@ pub(super) fn pipeline(
 ) -> Result<PlannedPipeline, Vec<String>> {
     let nothing = Observed::default();
     let observed = match broker_state.vhosts.get(manifest.spec.vhost()) {
-        Some(Err(why)) => return Err(vec![why.clone()]),
+        Some(Err(error)) => return Err(vec![error.to_string()]),
         Some(Ok(observed)) => observed,
         None => &nothing,
     };
-    let (identity, inventory) = ownership::read(manifest, cluster_id, observed).map_err(|why| vec![why])?;
+    let (identity, inventory) =
+        ownership::read(manifest, cluster_id, observed).map_err(|error| vec![error.to_string()])?;
     let pipeline = manifest
         .pipeline(identity)
         .map_err(|problems| problems.iter().map(ToString::to_string).collect::<Vec<_>>())?;

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use super::compare::PlanBroker;
+use super::compare::{PlanBroker, UnreadVhostError};
 use super::{broker, local, ownership};
+use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::cli::manifest::Manifest;
-use crate::cli::{CommandOutcome, fail, print};
-use crate::controller::vhost::write_plan;
+use crate::cli::{CommandError, CommandOutcome, fail, print};
+use crate::controller::vhost::{VhostError, write_plan};
 use crate::topology::model::ObjectKey;
 use crate::topology::observed::Observed;
 use crate::topology::ownership::{Inventory, RecordState};
@@ -41,6 +42,30 @@ pub(in crate::cli) struct DeleteArguments {
     input: local::LocalArguments,
 }
 
+/// Why the pipelines were not deleted completely.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum DeleteError {
+    #[error(transparent)]
+    ReadBroker(BrokerError),
+    #[error(transparent)]
+    ReadVhost(#[from] UnreadVhostError),
+    #[error(transparent)]
+    Owner(#[from] ownership::AmbiguousOwnerError),
+    #[error(transparent)]
+    CountMessages(#[from] local::QueueCountError),
+    #[error(
+        "these queues contain messages: {}. Empty them first, or use --with-messages to delete the messages too",
+        .0.join(", ")
+    )]
+    QueuesWithMessages(Vec<String>),
+    #[error(transparent)]
+    Write(VhostError),
+    #[error("interrupted")]
+    Interrupted,
+    #[error("{first_error}. The bindings of the work queues can't be restored: {source}")]
+    RestoreBindings { first_error: Box<DeleteError>, source: Box<DeleteError> },
+}
+
 /// What `redrive apply` has declared for a pipeline.
 struct DeclaredPipeline<'a> {
     manifest: &'a Manifest,
@@ -59,7 +84,11 @@ pub(in crate::cli) fn run(arguments: DeleteArguments) -> CommandOutcome {
     }
 }
 
-async fn delete(endpoint: &Endpoint, manifests: &[Manifest], with_messages: bool) -> Result<String, String> {
+async fn delete(
+    endpoint: &Endpoint,
+    manifests: &[Manifest],
+    with_messages: bool,
+) -> Result<String, CommandError> {
     let broker_state = read(endpoint, manifests).await?;
     let declared = manifests.iter().map(|manifest| DeclaredPipeline::new(manifest, &broker_state));
     let declared = declared.collect::<Result<Vec<_>, _>>()?;
@@ -67,14 +96,17 @@ async fn delete(endpoint: &Endpoint, manifests: &[Manifest], with_messages: bool
         let interrupted = crate::cli::signals::interruption()?;
         let emptied = tokio::select! {
             emptied = cut_off(endpoint, manifests, &declared) => emptied,
-            () = interrupted => Err("interrupted".to_owned()),
+            () = interrupted => Err(DeleteError::Interrupted),
         };
-        if let Err(why) = emptied {
-            let restored = write(endpoint, &declared, |removal| removal.rebind()).await;
-            restored.map_err(|error| {
-                format!("{why}. The bindings of the work queues can't be restored: {error}")
-            })?;
-            return Err(why);
+        if let Err(first_error) = emptied {
+            let error = match write(endpoint, &declared, |removal| removal.rebind()).await {
+                Ok(()) => first_error,
+                Err(error) => DeleteError::RestoreBindings {
+                    first_error: Box::new(first_error),
+                    source: Box::new(error),
+                },
+            };
+            return Err(error.into());
         }
     }
     let mut out = String::new();
@@ -89,15 +121,15 @@ async fn cut_off(
     endpoint: &Endpoint,
     manifests: &[Manifest],
     declared: &[DeclaredPipeline<'_>],
-) -> Result<(), String> {
+) -> Result<(), DeleteError> {
     write(endpoint, declared, |removal| removal.unbind()).await?;
     // The totals lag, and a message may still be in flight between two queues.
     local::wait_for_second_count().await;
     refuse_messages(endpoint, &read(endpoint, manifests).await?, declared).await.map(drop)
 }
 
-async fn read(endpoint: &Endpoint, manifests: &[Manifest]) -> Result<PlanBroker, String> {
-    broker::read(endpoint, manifests).await.map_err(|error| error.to_string())
+async fn read(endpoint: &Endpoint, manifests: &[Manifest]) -> Result<PlanBroker, DeleteError> {
+    broker::read(endpoint, manifests).await.map_err(DeleteError::ReadBroker)
 }
 
 /// Writes one change list for each pipeline.
@@ -105,7 +137,7 @@ async fn write(
     endpoint: &Endpoint,
     declared: &[DeclaredPipeline<'_>],
     plan: impl Fn(&Removal<'_>) -> Plan,
-) -> Result<(), String> {
+) -> Result<(), DeleteError> {
     for one in declared {
         one.write(endpoint, &plan).await?;
     }
@@ -117,7 +149,7 @@ async fn refuse_messages(
     endpoint: &Endpoint,
     broker_state: &PlanBroker,
     declared: &[DeclaredPipeline<'_>],
-) -> Result<bool, String> {
+) -> Result<bool, DeleteError> {
     let mut queues = BTreeSet::new();
     for one in declared {
         let vhost = one.manifest.spec.vhost();
@@ -126,18 +158,15 @@ async fn refuse_messages(
             .extend(removal.queues_to_prove().into_iter().map(|queue| (vhost.to_owned(), queue.to_owned())));
     }
     let empty = local::empty_queues(endpoint, broker_state, &queues).await?;
-    let holding: Vec<&str> = queues.difference(&empty).map(|(_, queue)| queue.as_str()).collect();
+    let holding: Vec<String> = queues.difference(&empty).map(|(_, queue)| queue.clone()).collect();
     match holding.is_empty() {
         true => Ok(!queues.is_empty()),
-        false => Err(format!(
-            "these queues contain messages: {}. Empty them first, or use --with-messages to delete the messages too",
-            holding.join(", ")
-        )),
+        false => Err(DeleteError::QueuesWithMessages(holding)),
     }
 }
 
 impl<'a> DeclaredPipeline<'a> {
-    fn new(manifest: &'a Manifest, broker_state: &PlanBroker) -> Result<Self, String> {
+    fn new(manifest: &'a Manifest, broker_state: &PlanBroker) -> Result<Self, DeleteError> {
         let observed = broker_state.vhost(manifest.spec.vhost())?;
         let (identity, mut inventory) = ownership::read(manifest, Some(local::CLUSTER), observed)?;
         let queue = &manifest.spec.source.queue.name;
@@ -168,7 +197,7 @@ impl<'a> DeclaredPipeline<'a> {
         &self,
         endpoint: &Endpoint,
         plan: impl Fn(&Removal<'_>) -> Plan,
-    ) -> Result<(usize, Vec<String>), String> {
+    ) -> Result<(usize, Vec<String>), DeleteError> {
         let vhost = self.manifest.spec.vhost();
         let broker_state = read(endpoint, std::slice::from_ref(self.manifest)).await?;
         let observed = broker_state.vhost(vhost)?;
@@ -176,11 +205,11 @@ impl<'a> DeclaredPipeline<'a> {
         let plan = plan(&removal);
         let left = removal.left_over();
         let steps = plan.steps.len();
-        write_plan(endpoint, vhost, plan, observed).await.map_err(|error| error.to_string())?;
+        write_plan(endpoint, vhost, plan, observed).await.map_err(DeleteError::Write)?;
         Ok((steps, left))
     }
 
-    async fn delete(&self, endpoint: &Endpoint) -> Result<String, String> {
+    async fn delete(&self, endpoint: &Endpoint) -> Result<String, DeleteError> {
         let (steps, _) = self.write(endpoint, |removal| removal.delete()).await?;
         let what = if steps == 0 { "has nothing on the broker from redrive apply" } else { "deleted" };
         let mut out = format!("{}/{} {what}\n", self.manifest.namespace, self.manifest.name);

@@ -5,7 +5,9 @@ use std::io::{IsTerminal as _, Write as _};
 
 use super::compare::PlanBroker;
 use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::{Endpoint, amqp};
+use crate::cli::CommandError;
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
 use crate::cli::input_files::InputFiles;
@@ -22,6 +24,15 @@ pub(super) const CLUSTER: &str = "redrive-apply";
 /// A queue's vhost and name.
 pub(super) type QueueAt = (String, String);
 
+/// Why the messages of queues can't be counted over AMQP.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum QueueCountError {
+    #[error("{0}: if AMQP has another address, name it with --amqp")]
+    Connect(#[source] BrokerError),
+    #[error(transparent)]
+    Declare(BrokerError),
+}
+
 #[derive(Debug, clap::Args)]
 pub(super) struct LocalArguments {
     #[command(flatten)]
@@ -36,25 +47,31 @@ pub(super) struct LocalArguments {
 
 impl LocalArguments {
     /// The broker and the pipelines, or everything that is wrong with the arguments and the files.
-    pub(super) fn read(self) -> Result<(Endpoint, Vec<Manifest>), Vec<String>> {
-        let one = |why: String| vec![why];
+    pub(super) fn read(self) -> Result<(Endpoint, Vec<Manifest>), Vec<CommandError>> {
         // Environment variables may describe another broker, so they are ignored if `--broker` is given.
         let broker = if self.broker.is_given() { self.broker } else { self.broker.or_environment() };
-        let endpoint = broker.required_endpoint().map_err(one)?;
+        let endpoint = broker.required_endpoint().map_err(only_error)?;
         let Manifests { mut pipelines, problems, .. } =
-            Manifests::read(&self.files, &self.cluster.default_namespace().map_err(one)?);
+            Manifests::read(&self.files, &self.cluster.default_namespace().map_err(only_error)?);
         for manifest in &mut pipelines {
             // A manifest exported from a cluster can have a UID and a consent. Both apply only to its operator.
             manifest.uid = None;
             manifest.consent = None;
         }
         if !problems.is_empty() {
-            return Err(problems.iter().map(ToString::to_string).collect());
+            return Err(problems.into_iter().map(CommandError::from).collect());
         }
-        pipelines.iter().try_for_each(|manifest| broker.require_vhost(manifest.spec.vhost())).map_err(one)?;
+        pipelines
+            .iter()
+            .try_for_each(|manifest| broker.require_vhost(manifest.spec.vhost()))
+            .map_err(only_error)?;
         let endpoint = crate::cli::block_on(async { Ok(broker.with_amqp_port(endpoint).await) });
-        Ok((endpoint.map_err(one)?, pipelines))
+        Ok((endpoint.map_err(only_error)?, pipelines))
     }
+}
+
+fn only_error(error: impl Into<CommandError>) -> Vec<CommandError> {
+    vec![error.into()]
 }
 
 /// The bindings that route messages from applications to a work queue, without the bindings for retries.
@@ -85,7 +102,7 @@ pub(super) async fn empty_queues(
     endpoint: &Endpoint,
     broker_state: &PlanBroker,
     queues: &BTreeSet<QueueAt>,
-) -> Result<BTreeSet<QueueAt>, String> {
+) -> Result<BTreeSet<QueueAt>, QueueCountError> {
     let mut found = BTreeSet::new();
     let vhosts: BTreeSet<&String> = queues.iter().map(|(vhost, _)| vhost).collect();
     for vhost in vhosts {
@@ -103,10 +120,9 @@ pub(super) async fn empty_queues(
             amqp::SMALL_FRAME,
         )
         .await;
-        let connection = connection
-            .map_err(|error| format!("{error}: if AMQP has another address, name it with --amqp"))?;
+        let connection = connection.map_err(QueueCountError::Connect)?;
         for (name, answer) in amqp::declared_all(&connection, endpoint, vhost, names).await {
-            if answer.map_err(|error| error.to_string())?.is_none_or(|declared| declared.ready == 0) {
+            if answer.map_err(QueueCountError::Declare)?.is_none_or(|declared| declared.ready == 0) {
                 found.insert((vhost.clone(), name));
             }
         }

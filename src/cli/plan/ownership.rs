@@ -19,12 +19,24 @@ use crate::topology::spec::Identity;
 /// The fallback id if the arguments, the file and the broker provide none.
 const UNKNOWN: &str = "plan";
 
+/// The ownership markers of a pipeline name several clusters.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the broker has objects of {namespace}/{name} from several clusters: pass --cluster-id with one of {}",
+    .clusters.join(", ")
+)]
+pub(in crate::cli) struct AmbiguousOwnerError {
+    namespace: String,
+    name: String,
+    clusters: Vec<String>,
+}
+
 /// Identity and inventory of a pipeline.
 pub(super) fn read(
     manifest: &Manifest,
     cluster_id: Option<&str>,
     observed: &Observed,
-) -> Result<(Identity, Inventory), String> {
+) -> Result<(Identity, Inventory), AmbiguousOwnerError> {
     let marked: Vec<(Identity, &Binding)> = observed
         .bindings_from(OWNER_EXCHANGE)
         .filter_map(|marker| Some((owner_of(marker)?, marker)))
@@ -47,7 +59,7 @@ fn cluster(
     manifest: &Manifest,
     cluster_id: Option<&str>,
     marked: &[(Identity, &Binding)],
-) -> Result<String, String> {
+) -> Result<String, AmbiguousOwnerError> {
     if let Some(id) = cluster_id {
         return Ok(id.to_owned());
     }
@@ -60,12 +72,11 @@ fn cluster(
     match clusters.into_iter().collect::<Vec<_>>()[..] {
         [] => Ok(UNKNOWN.to_owned()),
         [one] => Ok(one.to_owned()),
-        ref several => Err(format!(
-            "the broker has objects of {}/{} from several clusters: pass --cluster-id with one of {}",
-            manifest.namespace,
-            manifest.name,
-            several.join(", ")
-        )),
+        ref several => Err(AmbiguousOwnerError {
+            namespace: manifest.namespace.clone(),
+            name: manifest.name.clone(),
+            clusters: several.iter().map(ToString::to_string).collect(),
+        }),
     }
 }
 

@@ -11,6 +11,7 @@ use kube::api::{DeleteParams, ListParams};
 use kube::{Api, Client, ResourceExt};
 
 use super::ending::Ending;
+use super::error::{ReplayFlagError, ReplayStartError};
 use super::{ReplayArguments, text};
 use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
@@ -20,9 +21,9 @@ use crate::api::annotations::BATCH;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayOperation, RetryPipeline};
 use crate::cli::confirm::{ask, require_terminal};
-use crate::cli::print;
 use crate::cli::signals::interruption;
 use crate::cli::table::table;
+use crate::cli::{CommandError, print};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// If no further plan is complete within this time, the remaining pipelines are left out.
@@ -61,6 +62,19 @@ impl BatchArguments {
 fn selector(text: &str) -> Result<String, &'static str> {
     let advice = "an empty selector matches all pipelines: write labels such as team=payments, or use --all";
     if text.trim().is_empty() { Err(advice) } else { Ok(text.to_owned()) }
+}
+
+/// Why the replays of several pipelines have not all run, or were not cleaned up.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum ReplayBatchError {
+    #[error("no pipeline matches: see `kubectl get retrypipelines --all-namespaces --show-labels`")]
+    NoPipeline,
+    #[error("{name} is still suspended: {source}")]
+    Resume { name: String, source: ActionError },
+    #[error("delete the suspended replay {name} yourself: {source}")]
+    DeleteUnstarted { name: String, source: ActionError },
+    #[error("interrupted; replays that have started continue")]
+    Interrupted,
 }
 
 struct BatchMember {
@@ -113,10 +127,10 @@ struct ReplayBatch {
     members: Vec<BatchMember>,
 }
 
-pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, String> {
+pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, CommandError> {
     let cluster = &arguments.cluster;
     if arguments.batch_of.all_namespaces && cluster.namespace.is_some() {
-        return Err("--all-namespaces and --namespace are mutually exclusive: keep one".to_owned());
+        return Err(ReplayFlagError::NamespaceWithAllNamespaces.into());
     }
     if !arguments.yes && !spec.dry_run {
         require_terminal()?;
@@ -127,21 +141,24 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
     let mut batch = ReplayBatch { client: cluster.client, members: Vec::new() };
     let result = tokio::select! {
         result = batch.run(arguments, &pipelines, spec) => result,
-        () = interruption => Err("interrupted; replays that have started continue".to_owned()),
+        () = interruption => Err(ReplayBatchError::Interrupted.into()),
     };
     let deleted = batch.delete_unstarted().await;
-    result.and_then(|ending| deleted.map(|()| ending))
+    let ending = result?;
+    deleted?;
+    Ok(ending)
 }
 
-async fn pipelines(arguments: &BatchArguments, cluster: &Connected) -> Result<Vec<(String, String)>, String> {
+async fn pipelines(
+    arguments: &BatchArguments,
+    cluster: &Connected,
+) -> Result<Vec<(String, String)>, CommandError> {
     let api: Api<RetryPipeline> =
         if arguments.all_namespaces { Api::all(cluster.client.clone()) } else { cluster.api() };
     let labels = ListParams { label_selector: arguments.selector.clone(), ..ListParams::default() };
     let listed = api.list_metadata(&labels).await.map_err(ActionError::from)?;
     if listed.items.is_empty() {
-        return Err(
-            "no pipeline matches: see `kubectl get retrypipelines --all-namespaces --show-labels`".to_owned()
-        );
+        return Err(ReplayBatchError::NoPipeline.into());
     }
     Ok(listed.iter().map(|one| (one.namespace().unwrap_or_default(), one.name_any())).collect())
 }
@@ -152,7 +169,7 @@ impl ReplayBatch {
         arguments: &ReplayArguments,
         pipelines: &[(String, String)],
         spec: DlqReplaySpec,
-    ) -> Result<Ending, String> {
+    ) -> Result<Ending, CommandError> {
         self.plan(pipelines, &spec).await?;
         print(&self.plans());
         let ready = || self.members.iter().filter(|member| member.has_work());
@@ -164,7 +181,7 @@ impl ReplayBatch {
             if arguments.yes {
                 eprintln!("confirmed by --yes: {action}");
             } else if !ask(format!("{}?", text::capitalize(&action))).await? {
-                return Err(format!("not confirmed; no message was {}", operation.participle()));
+                return Err(ReplayStartError::NotConfirmed(operation).into());
             }
             self.follow(arguments.batch_of.parallel.into()).await?;
             print(&format!("\n{}", self.results(operation)));
@@ -176,7 +193,11 @@ impl ReplayBatch {
         Ok(self.members.iter().map(ending).max().unwrap_or(Ending::Good))
     }
 
-    async fn plan(&mut self, pipelines: &[(String, String)], spec: &DlqReplaySpec) -> Result<(), String> {
+    async fn plan(
+        &mut self,
+        pipelines: &[(String, String)],
+        spec: &DlqReplaySpec,
+    ) -> Result<(), ActionError> {
         let now = Timestamp::now();
         let id = now.strftime("%Y%m%d-%H%M%S").to_string();
         eprintln!("planning {} {}s with the label {BATCH}={id}", pipelines.len(), spec.operation().noun());
@@ -202,7 +223,7 @@ impl ReplayBatch {
     }
 
     /// Runs the replays, at most `parallel` at a time. A replay that awaits approval does not count towards the limit.
-    async fn follow(&mut self, parallel: usize) -> Result<(), String> {
+    async fn follow(&mut self, parallel: usize) -> Result<(), CommandError> {
         while self.members.iter().any(BatchMember::has_work) {
             let running = self.members.iter().filter(|member| member.is_started && member.has_work()).count();
             let can_start = |member: &&mut BatchMember| {
@@ -215,8 +236,10 @@ impl ReplayBatch {
                     .await
                 {
                     Ok(_) | Err(ActionError::Conflict(_)) => {}
-                    Err(error) => {
-                        return Err(format!("{} is still suspended: {error}", member.replay.name_any()));
+                    Err(source) => {
+                        return Err(
+                            ReplayBatchError::Resume { name: member.replay.name_any(), source }.into()
+                        );
                     }
                 }
             }
@@ -227,7 +250,7 @@ impl ReplayBatch {
     }
 
     /// Waits for one poll interval, rereads the due replays, and prints the state changes of the started ones.
-    async fn refresh(&mut self, is_due: impl Fn(&BatchMember) -> bool) -> Result<(), String> {
+    async fn refresh(&mut self, is_due: impl Fn(&BatchMember) -> bool) -> Result<(), ActionError> {
         tokio::time::sleep(POLL_INTERVAL).await;
         let mut due: Vec<&mut BatchMember> =
             self.members.iter_mut().filter(|member| is_due(member)).collect();
@@ -281,7 +304,7 @@ impl ReplayBatch {
     }
 
     /// Deletes the replays that were not started, because a suspended replay would block its pipeline's recovery.
-    async fn delete_unstarted(&self) -> Result<(), String> {
+    async fn delete_unstarted(&self) -> Result<(), ReplayBatchError> {
         let mut result = Ok(());
         for member in
             self.members.iter().filter(|member| !member.is_started && member.replay.admission().is_none())
@@ -290,19 +313,19 @@ impl ReplayBatch {
             let name = member.replay.name_any();
             match api.delete(&name, &DeleteParams::default()).await.map_err(ActionError::from) {
                 Ok(_) | Err(ActionError::NotFound(_)) => {}
-                Err(error) => result = Err(format!("delete the suspended replay {name} yourself: {error}")),
+                Err(source) => result = Err(ReplayBatchError::DeleteUnstarted { name, source }),
             }
         }
         result
     }
 }
 
-async fn refresh(member: &mut BatchMember, client: &Client) -> Result<(), String> {
+async fn refresh(member: &mut BatchMember, client: &Client) -> Result<(), ActionError> {
     let before = member.state();
     match member.cluster(client).api().get(&member.replay.name_any()).await.map_err(ActionError::from) {
         Ok(replay) => member.replay = replay,
         Err(ActionError::Unavailable(why)) => eprintln!("trying again: {why}"),
-        Err(error) => return Err(error.into()),
+        Err(error) => return Err(error),
     }
     if member.is_started && member.state() != before {
         eprintln!("{}: {}", member.pipeline(), member.state());

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
 use super::edit::describe_examples;
+use super::error::{ReplayFlagError, ReplayStartError};
 use super::follow::Screen;
 use super::interactive::confirm_start;
 use super::{Ending, ReplayArguments, refused, text};
@@ -21,9 +22,9 @@ use crate::actions::readable_queue::ReadableQueue;
 use crate::api::{DlqReplay, DlqReplaySpec, ReplayOperation, ReplaySummary, TargetKind};
 use crate::brokers::interface::ScanError;
 use crate::cli::delivery_limit::offer_to_lift;
-use crate::cli::print;
 use crate::cli::queue_access::ChosenQueue;
 use crate::cli::signals::stop_on_signals;
+use crate::cli::{CommandError, print};
 use crate::topology::names::shell_word;
 
 /// The flags that need a DlqReplay or a pipeline.
@@ -89,19 +90,17 @@ impl ReplayArguments {
     }
 }
 
-fn check_flags(spec: &DlqReplaySpec) -> Result<(), String> {
+fn check_flags(spec: &DlqReplaySpec) -> Result<(), ReplayFlagError> {
     if !matches!(spec.to().kind(), TargetKind::WorkQueue | TargetKind::Queue | TargetKind::Discard) {
-        return Err("--to: without a pipeline, write work-queue, queue:NAME or discard".to_owned());
+        return Err(ReplayFlagError::TargetNeedsPipeline);
     }
     if spec.guard.is_some() && spec.operation() == ReplayOperation::Discard {
-        return Err(
-            "--to discard reaches no consumer: leave out --wait-for-returns and the other flags that --help lists under Replay guard".to_owned()
-        );
+        return Err(ReplayFlagError::GuardWithDiscard);
     }
     Ok(())
 }
 
-pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, String> {
+pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, CommandError> {
     check_flags(&spec)?;
     if let Some(path) = arguments.direct.archive.as_ref().filter(|path| path.symlink_metadata().is_ok()) {
         return Ok(refused(&format!("--archive: {path:?} exists already: name a new file")));
@@ -111,7 +110,7 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
     let direct = match DirectReplay::plan(&chosen.queue, chosen.broker.client(), &spec, &chosen.stop).await {
         Ok(direct) => direct,
         Err(DirectReplayError::Scan(error)) if !matches!(error, ScanError::Unsafe(_)) => {
-            return Err(text::lines(&chosen.explain(&error, &arguments.broker)));
+            return Err(ReplayStartError::Scan(chosen.explain(error, &arguments.broker)).into());
         }
         Err(DirectReplayError::Invalid(error)) => return Ok(refused(&name_flags(&error.to_string()))),
         Err(DirectReplayError::HasPipeline(refusal)) => {
@@ -143,7 +142,7 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
         .stop
         .run_until_cancelled(confirm_start(arguments, &replays))
         .await
-        .ok_or("interrupted before the start")??;
+        .ok_or(ReplayStartError::Interrupted)??;
     let audit_file = match prepare(&arguments.direct, &direct, &chosen).await {
         Ok(file) => file,
         Err(error) => return Ok(untouched(&error.to_string())),
@@ -156,11 +155,10 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
     Ok(if warnings.is_empty() { ending } else { ending.max(Ending::WithFailures) })
 }
 
-async fn choose_queue(arguments: &ReplayArguments) -> Result<ChosenQueue, String> {
+async fn choose_queue(arguments: &ReplayArguments) -> Result<ChosenQueue, CommandError> {
     let ReplayArguments { direct, broker: access, .. } = arguments;
     let name = direct.queue.clone().or_else(|| access.queue());
-    let name =
-        name.ok_or("--queue is missing: `redrive status --broker URI` lists the dead-letter queues")?;
+    let name = name.ok_or(ReplayFlagError::MissingQueue)?;
     let (broker, vhost) = access.find_queue(direct.vhost.as_deref(), &name).await?;
     let mut queue = ReadableQueue::without_pipeline(vhost, name);
     queue.reader.allows_unknown = direct.allow_unknown_settings;

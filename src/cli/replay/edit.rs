@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use tokio_util::sync::CancellationToken;
 
+use super::error::{ReplayFlagError, ReplayStartError};
 use super::flags::Header;
 use crate::actions::cluster::Connected;
 use crate::actions::direct_replay::flag_names::name_flags;
@@ -11,8 +12,8 @@ use crate::actions::edit_examples::{EditExample, read_examples};
 use crate::api::{DlqReplay, DlqReplaySpec, EditedHeader, ReplayEdit};
 use crate::cli::escape::clean;
 use crate::cli::input_files::{SizeLimit, read_text};
-use crate::cli::print;
 use crate::cli::signals::stop_on_signals;
+use crate::cli::{CommandError, print};
 
 const PATCH_LIMIT: SizeLimit = SizeLimit { mebibytes: 1, explanation: " and can't be a patch" };
 
@@ -39,9 +40,9 @@ pub(super) struct EditArguments {
 }
 
 impl EditArguments {
-    pub(super) fn add_to(&self, spec: &mut DlqReplaySpec) -> Result<(), String> {
+    pub(super) fn add_to(&self, spec: &mut DlqReplaySpec) -> Result<(), ReplayFlagError> {
         let file = self.patch_file.as_ref().map(|file| read_text(file, PATCH_LIMIT)).transpose();
-        let file = file.map_err(|why| format!("--patch-file: the input {why}"))?;
+        let file = file.map_err(ReplayFlagError::PatchFile)?;
         let headers =
             self.set_header.iter().cloned().map(|Header { name, value }| EditedHeader { name, value });
         let edit = ReplayEdit {
@@ -57,11 +58,11 @@ impl EditArguments {
             return Ok(());
         }
         if let Err(problems) = edit.compile() {
-            return Err(clean(&name_flags(
+            return Err(ReplayFlagError::InvalidEdit(clean(&name_flags(
                 &Vec::from_iter(problems.iter().map(ToString::to_string)).join("; "),
-            )));
+            ))));
         }
-        spec.set_edit(edit).map_err(|why| format!("--to: {why}"))
+        spec.set_edit(edit).map_err(ReplayFlagError::UneditableTarget)
     }
 }
 
@@ -87,13 +88,13 @@ pub(super) fn describe_examples(examples: &[EditExample]) -> String {
 pub(in crate::cli) async fn print_examples(
     cluster: &Connected,
     replay: &DlqReplay,
-) -> Result<CancellationToken, String> {
+) -> Result<CancellationToken, CommandError> {
     let stop = CancellationToken::new();
     let is_pending = replay.spec.dry_run || replay.admission().is_none() && replay.summary().is_none();
     if replay.spec.edit().is_some() && replay.plan().is_some() && is_pending {
         stop_on_signals(stop.clone())?;
         print(&match Box::pin(read_examples(cluster, replay, &stop)).await {
-            _ if stop.is_cancelled() => return Err("interrupted before the start".to_owned()),
+            _ if stop.is_cancelled() => return Err(ReplayStartError::Interrupted.into()),
             Ok(examples) => describe_examples(&examples),
             Err(why) => format!("Before and after are not shown: {}\n\n", clean(&why)),
         });

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 
 use crate::api::MAX_SELECTED_FINGERPRINTS;
-use crate::cli::input_files::{SizeLimit, read_text};
+use crate::cli::input_files::{InputFileError, SizeLimit, read_text};
 use crate::replay::fingerprint::{Fingerprint, InvalidFingerprint};
 
 /// The size limit of the list. It is high because the lines of an export contain whole messages.
@@ -11,9 +11,9 @@ const LIST_LIMIT: SizeLimit =
     SizeLimit { mebibytes: 256, explanation: ": pass only the fingerprints, with `jq -r .fingerprint`" };
 
 #[derive(Debug, thiserror::Error)]
-pub(super) enum FingerprintListError {
+pub(in crate::cli) enum FingerprintListError {
     #[error("the input {0}")]
-    Unreadable(String),
+    Unreadable(#[source] InputFileError),
     #[error("the list is empty, and selects no message")]
     Empty,
     #[error(

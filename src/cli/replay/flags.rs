@@ -27,28 +27,6 @@ pub(super) enum QueueOrExchange {
     Discard,
 }
 
-/// Whether a queue or exchange is the source or the target of a replay.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Direction {
-    From,
-    To,
-}
-
-impl QueueOrExchange {
-    /// The error for a source or target that a replay can't have.
-    pub(super) fn no_place(&self, direction: Direction) -> String {
-        match direction {
-            Direction::From => {
-                "--from: a replay reads from dead-letter, quarantine:CATEGORY, parking-lot or queue:NAME"
-                    .to_owned()
-            }
-            Direction::To => "--to: a replay moves to work-queue, origin, quarantine:CATEGORY, parking-lot, \
-                              queue:NAME, exchange:NAME or discard"
-                .to_owned(),
-        }
-    }
-}
-
 impl FromStr for QueueOrExchange {
     type Err = String;
 

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt as _;
 use indicatif::{ProgressBar, ProgressStyle};
+use kube::core::Status;
 use kube::runtime::WatchStreamExt as _;
 use kube::runtime::watcher::{self, watch_object};
 
@@ -19,7 +20,7 @@ use crate::actions::error::refusal;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayPlan};
 use crate::cli::output::OutputFormat;
-use crate::cli::print;
+use crate::cli::{CommandError, print};
 
 /// The shortest time between two lines that only show progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
@@ -37,6 +38,21 @@ pub(in crate::cli) enum Until {
     Planned,
 }
 
+/// Why the command no longer follows a replay.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum FollowError {
+    #[error("{}", refusal(.0))]
+    WatchRefused(#[source] Box<Status>),
+    #[error("the API server ended the watch of {0}")]
+    WatchEnded(String),
+    #[error("the replay {0} was deleted before it had ended")]
+    Deleted(String),
+    #[error(
+        "interrupted, but the replay continues. To follow or end it:\n  {follow_command}\n  {cancel_command}"
+    )]
+    Interrupted { follow_command: String, cancel_command: String },
+}
+
 /// Follows a replay. Fails if the replay is deleted before it has ended.
 ///
 /// Prints each plan except the one that `replay` already has. With JSON or YAML output, the result is the final
@@ -46,18 +62,18 @@ pub(in crate::cli) async fn follow(
     replay: &DlqReplay,
     until: Until,
     output: OutputFormat,
-) -> Result<Ending, String> {
+) -> Result<Ending, CommandError> {
     Screen::new(replay, output).follow(cluster, replay, until).await
 }
 
 /// The text of an error after which the watch is retried, or `Err` for a permanent one.
-fn for_good(error: watcher::Error) -> Result<String, String> {
+fn for_good(error: watcher::Error) -> Result<String, FollowError> {
     match &error {
         watcher::Error::InitialListFailed(kube::Error::Api(status))
         | watcher::Error::WatchStartFailed(kube::Error::Api(status))
             if (400..429).contains(&status.code) =>
         {
-            Err(refusal(status))
+            Err(FollowError::WatchRefused(status.clone()))
         }
         other => Ok(crate::actions::error::chain(other)),
     }
@@ -108,7 +124,7 @@ impl Screen {
         cluster: &Connected,
         replay: &DlqReplay,
         until: Until,
-    ) -> Result<Ending, String> {
+    ) -> Result<Ending, CommandError> {
         let (last, ending) = self.watch(cluster, replay, until).await?;
         self.clear_bar();
         if self.output == OutputFormat::Text {
@@ -124,13 +140,13 @@ impl Screen {
         cluster: &Connected,
         replay: &DlqReplay,
         until: Until,
-    ) -> Result<(DlqReplay, Ending), String> {
+    ) -> Result<(DlqReplay, Ending), FollowError> {
         let name = replay.metadata.name.clone().unwrap_or_default();
         let mut seen = pin!(watch_object(cluster.api::<DlqReplay>(), &name).default_backoff());
         let mut needs_hint = false;
         loop {
             let event = tokio::select! {
-                event = seen.next() => event.ok_or_else(|| format!("the API server ended the watch of {name}"))?,
+                event = seen.next() => event.ok_or_else(|| FollowError::WatchEnded(name.clone()))?,
                 () = tokio::time::sleep(OPERATOR_PATIENCE), if std::mem::take(&mut needs_hint) => {
                     self.without_bar(|| eprintln!("no operator has responded yet: `redrive check` shows whether one is running"));
                     continue;
@@ -145,7 +161,7 @@ impl Screen {
                         return Ok((found, ending));
                     }
                 }
-                Ok(_) => return Err(format!("the replay {name} was deleted before it had ended")),
+                Ok(_) => return Err(FollowError::Deleted(name.clone())),
                 Err(error) => self.trouble(&for_good(error)?),
             }
         }

@@ -4,7 +4,8 @@ use kube::ResourceExt;
 use kube::api::DeleteParams;
 
 use super::edit::print_examples;
-use super::follow::Until;
+use super::error::ReplayStartError;
+use super::follow::{FollowError, Until};
 use super::{Ending, ReplayArguments, refused, text};
 use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
@@ -12,9 +13,9 @@ use crate::actions::create::create;
 use crate::actions::error::ActionError;
 use crate::api::{DlqReplay, Duration};
 use crate::cli::confirm::ask;
-use crate::cli::print;
 use crate::cli::signals::interruption;
 use crate::cli::suggested_command::SuggestedCommand;
+use crate::cli::{CommandError, print};
 use crate::replay::plan::preflight::NO_SUCH_CAUSE_CHECK;
 
 /// The time after which the operator ends a suspended replay that a killed command has left behind.
@@ -24,7 +25,7 @@ pub(super) async fn run(
     arguments: &ReplayArguments,
     cluster: &Connected,
     mut manifest: DlqReplay,
-) -> Result<Ending, String> {
+) -> Result<Ending, CommandError> {
     manifest.spec.suspend = true;
     // The console would mistake an expiring plan with fingerprints for one of its own.
     if manifest.spec.select.as_ref().is_none_or(|select| select.fingerprints.is_empty()) {
@@ -36,7 +37,7 @@ pub(super) async fn run(
     let reviewed = review(arguments, cluster, &mut replay, &mut interrupted).await;
     if let Some(ended) = reviewed.transpose() {
         if let Err(error) = delete_unstarted(cluster, &name).await {
-            eprintln!("warning: dlqreplay/{name} was not deleted: {}", String::from(error));
+            eprintln!("warning: dlqreplay/{name} was not deleted: {}", CommandError::from(error));
         }
         return ended;
     }
@@ -44,9 +45,10 @@ pub(super) async fn run(
     tokio::select! {
         ended = arguments.screen(&replay).follow(cluster, &replay, Until::Ended) => ended,
         () = interrupted => {
-            let [follow, cancel] = [&["replay", "--follow", &name][..], &["cancel", &name]]
-                .map(|words| SuggestedCommand::new(words).with(arguments.cluster.flags()));
-            Err(format!("interrupted, but the replay continues. To follow or end it:\n  {follow}\n  {cancel}"))
+            let command = |words: &[&str]| SuggestedCommand::new(words).with(arguments.cluster.flags()).to_string();
+            let follow_command = command(&["replay", "--follow", &name]);
+            let cancel_command = command(&["cancel", &name]);
+            Err(FollowError::Interrupted { follow_command, cancel_command }.into())
         }
     }
 }
@@ -57,7 +59,7 @@ async fn review(
     cluster: &Connected,
     replay: &mut DlqReplay,
     interrupted: &mut (impl Future<Output = ()> + Unpin),
-) -> Result<Option<Ending>, String> {
+) -> Result<Option<Ending>, CommandError> {
     let ending;
     (*replay, ending) =
         unless(&mut *interrupted, arguments.screen(replay).watch(cluster, replay, Until::Planned)).await?;
@@ -79,22 +81,25 @@ async fn review(
 
 async fn unless<T>(
     interrupted: impl Future<Output = ()>,
-    step: impl Future<Output = Result<T, String>>,
-) -> Result<T, String> {
+    step: impl Future<Output = Result<T, impl Into<CommandError>>>,
+) -> Result<T, CommandError> {
     tokio::select! {
         biased;
-        () = interrupted => Err("interrupted before the start".to_owned()),
-        result = step => result,
+        () = interrupted => Err(ReplayStartError::Interrupted.into()),
+        result = step => result.map_err(Into::into),
     }
 }
 
 /// Fails unless the user or `--yes` confirms the plans, which have the same operation.
-pub(super) async fn confirm_start(arguments: &ReplayArguments, replays: &[&DlqReplay]) -> Result<(), String> {
+pub(super) async fn confirm_start(
+    arguments: &ReplayArguments,
+    replays: &[&DlqReplay],
+) -> Result<(), CommandError> {
     let operation = replays.first().map(|replay| replay.spec.operation()).unwrap_or_default();
     let messages = replays.iter().filter_map(|replay| Some(text::most(replay, replay.plan()?))).sum();
     match arguments.yes || ask(format!("{}?", text::capitalize(&text::action(operation, messages)))).await? {
         true => Ok(()),
-        false => Err(format!("not confirmed; no message was {}", operation.participle())),
+        false => Err(ReplayStartError::NotConfirmed(operation).into()),
     }
 }
 

@@ -3,12 +3,14 @@
 use k8s_openapi::jiff::Timestamp;
 
 use super::ReplayArguments;
-use super::flags::{Direction, QueueOrExchange};
+use super::error::ReplayFlagError;
+use super::flags::QueueOrExchange;
 use crate::actions::create::generated_name;
 use crate::api::{
     Canary, Category, DlqReplay, DlqReplaySpec, Expiration, Guard, Idempotency, OnFailure, Pace, PipelineRef,
     Ramp, ReplayFrom, ReplayOperation, ReplayTo, TargetExchange, TargetQueue, Time,
 };
+use crate::cli::CommandError;
 use crate::cli::accept_loss::to_accepted_losses;
 
 /// The minimum length of a justification, in characters.
@@ -22,14 +24,10 @@ pub(super) fn manifest(
     arguments: &ReplayArguments,
     pipeline: &str,
     now: Timestamp,
-) -> Result<DlqReplay, String> {
+) -> Result<DlqReplay, CommandError> {
     let justification = arguments.justification.as_deref().unwrap_or(NO_JUSTIFICATION).trim();
     if !arguments.is_direct() && justification.chars().count() < MIN_JUSTIFICATION {
-        return Err(
-            "--justification: give the reason for the replay in 5 characters or more, such as a ticket or the \
-             deployed fix"
-                .to_owned(),
-        );
+        return Err(ReplayFlagError::ShortJustification.into());
     }
     let mut spec = DlqReplaySpec {
         pipeline_ref: PipelineRef { name: pipeline.to_owned() },
@@ -64,12 +62,10 @@ pub(super) fn manifest(
         recovery: None,
     };
     if arguments.to_key.is_some() && !matches!(spec.to, Some(ReplayTo::Exchange(_))) {
-        return Err("--to-key needs --to exchange:NAME".to_owned());
+        return Err(ReplayFlagError::KeyWithoutExchange.into());
     }
     if spec.adaptive_pace && spec.operation() != ReplayOperation::Replay {
-        return Err(
-            "--adaptive needs a target with consumers: leave it out to set aside or discard".to_owned()
-        );
+        return Err(ReplayFlagError::AdaptiveWithoutConsumers.into());
     }
     arguments.edit.add_to(&mut spec)?;
     let name = arguments.name.clone().unwrap_or_else(|| generated_name(pipeline, now));
@@ -83,17 +79,17 @@ fn given<T: Default + PartialEq>(part: T) -> Option<T> {
     (part != T::default()).then_some(part)
 }
 
-fn from(place: QueueOrExchange) -> Result<ReplayFrom, String> {
+fn from(place: QueueOrExchange) -> Result<ReplayFrom, ReplayFlagError> {
     match place {
         QueueOrExchange::DeadLetter => Ok(ReplayFrom::DeadLetter {}),
         QueueOrExchange::Quarantine(category) => Ok(ReplayFrom::Quarantine(Category { category })),
         QueueOrExchange::ParkingLot => Ok(ReplayFrom::ParkingLot {}),
         QueueOrExchange::Queue(name) => Ok(ReplayFrom::Queue(TargetQueue { name })),
-        other => Err(other.no_place(Direction::From)),
+        _ => Err(ReplayFlagError::InvalidSource),
     }
 }
 
-fn to(place: QueueOrExchange, key: Option<&str>) -> Result<ReplayTo, String> {
+fn to(place: QueueOrExchange, key: Option<&str>) -> Result<ReplayTo, ReplayFlagError> {
     match place {
         QueueOrExchange::WorkQueue => Ok(ReplayTo::WorkQueue {}),
         QueueOrExchange::Origin => Ok(ReplayTo::Origin {}),
@@ -104,7 +100,7 @@ fn to(place: QueueOrExchange, key: Option<&str>) -> Result<ReplayTo, String> {
             Ok(ReplayTo::Exchange(TargetExchange { name, routing_key: key.unwrap_or_default().to_owned() }))
         }
         QueueOrExchange::Discard => Ok(ReplayTo::Discard {}),
-        other => Err(other.no_place(Direction::To)),
+        QueueOrExchange::DeadLetter => Err(ReplayFlagError::InvalidTarget),
     }
 }
 

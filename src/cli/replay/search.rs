@@ -3,11 +3,14 @@
 
 use std::time::Duration;
 
+use super::error::ReplayStartError;
 use super::selection::{scan_limit, selection_gaps};
 use super::{Ending, ReplayArguments};
+use crate::actions::error::ActionError;
 use crate::actions::export::{ExportSummary, MessageExport};
-use crate::actions::readable_queue::ReadableQueue;
+use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
 use crate::api::{DlqReplay, DlqReplaySpec, MAX_SELECTED_FINGERPRINTS, Selection};
+use crate::cli::CommandError;
 use crate::cli::cluster::get_pipeline;
 use crate::cli::escape::lines;
 use crate::cli::queue_access::ChosenQueue;
@@ -16,20 +19,39 @@ use crate::replay::export::ExportedMessage;
 /// How long an interrupted read of edit examples may take to requeue its messages in order.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Why `--search` gives no replay.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum ReplaySearchError {
+    #[error("{}", lines(&.0.to_string()))]
+    Queue(#[source] ReadableQueueError),
+    #[error(
+        "--search reads the queue with the pipeline's credentials: {}\nWith a broker user of your own, use \
+         `redrive inspect PIPELINE --broker URI --search TEXT`, and replay by --fingerprint",
+        lines(&.0.to_string())
+    )]
+    Credentials(#[source] ActionError),
+    #[error("--search selects none of the {read} messages that were read; no replay was started")]
+    NoMatch { read: u64 },
+    #[error(
+        "--search selects {0} messages, and the maximum is {MAX_SELECTED_FINGERPRINTS}: add --limit \
+         {MAX_SELECTED_FINGERPRINTS} or another selector"
+    )]
+    TooManyMatches(u64),
+    #[error("interrupted; a replay that was created continues: see `redrive status`")]
+    Interrupted,
+}
+
 /// Searches the queue of a pipeline, and then creates or prints the replay.
-pub(super) async fn run(arguments: &ReplayArguments, mut manifest: DlqReplay) -> Result<Ending, String> {
+pub(super) async fn run(
+    arguments: &ReplayArguments,
+    mut manifest: DlqReplay,
+) -> Result<Ending, CommandError> {
     let cluster = arguments.cluster.connect().await?;
     let pipeline = get_pipeline(&cluster, &manifest.spec.pipeline_ref.name).await?;
     let queue = ReadableQueue::of_pipeline(&cluster, &pipeline, &manifest.spec.from()).await;
-    let queue = queue.map_err(|error| lines(&error.to_string()))?;
+    let queue = queue.map_err(ReplaySearchError::Queue)?;
     let broker = arguments.broker.reach_with(&cluster, &pipeline, &pipeline.spec.broker_for_replays()).await;
-    let broker = broker.map_err(|error| {
-        format!(
-            "--search reads the queue with the pipeline's credentials: {}\nWith a broker user of your own, use `redrive \
-             inspect PIPELINE --broker URI --search TEXT`, and replay by --fingerprint",
-            String::from(error)
-        )
-    })?;
+    let broker = broker.map_err(ReplaySearchError::Credentials)?;
     let chosen = ChosenQueue::prepare(queue, broker, Some(pipeline), false).await?;
     manifest.spec = select_matches(arguments, manifest.spec, &chosen).await?;
     if arguments.print {
@@ -47,7 +69,7 @@ pub(super) async fn run(arguments: &ReplayArguments, mut manifest: DlqReplay) ->
     };
     tokio::select! {
         ending = create => ending,
-        () = interrupted => Err("interrupted; a replay that was created continues: see `redrive status`".to_owned()),
+        () = interrupted => Err(ReplaySearchError::Interrupted.into()),
     }
 }
 
@@ -56,13 +78,14 @@ pub(super) async fn select_matches(
     arguments: &ReplayArguments,
     spec: DlqReplaySpec,
     chosen: &ChosenQueue,
-) -> Result<DlqReplaySpec, String> {
+) -> Result<DlqReplaySpec, CommandError> {
     let Some(search) = arguments.select.to_search() else { return Ok(spec) };
     let select = spec.select.clone().unwrap_or_default();
     let scan =
         MessageExport::new(&chosen.queue, &select, |_: &ExportedMessage| Ok(()))?.with_search(Some(search));
     let summary = scan.run(scan_limit(&select), &*chosen.broker.client(), &chosen.stop).await;
-    let summary = summary.map_err(|error| lines(&chosen.explain(&error, &arguments.broker)))?;
+    let summary =
+        summary.map_err(|error| ReplayStartError::Scan(chosen.explain(error, &arguments.broker)))?;
     selection_gaps(&summary, "selected").iter().for_each(|gap| eprintln!("warning: --search: {gap}"));
     let fingerprints = fingerprints(&summary)?;
     eprintln!("--search selects {} of {} messages", summary.exported, summary.read);
@@ -70,16 +93,11 @@ pub(super) async fn select_matches(
 }
 
 /// Never empty, because a selection without fingerprints selects all messages.
-fn fingerprints(summary: &ExportSummary) -> Result<Vec<String>, String> {
+fn fingerprints(summary: &ExportSummary) -> Result<Vec<String>, ReplaySearchError> {
     let ExportSummary { read, exported, matches, .. } = summary;
     match matches.len() as u64 {
-        0 => {
-            Err(format!("--search selects none of the {read} messages that were read; no replay was started"))
-        }
-        listed if listed < *exported => Err(format!(
-            "--search selects {exported} messages, and the maximum is {MAX_SELECTED_FINGERPRINTS}: add --limit \
-             {MAX_SELECTED_FINGERPRINTS} or another selector"
-        )),
+        0 => Err(ReplaySearchError::NoMatch { read: *read }),
+        listed if listed < *exported => Err(ReplaySearchError::TooManyMatches(*exported)),
         _ => Ok(matches.iter().map(ToString::to_string).collect()),
     }
 }

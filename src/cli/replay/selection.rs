@@ -96,24 +96,36 @@ pub(in crate::cli) struct SelectionArguments {
     scan_limit: Option<i64>,
 }
 
+/// Why the flags describe no valid selection.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum SelectionFlagError {
+    #[error(
+        "--header {0} is given twice, but a message must match all headers: keep one, or use --expression"
+    )]
+    RepeatedHeader(String),
+    #[error("--failed-before must be later than --failed-after")]
+    EmptyPeriod,
+    #[error("--fingerprints-from {file}: {source}")]
+    FingerprintFile { file: String, source: FingerprintListError },
+    #[error("--fingerprint: {0}")]
+    Fingerprints(#[source] FingerprintListError),
+}
+
 impl SelectionArguments {
     pub(in crate::cli) fn to_search(&self) -> Option<TextSearch> {
         self.search.clone().map(|search| search.with_whole_word(self.whole_word))
     }
 
     /// All flags except `--search`, which the caller applies.
-    pub(in crate::cli) fn to_selection(&self) -> Result<Selection, String> {
+    pub(in crate::cli) fn to_selection(&self) -> Result<Selection, SelectionFlagError> {
         let mut headers = BTreeMap::new();
         for Header { name, value } in &self.headers {
             if headers.insert(name.clone(), value.clone()).is_some() {
-                return Err(format!(
-                    "--header {name} is given twice, but a message must match all headers: keep one, or use \
-                 --expression"
-                ));
+                return Err(SelectionFlagError::RepeatedHeader(name.clone()));
             }
         }
         if self.failed_before.is_some() && self.failed_after >= self.failed_before {
-            return Err("--failed-before must be later than --failed-after".to_owned());
+            return Err(SelectionFlagError::EmptyPeriod);
         }
         let reasons: Vec<DeathReason> = self.reasons.iter().map(|reason| reason.0).collect();
         Ok(Selection {
@@ -135,13 +147,16 @@ impl SelectionArguments {
         })
     }
 
-    fn read_fingerprints(&self) -> Result<Vec<String>, String> {
+    fn read_fingerprints(&self) -> Result<Vec<String>, SelectionFlagError> {
         let mut all = self.fingerprints.clone();
         if let Some(file) = &self.fingerprints_from {
-            all.extend(read_list(file).map_err(|error| format!("--fingerprints-from {file}: {error}"))?);
+            all.extend(
+                read_list(file)
+                    .map_err(|source| SelectionFlagError::FingerprintFile { file: file.clone(), source })?,
+            );
         }
         if all.len() > MAX_SELECTED_FINGERPRINTS {
-            return Err(format!("--fingerprint: {}", FingerprintListError::TooLong));
+            return Err(SelectionFlagError::Fingerprints(FingerprintListError::TooLong));
         }
         Ok(all.iter().map(ToString::to_string).collect())
     }

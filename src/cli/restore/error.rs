@@ -7,7 +7,7 @@ use crate::brokers::interface::{BrokerError, QueueWriteError, ScanError, Unpubli
 use crate::replay::export::ExportLineError;
 
 #[derive(Debug, thiserror::Error)]
-pub(super) enum RestoreError {
+pub(in crate::cli) enum RestoreError {
     #[error("the export can't be read: {0}")]
     Unreadable(#[from] io::Error),
     #[error("line {0}: {1}")]

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use flate2::bufread::MultiGzDecoder;
 
-use crate::cli::input_files::{SizeLimit, read_bytes, to_text};
+use crate::cli::input_files::{InputFileError, SizeLimit, read_bytes, to_text};
 
 /// The size limit for pipes and UTF-16 files, which are buffered in memory.
 const BUFFER_LIMIT: SizeLimit = SizeLimit { mebibytes: 256, explanation: ": save it as a file in UTF-8" };
@@ -68,7 +68,7 @@ pub(super) struct ExportFile {
 
 impl ExportFile {
     /// Opens a file, or standard input for `-`.
-    pub(super) fn open(path: &str) -> Result<Self, String> {
+    pub(super) fn open(path: &str) -> Result<Self, InputFileError> {
         if path != "-"
             && Path::new(path).is_file()
             && let Ok(mut file) = File::open(path).map(BufReader::new)

@@ -11,11 +11,29 @@ use std::path::Path;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::error::RestoreError;
 use super::file::ExportFile;
-use super::unreadable;
 use crate::replay::export::UnfinishedDiscard;
 
-const ONLY_UNFINISHED: &str = "only the archive of an unfinished replay or discard needs --audit-file or --allow-duplicates: remove the flag";
+const UNFINISHED: &str = "the replay or discard of this archive has not finished";
+const REMEDY: &str = "If its audit file is elsewhere, add --audit-file FILE. To restore all messages, even those that \
+    are still in the queue, add --allow-duplicates";
+
+/// Why the lines to skip are unknown.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum UnfinishedArchiveError {
+    #[error(transparent)]
+    ReadArchive(Box<RestoreError>),
+    #[error(
+        "only the archive of an unfinished replay or discard needs --audit-file or --allow-duplicates: remove \
+         the flag"
+    )]
+    NeedlessFlag,
+    #[error("{UNFINISHED}, and the audit file {path:?} can't be read: {source}. {REMEDY}")]
+    ReadAuditFile { path: String, source: io::Error },
+    #[error("{UNFINISHED}, and the audit file {path:?} lists no message that it has removed. {REMEDY}")]
+    NoRecords { path: String },
+}
 
 #[derive(Debug, clap::Args)]
 pub(super) struct UnfinishedArchiveArguments {
@@ -38,10 +56,15 @@ struct UnfinishedArchiveLine {
 impl UnfinishedArchiveArguments {
     /// The numbers of the lines to skip; `None` if no audit file applies. It reads the whole file, so that a continued
     /// restore skips the same lines.
-    pub(super) fn undeleted_lines(&self, file: &mut ExportFile) -> Result<Option<BTreeSet<u64>>, String> {
+    pub(super) fn undeleted_lines(
+        &self,
+        file: &mut ExportFile,
+    ) -> Result<Option<BTreeSet<u64>>, UnfinishedArchiveError> {
         let mut current = None;
         let mut recorded = HashMap::new();
         let mut skipped = BTreeSet::new();
+        let unreadable =
+            |error| UnfinishedArchiveError::ReadArchive(Box::new(RestoreError::Unreadable(error)));
         while let Some(line) = file.next_line().map_err(unreadable)? {
             let Ok(UnfinishedArchiveLine { fingerprint, unfinished_discard }) = serde_json::from_slice(&line)
             else {
@@ -59,23 +82,21 @@ impl UnfinishedArchiveArguments {
             }
         }
         if current.is_none() && (self.allow_duplicates || self.audit_file.is_some()) {
-            return Err(ONLY_UNFINISHED.to_owned());
+            return Err(UnfinishedArchiveError::NeedlessFlag);
         }
         Ok(current.map(|_| skipped))
     }
 
-    fn read_records(&self, discard: &UnfinishedDiscard) -> Result<HashMap<String, u64>, String> {
+    fn read_records(
+        &self,
+        discard: &UnfinishedDiscard,
+    ) -> Result<HashMap<String, u64>, UnfinishedArchiveError> {
         let path = self.audit_file.as_ref().unwrap_or(&discard.audit_file);
-        let problem = match count_records(path.as_ref(), &discard.uid) {
-            Ok(recorded) if !recorded.is_empty() => return Ok(recorded),
-            Ok(_) => "lists no message that it has removed".to_owned(),
-            Err(error) => format!("can't be read: {error}"),
-        };
-        Err(format!(
-            "the replay or discard of this archive has not finished, and the audit file {path:?} {problem}. If its audit file is \
-             elsewhere, add --audit-file FILE. To restore all messages, even those that are still in the queue, add \
-             --allow-duplicates"
-        ))
+        match count_records(path.as_ref(), &discard.uid) {
+            Ok(recorded) if !recorded.is_empty() => Ok(recorded),
+            Ok(_) => Err(UnfinishedArchiveError::NoRecords { path: path.clone() }),
+            Err(source) => Err(UnfinishedArchiveError::ReadAuditFile { path: path.clone(), source }),
+        }
     }
 }
 
@@ -113,7 +134,8 @@ mod tests {
         fs::write(&archive, ["b", "c", "b", "b"].map(line).join("\n")).unwrap();
         let skipped = |file: &str, allow_duplicates| {
             let arguments = UnfinishedArchiveArguments { audit_file: None, allow_duplicates };
-            format!("{:?}", arguments.undeleted_lines(&mut ExportFile::open(file).unwrap()))
+            let lines = arguments.undeleted_lines(&mut ExportFile::open(file).unwrap());
+            format!("{:?}", lines.map_err(|error| error.to_string()))
         };
         assert!(skipped(&archive, false).contains("add --audit-file FILE"));
         assert_eq!(skipped(&archive, true), "Ok(None)");
@@ -127,7 +149,7 @@ mod tests {
             fs::write(&audit, records).unwrap();
             assert!(skipped(&archive, false).contains(wanted), "{wanted}");
         }
-        assert!(skipped(&audit, true).contains(ONLY_UNFINISHED));
+        assert!(skipped(&audit, true).contains("remove the flag"));
         fs::remove_file(archive).and_then(|()| fs::remove_file(audit)).unwrap();
     }
 }

@@ -6,7 +6,7 @@ use kube::ResourceExt;
 use serde::Serialize;
 use serde_json::json;
 
-use super::{StatusArguments, count};
+use super::{StatusArguments, StatusCommandError, count};
 use crate::actions::{list, overview};
 use crate::api::conditions::PipelineCondition;
 use crate::api::{DlqReplay, RecoveryState, RecoveryStatus, RetryPipeline};
@@ -38,14 +38,13 @@ struct ReplayStatusRow {
     pipeline: String,
 }
 
-pub(super) async fn show(arguments: &StatusArguments) -> Result<CommandOutcome, String> {
-    let or_broker = |why: String| format!("{why}\nWithout a cluster, add --broker http://USER@HOST:15672");
-    let cluster = arguments.cluster.connect().await.map_err(or_broker)?;
+pub(super) async fn show(arguments: &StatusArguments) -> Result<CommandOutcome, StatusCommandError> {
+    let cluster = arguments.cluster.connect().await.map_err(StatusCommandError::Cluster)?;
     let lists = match arguments.cluster.namespace {
         Some(_) => tokio::try_join!(list::in_namespace(&cluster), list::in_namespace(&cluster)),
         None => tokio::try_join!(list::everywhere(&cluster), list::everywhere(&cluster)),
     };
-    let (mut pipelines, mut replays) = lists.map_err(|error| or_broker(error.into()))?;
+    let (mut pipelines, mut replays) = lists.map_err(StatusCommandError::ListResources)?;
     overview::sort_worst_first(&mut pipelines);
     overview::retain_open(&mut replays);
     let next = next_steps(arguments, &pipelines, &replays);

@@ -4,30 +4,31 @@ use std::fmt::Write as _;
 
 use serde_json::json;
 
-use super::{StatusArguments, count};
-use crate::actions::missing::explain_vhost;
+use super::{StatusArguments, StatusCommandError, count};
+use crate::actions::missing::suggest_vhost;
 use crate::actions::overview::{BrokerOverview, list_queues};
 use crate::brokers::interface::DiscoveredQueue;
-use crate::cli::CommandOutcome;
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::escape::clean;
+use crate::cli::{CommandError, CommandOutcome};
 
 pub(super) async fn show(
     arguments: &StatusArguments,
     access: &BrokerAccess,
-) -> Result<CommandOutcome, String> {
+) -> Result<CommandOutcome, CommandError> {
     let reached = access.connect().await?;
     let broker = reached.client();
     let vhosts = match arguments.vhost.clone().or_else(|| access.vhost()) {
         Some(vhost) => vec![vhost],
-        None => broker.vhosts().await.map_err(|error| error.to_string())?,
+        None => broker.vhosts().await?,
     };
     let BrokerOverview { mut queues, errors } = list_queues(&*broker, &vhosts).await;
     if errors.len() == vhosts.len() {
-        return Err(match errors.first() {
-            Some((_, error)) => clean(&explain_vhost(&*broker, error).await),
-            None => "the broker user sees no vhost: give it read permission in one".to_owned(),
-        });
+        let Some((_, error)) = errors.into_iter().next() else {
+            return Err(StatusCommandError::NoVhost.into());
+        };
+        let suggestion = suggest_vhost(&*broker, &error).await;
+        return Err(StatusCommandError::ListQueues { source: Box::new(error), suggestion }.into());
     }
     let total = queues.len();
     queues.retain(|queue| queue.is_dead_letter_queue || arguments.all);

@@ -5,6 +5,7 @@ mod notice;
 mod person;
 mod provider;
 mod sessions;
+mod setup_error;
 mod transport;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -25,6 +26,7 @@ use self::notice::LoginNotice;
 pub(super) use self::person::Person;
 use self::provider::IdentityProvider;
 use self::sessions::LoginSessions;
+pub(crate) use self::setup_error::LoginSetupError;
 use super::access::with_security_headers;
 use super::server::ConnectionPriority;
 use super::settings::TeamSettings;
@@ -50,7 +52,7 @@ struct CallbackQuery {
 }
 
 impl TeamLogin {
-    pub(crate) fn new(settings: &TeamSettings) -> Result<Self, String> {
+    pub(crate) fn new(settings: &TeamSettings) -> Result<Self, LoginSetupError> {
         let mut callback = settings.url.clone();
         callback.set_path(CALLBACK_PATH);
         Ok(Self {
@@ -104,6 +106,7 @@ impl TeamLogin {
         }
         let claims = self.provider.redeem_code(query.code, pending).await.map_err(LoginNotice::Failed)?;
         let person = Person::from_claims(&claims, &self.settings)
+            .map_err(|error| error.to_string())
             .inspect_err(|reason| tracing::warn!(reason, "a sign-in is refused"))
             .map_err(LoginNotice::NotAdmitted)?;
         tracing::info!(

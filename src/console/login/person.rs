@@ -17,19 +17,40 @@ pub(crate) struct Person {
     pub(crate) groups: Vec<String>,
 }
 
+/// Why verified claims admit no user. The message is for that user.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum ClaimsError {
+    #[error(
+        "The provider reports no value for the claim {claim:?}. Ask your administrator to check your account, \
+         console.oidc.{setting} and console.oidc.scopes."
+    )]
+    MissingClaim { claim: String, setting: &'static str },
+    #[error(
+        "Your name is reserved, is longer than {MAX_NAME_BYTES} bytes, or has control characters or spaces \
+         around it. Ask your administrator to check console.oidc.usernameClaim."
+    )]
+    InvalidName,
+    #[error("The email address of {0} is not verified. Verify it at the provider.")]
+    UnverifiedEmail(String),
+    #[error(
+        "{0} is in no group that may use this console. Ask your administrator to add you to a group in \
+         console.groups."
+    )]
+    NoGroup(String),
+    #[error(
+        "The claim \"iss\" or \"sub\" of your ID token is empty, or longer than {MAX_ACCOUNT_FIELD} bytes. Ask \
+         your administrator to check the provider."
+    )]
+    InvalidAccount,
+}
+
 impl Person {
-    /// `sources` starts with the ID token, and the first source that has a claim wins. The error is a message for the
-    /// user.
-    pub(super) fn from_claims(sources: &[Value], settings: &TeamSettings) -> Result<Self, String> {
+    /// `sources` starts with the ID token, and the first source that has a claim wins.
+    pub(super) fn from_claims(sources: &[Value], settings: &TeamSettings) -> Result<Self, ClaimsError> {
         let name_claim = &settings.oidc.username_claim;
         let groups_claim = &settings.oidc.groups_claim;
         let claim = |name: &str| sources.iter().map(|claims| &claims[name]).find(|value| !value.is_null());
-        let missing = |claim: &str, setting: &str| {
-            format!(
-                "The provider reports no value for the claim {claim:?}. Ask your administrator to check your account, \
-                 console.oidc.{setting} and console.oidc.scopes."
-            )
-        };
+        let missing = |claim: &str, setting| ClaimsError::MissingClaim { claim: claim.to_owned(), setting };
         let given = claim(name_claim).and_then(Value::as_str).filter(|name| !name.trim().is_empty());
         let name = settings.oidc.username_prefix.clone()
             + given.ok_or_else(|| missing(name_claim, "usernameClaim"))?;
@@ -37,32 +58,21 @@ impl Person {
         let is_plain =
             name == name.trim() && !name.contains(char::is_control) && name.len() <= MAX_NAME_BYTES;
         if !is_plain || name.starts_with("system:") || name == "redrive:console" {
-            return Err(format!(
-                "Your name is reserved, is longer than {MAX_NAME_BYTES} bytes, or has control characters or spaces \
-                 around it. Ask your administrator to check console.oidc.usernameClaim."
-            ));
+            return Err(ClaimsError::InvalidName);
         }
         let is_unverified =
             |claims: &Value| claims["email_verified"] == false || claims["email_verified"] == "false";
         if name_claim == "email" && sources.iter().any(is_unverified) {
-            return Err(format!("The email address of {name} is not verified. Verify it at the provider."));
+            return Err(ClaimsError::UnverifiedEmail(name));
         }
         let given = claim(groups_claim).ok_or_else(|| missing(groups_claim, "groupsClaim"))?;
         let given = given.as_array().map_or(std::slice::from_ref(given), Vec::as_slice);
         let mut groups = settings.groups.clone();
         groups.retain(|listed| given.iter().any(|group| group == listed));
         if groups.is_empty() {
-            return Err(format!(
-                "{name} is in no group that may use this console. Ask your administrator to add you to a group in \
-                 console.groups."
-            ));
+            return Err(ClaimsError::NoGroup(name));
         }
-        let account = sources.first().and_then(account_of).ok_or_else(|| {
-            format!(
-                "The claim \"iss\" or \"sub\" of your ID token is empty, or longer than {MAX_ACCOUNT_FIELD} bytes. Ask \
-                 your administrator to check the provider."
-            )
-        })?;
+        let account = sources.first().and_then(account_of).ok_or(ClaimsError::InvalidAccount)?;
         Ok(Self { account, name, groups })
     }
 }
@@ -83,7 +93,7 @@ mod tests {
     use super::*;
     use crate::console::settings::tests::MINIMAL;
 
-    fn person(prefix: &str, claims: Value) -> Result<Person, String> {
+    fn person(prefix: &str, claims: Value) -> Result<Person, ClaimsError> {
         let mut settings = TeamSettings::from_yaml(MINIMAL).unwrap();
         settings.oidc.username_prefix = prefix.to_owned();
         let mut id_token = json!({"iss": "https://id.example", "sub": "7"});
@@ -113,7 +123,7 @@ mod tests {
     #[case::long_subject("", json!({"sub": "7".repeat(MAX_ACCOUNT_FIELD + 1)}), "longer than")]
     #[case::similar_group("", json!({"groups": "oncall,x"}), "no group")]
     fn unusable_claims_are_refused(#[case] prefix: &str, #[case] claims: Value, #[case] expected: &str) {
-        let error = person(prefix, claims).unwrap_err();
+        let error = person(prefix, claims).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
 }

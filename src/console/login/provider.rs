@@ -22,6 +22,7 @@ use serde_json::{Map, Value};
 use tokio::sync::Mutex;
 
 use super::cookies::PendingLogin;
+use super::setup_error::LoginSetupError;
 use super::transport::ProviderTransport;
 use crate::actions::error::chain;
 use crate::console::settings::OidcSettings;
@@ -74,8 +75,8 @@ pub(super) struct IdentityProvider {
 
 impl IdentityProvider {
     /// Validates the client secret and CA files. Sends no request.
-    pub(super) fn new(settings: OidcSettings, callback: Url) -> Result<Self, String> {
-        read_client_secret(&settings).map_err(|error| error.to_string())?;
+    pub(super) fn new(settings: OidcSettings, callback: Url) -> Result<Self, LoginSetupError> {
+        read_client_secret(&settings).map_err(LoginSetupError::ClientSecret)?;
         let transport = ProviderTransport::new(&settings)?;
         Ok(Self {
             settings,

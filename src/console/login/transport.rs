@@ -8,7 +8,7 @@ use openidconnect::{AsyncHttpClient, HttpRequest, HttpResponse};
 use reqwest::{Certificate, Client};
 use tokio::sync::Semaphore;
 
-use crate::actions::error::chain;
+use super::setup_error::LoginSetupError;
 use crate::console::settings::{OidcSettings, is_confidential};
 
 /// The timeout of a call, including the wait for a free slot.
@@ -22,23 +22,23 @@ pub(super) struct ProviderTransport {
 }
 
 impl ProviderTransport {
-    pub(super) fn new(settings: &OidcSettings) -> Result<Self, String> {
+    pub(super) fn new(settings: &OidcSettings) -> Result<Self, LoginSetupError> {
         let mut builder = Client::builder()
             .user_agent(concat!("redrive/", env!("CARGO_PKG_VERSION")))
             .redirect(reqwest::redirect::Policy::none())
             // No connection reuse: an authorization code works once, so a call on a stale connection can't be retried.
             .pool_max_idle_per_host(0);
         if let Some(file) = &settings.ca_file {
-            let name = format!("oidc.caFile {}", file.display());
-            let pem = std::fs::read(file).map_err(|error| format!("{name} can't be read: {error}"))?;
+            let pem = std::fs::read(file)
+                .map_err(|source| LoginSetupError::ReadCaFile { path: file.clone(), source })?;
             let roots = Certificate::from_pem_bundle(&pem).ok().filter(|roots| !roots.is_empty());
-            builder = builder
-                .tls_certs_only(roots.ok_or(format!("{name} must contain certificates in PEM format"))?);
+            builder =
+                builder.tls_certs_only(roots.ok_or_else(|| LoginSetupError::NoCertificates(file.clone()))?);
         } else if settings.issuer.url().scheme() == "http" {
             // Plain HTTP needs no certificates, and the system may have none.
             builder = builder.tls_certs_only(std::iter::empty()).no_proxy();
         }
-        Ok(Self { client: builder.build().map_err(|error| chain(&error))?, calls: Semaphore::new(MAX_CALLS) })
+        Ok(Self { client: builder.build()?, calls: Semaphore::new(MAX_CALLS) })
     }
 
     async fn send(&self, request: HttpRequest) -> io::Result<HttpResponse> {

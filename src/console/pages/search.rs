@@ -256,7 +256,8 @@ impl QueueSearch {
 
     /// The buttons for the messages of the filter, with their commands.
     pub(super) fn actions(&self, progress: &ScanProgress) -> Markup {
-        let selection = self.filter.selection(progress.index.as_ref(), self.now);
+        let selection =
+            self.filter.selection(progress.index.as_ref(), self.now).map_err(|error| error.to_string());
         let is_selectable = selection.as_ref().map(drop).map_err(String::as_str);
         let shown = selection.as_ref().ok();
         let label = match shown.and_then(|shown| shown.count) {

@@ -8,7 +8,7 @@ pub(crate) mod job;
 mod store;
 mod worker;
 
-pub(crate) use worker::{WorkerInput, work};
+pub(crate) use worker::{KubernetesWorkerError, WorkerInput, work};
 
 /// The exit code of a worker that was stopped. Another one continues the run.
 pub(crate) const INTERRUPTED: u8 = 75;

@@ -1,0 +1,78 @@
+//! Why flags, variables or a Secret give no access to a broker.
+
+use std::io;
+use std::path::PathBuf;
+
+use super::PASSWORD;
+use super::address::GivenAddressError;
+use crate::actions::error::ActionError;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::rabbitmq::EndpointError;
+use crate::cli::escape::lines;
+
+/// No variant has the broker's address as it was given, because it may contain a password.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum BrokerAccessError {
+    #[error("--broker is missing: write one such as http://USER@HOST:15672, or set REDRIVE_BROKER_URI")]
+    MissingBroker,
+    #[error("{0} needs --broker")]
+    FlagWithoutBroker(&'static str),
+    #[error(transparent)]
+    Address(#[from] GivenAddressError),
+    #[error("--broker and --amqp are both AMQP addresses: pass the management UI as --broker")]
+    TwoAmqpAddresses,
+    #[error("{0} names a user, and --token-file replaces it: remove one of them")]
+    UserWithToken(&'static str),
+    #[error("--broker and --amqp (or REDRIVE_BROKER_AMQP_URI) name different users: remove one")]
+    DifferentUsers,
+    #[error("--broker names no user: write one such as http://USER@HOST:15672")]
+    MissingUser,
+    #[error("there is no password: use --password-file, or set {PASSWORD}")]
+    MissingPassword,
+    #[error("{flag} {} can't be read: {source}", .path.display())]
+    UnreadableFile { flag: &'static str, path: PathBuf, source: io::Error },
+    #[error("{}", explained(.0))]
+    Endpoint(#[from] EndpointError),
+    #[error(
+        "the broker's address names the vhost {in_address:?}, but a pipeline is in {of_pipeline:?}: change \
+         spec.vhost, or remove the vhost from the address"
+    )]
+    OtherVhost { in_address: String, of_pipeline: String },
+    #[error(transparent)]
+    Connection(BrokerError),
+    #[error("{source}: if the management API has another address, {advice}")]
+    AssumedManagementPort { source: Box<BrokerError>, advice: String },
+    #[error("{}", lines(&.0.to_string()))]
+    MissingQueue(#[source] ActionError),
+    #[error("{0}: use --broker with a broker user of your own")]
+    InaccessibleCredentials(#[source] ActionError),
+    #[error("{}", lines(&.0.to_string()))]
+    UnusableCredentials(#[source] ActionError),
+}
+
+impl BrokerAccessError {
+    /// Why the credentials of a broker can't be read, with advice for users who may not read them.
+    pub(in crate::cli) fn from_credentials(error: ActionError) -> Self {
+        match error {
+            ActionError::Forbidden(_) | ActionError::Unavailable(_) => Self::InaccessibleCredentials(error),
+            _ => Self::UnusableCredentials(error),
+        }
+    }
+}
+
+/// Formats an endpoint error with flags in place of the Secret keys that it names.
+fn explained(error: &EndpointError) -> String {
+    let (key, problem, advice) = match error {
+        EndpointError::Missing { key, advice } => (*key, "is missing", *advice),
+        EndpointError::Invalid { key, problem, advice } => (*key, *problem, *advice),
+    };
+    let flag = match key {
+        "ca.crt" => "--ca",
+        "username" => "the broker user",
+        "token" => "--token-file",
+        "password" => "the password",
+        "amqpUri" => "--amqp",
+        _ => "--broker",
+    };
+    format!("{flag} {problem}: {advice}")
+}

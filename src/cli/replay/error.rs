@@ -1,0 +1,62 @@
+//! Why `redrive replay` starts no replay.
+
+use crate::api::ReplayOperation;
+use crate::cli::escape::lines;
+use crate::cli::input_files::InputFileError;
+use crate::cli::queue_access::ExplainedScanError;
+
+/// Why the flags describe no valid replay.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum ReplayFlagError {
+    #[error(
+        "--justification: give the reason for the replay in 5 characters or more, such as a ticket or the \
+         deployed fix"
+    )]
+    ShortJustification,
+    #[error("--from: a replay reads from dead-letter, quarantine:CATEGORY, parking-lot or queue:NAME")]
+    InvalidSource,
+    #[error(
+        "--to: a replay moves to work-queue, origin, quarantine:CATEGORY, parking-lot, queue:NAME, exchange:NAME \
+         or discard"
+    )]
+    InvalidTarget,
+    #[error("--to-key needs --to exchange:NAME")]
+    KeyWithoutExchange,
+    #[error("--adaptive needs a target with consumers: leave it out to set aside or discard")]
+    AdaptiveWithoutConsumers,
+    #[error("--patch-file: the input {0}")]
+    PatchFile(#[source] InputFileError),
+    /// The escaped problems of the edit.
+    #[error("{0}")]
+    InvalidEdit(String),
+    #[error("--to: {0}")]
+    UneditableTarget(&'static str),
+    #[error(
+        "--search selects messages for one new replay: name a pipeline, without --all, --selector and --follow"
+    )]
+    SearchWithoutPipeline,
+    #[error("--follow changes no replay: leave out the flags that describe a new one")]
+    FollowWithSettings,
+    #[error("--all-namespaces and --namespace are mutually exclusive: keep one")]
+    NamespaceWithAllNamespaces,
+    #[error("--queue is missing: `redrive status --broker URI` lists the dead-letter queues")]
+    MissingQueue,
+    #[error("--to: without a pipeline, write work-queue, queue:NAME or discard")]
+    TargetNeedsPipeline,
+    #[error(
+        "--to discard reaches no consumer: leave out --wait-for-returns and the other flags that --help lists \
+         under Replay guard"
+    )]
+    GuardWithDiscard,
+}
+
+/// Why a valid replay has not started.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum ReplayStartError {
+    #[error("{}", lines(&.0.to_string()))]
+    Scan(#[source] ExplainedScanError),
+    #[error("interrupted before the start")]
+    Interrupted,
+    #[error("not confirmed; no message was {}", .0.participle())]
+    NotConfirmed(ReplayOperation),
+}

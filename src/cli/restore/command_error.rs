@@ -1,0 +1,31 @@
+//! The errors of `redrive restore`, with what has happened to the queue.
+
+use super::error::RestoreError;
+use super::unfinished::UnfinishedArchiveError;
+use crate::cli::escape::clean;
+use crate::cli::input_files::InputFileError;
+use crate::cli::queue_access::ExplainedScanError;
+
+const UNTOUCHED: &str = "No message was restored.";
+
+/// Text from the file is escaped.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cli) enum RestoreCommandError {
+    #[error("--accept-loss: a restore does not check rejections: write expiry, overflow or queue-deletion")]
+    AcceptsRejection,
+    #[error("{}", clean(&format!("{input} {source}")))]
+    OpenFile { input: String, source: InputFileError },
+    #[error("{}\n{UNTOUCHED}", clean(&.0.to_string()))]
+    UnfinishedArchive(#[source] UnfinishedArchiveError),
+    #[error("{}\n{UNTOUCHED}", clean(&.0.to_string()))]
+    CheckFile(#[source] Box<RestoreError>),
+    #[error(transparent)]
+    Broker(ExplainedScanError),
+    #[error("{}", clean(&.0.to_string()))]
+    Publish(#[source] Box<RestoreError>),
+    #[error("the queue was deleted with the restored messages: declare it, and restore the whole file")]
+    QueueDeleted,
+    /// `progress` says how many messages were restored, and how to continue.
+    #[error("{source}\n{progress}")]
+    Stopped { source: Box<RestoreCommandError>, progress: String },
+}

@@ -1,5 +1,7 @@
 //! Tests that need the library's private items.
 
+#![allow(clippy::unwrap_used)]
+
 mod contract;
 mod harness;
 mod worker;

@@ -14,6 +14,7 @@ use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplaySpec, ProgressOutcome, ProgressState, ReplayProgress, RunName};
 use crate::brokers::interface::{Broker, ScanError};
 use crate::replay::run::ReplayControls;
+use crate::replay::setting_names::SettingNames;
 use crate::replay::settings::RunSettings;
 use crate::replay_worker::audit::{AuditSubject, AuditTrail};
 use crate::replay_worker::plan::{NewPlan, make_plan, open_options};
@@ -53,7 +54,7 @@ impl TestReplay {
     ) -> Result<Self, ScanError> {
         let uid = format!("{:016x}", getrandom::u64().unwrap());
         let name = RunName { namespace: "shop", name: &uid, uid: &uid };
-        let settings = to_spec(&changes).to_direct_settings(name, DLQ, WORK_QUEUE).unwrap();
+        let settings = to_spec(&changes).to_direct_settings(name, DLQ, WORK_QUEUE, SettingNames::Fields).unwrap();
         let run = RunSettings { vhost: vhost.to_owned(), ..settings };
         let mut options = open_options(&run);
         options.lock_wait = Duration::from_secs(10);

@@ -1,10 +1,14 @@
 //! Redrive reconciles RabbitMQ retry topology as Kubernetes resources and
 //! replays dead letters without losing one. ARCHITECTURE.md draws the map.
 //!
-//! This library serves the binary and its tests. Released public paths keep working: a moved item has a hidden
-//! re-export at its old path, and a replaced function has a deprecated wrapper.
+//! This library serves the binary and its tests. Released public paths keep working: `released` has an alias
+//! for each moved item, and a deprecated wrapper for each replaced function.
 
 #![recursion_limit = "256"] // proving that lapin's nested types are `Send` exceeds the default
+
+// The files in `tests/support` name the library as every test binary does.
+#[cfg(test)]
+extern crate self as redrive;
 
 mod actions;
 pub mod api;
@@ -14,6 +18,9 @@ mod console;
 pub mod controller;
 #[cfg(any(test, fuzzing))]
 pub mod fuzz;
+#[cfg(test)]
+#[path = "../tests/internal/mod.rs"]
+mod internal_tests;
 mod kubernetes;
 pub mod ops;
 mod released;
@@ -21,4 +28,5 @@ pub mod replay;
 mod replay_worker;
 pub mod topology;
 
-pub use self::released::broker;
+#[doc(hidden)]
+pub use crate::released::broker;

@@ -1,7 +1,11 @@
-//! The public names of released versions that have moved or were replaced. Each leads to today's code, and nothing in
-//! the crate calls them.
+//! The public names of released versions that have moved or were replaced. Each leads to today's code.
+//!
+//! Nothing in the crate calls them. Where a released path lies in another module, that module has one hidden re-export.
 
+pub(crate) mod aliases;
 pub mod broker;
 mod engine;
+pub(crate) mod preflight;
 mod renamed;
 pub(crate) mod replay_run;
+pub(crate) mod retry_counters;

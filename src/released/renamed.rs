@@ -1,4 +1,4 @@
-//! Released names of methods and enum variants that were renamed since.
+//! Released names of methods and enum variants that were renamed or replaced since.
 
 #![allow(non_snake_case, non_upper_case_globals, reason = "some stand in for enum variants")]
 
@@ -8,9 +8,11 @@ use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::replay::preflight::PreflightReader;
 use crate::replay::engine::{EngineEvent, Tag};
 use crate::replay::message::Message;
+use crate::replay::recovery::retry_breaker::RetryBreaker;
 use crate::replay::rewrite::Purpose;
 use crate::replay::run::ReplayControls;
-use crate::replay::selection::Expression;
+use crate::replay::selection::schedule::RecoverySchedule;
+use crate::replay::selection::{Criteria, Expression};
 use crate::topology::consumers::{ConsumerHistory, ConsumerMistake, ConsumerVerdict};
 
 #[doc(hidden)]
@@ -49,6 +51,23 @@ impl Expression {
     #[deprecated(note = "use `evaluate`")]
     pub fn holds(&self, message: &Message) -> Option<bool> {
         self.evaluate(message).ok()
+    }
+}
+
+#[doc(hidden)]
+impl RecoverySchedule {
+    #[deprecated(note = "the classifier counts each replay")]
+    pub fn record_replay(&self, message: &mut Message, criteria: &Criteria) {
+        self.record_replay_at(message, criteria, 0);
+    }
+}
+
+#[doc(hidden)]
+impl RetryBreaker {
+    /// Counts the traffic until now as failing.
+    #[deprecated(note = "use `set_failed_tests`")]
+    pub fn distrust(&mut self, now: u64) {
+        self.record_unhealthy(now);
     }
 }
 

@@ -76,6 +76,7 @@ impl DlqReplaySpec {
     ///
     /// # Errors
     /// All problems of the spec, each with what to write instead.
+    #[deprecated = "ReplayRun lacks the accepted losses and the reader's options"]
     pub fn to_run(
         &self,
         name: RunName<'_>,
@@ -92,6 +93,7 @@ impl RetryPipelineSpec {
     ///
     /// # Errors
     /// All problems of the rule, each with its field in the pipeline.
+    #[deprecated = "ReplayRun lacks the accepted losses and the reader's options"]
     pub fn recovery_run(&self, pipeline: &Pipeline) -> Result<Option<ReplayRun>, Vec<Problem>> {
         Ok(self.recovery_settings(pipeline)?.map(to_released))
     }

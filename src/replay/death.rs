@@ -7,7 +7,7 @@
 use super::message::{HeaderTable, HeaderValue, Message};
 
 #[doc(hidden)]
-pub use super::failure::time as entered;
+pub use crate::released::aliases::entered;
 
 /// The broker's list of deaths, the newest first.
 const DEATHS: &str = "x-death";

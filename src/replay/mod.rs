@@ -14,7 +14,6 @@ pub mod adaptive;
 pub mod body;
 mod body_fields;
 pub(crate) mod body_traits;
-pub mod breaker;
 pub mod cause;
 pub mod classifier;
 pub mod compatibility;
@@ -47,6 +46,7 @@ pub mod plan;
 pub mod rate;
 pub mod recovery;
 pub mod relocate;
+pub(crate) mod replay_guard;
 pub(crate) mod returns;
 pub mod rewrite;
 pub mod run;
@@ -59,3 +59,6 @@ mod stack_trace;
 pub mod statistics;
 pub(crate) mod trace_link;
 pub mod vhost_routes;
+
+#[doc(hidden)]
+pub use crate::released::aliases::breaker;

@@ -11,7 +11,7 @@ use super::message::{HeaderValue, Message};
 use crate::topology::names::MAX_NAME_BYTES;
 
 #[doc(hidden)]
-pub use self::OriginWitness as OriginSource;
+pub use crate::released::aliases::OriginSource;
 
 /// Headers in which a replayed message keeps its origin.
 pub mod header {

@@ -14,6 +14,9 @@ use super::origin::{arrival, first_failure, header as origin};
 use super::run::{FailureHandling, Rewriting};
 use super::size;
 
+#[doc(hidden)]
+pub use crate::released::retry_counters::RETRY_COUNTERS;
+
 /// Headers that a replay adds to each message.
 pub mod header {
     /// The message's id, a string. Consumers use it to detect duplicates after a crash.
@@ -85,18 +88,6 @@ pub const STRIPPED: [&str; 16] = [
     // A delayed-message exchange would delay the message again, and a deduplicating exchange would drop it.
     "x-delay",
     "x-deduplication-header",
-];
-
-/// Some of the retry counters that a replay removes. The replay itself uses [`framework::FRAMEWORKS`], which lists all.
-#[doc(hidden)]
-pub const RETRY_COUNTERS: [&str; 7] = [
-    "x-rabbitkit-retry-count",
-    "x-retry-count",
-    "x-retries",
-    "retry-count",
-    "MT-Redelivery-Count",
-    "NServiceBus.Retries",
-    "NServiceBus.FLRetries",
 ];
 
 /// The pseudo-queue of direct reply-to, which is valid only on the requester's own channel.

@@ -34,7 +34,7 @@ pub use objects::default_type_advice;
 pub use summary::{at_most_once_queues, client_contract, has_paused_retries, policy_count};
 
 #[doc(hidden)]
-pub use super::mismatch::{SettingMismatch, queue_mismatches};
+pub use crate::released::aliases::{SettingMismatch, queue_mismatches};
 
 /// The result of a comparison.
 #[derive(Clone, Debug)]

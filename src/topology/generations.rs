@@ -21,7 +21,7 @@ use super::uses;
 use super::validate::{Pipeline, Tier};
 
 #[doc(hidden)]
-pub use super::desired::Generations;
+pub use crate::released::aliases::Generations;
 
 /// The desired topology, with the generations that the inventory records.
 #[must_use]
@@ -41,10 +41,10 @@ pub fn wanted(
     inventory: &Inventory,
     edited: bool,
 ) -> Desired {
-    let mut generations = Generations {
+    let mut generations = desired::Generations {
         retired: retired(pipeline, observed, inventory),
         temporary_queues: temporary_queues::choose(pipeline, facts, observed, inventory, edited),
-        ..Generations::default()
+        ..desired::Generations::default()
     };
     // In mode Application the client knows the names, so they must not change.
     if pipeline.spec.mode == Mode::Broker {
@@ -163,7 +163,7 @@ fn with_chain(
     facts: &BrokerFacts,
     observed: &Observed,
     inventory: &Inventory,
-    tiers: &Generations,
+    tiers: &desired::Generations,
 ) -> Desired {
     let names = pipeline.names();
     let mut known: BTreeMap<u32, usize> = BTreeMap::new();
@@ -173,7 +173,7 @@ fn with_chain(
         }
     }
     let in_use = |generation| is_bound_to_a_slot(pipeline, observed, generation);
-    let build = |chain| desired::build(pipeline, facts, &Generations { chain, ..tiers.clone() });
+    let build = |chain| desired::build(pipeline, facts, &desired::Generations { chain, ..tiers.clone() });
     let mut candidates: Vec<(bool, usize, u32)> =
         known.iter().map(|(generation, existing)| (in_use(*generation), *existing, *generation)).collect();
     candidates.sort_unstable();

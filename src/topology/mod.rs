@@ -38,7 +38,7 @@ pub mod spec;
 pub mod temporary_queues;
 pub mod topic;
 pub mod unlisted_bindings;
-mod unmarked;
+pub(crate) mod unmarked;
 mod unused_policies;
 mod upgrades;
 mod uses;

@@ -13,7 +13,7 @@ use super::observed::Observed;
 use super::spec::Identity;
 
 #[doc(hidden)]
-pub use super::unmarked::lost_markers;
+pub use crate::released::aliases::lost_markers;
 
 /// The lifecycle state of a recorded object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -26,7 +26,7 @@ use super::plan::Move;
 use super::validate::Pipeline;
 
 #[doc(hidden)]
-pub use super::desired::TemporaryQueues;
+pub use crate::released::aliases::TemporaryQueues;
 
 /// The number of temporary queue names to try. An edit may arrive while the previous edit's temporary queue, which has
 /// other settings, still holds messages.
@@ -39,10 +39,10 @@ pub(super) fn choose(
     observed: &Observed,
     inventory: &Inventory,
     edited: bool,
-) -> TemporaryQueues {
+) -> desired::TemporaryQueues {
     // Without dead-letter routing, the work queue's own arguments set the dead-letter route.
     if !pipeline.has_routing() {
-        return TemporaryQueues::default();
+        return desired::TemporaryQueues::default();
     }
     let is_deletable = |queue: &str| is_deletable(pipeline, observed, inventory, queue);
     let needed = |queue: Queue| {
@@ -59,7 +59,9 @@ pub(super) fn choose(
         let chosen = candidates().find(fits).or_else(|| candidates().find(free))?;
         ((edited || under_way) && chosen.len() <= names::MAX_NAME_BYTES).then_some((queue.name, chosen))
     };
-    TemporaryQueues(desired::holding_queues(pipeline, facts).into_iter().filter_map(needed).collect())
+    desired::TemporaryQueues(
+        desired::holding_queues(pipeline, facts).into_iter().filter_map(needed).collect(),
+    )
 }
 
 /// Whether a queue has mismatches, and all of them are caused by fields of the spec.

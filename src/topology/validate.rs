@@ -19,7 +19,7 @@ use super::spec::{BindingSpec, Delays, Identity, JitterSpec, Mode, PipelineSpec,
 use super::uses;
 
 #[doc(hidden)]
-pub use super::warnings::ineffective_setting;
+pub use crate::released::aliases::ineffective_setting;
 
 /// The maximum TTL that the broker accepts: ten years, in milliseconds.
 pub const MAX_TTL: i64 = 315_360_000_000;

@@ -20,8 +20,11 @@ mod messages;
 #[path = "../support/patience.rs"]
 mod patience;
 mod read_safety;
+#[path = "../support/readable_queue.rs"]
+mod readable_queue;
 mod replay;
-mod replay_plan;
+#[path = "../support/replay_queues.rs"]
+mod replay_queues;
 mod restore;
 #[path = "../support/seeded.rs"]
 mod seeded;

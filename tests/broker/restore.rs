@@ -12,7 +12,7 @@ use redrive::replay::message::HeaderValue;
 use redrive::topology::model::QueueType::{self, Classic, Quorum};
 
 use crate::command::{Ended, feed, redrive};
-use crate::replay_plan::reading::{fill, readable};
+use crate::readable_queue::{fill, readable};
 use crate::support::Version::V43;
 use crate::support::{Vhost, header, in_vhost, open_channel};
 

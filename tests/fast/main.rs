@@ -21,7 +21,6 @@ mod crds;
 mod docs;
 #[path = "../support/fake.rs"]
 mod fake;
-mod framework_messages;
 #[path = "../support/full.rs"]
 mod full;
 #[path = "../support/rights.rs"]
@@ -36,13 +35,9 @@ mod machine_check;
 mod patience;
 #[path = "../support/promtool.rs"]
 mod promtool;
-mod recovery;
 mod references;
 mod released;
-mod replay_engine;
-mod replay_examples;
 mod replay_failures;
-mod replay_golden;
 mod replay_rewriting;
 #[path = "../support/routing.rs"]
 mod routing;

@@ -5,10 +5,21 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 use redrive::replay::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties};
 use redrive::replay::rewrite::{
-    PublishAddress, Purpose, RETRY_COUNTERS, STRIPPED, Unmovable, Wire, header, replays, rewrite,
+    PublishAddress, Purpose, STRIPPED, Unmovable, Wire, header, replays, rewrite,
 };
 use redrive::replay::run::{FailureHandling, IdempotencyHeader, Rewriting};
 use redrive::replay::{origin, size};
+
+/// Some of the frameworks' retry counters, which a replay must remove.
+const RETRY_COUNTERS: [&str; 7] = [
+    "x-rabbitkit-retry-count",
+    "x-retry-count",
+    "x-retries",
+    "retry-count",
+    "MT-Redelivery-Count",
+    "NServiceBus.Retries",
+    "NServiceBus.FLRetries",
+];
 
 const NOW: u64 = 1_764_460_800_123;
 const WIRE: Wire = Wire { frame_max: 131_072, max_body: None };

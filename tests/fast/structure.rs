@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use regex::Regex;
+
 use crate::command::Ended;
 use crate::imports::{Module, imports};
 
@@ -116,6 +118,27 @@ fn only_the_folder_of_rabbitmq_uses_its_client() {
     {
         let found = code_lines(&path).into_iter().find(|(_, line)| line.contains("lapin::"));
         assert_eq!(found, None, "{}", path.display());
+    }
+}
+
+#[test]
+fn only_hidden_re_exports_import_the_released_names() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let is_current =
+        |path: &PathBuf| path.extension() == Some("rs".as_ref()) && !path.starts_with(root.join("released"));
+    // `crate::broker` is the released path of the client for RabbitMQ.
+    let names_released = Regex::new(r"\breleased::|::released\b|\bcrate::broker\b").unwrap();
+    for path in sources(&root).into_iter().filter(is_current) {
+        let mut is_hidden = false;
+        for (number, line) in code_lines(&path) {
+            let place = format!("{}:{number}", path.display());
+            if is_hidden {
+                assert!(line.starts_with("pub use crate::released::"), "{place}: move this to src/released");
+            } else {
+                assert!(!names_released.is_match(&line), "{place} uses a released name: {line}");
+            }
+            is_hidden = line.trim_start() == "#[doc(hidden)]";
+        }
     }
 }
 

@@ -11,7 +11,9 @@ use serde_json::Value;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::connection::Endpoint;
-use super::http::{CallDescription, ManagementAnswer, ManagementCall, ManagementHttp, REQUEST_TIMEOUT};
+use super::http::{
+    CallDescription, ManagementAnswer, ManagementCall, ManagementHttp, REQUEST_TIMEOUT, WriteSupervision,
+};
 use super::lenient::Lenient;
 use super::path;
 use super::wire::QueueRow;
@@ -19,9 +21,6 @@ use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
 use crate::topology::observed::{BrokerFacts, Totals};
 use crate::topology::versions::NOT_RABBITMQ;
-
-#[doc(hidden)]
-pub use super::http::WriteSupervision;
 
 /// The maximum number of concurrent calls to one broker.
 pub const IN_FLIGHT: usize = 16;

@@ -29,7 +29,7 @@ mod lenient;
 mod listed_queues;
 mod listeners;
 mod loggable;
-pub mod management;
+pub(crate) mod management;
 mod members;
 mod meter;
 pub mod moving;

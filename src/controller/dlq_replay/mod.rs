@@ -49,7 +49,7 @@ use crate::ops::metrics::ReconcileResult;
 pub(crate) use wiring::{parts, work};
 
 #[doc(hidden)]
-pub use super::{AuditStream, ReplaySettings, WorkerMode};
+pub use crate::released::aliases::{AuditStream, ReplaySettings, WorkerMode};
 
 /// The time after its end in which a replay triggers the next one. After that, a periodic check has started the next
 /// one.
@@ -60,7 +60,7 @@ pub(crate) type GuardedReplay = kube::core::DeserializeGuard<DlqReplay>;
 
 /// Dependencies of every reconciliation of a replay.
 pub(crate) struct Replays {
-    settings: ReplaySettings,
+    settings: super::ReplaySettings,
     /// The namespace of the workers' Jobs and of the audit stream's Secret.
     namespace: String,
     guard: AddressGuard,

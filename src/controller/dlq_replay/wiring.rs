@@ -16,8 +16,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::stored_plans::StoredPlans;
 use super::workers::ReplayWorkers;
-use super::{GuardedReplay, Replays, WorkerMode, line, on_error, planning, reconcile};
+use super::{GuardedReplay, Replays, line, on_error, planning, reconcile};
 use crate::brokers::address_guard::AddressGuard;
+use crate::controller::WorkerMode;
 use crate::controller::{Context, OperatorSettings, watching};
 use crate::kubernetes::replay::{in_process, job};
 

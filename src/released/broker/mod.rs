@@ -11,6 +11,12 @@ pub mod error {
     pub use crate::brokers::interface::{BrokerError, ErrorSource, ErrorSource as Cause};
 }
 
+/// The client of the management API.
+pub mod management {
+    pub use crate::brokers::rabbitmq::WriteSupervision;
+    pub use crate::brokers::rabbitmq::management::*;
+}
+
 /// The addresses to which Redrive may connect.
 pub mod guard {
     pub use crate::brokers::address_guard::*;

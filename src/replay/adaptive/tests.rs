@@ -1,4 +1,4 @@
-//! Tests of the order in which causes are tested. `tests/fast/recovery` simulates rates and outages.
+//! Tests of the order in which causes are tested. `tests/internal/recovery` simulates rates and outages.
 
 use std::collections::{BTreeMap, BTreeSet};
 

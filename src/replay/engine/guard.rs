@@ -11,7 +11,7 @@ use super::event::{CommandNumber, EngineCommand, ReturnCount};
 use super::options::PendingTest;
 use super::outbox::Outbox;
 use super::pass::Pass;
-use crate::replay::breaker::{CircuitBreaker, DepthCheck, are_too_many, exceeds, returned};
+use crate::replay::replay_guard::{DepthCheck, ReplayGuard, are_too_many, exceeds, returned};
 use crate::replay::run::{RunFence, RunGuard};
 
 /// The maximum time to wait for test messages to return.
@@ -75,10 +75,11 @@ pub(super) enum CountVerdict {
     Stop(String),
 }
 
+/// The steps that follow when the [`ReplayGuard`] trips: count, wait, test and watch.
 #[derive(Debug)]
-pub(super) struct ReturnGuard {
+pub(super) struct GuardStateMachine {
     state: GuardState,
-    breaker: CircuitBreaker,
+    replay_guard: ReplayGuard,
     /// The number of consecutive failed tests.
     failed_tests: u32,
     /// Returned messages at the last count.
@@ -97,11 +98,11 @@ pub(super) struct ReturnGuard {
     is_estimate: bool,
 }
 
-impl ReturnGuard {
+impl GuardStateMachine {
     pub(super) fn new() -> Self {
         Self {
             state: GuardState::Open,
-            breaker: CircuitBreaker::new(0.0),
+            replay_guard: ReplayGuard::new(0.0),
             failed_tests: 0,
             returned: 0,
             total_returned: 0,
@@ -117,7 +118,7 @@ impl ReturnGuard {
         let arrived = fence.count.saturating_sub(planned.count);
         let millis = fence.time.saturating_sub(planned.time);
         if millis > 0 {
-            self.breaker = CircuitBreaker::new(arrived as f64 * 1_000.0 / millis as f64);
+            self.replay_guard = ReplayGuard::new(arrived as f64 * 1_000.0 / millis as f64);
         }
     }
 
@@ -161,7 +162,7 @@ impl ReturnGuard {
     }
 
     pub(super) fn begin_pass(&mut self, moved: u64, now: Duration) {
-        self.breaker.begin_pass(moved, now);
+        self.replay_guard.begin_pass(moved, now);
     }
 
     pub(super) fn on_publish(&mut self) {
@@ -172,13 +173,13 @@ impl ReturnGuard {
 
     /// Evaluates a check while messages move, and returns whether the run must pause for a count.
     pub(super) fn trips(&mut self, check: DepthCheck, guard: &RunGuard, now: Duration) -> bool {
-        self.breaker.record_check(check);
+        self.replay_guard.record_check(check);
         let (moved, time) = self.next_count;
         // No more messages can have returned than have moved.
         let is_due = check.moved >= moved.max(guard.min_returns.into()) && now >= time;
         if self.state == GuardState::Open
             && is_due
-            && let Some(arrivals) = self.breaker.trips(guard)
+            && let Some(arrivals) = self.replay_guard.trips(guard)
         {
             self.state =
                 GuardState::Counting { arrivals: SuspectArrivals::DuringSample(arrivals), request: None };
@@ -236,7 +237,7 @@ impl ReturnGuard {
                 }
                 self.state = GuardState::Open;
                 self.failed_tests = 0;
-                self.breaker.forget();
+                self.replay_guard.forget();
                 self.recent_counts.clear();
             }
         }
@@ -247,7 +248,7 @@ impl ReturnGuard {
     pub(super) fn watch(&mut self, check: DepthCheck, pass: &Pass, guard: &RunGuard, now: Duration) {
         let GuardState::Watching(test) = self.state else { return };
         let arrived = check.ready.saturating_sub(check.expected);
-        let unusual = returned(arrived, self.breaker.usual(), now.saturating_sub(pass.began));
+        let unusual = returned(arrived, self.replay_guard.usual(), now.saturating_sub(pass.began));
         let suspect = unusual.saturating_sub(test.others);
         if fails_test(suspect, pass, guard) {
             self.state =
@@ -324,7 +325,7 @@ impl ReturnGuard {
             return None;
         }
         self.state = GuardState::Open;
-        self.breaker.forget();
+        self.replay_guard.forget();
         // The run moves for at least as long as it has counted.
         let messages = if new == 0 { sample } else { guard.min_returns };
         self.next_count = (moved + u64::from(messages), now + took);

@@ -40,21 +40,21 @@ use std::time::Duration;
 use self::checkpoints::Checkpoints;
 use self::event::millis;
 use self::flow::Flow;
-use self::guard::{CountVerdict, GuardDemand, ReturnGuard};
+use self::guard::{CountVerdict, GuardDemand, GuardStateMachine};
 use self::outbox::Outbox;
 use self::pass::{ConsumerState, Pass};
 use self::phase::{AfterPass, EnginePhase};
 use self::progress::RunProgress;
 use self::queue_checks::QueueChecks;
 use self::retry::RetryBackoff;
-use super::breaker::DepthCheck;
 use super::exits::{RunDepth, TargetPermit};
 use super::outcome::{Activity, Counts, ReplayOutcome, RunEnd};
 use super::rate::{RateLimit, RateMeter};
+use super::replay_guard::DepthCheck;
 use super::run::{ReplayControls, RunFence};
 
 #[doc(hidden)]
-pub use self::{CONFIRM_TIMEOUT as PATIENCE, MessageAction as PublishOutcome, ReturnCount as Counted};
+pub use crate::released::aliases::{Counted, PATIENCE, PublishOutcome};
 
 /// How long a run holds its messages while it waits for the target. Then it requeues them and releases the queue.
 const MAX_HOLD_FOR_TARGET: Duration = Duration::from_secs(10);
@@ -72,7 +72,7 @@ pub struct Engine {
     checkpoints: Checkpoints,
     checks: QueueChecks,
     options: EngineOptions,
-    guard: ReturnGuard,
+    guard: GuardStateMachine,
     rate: RateLimit,
     meter: RateMeter,
     outbox: Outbox,
@@ -95,7 +95,7 @@ struct EngineFlags {
 impl Engine {
     /// An engine that begins with its first event. Times count from 1970.
     pub(crate) fn start(setup: Setup, options: EngineOptions, now: Duration) -> Self {
-        let mut guard = ReturnGuard::new();
+        let mut guard = GuardStateMachine::new();
         if let Some((planned, checkpoint)) = setup.planned.zip(setup.checkpoint.as_ref()) {
             guard.set_usual_arrivals(planned, checkpoint.fence);
         }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::event::{CommandNumber, EngineCommand, TargetQueueState};
 use super::options::{EngineOptions, TargetObservation};
 use super::outbox::Outbox;
-use crate::replay::breaker::DepthCheck;
 use crate::replay::exits::TargetPermit;
+use crate::replay::replay_guard::DepthCheck;
 use crate::replay::run::RunGuard;
 
 const INTERVAL: Duration = Duration::from_secs(1);

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::topology::desired::DEFAULT_DELIVERY_LIMIT;
-use crate::topology::read_safety::{DeliveryLimit, ReadFacts, ReadRefusal, ReaderOptions, read_refusals};
+use crate::topology::read_safety::ReadFacts;
 
 /// How long a consumer may hold a message by default.
 const DEFAULT_CONSUMER_TIMEOUT: Duration = Duration::from_secs(30 * 60);
@@ -59,27 +58,6 @@ impl QueueFacts {
     pub(crate) fn correct_unknown_type(&mut self, read: &ReadFacts) {
         if self.kind == QueueKind::Stream && !read.is_stream {
             self.kind = QueueKind::Classic;
-        }
-    }
-}
-
-impl From<&QueueFacts> for ReadFacts {
-    fn from(queue: &QueueFacts) -> Self {
-        let deliveries = queue.delivery_limit.unwrap_or(DEFAULT_DELIVERY_LIMIT);
-        Self {
-            name: queue.name.clone(),
-            is_exclusive: queue.exclusive,
-            has_single_active_consumer: queue.single_active_consumer,
-            delivery_limit: (queue.kind == QueueKind::Quorum && deliveries >= 0).then(|| DeliveryLimit {
-                deliveries,
-                is_default: queue.delivery_limit.is_none(),
-                remedy: queue.delivery_limit_remedy.clone(),
-                ..DeliveryLimit::default()
-            }),
-            max_length: queue.max_length.filter(|_| !queue.rejects),
-            max_bytes: queue.max_length_bytes.filter(|_| !queue.rejects),
-            messages: queue.ready.unwrap_or_default().cast_signed(),
-            ..Self::default()
         }
     }
 }
@@ -161,14 +139,6 @@ pub struct PreflightFacts {
 }
 
 impl PreflightFacts {
-    /// The refusals that follow from these facts alone.
-    pub(super) fn read_refusals(&self) -> Vec<ReadRefusal> {
-        self.from_queue
-            .iter()
-            .flat_map(|queue| read_refusals(&queue.into(), ReaderOptions::default()))
-            .collect()
-    }
-
     /// Whether the consumer of the replayed queue may set its own consumer timeout: a classic queue refuses that.
     #[must_use]
     pub fn takes_timeout(&self) -> bool {

@@ -19,16 +19,10 @@ use std::time::Duration;
 
 use super::run::{RunGuard, RunPace};
 use counts::SelectionCounts;
-use facts::PreflightFacts;
 use preflight::{PreflightFinding, PreflightSeverity, RequestedRun};
 
 #[doc(hidden)]
-pub use super::sketch;
-#[doc(hidden)]
-pub mod survey {
-    pub use crate::replay::plan::counts::{SelectionCounter as Survey, SelectionCounts as Summary};
-    pub use crate::replay::statistics::MessageHistogram;
-}
+pub use crate::released::aliases::{sketch, survey};
 
 /// What a replay would do.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,14 +57,6 @@ pub struct PlanInput<'a> {
 }
 
 impl PlannedReplay {
-    /// Makes a plan. `summary` is `None` if `facts` alone give an error finding.
-    #[must_use]
-    pub fn new(request: &PlanInput<'_>, facts: &PreflightFacts, summary: Option<SelectionCounts>) -> Self {
-        let findings = preflight::findings(facts, &request.asked, request.guard, summary.as_ref());
-        let ready = facts.from_queue.as_ref().and_then(|queue| queue.ready);
-        Self::with_findings(request, ready, facts.target.routes(), findings, summary)
-    }
-
     /// Makes a plan. `ready` is the depth of the replayed queue, and `summary` is missing if the queue was not read.
     pub(crate) fn with_findings(
         request: &PlanInput<'_>,

@@ -70,6 +70,11 @@ impl RetryBreaker {
         self.failed_tests = count;
     }
 
+    /// Restarts the time for which deliveries must succeed before the breaker closes.
+    pub(crate) fn record_unhealthy(&mut self, time: u64) {
+        self.last_unhealthy = time;
+    }
+
     /// For an open breaker: whether deliveries succeed again, or none has failed for five minutes.
     pub fn closes(&mut self, traffic: &TrafficHistory, thresholds: &BreakerThresholds) -> bool {
         self.would_close(traffic, &BreakerThresholds { attempts: 1, ..*thresholds })
@@ -89,7 +94,7 @@ impl RetryBreaker {
             !window.has_acknowledgements && window.counts.failures >= thresholds.min_deliveries
         });
         if would_reopen || thresholds.is_unhealthy(window) {
-            self.last_unhealthy = last.time;
+            self.record_unhealthy(last.time);
         }
         let required = millis(thresholds.close_after).max(if window.successes > 0 { 1 } else { HISTORY });
         last.time >= self.earliest_close && last.time.saturating_sub(self.last_unhealthy) >= required

@@ -25,9 +25,10 @@ use super::origin;
 use super::pipeline_queues::PipelineQueues;
 use super::rewrite::header::SUPERSEDED;
 use super::run::RunFence;
+use crate::topology::topic;
 
 #[doc(hidden)]
-pub use crate::topology::topic::Pattern;
+pub use crate::released::aliases::Pattern;
 
 /// The criteria of a selection. Empty fields and `None` match every message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -82,7 +83,7 @@ impl Criteria {
 #[derive(Debug)]
 pub struct CompiledSelection {
     criteria: Criteria,
-    patterns: Vec<Pattern>,
+    patterns: Vec<topic::Pattern>,
     expression: Option<Expression>,
     /// How many more messages each listed fingerprint selects.
     fingerprints: BTreeMap<Fingerprint, u32>,
@@ -123,7 +124,7 @@ impl CompiledSelection {
     pub fn new(criteria: Criteria, allow_body: bool) -> Result<Self, ExpressionError> {
         let compile = |source: &String| Expression::new(source, allow_body);
         let expression = criteria.expression.as_ref().map(compile).transpose()?;
-        let patterns = criteria.routing_keys.iter().map(|pattern| Pattern::new(pattern)).collect();
+        let patterns = criteria.routing_keys.iter().map(|pattern| topic::Pattern::new(pattern)).collect();
         let mut fingerprints = BTreeMap::new();
         for fingerprint in &criteria.fingerprints {
             *fingerprints.entry(*fingerprint).or_default() += 1;

@@ -73,10 +73,6 @@ impl RecoverySchedule {
     }
 
     /// Counts a replay in the headers of the message.
-    pub fn record_replay(&self, message: &mut Message, criteria: &Criteria) {
-        self.record_replay_at(message, criteria, 0);
-    }
-
     pub(crate) fn record_replay_at(&self, message: &mut Message, criteria: &Criteria, now: u64) {
         let next = attempts(message, criteria).after_replay(self.rule(criteria, now));
         let same_cause = format!("{}/{}", Cause::of(message, &criteria.queues).id(), next.repeats);

@@ -8,8 +8,8 @@ use redrive::topology::model::QueueType::Classic;
 use rstest::rstest;
 
 use super::command::{command, directory};
-use super::lab::{DLQ, WORK, empty, fill, queues};
 use crate::command::Ended;
+use crate::replay_queues::{DLQ, WORK, empty, fill, queues};
 use crate::support::Version::V43;
 use crate::support::{Vhost, eventually, in_vhost};
 

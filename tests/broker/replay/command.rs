@@ -14,9 +14,9 @@ use rstest::rstest;
 use serde_json::Value;
 use tokio::signal::unix;
 
-use super::lab::{DLQ, WORK, deliveries, empty, fill, queues};
 use crate::authority::Authority;
 use crate::command::{Ended, redrive};
+use crate::replay_queues::{DLQ, WORK, deliveries, empty, fill, queues};
 use crate::support::Version::{self, V40, V43};
 use crate::support::{Vhost, eventually, in_vhost};
 use crate::tls_listener::{Listener, Protocol, Shows};

@@ -1,17 +1,7 @@
-//! Replays on real brokers. The default classifier selects messages by their number.
+//! Replays by the command, on real brokers.
 //!
 //! Every test runs in its own vhost. `T` with a number is a case of tests/cases/README.md.
 
 mod archive;
-mod asked;
 mod command;
-mod guards;
-pub(crate) mod lab;
 mod ledger;
-mod limits;
-mod loss;
-mod moves;
-mod odd;
-mod order;
-mod resources;
-mod rewritten;

@@ -1,4 +1,4 @@
-//! Recovery and the circuit breaker. `fast/recovery` simulates many more outages, and `hack/bench outage` has the
+//! Recovery and the circuit breaker. `internal/recovery` simulates many more outages, and `hack/bench outage` has the
 //! full drills.
 
 mod service;

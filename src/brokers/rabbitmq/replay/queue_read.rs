@@ -97,18 +97,13 @@ impl HeldChannel {
 }
 
 impl QueueRead<'_> {
-    /// Passes each message to `sink`, in the queue's order, and requeues them all. Returns their number: as many as
-    /// were ready at the start, at most `limit`, or fewer if another consumer took some. If messages have priorities,
-    /// it reads those that arrive meanwhile too.
+    /// Passes each message to `sink`, in the queue's order, and requeues them all. It reads as many as were ready at
+    /// the start, at most `limit`, or fewer if another consumer took some. If messages have priorities, it reads those
+    /// that arrive meanwhile too.
     ///
     /// # Errors
     /// [`ScanError`]; `sink` may have seen a part of the messages by then.
-    pub async fn run(&self, sink: &mut impl MessageSink) -> Result<u64, ScanError> {
-        Ok(self.run_counted(sink).await?.read)
-    }
-
-    /// As [`Self::run`], with the counts that explain a short read.
-    pub(super) async fn run_counted(&self, sink: &mut impl MessageSink) -> Result<ReadCounts, ScanError> {
+    pub(crate) async fn run_counted(&self, sink: &mut impl MessageSink) -> Result<ReadCounts, ScanError> {
         let before = self.ready().await?;
         let wanted = u64::from(before).min(self.limit);
         let mut held = Vec::new();

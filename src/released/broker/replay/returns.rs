@@ -23,6 +23,7 @@ impl ReturnSearch {
     ///
     /// # Errors
     /// [`ScanError`].
+    #[deprecated = "it misses messages whose consumers drop headers"]
     pub async fn count(
         &self,
         scanner: &Scanner,

@@ -82,6 +82,7 @@ impl<R: Journal> TransferJournal for JournalAdapter<R> {
 /// # Errors
 /// A broker error that lasts until an administrator acts, and [`BrokerError::InUse`] if another reader has the lock
 /// before the run has begun.
+#[deprecated = "it does not check the exits of the target"]
 pub async fn run<J: MessageClassifier, R: Journal>(
     assignment: Assignment<J>,
     controls: watch::Receiver<ReplayControls>,

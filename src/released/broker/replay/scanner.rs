@@ -14,6 +14,7 @@ impl Scanner {
     ///
     /// # Errors
     /// [`BrokerError::InUse`] if another reader has the lock, and connection errors.
+    #[deprecated = "it ignores the reader's options"]
     pub async fn open(from: &ReplayedQueue, name: &str, policy: LockPolicy) -> Result<Self, BrokerError> {
         let options = OpenOptions { lock_policy: policy, ..OpenOptions::new(name, ReaderOptions::default()) };
         Self::connect(from, &Management::new(&from.endpoint, from.guard.clone())?, options).await
@@ -38,6 +39,7 @@ impl Scanner {
     ///
     /// # Errors
     /// [`ScanError`].
+    #[deprecated = "its result does not show whether the scan was complete"]
     pub async fn scan<V: MessageVisitor>(
         &self,
         limit: u64,

@@ -6,19 +6,20 @@
 
 mod from;
 mod messages;
-mod released;
 mod target;
 
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use self::released::limit_warnings;
 use super::counts::SelectionCounts;
-use super::facts::{PreflightFacts, QueueFacts};
+use super::facts::PreflightFacts;
 pub use super::finding::{PreflightFinding, PreflightSeverity};
 use crate::replay::run::RunGuard;
 use crate::topology::names;
-use crate::topology::read_safety::{ReadFacts, ReadRefusal, ReaderOptions};
+use crate::topology::read_safety::ReadRefusal;
+
+#[doc(hidden)]
+pub use crate::released::preflight::*;
 
 /// The finding of a plan that has read only a part of the queue.
 pub const SCAN_LIMIT_CHECK: &str = "ScanLimit";
@@ -63,18 +64,6 @@ pub struct RequestedRun {
     pub deadline: Duration,
     /// The maximum number of messages to read.
     pub scan_limit: u64,
-}
-
-/// All findings about a run, the most severe first. Without `summary` it checks only the queues and exchanges.
-#[must_use]
-pub fn findings(
-    facts: &PreflightFacts,
-    asked: &RequestedRun,
-    guard: &RunGuard,
-    summary: Option<&SelectionCounts>,
-) -> Vec<PreflightFinding> {
-    let found = object_findings(facts, &facts.read_refusals(), limit_warnings(facts), *asked, guard, summary);
-    with_message_findings(found, facts.planned_read(), *asked, summary)
 }
 
 /// The findings about RabbitMQ's objects. `refusals` concern the replayed queue, and `exits` the target.
@@ -122,13 +111,6 @@ pub(crate) fn with_message_findings(
     findings
 }
 
-/// Why reading a queue could delete its messages, or would never end.
-#[deprecated = "QueueFacts lacks some dangerous settings: use Scanner, which checks all of them"]
-#[must_use]
-pub fn danger_of_reading(queue: &QueueFacts) -> Option<String> {
-    ReadFacts::from(queue).refusal(ReaderOptions::default())
-}
-
 /// The findings so far.
 #[derive(Default)]
 struct PreflightFindings(Vec<PreflightFinding>);
@@ -155,6 +137,3 @@ impl PreflightFindings {
 fn span(span: Duration) -> String {
     names::duration(i64::try_from(span.as_millis()).unwrap_or(i64::MAX))
 }
-
-#[cfg(test)]
-mod tests;

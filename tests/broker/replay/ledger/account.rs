@@ -8,9 +8,9 @@ use regex::Regex;
 use serde_json::Value;
 
 use super::super::command::directory;
-use super::super::lab::{DLQ, WORK};
 use super::consumer::{Consumer, Deliveries, id};
 use super::scenario::{DEAD_LETTERS, Scenario};
+use crate::replay_queues::{DLQ, WORK};
 use crate::support::{Vhost, header};
 
 macro_rules! ensure {

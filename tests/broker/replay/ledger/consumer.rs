@@ -9,8 +9,8 @@ use lapin::options::{BasicConsumeOptions, BasicRejectOptions, QueueDeclareOption
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use super::super::lab::WORK;
 use super::scenario::DEAD_LETTERS;
+use crate::replay_queues::WORK;
 use crate::seeded::kinds;
 use crate::support::{Vhost, eventually, open_channel};
 

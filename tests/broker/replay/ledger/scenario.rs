@@ -4,8 +4,8 @@ use lapin::BasicProperties;
 use redrive::topology::model::QueueType::Classic;
 use serde_json::json;
 
-use super::super::lab::{DLQ, WORK};
 use super::consumer::Behaviour;
+use crate::replay_queues::{DLQ, WORK};
 use crate::seeded::{Choices, kinds};
 use crate::support::{Vhost, encode};
 

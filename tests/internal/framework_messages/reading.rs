@@ -1,0 +1,64 @@
+//! Errors, attempts and cause ids.
+
+use rstest::rstest;
+
+use super::*;
+use crate::replay::cause::Cause;
+use crate::replay::error_text::{error_message, is_error_text};
+use crate::replay::error_type::error_type;
+use crate::replay::export::is_failure_header;
+use crate::replay::failure;
+use crate::replay::run::KeptReason;
+
+#[rstest]
+#[case("celery", "rejected", Some(4))]
+#[case("dramatiq", "InvalidOrder", Some(3))]
+#[case("kicks", "InvalidOrder", Some(3))]
+#[case("laravel", "rejected", Some(3))]
+#[case("rabbitkit", "InvalidOrder", Some(3))]
+#[case("rascal", "error without a type", Some(3))]
+#[case("spring-cloud-stream", "InvalidOrder", None)]
+#[case("spring-republish", "error without a type", None)]
+#[case("symfony", r"App\InvalidOrder", Some(4))]
+#[case("symfony-json", r"App\InvalidOrder", Some(4))]
+#[case("watermill", "error without a type", None)]
+fn a_recorded_error_is_the_cause_and_its_released_id_still_selects(
+    #[case] name: &str,
+    #[case] summary: &str,
+    #[case] attempts: Option<u64>,
+) {
+    let (dead_letter, queues) = (recorded(name), PipelineQueues::default());
+    let message = message(&dead_letter);
+    let cause = Cause::of(&message, &queues);
+    assert!(cause.summary().ends_with(summary), "{cause:?}");
+    assert_eq!(error_message(&message).as_deref(), (summary != "rejected").then_some("can't handle bad-01"));
+    assert_eq!(failure::attempts(&message, &queues), attempts);
+    for id in [&json!(cause.id()), &dead_letter["releasedCause"]] {
+        moved(queues.clone(), &json!({"select": {"causes": [id]}}), &dead_letter);
+    }
+    let mut other = classifier(queues, &json!({"select": {"causes": ["bbbbbbbbbb"]}}));
+    assert_eq!(decide(&mut other, message), MessageDecision::Leave(KeptReason::NotSelected));
+}
+
+#[rstest]
+#[case(easynetq("{}", &json!({})), json!({"x-error-type": "System.AggregateException", "x-error-message": "no stock"}))]
+#[case(
+    json!({"headers": {"rbs2-error-details": "no stock: Shop.NoStockException: no stock\n   at Shop.Handle()"}}),
+    json!({"x-error-message": "no stock: Shop.NoStockException: no stock"}),
+)]
+fn a_corrected_error_type_keeps_its_released_id(#[case] dead_letter: Value, #[case] released: Value) {
+    assert_eq!(error_type(&message(&dead_letter)).as_deref(), Some("Shop.NoStockException"));
+    let id = Cause::of(&message(&json!({"headers": released})), &external("orders")).id();
+    moved(external("orders"), &json!({"select": {"causes": [id]}}), &dead_letter);
+}
+
+#[test]
+fn symfony_records_the_time_of_the_failure_in_its_body() {
+    let body = include_str!("recorded/references.txt").lines().next();
+    assert_eq!(failure::time(&message(&json!({"body": body}))), Some(1_767_312_000));
+}
+
+#[test]
+fn sneakers_retry_info_is_error_text_and_not_a_failure_header() {
+    assert!(is_error_text("retry_info") && !is_failure_header("retry_info"));
+}

@@ -1,0 +1,24 @@
+//! Tests that call the same private entry points as the replay worker. `src/lib.rs` includes this folder, so they are
+//! part of the library's test binary and can't run the command.
+
+#![allow(clippy::unwrap_used)] // a test fails by panicking
+
+mod framework_messages;
+#[path = "../support/full.rs"]
+mod full;
+#[path = "../support/lab.rs"]
+mod lab;
+mod plans;
+mod preflight;
+mod rabbitmq;
+mod recovery;
+mod released_wrappers;
+mod replay_engine;
+mod replay_examples;
+mod replay_golden;
+#[path = "../support/routing.rs"]
+mod routing;
+#[path = "../support/ways.rs"]
+mod ways;
+#[path = "../support/world.rs"]
+mod world;

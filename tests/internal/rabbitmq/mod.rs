@@ -1,0 +1,18 @@
+//! Tests that need RabbitMQ: `hack/dev up brokers`, then `eval "$(hack/dev env)"`.
+
+#[path = "../../support/authority.rs"]
+mod authority;
+mod client;
+#[path = "../../support/patience.rs"]
+mod patience;
+#[path = "../../support/readable_queue.rs"]
+mod readable_queue;
+mod released_wrappers;
+mod replay;
+mod replay_plan;
+#[path = "../../support/replay_queues.rs"]
+mod replay_queues;
+#[path = "../../support/broker.rs"]
+mod support;
+#[path = "../../support/tls_listener.rs"]
+mod tls_listener;

@@ -1,0 +1,14 @@
+//! Transfers on real brokers. The default classifier selects messages by their number.
+//!
+//! Every test runs in its own vhost. `T` with a number is a case of tests/cases/README.md.
+
+pub(crate) mod asked;
+mod guards;
+pub(crate) mod lab;
+mod limits;
+mod loss;
+mod moves;
+mod odd;
+mod order;
+mod resources;
+mod rewritten;

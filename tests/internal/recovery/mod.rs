@@ -1,0 +1,93 @@
+//! The pure parts of recovery.
+
+mod breaker;
+mod routing;
+mod schedule;
+mod simulation;
+
+use serde_json::{Value, json};
+
+use crate::api::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName, Time};
+use crate::internal_tests::lab::checked;
+use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
+use crate::replay::message::{HeaderValue, Message};
+use crate::replay::recovery::count::RecoveryCount;
+use crate::replay::rewrite::Wire;
+use crate::replay::run::{MessageDecision, RunFence};
+use crate::replay::selection::CompiledSelection;
+
+const SECOND: u64 = 1_000;
+const MINUTE: u64 = 60 * SECOND;
+const HOUR: u64 = 60 * MINUTE;
+const START: u64 = 1_800_000_000 * SECOND;
+
+fn pipeline(more: &Value) -> RetryPipelineSpec {
+    let mut spec = json!({"broker": {"secretRef": {"name": "s"}}, "source": {"queue": {"name": "orders"}}, "recovery": {}});
+    json_patch::merge(&mut spec, more);
+    serde_json::from_value(spec).unwrap()
+}
+
+fn with_quarantine() -> Value {
+    json!({"deadLetter": {"quarantine": [{"category": "crash", "reasons": ["delivery_limit"]}]}})
+}
+
+/// The message after a consumer has reported this error.
+fn failed(mut message: Message, error: &str, now: u64) -> Message {
+    message.properties.headers.get_or_insert_default().extend([
+        ("x-error-type".to_owned(), HeaderValue::from(error)),
+        ("x-error-time".to_owned(), HeaderValue::Timestamp(now / SECOND)),
+    ]);
+    message
+}
+
+fn count<'a>(
+    spec: &RetryPipelineSpec,
+    messages: impl IntoIterator<Item = &'a Message>,
+    now: u64,
+) -> RecoveryCount {
+    let Replay(mut classifier, _) = Replay::new(spec, Some(false), now);
+    let mut count = RecoveryCount::default();
+    messages.into_iter().for_each(|message| count.add(message.clone(), &mut classifier, now));
+    count
+}
+
+/// A replay's classifier and fence.
+struct Replay(ReplayClassifier, RunFence);
+
+impl Replay {
+    /// `others_succeed` is `None` for a user's replay.
+    fn new(spec: &RetryPipelineSpec, others_succeed: Option<bool>, now: u64) -> Self {
+        let replay =
+            others_succeed.and_then(|succeed| spec.automatic_replay("orders", succeed)).unwrap_or_default();
+        Self::of(spec, &replay, now)
+    }
+
+    fn excusing(spec: &RetryPipelineSpec, since: u64, now: u64) -> Self {
+        let mut replay = spec.automatic_replay("orders", true).unwrap();
+        let since = jiff::Timestamp::from_millisecond(since.cast_signed()).unwrap();
+        replay.recovery.as_mut().unwrap().excused_since = Some(Time(since));
+        Self::of(spec, &replay, now)
+    }
+
+    fn of(spec: &RetryPipelineSpec, replay: &DlqReplaySpec, now: u64) -> Self {
+        let name = RunName { namespace: "shop", name: &now.to_string(), uid: "u" };
+        let run = replay
+            .to_pipeline_settings(name, &checked(&spec.to_topology()), &[], &ReplayPolicy::default())
+            .unwrap();
+        let selection = CompiledSelection::new(run.criteria, false).unwrap();
+        let wire = Wire { frame_max: 0, max_body: None };
+        let classifier =
+            ReplayClassifier::new(selection, run.target, run.rewriting, wire, Box::new(move || now));
+        Self(classifier, RunFence { count: 0, time: now })
+    }
+
+    /// The message as it is published, and whether it goes to quarantine. `None` if it stays.
+    fn take(&mut self, message: &Message) -> Option<(Message, bool)> {
+        match self.0.classify(message.clone(), self.1) {
+            MessageDecision::Publish { message, over_limit } => {
+                Some((Message { properties: message.properties, ..Message::default() }, over_limit))
+            }
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,12 @@
+//! The replay engine against a model of a broker, with events in any order.
+
+mod capacity;
+mod credit;
+mod kinds;
+mod model;
+pub(super) mod properties;
+mod queue_checks;
+mod renewal;
+mod returns;
+mod scope;
+mod the_end;

@@ -25,7 +25,8 @@ pub(crate) enum ConsumerVerdict {
 
 impl MemoryBroker {
     pub(crate) fn declare(&self, name: &str, dead_letter_queue: Option<&str>) {
-        let queue = MemoryQueue { dead_letter_queue: dead_letter_queue.map(str::to_owned), ..MemoryQueue::default() };
+        let queue =
+            MemoryQueue { dead_letter_queue: dead_letter_queue.map(str::to_owned), ..MemoryQueue::default() };
         self.state.change(|state| state.queues.insert(name.to_owned(), queue));
     }
 
@@ -72,7 +73,10 @@ impl MemoryBroker {
     pub(crate) fn take_ready(&self, name: &str) -> Vec<Message> {
         self.state.change(|state| {
             let messages = &mut state.queue_mut(name).expect("a queue").messages;
-            messages.extract_if(.., |_, stored| stored.holder.is_none()).map(|(_, stored)| stored.message).collect()
+            messages
+                .extract_if(.., |_, stored| stored.holder.is_none())
+                .map(|(_, stored)| stored.message)
+                .collect()
         })
     }
 

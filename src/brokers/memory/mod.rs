@@ -20,8 +20,8 @@ use self::session::MemoryTransfer;
 use self::state::{Connection, SharedState};
 use self::writer::{MemoryLock, MemoryWriter};
 use super::interface::{
-    Broker, BrokerError, ClientActivity, DeadLetterQueue, DiscoveredQueue, ListedQueue, OpenOptions, QueueLock,
-    QueueObserver, QueueWriter, ScanError, Transfer,
+    Broker, BrokerError, ClientActivity, DeadLetterQueue, DiscoveredQueue, ListedQueue, OpenOptions,
+    QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
 };
 use crate::replay::settings::RunSettings;
 
@@ -61,13 +61,16 @@ impl Broker for MemoryBroker {
 
     async fn list_queues(&self) -> Result<Vec<ListedQueue>, BrokerError> {
         let discovered = self.discover("").await?.into_iter();
-        Ok(discovered.map(|queue| ListedQueue { vhost: queue.vhost, name: queue.name, messages: queue.messages }).collect())
+        Ok(discovered
+            .map(|queue| ListedQueue { vhost: queue.vhost, name: queue.name, messages: queue.messages })
+            .collect())
     }
 
     async fn discover(&self, vhost: &str) -> Result<Vec<DiscoveredQueue>, BrokerError> {
         self.connect()?.read(|state| {
             let discover = |name: &String| {
-                let senders = state.queues.iter().filter(|(_, queue)| queue.dead_letter_queue.as_ref() == Some(name));
+                let senders =
+                    state.queues.iter().filter(|(_, queue)| queue.dead_letter_queue.as_ref() == Some(name));
                 let work_queues = Vec::from_iter(senders.map(|(sender, _)| sender.clone()));
                 DiscoveredQueue {
                     vhost: vhost.to_owned(),
@@ -86,7 +89,8 @@ impl Broker for MemoryBroker {
     }
 
     async fn may_have_consumers(&self, _: &str, queue: &str) -> Result<bool, BrokerError> {
-        self.connect()?.read(|state| Ok(state.queues.get(queue).is_none_or(|queue| !queue.consumers.is_empty())))
+        self.connect()?
+            .read(|state| Ok(state.queues.get(queue).is_none_or(|queue| !queue.consumers.is_empty())))
     }
 
     async fn count_remaining(&self, _: &str, queue: &str, _: u64) -> Result<u64, BrokerError> {
@@ -95,7 +99,12 @@ impl Broker for MemoryBroker {
         connection.read(|state| Ok(state.queues.get(queue).map_or(0, |queue| queue.ready())))
     }
 
-    async fn open(&self, _: &str, queue: &str, options: OpenOptions<'_>) -> Result<Box<dyn DeadLetterQueue>, BrokerError> {
+    async fn open(
+        &self,
+        _: &str,
+        queue: &str,
+        options: OpenOptions<'_>,
+    ) -> Result<Box<dyn DeadLetterQueue>, BrokerError> {
         Ok(Box::new(OpenQueue::open(Arc::new(self.connect()?), queue, options.lock_wait).await?))
     }
 
@@ -103,7 +112,12 @@ impl Broker for MemoryBroker {
         Ok(Arc::new(MemoryTransfer::prepare(self.clone(), settings)?))
     }
 
-    async fn declare_replay_exchange(&self, _: &str, exchange: &str, queue: &str) -> Result<Option<String>, BrokerError> {
+    async fn declare_replay_exchange(
+        &self,
+        _: &str,
+        exchange: &str,
+        queue: &str,
+    ) -> Result<Option<String>, BrokerError> {
         self.connect()?.change(|state| {
             state.exchanges.insert(exchange.to_owned(), queue.to_owned());
             Ok(None)
@@ -114,7 +128,12 @@ impl Broker for MemoryBroker {
         Ok(Box::new(MemoryWriter { connection: self.connect()?, queue: queue.to_owned() }))
     }
 
-    async fn lock(&self, _: &str, queue: &str, options: OpenOptions<'_>) -> Result<Box<dyn QueueLock>, BrokerError> {
+    async fn lock(
+        &self,
+        _: &str,
+        queue: &str,
+        options: OpenOptions<'_>,
+    ) -> Result<Box<dyn QueueLock>, BrokerError> {
         let connection = self.connect()?;
         connection.lock(queue, options.lock_wait).await?;
         Ok(Box::new(MemoryLock { connection, queue: queue.to_owned() }))

@@ -8,8 +8,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::state::{BrokerState, Connection};
 use crate::brokers::interface::{
-    BrokerError, DeadLetterQueue, PlanCheck, PlanFacts, PlanFindings, QueueState, QueueSurroundings, ReadResult,
-    ScanError, ScanSink,
+    BrokerError, DeadLetterQueue, PlanCheck, PlanFacts, PlanFindings, QueueState, QueueSurroundings,
+    ReadResult, ScanError, ScanSink,
 };
 use crate::replay::coverage::{OtherClients, ReadCounts, ReadCoverage};
 use crate::replay::exits::OutgoingMessages;
@@ -28,7 +28,11 @@ pub(super) struct OpenQueue {
 }
 
 impl OpenQueue {
-    pub(super) async fn open(connection: Arc<Connection>, name: &str, wait: Duration) -> Result<Self, BrokerError> {
+    pub(super) async fn open(
+        connection: Arc<Connection>,
+        name: &str,
+        wait: Duration,
+    ) -> Result<Self, BrokerError> {
         connection.lock(name, wait).await?;
         let state = connection.read(|state| {
             Ok(state.queues.get(name).map(|queue| QueueState {
@@ -92,7 +96,12 @@ impl DeadLetterQueue for OpenQueue {
         Ok(Box::new(self.connection.read(|state| Ok(TargetCheck::new(state, settings, assumes_exchange)))?))
     }
 
-    async fn read(&self, limit: u64, stop: &CancellationToken, sink: &mut dyn ScanSink) -> Result<ReadResult, ScanError> {
+    async fn read(
+        &self,
+        limit: u64,
+        stop: &CancellationToken,
+        sink: &mut dyn ScanSink,
+    ) -> Result<ReadResult, ScanError> {
         if self.state.is_none() {
             return Err(ScanError::Missing { queue: self.name.clone() });
         }
@@ -112,7 +121,12 @@ impl DeadLetterQueue for OpenQueue {
             Ok(())
         })?;
         let read = held.len() as u64;
-        let counts = ReadCounts { ready_at_start, read, ready_at_limit: ready_at_start - read, missing_after_requeue: 0 };
+        let counts = ReadCounts {
+            ready_at_start,
+            read,
+            ready_at_limit: ready_at_start - read,
+            missing_after_requeue: 0,
+        };
         Ok(ReadResult { coverage: ReadCoverage::of_queue(counts, others), counts })
     }
 
@@ -152,8 +166,19 @@ impl PlanCheck for TargetCheck {
         &self.facts
     }
 
-    async fn findings(&self, _: Option<&SelectionCounts>, _: &OutgoingMessages) -> Result<PlanFindings, BrokerError> {
-        let missing = |message| PreflightFinding { severity: PreflightSeverity::Error, check: "TargetMissing", message };
-        Ok(PlanFindings { hashed: Vec::from_iter(self.refusal.clone().map(missing)), ..PlanFindings::default() })
+    async fn findings(
+        &self,
+        _: Option<&SelectionCounts>,
+        _: &OutgoingMessages,
+    ) -> Result<PlanFindings, BrokerError> {
+        let missing = |message| PreflightFinding {
+            severity: PreflightSeverity::Error,
+            check: "TargetMissing",
+            message,
+        };
+        Ok(PlanFindings {
+            hashed: Vec::from_iter(self.refusal.clone().map(missing)),
+            ..PlanFindings::default()
+        })
     }
 }

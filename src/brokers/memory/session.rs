@@ -14,8 +14,8 @@ use super::MemoryBroker;
 use super::queue::{MAX_HEADER_SIZE, OpenQueue, TargetCheck};
 use super::state::{BrokerState, Connection};
 use crate::brokers::interface::{
-    BrokerError, DeadLetterQueue, ExitWatch, PendingPublish, Published, QueueCheck, ReadCommand, Requeue, ScanError,
-    SessionEnded, SessionOutput, SessionSignal, Transfer, TransferFacts, TransferSession,
+    BrokerError, DeadLetterQueue, ExitWatch, PendingPublish, Published, QueueCheck, ReadCommand, Requeue,
+    ScanError, SessionEnded, SessionOutput, SessionSignal, Transfer, TransferFacts, TransferSession,
 };
 use crate::replay::engine::{Tag, TargetObservation, TargetQueueState};
 use crate::replay::exits::{RunDepth, TargetExits, TargetPermit, UnverifiedExits};
@@ -132,11 +132,16 @@ impl SessionState {
         self.channels.lock().expect("no test has panicked")
     }
 
-    async fn run(self: Arc<Self>, mut commands: mpsc::UnboundedReceiver<SessionCommand>, output: SessionOutput) {
+    async fn run(
+        self: Arc<Self>,
+        mut commands: mpsc::UnboundedReceiver<SessionCommand>,
+        output: SessionOutput,
+    ) {
         let mut consumer = None;
         loop {
             let can_deliver = |state: &BrokerState| {
-                self.credit(consumer) > 0 && state.queues.get(&self.from).is_none_or(|queue| queue.ready() > 0)
+                self.credit(consumer) > 0
+                    && state.queues.get(&self.from).is_none_or(|queue| queue.ready() > 0)
             };
             let command = tokio::select! {
                 biased;
@@ -170,7 +175,11 @@ impl SessionState {
         held.map_or(0, |held| usize::from(consumer.prefetch).saturating_sub(held))
     }
 
-    async fn deliver(&self, consumer: Option<ActiveConsumer>, output: &SessionOutput) -> Result<(), SessionEnded> {
+    async fn deliver(
+        &self,
+        consumer: Option<ActiveConsumer>,
+        output: &SessionOutput,
+    ) -> Result<(), SessionEnded> {
         let held = self.connection.deliver(&self.from, self.credit(consumer)).map_err(|_| SessionEnded)?;
         let ActiveConsumer { pass, channel, .. } = consumer.ok_or(SessionEnded)?;
         let mut messages = Vec::new();
@@ -184,7 +193,12 @@ impl SessionState {
         output.deliver(messages).await
     }
 
-    async fn publish(&self, tag: Tag, pending: Arc<PendingPublish>, output: &SessionOutput) -> Result<(), SessionEnded> {
+    async fn publish(
+        &self,
+        tag: Tag,
+        pending: Arc<PendingPublish>,
+        output: &SessionOutput,
+    ) -> Result<(), SessionEnded> {
         let publish = |one: &PendingPublish| {
             self.connection.change(|state| Ok(state.publish(one.message.clone()))).map_err(|_| SessionEnded)
         };
@@ -225,7 +239,8 @@ impl TransferSession for MemorySession {
 
     async fn count_ready(&self, expected: u64, wait: Duration) -> Result<u64, BrokerError> {
         let SessionState { connection, from, .. } = &*self.shared;
-        let is_settled = |state: &BrokerState| state.queues.get(from).is_none_or(|queue| queue.ready() >= expected);
+        let is_settled =
+            |state: &BrokerState| state.queues.get(from).is_none_or(|queue| queue.ready() >= expected);
         let _ = timeout(wait, connection.wait_for(is_settled)).await;
         connection.read(|state| Ok(state.queue(from)?.ready()))
     }
@@ -233,14 +248,20 @@ impl TransferSession for MemorySession {
     async fn check_queues(&self, _: RunDepth) -> Result<QueueCheck, BrokerError> {
         self.shared.connection.read(|state| {
             let ready = state.queue(&self.shared.from)?.ready();
-            let Some(name) = &self.target else { return Ok(QueueCheck { ready, target: None, observation: None }) };
+            let Some(name) = &self.target else {
+                return Ok(QueueCheck { ready, target: None, observation: None });
+            };
             let queue = state.queues.get(name);
             let target = queue.map_or(TargetQueueState::MISSING, |queue| TargetQueueState {
                 ready: queue.ready(),
                 consumers: queue.consumers.len() as u64,
             });
             let permit = queue.map_or(TargetPermit::Allows(0), |queue| queue.permit(name));
-            Ok(QueueCheck { ready, target: Some(target), observation: Some(TargetObservation { permit, delayed: None }) })
+            Ok(QueueCheck {
+                ready,
+                target: Some(target),
+                observation: Some(TargetObservation { permit, delayed: None }),
+            })
         })
     }
 
@@ -255,7 +276,9 @@ impl TransferSession for MemorySession {
     fn acknowledge(&self, channel: u16, number: u64, multiple: bool) {
         let numbers = if multiple { 0 } else { number }..=number;
         let ids = match self.shared.channels().get_mut(&channel) {
-            Some(open) => Vec::from_iter(open.unacknowledged.extract_if(numbers, |_, _| true).map(|(_, id)| id)),
+            Some(open) => {
+                Vec::from_iter(open.unacknowledged.extract_if(numbers, |_, _| true).map(|(_, id)| id))
+            }
             None => return,
         };
         // The next flush reports a closed connection.
@@ -267,16 +290,23 @@ impl TransferSession for MemorySession {
     }
 
     async fn flush(&self, requeues: Vec<Requeue>) -> Result<(), BrokerError> {
-        let closed = Vec::from_iter(requeues.iter().filter_map(|requeue| self.shared.channels().remove(&requeue.channel)));
+        let closed = Vec::from_iter(
+            requeues.iter().filter_map(|requeue| self.shared.channels().remove(&requeue.channel)),
+        );
         self.shared.connection.change(|state| {
             let queue = state.queue_mut(&self.shared.from)?;
-            closed.iter().flat_map(|channel| channel.unacknowledged.values()).for_each(|id| queue.requeue(*id));
+            closed
+                .iter()
+                .flat_map(|channel| channel.unacknowledged.values())
+                .for_each(|id| queue.requeue(*id));
             Ok(())
         })
     }
 
     async fn open_queue(&self) -> Result<Box<dyn DeadLetterQueue>, BrokerError> {
-        Ok(Box::new(OpenQueue::open(self.shared.connection.clone(), &self.shared.from, Duration::ZERO).await?))
+        Ok(Box::new(
+            OpenQueue::open(self.shared.connection.clone(), &self.shared.from, Duration::ZERO).await?,
+        ))
     }
 
     async fn close(&self) {

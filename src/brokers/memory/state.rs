@@ -124,7 +124,10 @@ impl BrokerState {
 }
 
 fn missing_queue(name: &str) -> BrokerError {
-    BrokerError::NotFound { action: format!("use the queue {name:?}"), reason: "it does not exist".to_owned() }
+    BrokerError::NotFound {
+        action: format!("use the queue {name:?}"),
+        reason: "it does not exist".to_owned(),
+    }
 }
 
 fn unreachable() -> BrokerError {
@@ -163,7 +166,10 @@ impl Connection {
         self.state.0.borrow().connections.contains(&self.id)
     }
 
-    pub(super) fn read<T>(&self, read: impl FnOnce(&BrokerState) -> Result<T, BrokerError>) -> Result<T, BrokerError> {
+    pub(super) fn read<T>(
+        &self,
+        read: impl FnOnce(&BrokerState) -> Result<T, BrokerError>,
+    ) -> Result<T, BrokerError> {
         if self.is_open() { read(&self.state.0.borrow()) } else { Err(unreachable()) }
     }
 

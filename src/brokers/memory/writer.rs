@@ -33,8 +33,10 @@ impl QueueWriter for MemoryWriter {
             properties: message.properties.clone(),
             body: message.body.clone(),
         };
-        let is_routed = self.connection.change(|state| Ok(batch.iter().all(|one| state.publish(to_outgoing(one)))));
-        let error = is_routed.map_or_else(|error| Some(error.into()), |all| (!all).then_some(QueueWriteError::Deleted));
+        let is_routed =
+            self.connection.change(|state| Ok(batch.iter().all(|one| state.publish(to_outgoing(one)))));
+        let error = is_routed
+            .map_or_else(|error| Some(error.into()), |all| (!all).then_some(QueueWriteError::Deleted));
         let outcome = if error.is_some() { WriteOutcome::Absent } else { WriteOutcome::Confirmed };
         BatchReceipt { outcomes: vec![outcome; batch.len()], error }
     }

@@ -58,7 +58,9 @@ impl EditArguments {
             return Ok(());
         }
         if let Err(problems) = edit.compile() {
-            return Err(ReplayFlagError::InvalidEdit(clean(&SettingNames::Flags.describe_problems(&problems))));
+            return Err(ReplayFlagError::InvalidEdit(clean(
+                &SettingNames::Flags.describe_problems(&problems),
+            )));
         }
         spec.set_edit(edit).map_err(ReplayFlagError::UneditableTarget)
     }

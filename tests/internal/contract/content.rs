@@ -67,7 +67,9 @@ pub(super) async fn restored_export_keeps_body_and_typed_headers(fixture: &impl 
     let broker = fixture.client();
     let queue = ReadableQueue::without_pipeline(fixture.vhost().to_owned(), DLQ.to_owned());
     let (file, lines) = mpsc::channel();
-    let write = move |message: &ExportedMessage| file.send(serde_json::to_vec(message)?).map_err(std::io::Error::other);
+    let write = move |message: &ExportedMessage| {
+        file.send(serde_json::to_vec(message)?).map_err(std::io::Error::other)
+    };
     let export = MessageExport::new(&queue, &Selection::default(), write).unwrap();
     export.run(10, &*broker, &CancellationToken::new()).await.unwrap();
     assert_eq!(fixture.take_ready(DLQ).await.len(), 1);

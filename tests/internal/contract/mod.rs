@@ -22,7 +22,7 @@ macro_rules! contract {
 
         mod on_broker {
             use crate::internal_tests::harness::RabbitMqFixture;
-            use crate::internal_tests::support::broker::Version;
+            use crate::internal_tests::rabbitmq::support::Version;
 
             $(
                 #[rstest::rstest]

@@ -29,7 +29,9 @@ pub(super) async fn only_planned_messages_move_and_only_once(fixture: &impl Brok
     assert_eq!(numbers_of(&fixture.take_ready(DLQ).await), others);
 }
 
-pub(super) async fn kill_at_each_step_loses_nothing_and_duplicates_at_most_a_window(fixture: &impl BrokerFixture) {
+pub(super) async fn kill_at_each_step_loses_nothing_and_duplicates_at_most_a_window(
+    fixture: &impl BrokerFixture,
+) {
     const WINDOW: usize = 4;
     fixture.dead_letter(orders(0..40)).await;
     let replay = TestReplay::plan(fixture, json!({"pace": {"window": WINDOW}})).await;
@@ -48,7 +50,11 @@ pub(super) async fn kill_at_each_step_loses_nothing_and_duplicates_at_most_a_win
     assert_eq!(fixture.count_ready(DLQ).await, 0);
     let duplicates = moved.len() - all.len();
     assert!(duplicates <= kills * WINDOW, "{duplicates} duplicates after {kills} kills");
-    assert!(duplicates as u64 <= replay.progress().duplicates_possible.unsigned_abs(), "{:?}", replay.progress());
+    assert!(
+        duplicates as u64 <= replay.progress().duplicates_possible.unsigned_abs(),
+        "{:?}",
+        replay.progress()
+    );
 }
 
 pub(super) async fn two_replays_at_once_move_no_message_twice(fixture: &impl BrokerFixture) {

@@ -5,9 +5,7 @@ use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::{
-    Broker, CoveredScan, DeadLetterQueue, MessageVisitor, ScanError, ScanSink,
-};
+use crate::brokers::interface::{Broker, CoveredScan, DeadLetterQueue, MessageVisitor, ScanError, ScanSink};
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, TestReplay, number_of, numbers_of, orders, wait_until,
 };
@@ -57,7 +55,9 @@ pub(super) async fn scan_changes_nothing_even_if_it_is_dropped(fixture: &impl Br
     let queue = open(&*fixture.client(), fixture.vhost()).await.unwrap();
     let stuck = CancellationToken::new();
     let mut sink = StuckSink(stuck.clone());
-    assert!(stuck.run_until_cancelled(queue.read(1000, &CancellationToken::new(), &mut sink)).await.is_none());
+    assert!(
+        stuck.run_until_cancelled(queue.read(1000, &CancellationToken::new(), &mut sink)).await.is_none()
+    );
     drop(queue);
 
     wait_until("all messages are ready again", async || fixture.count_ready(DLQ).await == 30).await;
@@ -81,7 +81,9 @@ pub(super) async fn scan_is_partial_while_another_reader_holds_a_message(fixture
     assert!(!scan.coverage.is_complete());
 }
 
-pub(super) async fn missing_permission_is_named_and_never_gives_an_empty_result(fixture: &impl BrokerFixture) {
+pub(super) async fn missing_permission_is_named_and_never_gives_an_empty_result(
+    fixture: &impl BrokerFixture,
+) {
     fixture.dead_letter(orders(0..5)).await;
     let broker = fixture.client_without_read_permission().await;
 

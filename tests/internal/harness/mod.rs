@@ -8,7 +8,9 @@ mod storage;
 
 use std::time::Duration;
 
-pub(super) use self::fixture::{BrokerFixture, DLQ, ROUTING_KEY, WORK_QUEUE, number_of, numbers_of, order, orders};
+pub(super) use self::fixture::{
+    BrokerFixture, DLQ, ROUTING_KEY, WORK_QUEUE, number_of, numbers_of, order, orders,
+};
 pub(super) use self::memory_fixture::MemoryFixture;
 pub(super) use self::rabbitmq_fixture::RabbitMqFixture;
 pub(super) use self::replay::{TestReplay, to_spec};
@@ -20,6 +22,6 @@ pub(super) async fn wait_until(what: &str, mut condition: impl AsyncFnMut() -> b
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    let patience = super::support::patience::PATIENCE;
+    let patience = super::rabbitmq::support::PATIENCE;
     tokio::time::timeout(patience, poll).await.unwrap_or_else(|_| panic!("timed out waiting until {what}"));
 }

@@ -3,7 +3,8 @@ use std::sync::Arc;
 
 use futures::{FutureExt, StreamExt};
 use lapin::options::{
-    BasicAckOptions, BasicConsumeOptions, BasicGetOptions, BasicPublishOptions, BasicQosOptions, BasicRejectOptions,
+    BasicAckOptions, BasicConsumeOptions, BasicGetOptions, BasicPublishOptions, BasicQosOptions,
+    BasicRejectOptions,
 };
 use lapin::types::FieldTable;
 use serde_json::json;
@@ -14,7 +15,7 @@ use super::wait_until;
 use crate::brokers::interface::Broker;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::brokers::rabbitmq::{RabbitMq, convert};
-use crate::internal_tests::support::broker::{Version, Vhost, encode, guard, in_vhost, open_channel};
+use crate::internal_tests::rabbitmq::support::{Version, Vhost, encode, guard, in_vhost, open_channel};
 use crate::replay::message::Message;
 use crate::topology::model::{ApplyTo, QueueType};
 
@@ -65,8 +66,13 @@ impl BrokerFixture for RabbitMqFixture {
         for Message { properties, body, .. } in messages {
             let properties = convert::to_properties(properties).unwrap();
             let options = BasicPublishOptions::default();
-            let publish =
-                self.vhost.channel.basic_publish(EXCHANGE.into(), ROUTING_KEY.into(), options, &body, properties);
+            let publish = self.vhost.channel.basic_publish(
+                EXCHANGE.into(),
+                ROUTING_KEY.into(),
+                options,
+                &body,
+                properties,
+            );
             confirms.push(publish.await.unwrap());
         }
         for confirm in confirms {
@@ -102,7 +108,10 @@ impl BrokerFixture for RabbitMqFixture {
         (connection, channel)
     }
 
-    async fn consume(&self, mut handle: impl FnMut(&Message) -> ConsumerVerdict + Send + 'static) -> impl Sized {
+    async fn consume(
+        &self,
+        mut handle: impl FnMut(&Message) -> ConsumerVerdict + Send + 'static,
+    ) -> impl Sized {
         let (connection, channel) = open_channel(self.vhost.version, &self.vhost.name).await;
         channel.basic_qos(1, BasicQosOptions::default()).await.unwrap();
         let options = BasicConsumeOptions::default();

@@ -54,7 +54,8 @@ impl TestReplay {
     ) -> Result<Self, ScanError> {
         let uid = format!("{:016x}", getrandom::u64().unwrap());
         let name = RunName { namespace: "shop", name: &uid, uid: &uid };
-        let settings = to_spec(&changes).to_direct_settings(name, DLQ, WORK_QUEUE, SettingNames::Fields).unwrap();
+        let settings =
+            to_spec(&changes).to_direct_settings(name, DLQ, WORK_QUEUE, SettingNames::Fields).unwrap();
         let run = RunSettings { vhost: vhost.to_owned(), ..settings };
         let mut options = open_options(&run);
         options.lock_wait = Duration::from_secs(10);

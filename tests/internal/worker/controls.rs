@@ -31,7 +31,8 @@ async fn replay_keeps_to_its_rate() {
 #[tokio::test(start_paused = true)]
 async fn replay_pauses_between_batches() {
     let fixture = with_dead_letters(30).await;
-    let replay = TestReplay::plan(&fixture, json!({"pace": {"batch": 10, "pauseBetweenBatches": "1m"}})).await;
+    let replay =
+        TestReplay::plan(&fixture, json!({"pace": {"batch": 10, "pauseBetweenBatches": "1m"}})).await;
 
     let watch = async {
         for expected in [10, 20] {
@@ -98,7 +99,8 @@ async fn suspended_replay_holds_neither_messages_nor_the_lock() {
 #[tokio::test(start_paused = true)]
 async fn deadline_ends_the_replay_and_requeues_the_rest() {
     let fixture = with_dead_letters(500).await;
-    let replay = TestReplay::plan(&fixture, json!({"pace": {"messagesPerSecond": 1}, "deadline": "2m"})).await;
+    let replay =
+        TestReplay::plan(&fixture, json!({"pace": {"messagesPerSecond": 1}, "deadline": "2m"})).await;
 
     let outcome = replay.finish().await;
 

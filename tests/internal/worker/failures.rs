@@ -19,7 +19,8 @@ use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE,
 async fn one_kill_at_any_step_duplicates_at_most_a_window(#[case] rate: u32) {
     for step in 0.. {
         let fixture = with_dead_letters(12).await;
-        let replay = TestReplay::plan(&fixture, json!({"pace": {"window": 3, "messagesPerSecond": rate}})).await;
+        let replay =
+            TestReplay::plan(&fixture, json!({"pace": {"window": 3, "messagesPerSecond": rate}})).await;
         if !replay.kill_at(step).await {
             assert!(step > 6, "the replay has only {step} steps");
             return;
@@ -41,7 +42,8 @@ async fn one_kill_at_any_step_duplicates_at_most_a_window(#[case] rate: u32) {
 async fn outage_at_any_moment_pauses_the_replay_and_loses_nothing() {
     for milliseconds in (0..600).step_by(13) {
         let fixture = with_dead_letters(50).await;
-        let replay = TestReplay::plan(&fixture, json!({"pace": {"window": 5, "messagesPerSecond": 100}})).await;
+        let replay =
+            TestReplay::plan(&fixture, json!({"pace": {"window": 5, "messagesPerSecond": 100}})).await;
 
         let outage = async {
             sleep(Duration::from_millis(milliseconds)).await;
@@ -120,7 +122,8 @@ async fn replay_does_not_start_if_its_target_was_deleted_after_the_plan() {
 #[tokio::test(start_paused = true)]
 async fn messages_stay_in_the_dlq_once_the_target_is_deleted() {
     let fixture = with_dead_letters(50).await;
-    let replay = TestReplay::plan(&fixture, json!({"pace": {"messagesPerSecond": 1}, "deadline": "10m"})).await;
+    let replay =
+        TestReplay::plan(&fixture, json!({"pace": {"messagesPerSecond": 1}, "deadline": "10m"})).await;
     let mut arrived = 0;
 
     let delete_target = async {

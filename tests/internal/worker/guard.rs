@@ -122,7 +122,8 @@ async fn replay_waits_while_the_target_is_above_the_requested_depth() {
 #[tokio::test(start_paused = true)]
 async fn limit_that_is_set_during_a_replay_pushes_nothing_out_of_the_target() {
     let fixture = with_dead_letters(100).await;
-    let replay = TestReplay::plan(&fixture, json!({"pace": {"messagesPerSecond": 1}, "deadline": "10m"})).await;
+    let replay =
+        TestReplay::plan(&fixture, json!({"pace": {"messagesPerSecond": 1}, "deadline": "10m"})).await;
 
     let set_limit = async {
         replay.wait_for(|progress| progress.replayed >= 3).await;

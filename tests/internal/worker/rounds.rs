@@ -19,7 +19,8 @@ fn adaptive() -> Value {
 fn failed_with(error_type: &str, numbers: Range<u32>) -> Vec<Message> {
     let mut messages = orders(numbers);
     for message in &mut messages {
-        message.properties.headers = Some(HeaderTable::from([("x-error-type".to_owned(), error_type.into())]));
+        message.properties.headers =
+            Some(HeaderTable::from([("x-error-type".to_owned(), error_type.into())]));
     }
     messages
 }

@@ -2,7 +2,7 @@
 //!
 //! An implementation reads, publishes, settles and counts, and knows which settings of its product lose messages.
 //! Selection, plans, pace, the replay guard, archives and audit records are written once, above this interface. The
-//! tests in `brokers/contract` state the guarantees that each implementation must give.
+//! tests in `tests/internal/contract` state the guarantees that each implementation must give.
 //!
 //! Declaring retry queues is not part of it: the topology is RabbitMQ's.
 

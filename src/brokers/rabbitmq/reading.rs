@@ -2,6 +2,7 @@
 
 use std::ops::Deref;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use futures::{Stream, StreamExt};
@@ -23,7 +24,7 @@ const OTHER_CHANNELS: u16 = 4;
 
 /// A connection with one consumer at a time. It must not publish bodies (see `frame_margin`).
 pub struct ReadingConnection {
-    connection: Connection,
+    connection: Arc<Connection>,
     frame_max: BrokerFrameMax,
     backpressure: Backpressure,
 }
@@ -64,7 +65,7 @@ impl ReadingConnection {
         let frame_max = BrokerFrameMax::default();
         let reading = Some((backpressure.clone(), frame_max.clone()));
         let connection = amqp::connect_with(endpoint, guard, vhost, name, query, reading).await?;
-        Ok(Self { connection, frame_max, backpressure })
+        Ok(Self { connection: Arc::new(connection), frame_max, backpressure })
     }
 
     /// The largest frame that the broker accepts.
@@ -90,6 +91,19 @@ impl ReadingConnection {
         deliveries.consumer =
             Some(channel.basic_consume(queue, tag, BasicConsumeOptions::default(), arguments).await?);
         Ok(deliveries)
+    }
+}
+
+/// lapin keeps a connection open while a consumer has a delegate, as dropped [`Deliveries`] do. A dropped read would
+/// then hold its messages and its lock until the process ends.
+impl Drop for ReadingConnection {
+    fn drop(&mut self) {
+        if self.connection.status().connected()
+            && let Ok(runtime) = tokio::runtime::Handle::try_current()
+        {
+            let connection = self.connection.clone();
+            runtime.spawn(async move { amqp::close(&connection).await });
+        }
     }
 }
 

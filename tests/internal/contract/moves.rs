@@ -11,7 +11,7 @@ use crate::internal_tests::harness::{
 
 pub(super) async fn only_planned_messages_move_and_only_once(fixture: &impl BrokerFixture) {
     fixture.dead_letter(orders(0..20)).await;
-    let even = json!({"select": {"expression": "int(properties.messageId.substring(6)) % 2 == 0"}});
+    let even = json!({"select": {"expression": "properties.messageId.matches('[02468]$')"}});
     let replay = TestReplay::plan(fixture, even.clone()).await;
     let repeated = TestReplay::plan(fixture, even).await;
     fixture.dead_letter(orders(20..30)).await;

@@ -23,7 +23,7 @@ pub(super) async fn consumer_that_fails_everything_stops_the_replay(fixture: &im
     let progress = replay.progress();
     assert!(progress.replayed < 100, "{progress:?}");
     assert!(progress.returned >= Some(10), "{progress:?}");
-    assert!(outcome.message.contains("came back"), "{}", outcome.message);
+    assert!(outcome.message.contains("failed again"), "{}", outcome.message);
     wait_until("all messages are dead letters", async || fixture.count_ready(DLQ).await == 100).await;
 }
 

@@ -28,7 +28,8 @@ impl RabbitMqFixture {
     pub(crate) async fn run(version: Version, test: impl AsyncFnOnce(&Self)) {
         let test = async |vhost: Vhost| {
             vhost.queue(DLQ, QueueType::Quorum, [("x-delivery-limit", (-1).into())]).await;
-            vhost.safe_queue(WORK_QUEUE, "", [("x-dead-letter-routing-key", DLQ.into())]).await;
+            let route = [("x-dead-letter-exchange", "".into()), ("x-dead-letter-routing-key", DLQ.into())];
+            vhost.queue(WORK_QUEUE, QueueType::Quorum, route).await;
             vhost.exchange(EXCHANGE, "fanout", []).await;
             vhost.bind(EXCHANGE, WORK_QUEUE, "", []).await;
             let fixture = Self { vhost };

@@ -192,7 +192,9 @@ impl TargetMonitor {
         for exit in &self.exits.exits {
             match &exit.effect {
                 ExitEffect::Keeps
-                | ExitEffect::NeedsPace(PaceRule::Room { .. } | PaceRule::DeadLetterRoom { .. }) => {}
+                | ExitEffect::NeedsPace(
+                    PaceRule::Room { .. } | PaceRule::DeadLetterRoom { .. } | PaceRule::ExpiringToDlq { .. },
+                ) => {}
                 ExitEffect::Drops => drop(self.unverified.dropped.get_or_insert_with(|| exit.cause.clone())),
                 // No pace protects the last messages from a consumer that stops.
                 ExitEffect::NeedsPace(PaceRule::Expiring { .. } | PaceRule::Temporary(_))
@@ -272,7 +274,9 @@ impl TargetMonitor {
 fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> String {
     let why = match rule {
         PaceRule::Room { .. } | PaceRule::DeadLetterRoom { .. } => why.to_owned(),
-        PaceRule::Expiring { .. } | PaceRule::Temporary(_) => format!("{}; {why}", exit.cause),
+        PaceRule::Expiring { .. } | PaceRule::ExpiringToDlq { .. } | PaceRule::Temporary(_) => {
+            format!("{}; {why}", exit.cause)
+        }
     };
     format!("{why}: wait for the consumers, or {}", exit.remedies())
 }

@@ -36,6 +36,9 @@ pub(crate) enum PaceRule {
     DeadLetterRoom { target: String, receiver: String, limits: LengthLimits, is_replayed: bool },
     /// Consumers take each message within half of its time to live.
     Expiring { queue: String, ttl: Duration },
+    /// As `Expiring`, if the queue has consumers. Its expired messages are kept, but a backlog would turn other
+    /// publishers' messages into dead letters.
+    ExpiringToDlq { queue: String, ttl: Duration },
     /// Few messages wait in a queue that can disappear.
     Temporary(String),
 }
@@ -84,7 +87,10 @@ struct QueueContents {
 impl PaceRule {
     pub(super) fn queues(&self) -> Vec<&str> {
         match self {
-            Self::Room { queue, .. } | Self::Expiring { queue, .. } | Self::Temporary(queue) => vec![queue],
+            Self::Room { queue, .. }
+            | Self::Expiring { queue, .. }
+            | Self::ExpiringToDlq { queue, .. }
+            | Self::Temporary(queue) => vec![queue],
             Self::DeadLetterRoom { target, receiver, .. } => vec![target, receiver],
         }
     }
@@ -94,7 +100,9 @@ impl PaceRule {
         let (queue, limits) = match self {
             Self::Room { queue, limits, leaves_reserve: true } => (queue, limits),
             Self::DeadLetterRoom { receiver, limits, .. } => (receiver, limits),
-            Self::Room { .. } | Self::Expiring { .. } | Self::Temporary(_) => return false,
+            Self::Room { .. } | Self::Expiring { .. } | Self::ExpiringToDlq { .. } | Self::Temporary(_) => {
+                return false;
+            }
         };
         let Some(statistics) = vhost.statistics.get(queue) else { return false };
         let Some(ready @ 1..) = statistics.ready else { return false };
@@ -117,7 +125,10 @@ impl PaceRule {
             Self::Expiring { queue, ttl } if *ttl >= MIN_RETENTION && measured.is_unused(queue)? => {
                 Ok(u64::MAX)
             }
-            Self::Expiring { queue, ttl } => measured.short_backlog(queue, *ttl / 2),
+            Self::ExpiringToDlq { queue, .. } if measured.is_unused(queue)? => Ok(u64::MAX),
+            Self::Expiring { queue, ttl } | Self::ExpiringToDlq { queue, ttl } => {
+                measured.short_backlog(queue, *ttl / 2)
+            }
             Self::Temporary(queue) => measured.short_backlog(queue, TEMPORARY_BACKLOG),
         }
     }

@@ -143,6 +143,15 @@ impl QueueExits<'_> {
             repair: format!("give {name:?} a dead-letter exchange, or raise the time to live"),
         };
         match path.as_ref().map_or(without_route, |path| path.end.clone()) {
+            DeadLetterEnd::Watched if self.is_consumed() && (MIN_PACED_TTL..MIN_RETENTION).contains(&ttl) => {
+                let effect = ExitEffect::NeedsPace(PaceRule::ExpiringToDlq { queue: name.to_owned(), ttl });
+                self.add(
+                    EXPIRY,
+                    effect,
+                    format!("{expire}, and becomes a dead letter"),
+                    "raise the time to live",
+                );
+            }
             DeadLetterEnd::Watched => self.add(EXPIRY, ExitEffect::Keeps, expire, ""),
             DeadLetterEnd::Elsewhere(end) | DeadLetterEnd::Unknown(end) => {
                 self.add(EXPIRY, ExitEffect::Unverified, format!("{expire}, and {end}"), "");

@@ -195,7 +195,9 @@ fn rejected_message_is_followed_to_its_end(#[case] replay: Replay, #[case] wante
 }
 
 #[rstest]
-#[case::expiry_to_the_dlq(Replay::ordinary(json!({"x-message-ttl": 5_000})), &[])]
+#[case::expiry_to_the_dlq(Replay::ordinary(json!({"x-message-ttl": 5_000})), &["TargetExpires NeedsPace"])]
+#[case::late_expiry_to_the_dlq(Replay::ordinary(json!({"x-message-ttl": 3_600_000})), &[])]
+#[case::immediate_expiry_to_the_dlq(Replay::ordinary(json!({"x-message-ttl": 0})), &[])]
 #[case::expiry_without_a_route(Replay::to(json!({"x-message-ttl": 5_000})), &["TargetExpires NeedsPace", "NoDeadLetterExchange Unverified"])]
 #[case::immediate_expiry(Replay::to(json!({"x-message-ttl": 0})), &["TargetExpires Drops", "NoDeadLetterExchange Unverified"])]
 #[case::expiry_into_a_retry_loop(Replay::to(routed_to("wait", json!({"x-message-ttl": 5_000}))).queue("wait", routed_to("work", json!({"x-message-ttl": 9}))), &["TargetExpires NeedsPace"])]
@@ -325,6 +327,17 @@ fn backlog_of_an_expiring_target_is_limited_to_half_of_its_ttl() {
     };
     assert!(matches!(permit(10_000), TargetPermit::Wait(why) if why.contains("has no consumer")));
     assert_eq!(permit(86_400_000), TargetPermit::Allows(u64::MAX));
+}
+
+#[test]
+fn backlog_does_not_make_live_messages_expire_into_the_dlq() {
+    let expiring = || Replay::ordinary(json!({"x-message-ttl": 10_000}));
+    assert_eq!(expiring().consumed(4.0).allowance(&[("work", 5)]), 15);
+
+    let mut monitor = expiring().monitor();
+    let unused = QueueDepths::from([("work".to_owned(), QueueDepth::default())]);
+    assert_eq!(monitor.permit(&unused, RunDepth::default(), Duration::ZERO), TargetPermit::Allows(u64::MAX));
+    assert_eq!(monitor.unverified().describe(), None);
 }
 
 #[rstest]

@@ -51,7 +51,7 @@ fn describe_pace(rule: &PaceRule, check: &str) -> (PreflightSeverity, &'static s
         PaceRule::Room { .. } if check == REFUSING_LIMIT_CHECK => (Info, "leaves room in it"),
         PaceRule::Room { .. } => (Warning, "waits before it is full"),
         PaceRule::DeadLetterRoom { .. } => (Info, "moves only while it has room for them"),
-        PaceRule::Expiring { .. } | PaceRule::Temporary(_) => {
+        PaceRule::Expiring { .. } | PaceRule::ExpiringToDlq { .. } | PaceRule::Temporary(_) => {
             (Warning, "moves only as fast as consumers take messages")
         }
     }

@@ -5,6 +5,7 @@ mod given_flags;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
@@ -26,6 +27,9 @@ use crate::cli::signals::stop_on_signals;
 use crate::cli::{CommandError, print};
 use crate::replay::setting_names::SettingNames;
 use crate::topology::names::shell_word;
+
+/// How long a stop may take before the command explains the wait.
+const SILENT_STOP: Duration = Duration::from_secs(2);
 
 /// The flags that need a DlqReplay or a pipeline.
 const CLUSTER_ARGUMENTS: [&str; 18] = [
@@ -154,12 +158,29 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
         Ok(file) => file,
         Err(error) => return Ok(untouched(&error.to_string())),
     };
-    let mut printer = PartPrinter { arguments, direct: &direct, queue: &chosen.queue, screen: None };
-    let ending = Ending::of(direct.run(&audit_file, &mut printer, &chosen.stop).await);
-    // That exit code promises that no message was moved, but another part may have moved some.
-    let ending = if ending == Ending::Refused { Ending::Stopped } else { ending };
+    let mut printer =
+        PartPrinter { arguments, direct: &direct, queue: &chosen.queue, screen: None, has_started: false };
+    let result = tokio::select! {
+        result = direct.run(&audit_file, &mut printer, &chosen.stop) => result,
+        never = explain_slow_stop(&chosen.stop) => never,
+    };
+    let ending = match Ending::of(result) {
+        // That exit code promises that no message was moved.
+        Ending::Refused if printer.has_started => Ending::Stopped,
+        ending => ending,
+    };
     print(&warnings);
     Ok(if warnings.is_empty() { ending } else { ending.max(Ending::WithFailures) })
+}
+
+/// A user who takes the command for hung would kill it, and so duplicate the messages in flight.
+async fn explain_slow_stop<T>(stop: &CancellationToken) -> T {
+    stop.cancelled().await;
+    tokio::time::sleep(SILENT_STOP).await;
+    eprintln!(
+        "\nstopping: waiting for the messages in flight. A second Ctrl-C exits now, and can duplicate them"
+    );
+    std::future::pending().await
 }
 
 async fn choose_queue(arguments: &ReplayArguments) -> Result<ChosenQueue, CommandError> {
@@ -235,6 +256,8 @@ struct PartPrinter<'a> {
     direct: &'a DirectReplay,
     queue: &'a ReadableQueue,
     screen: Option<Screen>,
+    /// Whether a part has passed the checks at its start.
+    has_started: bool,
 }
 
 impl PartPrinter<'_> {
@@ -264,6 +287,7 @@ impl PartObserver for PartPrinter<'_> {
 
     fn on_end(&mut self, index: usize, replay: &DlqReplay, summary: ReplaySummary) {
         self.screen = None;
+        self.has_started |= Ending::of(summary.result) != Ending::Refused;
         print(&text::wrap_for(&std::io::stdout(), text::summary(replay, &summary)));
         if let Some(archive) = self.direct.parts[index].kept_archive() {
             let file = archive.to_string_lossy();

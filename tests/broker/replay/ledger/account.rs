@@ -107,6 +107,10 @@ impl Account {
         ensure!(says("The originals are in") != self.archived.is_empty(), "the result must name the archive");
         ensure!(lost.is_empty() || says("not verified"), "the result does not say how messages can be lost");
         ensure!(code != 0 || self.stayed.is_empty(), "it exits with 0 although messages have stayed");
+        ensure!(
+            code == 6 || !output.contains("PreflightFailed"),
+            "a refusal at the start does not exit with 6"
+        );
         let counts = Regex::new(r"(at least )?(\d+) of (\d+) moved messages came back").unwrap();
         if let Some(found) = counts.captures(output) {
             let [returned, moved] = [2, 3].map(|group| found[group].parse::<usize>().unwrap());

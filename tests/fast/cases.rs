@@ -102,7 +102,8 @@ fn listed_tests() -> Vec<ListedTest> {
 
 /// Whether CI runs a test: it needs no service, belongs to the contract suite, or is listed.
 fn runs_in_ci(listed: &[ListedTest], file: &str, function: &str) -> bool {
-    let needs_entry = SERVICE_FOLDERS.iter().any(|folder| file.starts_with(folder)) || file.contains("/on_broker");
+    let needs_entry =
+        SERVICE_FOLDERS.iter().any(|folder| file.starts_with(folder)) || file.contains("/on_broker");
     !needs_entry
         || listed.iter().any(|test| test.function() == function && test.is_defined_in(file, &read(file)))
 }

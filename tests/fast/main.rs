@@ -12,6 +12,7 @@ mod causes;
 mod chart;
 mod cli;
 mod cli_help;
+mod cli_import;
 mod cli_input;
 mod cli_replay;
 #[path = "../support/command.rs"]

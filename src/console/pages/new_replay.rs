@@ -371,3 +371,14 @@ pub(in crate::console) async fn create(
     };
     Ok(Redirect::to(&(replay::path(&created) + &query)).into_response())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn form_accepts_a_justification_as_short_as_the_commands_do() {
+        let page = fields(&ReplayForm::default(), false, None).into_string();
+        assert!(page.contains(r#"name="justification" value="" minlength="5""#), "{page}");
+    }
+}

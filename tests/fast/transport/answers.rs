@@ -219,3 +219,18 @@ async fn disabled_basic_auth_is_not_reported_as_a_wrong_password() {
     let error = client(fake.address).overview().await.unwrap_err();
     assert!(error.to_string().contains("management.disable_basic_auth"), "{error}");
 }
+
+/// The broker's list of consumers has only those of the connections that the user may see.
+#[tokio::test]
+async fn consumers_of_other_users_are_counted_for_a_policymaker() {
+    let fake = Fake::rabbit(|_, path| match path {
+        "/api/whoami" => Answer::json(200, r#"{"name":"user","tags":["policymaker"]}"#),
+        "/api/queues/%2F" => {
+            Answer::json(200, r#"[{"name":"q","consumers":2},{"name":"idle","consumers":0}]"#)
+        }
+        _ => Answer::json(200, "[]"),
+    });
+    let consumers = client(fake.address).consumers("/").await.unwrap();
+    assert_eq!(consumers.counts, Some([("q".to_owned(), 2)].into()));
+    assert_eq!(Vec::from_iter(consumers.users.keys()), ["q"]);
+}

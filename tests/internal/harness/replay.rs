@@ -66,6 +66,12 @@ impl TestReplay {
         Ok(Self { broker, run, plan: plan?, admitted: clock::now(), storage })
     }
 
+    /// Makes the workers look for returns in another queue too, as in a pipeline's quarantine.
+    pub(crate) fn with_failure_queue(mut self, queue: &str) -> Self {
+        self.run.failure_queues.push(queue.to_owned());
+        self
+    }
+
     /// Starts one worker after another until the replay has an outcome.
     pub(crate) async fn finish(&self) -> ProgressOutcome {
         loop {

@@ -104,8 +104,7 @@ async fn deadline_ends_the_replay_and_requeues_the_rest() {
 
     let outcome = replay.finish().await;
 
-    assert_eq!(outcome.result, ReplayReason::Stopped, "{}", outcome.message);
-    assert!(outcome.message.contains("deadline"), "{}", outcome.message);
+    assert_eq!(outcome.result, ReplayReason::DeadlineExceeded, "{}", outcome.message);
     assert!((119..=122).contains(&replay.progress().replayed), "{:?}", replay.progress());
     assert_all_ready_in_order(&fixture, 500);
 }
@@ -143,8 +142,8 @@ async fn finished_replay_never_starts_again() {
 
 #[tokio::test(start_paused = true)]
 async fn progress_is_saved_at_most_once_a_second_and_never_without_a_change() {
-    let fixture = with_dead_letters(3_000).await;
-    let replay = TestReplay::plan(&fixture, json!({"pace": {"messagesPerSecond": 100}})).await;
+    let fixture = with_dead_letters(300).await;
+    let replay = TestReplay::plan(&fixture, json!({"pace": {"messagesPerSecond": 10}})).await;
     let saves = || replay.storage.saves.load(Ordering::Relaxed);
 
     let watch = async {

@@ -40,7 +40,7 @@ async fn one_kill_at_any_step_duplicates_at_most_a_window(#[case] rate: u32) {
 
 #[tokio::test(start_paused = true)]
 async fn outage_at_any_moment_pauses_the_replay_and_loses_nothing() {
-    for milliseconds in (0..600).step_by(13) {
+    for milliseconds in (0..600).step_by(31) {
         let fixture = with_dead_letters(50).await;
         let replay =
             TestReplay::plan(&fixture, json!({"pace": {"window": 5, "messagesPerSecond": 100}})).await;

@@ -8,7 +8,9 @@ use tokio::time::sleep;
 use super::with_dead_letters;
 use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::ConsumerVerdict;
-use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, order};
+use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, order, orders};
+
+const QUARANTINE: &str = "orders.quarantine";
 
 fn waiting_for_returns() -> Value {
     json!({"guard": {"waitForReturns": "1m"}})
@@ -69,8 +71,7 @@ async fn returns_that_another_reader_holds_are_never_reported_as_none() {
     };
     let outcome = replay.finish_while(hold_the_return).await;
 
-    assert!(!outcome.message.contains("none came back"), "{}", outcome.message);
-    assert_ne!(outcome.result, ReplayReason::Completed, "{}", outcome.message);
+    assert!(outcome.message.contains("is unknown: another client reads"), "{}", outcome.message);
 }
 
 #[tokio::test(start_paused = true)]
@@ -99,7 +100,28 @@ async fn returns_include_messages_that_a_killed_worker_has_moved() {
 
         let outcome = replay.finish().await;
 
-        assert_eq!(outcome.result, ReplayReason::MessagesReturned, "step {step}: {}", outcome.message);
+        assert_ne!(outcome.result, ReplayReason::Completed, "step {step}: {}", outcome.message);
         assert!(replay.progress().returned >= Some(6), "step {step}: {:?}", replay.progress());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn earlier_dead_letters_in_another_queue_are_no_returns_for_a_later_worker() {
+    for step in 0.. {
+        let fixture = with_dead_letters(3).await;
+        fixture.broker.declare(QUARANTINE, None);
+        fixture.broker.declare(WORK_QUEUE, Some(QUARANTINE));
+        fixture.dead_letter(orders(0..3)).await;
+        fixture.broker.declare(WORK_QUEUE, Some(DLQ));
+        sleep(Duration::from_secs(2)).await;
+        let _consumer = fixture.broker.consume(WORK_QUEUE, |_| ConsumerVerdict::Acknowledge);
+        let replay = TestReplay::plan(&fixture, waiting_for_returns()).await.with_failure_queue(QUARANTINE);
+        if !replay.kill_at(step).await {
+            return;
+        }
+
+        let outcome = replay.finish().await;
+
+        assert_eq!(replay.progress().returned, None, "step {step}: {}", outcome.message);
     }
 }

@@ -158,19 +158,28 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
         Ok(file) => file,
         Err(error) => return Ok(untouched(&error.to_string())),
     };
+    let ending = run_parts(arguments, &direct, &chosen, &audit_file).await;
+    print(&warnings);
+    Ok(if warnings.is_empty() { ending } else { ending.max(Ending::WithFailures) })
+}
+
+async fn run_parts(
+    arguments: &ReplayArguments,
+    direct: &DirectReplay,
+    chosen: &ChosenQueue,
+    audit_file: &Arc<File>,
+) -> Ending {
     let mut printer =
-        PartPrinter { arguments, direct: &direct, queue: &chosen.queue, screen: None, has_started: false };
+        PartPrinter { arguments, direct, queue: &chosen.queue, screen: None, has_started: false };
     let result = tokio::select! {
-        result = direct.run(&audit_file, &mut printer, &chosen.stop) => result,
+        result = direct.run(audit_file, &mut printer, &chosen.stop) => result,
         never = explain_slow_stop(&chosen.stop) => never,
     };
-    let ending = match Ending::of(result) {
+    match Ending::of(result) {
         // That exit code promises that no message was moved.
         Ending::Refused if printer.has_started => Ending::Stopped,
         ending => ending,
-    };
-    print(&warnings);
-    Ok(if warnings.is_empty() { ending } else { ending.max(Ending::WithFailures) })
+    }
 }
 
 /// A user who takes the command for hung would kill it, and so duplicate the messages in flight.

@@ -61,7 +61,7 @@ fn an_ordinary_user_passes_with_any_conda_client(#[values("micromamba", "mamba",
 
 #[rstest]
 #[case::demo(&["demo"], &["Rust", "micromamba, mamba or conda", "4 GiB"])]
-#[case::tests(&["test", "all"], &["Rust", "micromamba, mamba or conda", "8 GiB", "Node.js 20.19", "Go 1.21"])]
+#[case::tests(&["test", "main"], &["Rust", "micromamba, mamba or conda", "8 GiB", "Node.js 20.19", "Go 1.21"])]
 fn one_message_names_everything_that_is_missing(#[case] script: &[&str], #[case] expected: &[&str]) {
     let changes = [
         ("cargo", ""),

@@ -1,4 +1,4 @@
-//! One pipeline with its own vhost and namespace: fills its DLQ, and runs shovels between its queues.
+//! A work queue and its DLQ, with their own vhost and namespace: fills the DLQ, and runs shovels between them.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -18,6 +18,8 @@ use crate::{Result, poll};
 
 /// The variable with the broker's AMQP address.
 pub(crate) const AMQP_URI: &str = "REDRIVE_BROKER_43_AMQP_URI";
+/// The variable with the address of its management API.
+pub(crate) const MANAGEMENT_URI: &str = "REDRIVE_BROKER_43_URI";
 pub(crate) const DLQ: &str = "work.dlq";
 pub(crate) const WORK_QUEUE: &str = "work";
 
@@ -27,12 +29,13 @@ const BODY: usize = 1_024;
 const PORTION: usize = 1_000;
 /// One in this number of messages has the header that a selection can match.
 pub(crate) const ONE_IN: u64 = 10;
+pub(crate) const SHOVEL_PREFETCH: u32 = 1_000;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A connection to the broker, and its management API.
 pub(crate) struct Lab {
     pub(crate) namespace: LabNamespace,
-    vhost: String,
+    pub(crate) vhost: String,
     endpoint: Endpoint,
     uri: Url,
     client: Client,
@@ -54,7 +57,7 @@ pub(crate) enum Link {
 fn connection_secret() -> Result<BTreeMap<&'static str, String>> {
     let named =
         |key: &str| std::env::var(key).map_err(|_| format!("{key} names no broker: see hack/README.md"));
-    let uri = Url::parse(&named("REDRIVE_BROKER_43_URI")?)?;
+    let uri = Url::parse(&named(MANAGEMENT_URI)?)?;
     let mut bare = uri.clone();
     let user = uri.username().to_owned();
     let password = uri.password().unwrap_or_default().to_owned();
@@ -73,14 +76,34 @@ fn connection_secret() -> Result<BTreeMap<&'static str, String>> {
 }
 
 impl Lab {
-    /// Runs `measure` in a new lab, and deletes the lab even if `measure` fails.
+    /// Runs `measure` on the queues of a new pipeline.
     pub(crate) async fn run<T>(figure: &str, measure: impl AsyncFnOnce(&Self) -> Result<T>) -> Result<T> {
-        let lab = Self::create(format!("bench-{figure}-{}", std::process::id())).await?;
-        let result = async {
+        Self::run_empty(figure, async |lab| {
             lab.namespace.create_pipeline(json!(connection_secret()?)).await?;
-            measure(&lab).await
+            measure(lab).await
+        })
+        .await
+    }
+
+    /// Declares both queues as an application would. A replay without a cluster refuses a pipeline's queues.
+    pub(crate) async fn declare_queues(&self) -> Result<()> {
+        let dlq = json!({"x-queue-type": "quorum", "x-delivery-limit": -1});
+        let work_queue =
+            json!({"x-queue-type": "quorum", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": DLQ});
+        for (name, arguments) in [(DLQ, dlq), (WORK_QUEUE, work_queue)] {
+            let queue = json!({"durable": true, "arguments": arguments});
+            self.call(Method::PUT, &format!("/api/queues/{}/{name}", self.vhost), &queue).await?;
         }
-        .await;
+        Ok(())
+    }
+
+    /// Runs `measure` in a new lab without queues, and deletes the lab even if `measure` fails.
+    pub(crate) async fn run_empty<T>(
+        figure: &str,
+        measure: impl AsyncFnOnce(&Self) -> Result<T>,
+    ) -> Result<T> {
+        let lab = Self::create(format!("bench-{figure}-{}", std::process::id())).await?;
+        let result = measure(&lab).await;
         let deleted = lab.call(Method::DELETE, &format!("/api/vhosts/{}", lab.vhost), &Value::Null).await;
         let deleted = deleted.and(lab.namespace.delete().await);
         result.and_then(|value| deleted.map(|()| value))
@@ -91,7 +114,7 @@ impl Lab {
             connection_secret()?.into_iter().map(|(key, value)| (key.to_owned(), value.into_bytes()));
         let endpoint = Endpoint::from_secret(&secret.collect())?;
         let namespace = LabNamespace::create(&vhost).await?;
-        let uri = Url::parse(&std::env::var("REDRIVE_BROKER_43_URI")?)?;
+        let uri = Url::parse(&std::env::var(MANAGEMENT_URI)?)?;
         let client = Client::builder().no_proxy().build()?;
         let http =
             |method: Method, path: String| client.request(method, uri.join(&path).unwrap_or(uri.clone()));
@@ -167,7 +190,7 @@ impl Lab {
         let path = format!("/api/parameters/shovel/{vhost}/{name}");
         let definition = json!({"value": {
             "src-protocol": "amqp091", "src-uri": uri, "src-queue": from,
-            "src-prefetch-count": 1_000, "src-delete-after": "queue-length",
+            "src-prefetch-count": SHOVEL_PREFETCH, "src-delete-after": "queue-length",
             "dest-protocol": "amqp091", "dest-uri": uri, "dest-queue": to,
             "ack-mode": "on-confirm",
         }});

@@ -3,6 +3,7 @@
 //! Needs the cluster and the broker of `hack/dev`, with the CRDs installed. Absolute times on a busy machine mean
 //! little: read the ratios.
 
+mod command;
 mod lab;
 #[path = "../operator/meter.rs"]
 mod meter;
@@ -19,6 +20,7 @@ mod worker;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
+use command::{MeasuredCommand, run_command};
 use lab::{DLQ, Lab, Link, WORK_QUEUE};
 use publish_proxy::PublishProxy;
 use redrive::replay::run::ReadResources;
@@ -43,9 +45,11 @@ const RATE_SECONDS: u64 = 50;
 /// The default of `pace.batch`.
 const DEFAULT_BATCH: u16 = 50;
 /// The minimum speed, relative to a shovel over connections.
-const MIN_RATIO: f64 = 1.4;
+const MIN_RATIO: f64 = 1.0;
 /// In MiB.
 const MAX_WORKER_MEMORY: f64 = 64.0;
+/// In MiB.
+const MAX_COMMAND_MEMORY: f64 = 100.0;
 const TIMEOUT: Duration = Duration::from_secs(1_800);
 
 fn main() -> ExitCode {
@@ -85,7 +89,7 @@ async fn measure(wanted: &[String]) -> Result<bool> {
 
 async fn collect_figures(wants: impl Fn(&str) -> bool, figures: &mut Vec<Figure>) -> Result<()> {
     if wants("shovel") {
-        Lab::run("shovel", async |lab| against_shovel(lab, figures).await).await?;
+        Lab::run_empty("shovel", async |lab| against_shovel(lab, figures).await).await?;
     }
     if wants("memory") {
         Lab::run("memory", async |lab| memory(lab, figures).await).await?;
@@ -123,13 +127,8 @@ async fn poll<T>(
 }
 
 /// Replays without throttling, and checks the kind of plan.
-async fn run_at_full_speed(
-    lab: &Lab,
-    select: Value,
-    selected: u64,
-    window: Option<u32>,
-) -> Result<MeasuredReplay> {
-    let pace = json!({"messagesPerSecond": 100_000, "batch": 100_000, "window": window});
+async fn run_at_full_speed(lab: &Lab, select: Value, selected: u64) -> Result<MeasuredReplay> {
+    let pace = json!({"messagesPerSecond": 100_000, "batch": 100_000});
     let replay = run_replay(lab, json!({"pace": pace, "select": select}), selected, None).await?;
     let exact = replay.plan.exact.as_ref().map(|exact| exact.messages.unsigned_abs());
     if selected <= MANY && exact != Some(selected) {
@@ -142,12 +141,13 @@ async fn run_at_full_speed(
 }
 
 struct Round {
-    replay: MeasuredReplay,
+    command: MeasuredCommand,
     inside: Duration,
     network: Duration,
 }
 
 async fn against_shovel(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
+    lab.declare_queues().await?;
     let mut rounds = Vec::new();
     for number in 1..=ROUNDS {
         eprintln!("  round {number}");
@@ -155,35 +155,25 @@ async fn against_shovel(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
         let network = lab.shovel(DLQ, WORK_QUEUE, Link::Network).await?;
         // This shovel also refills the DLQ.
         let inside = lab.shovel(WORK_QUEUE, DLQ, Link::Inside).await?;
-        // The window equals the shovel's prefetch.
-        rounds.push(Round {
-            replay: run_at_full_speed(lab, Value::Null, MANY, Some(1_000)).await?,
-            inside,
-            network,
-        });
+        rounds.push(Round { command: run_command(lab, MANY).await?, inside, network });
     }
     // Inside the broker a shovel needs no connection: no client can be as cheap.
     for (link, limit) in [(Link::Inside, None), (Link::Network, Some(MIN_RATIO))] {
         let shovel = |round: &Round| if link == Link::Network { round.network } else { round.inside };
-        let ratio = |round: &Round| shovel(round).div_duration_f64(round.replay.worker.move_time);
+        let ratio = |round: &Round| shovel(round).div_duration_f64(round.command.time);
         rounds.sort_by(|a, b| ratio(a).total_cmp(&ratio(b)));
         let median = &rounds[ROUNDS / 2];
-        let per_second = |took: Duration| format!("{:.0}/s", MANY as f64 / took.as_secs_f64());
         figures.push(Figure {
-            what: format!("{MANY} messages of 1 KiB, exact plan, shovel: {link:?}"),
-            ours: per_second(median.replay.worker.move_time),
-            reference: format!("shovel {}", per_second(shovel(median))),
+            what: format!("{MANY} messages of 1 KiB, the whole command, shovel: {link:?}"),
+            ours: format!("{:.1?}", median.command.time),
+            reference: format!("shovel {:.1?}", shovel(median)),
             ratio: Some(ratio(median)),
             limit: limit.map_or_else(String::new, |least| format!("≥ {least:.1}×")),
             verdict: limit.map_or(Verdict::Shown, |least| Verdict::below(least / ratio(median), 1.0)),
         });
     }
-    let median = &rounds[ROUNDS / 2].replay;
-    figures.extend([
-        Figure::time("… the plan", median.plan_time, None),
-        Figure::time("… the move", median.worker.move_time, None),
-        Figure::time("… the worker, from start to exit", median.worker.lifetime, None),
-    ]);
+    let peak = rounds.iter().map(|round| round.command.peak).fold(0.0, f64::max);
+    figures.push(Figure::quantity("… the command's peak", peak, "MiB", Some(MAX_COMMAND_MEMORY)));
     Ok(())
 }
 
@@ -192,7 +182,7 @@ async fn memory(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
         [(A_MILLION, MANY, json!({"headers": {"x-rare": "yes"}})), (A_MILLION, A_MILLION, Value::Null)]
     {
         lab.fill(count).await?;
-        let replay = run_at_full_speed(lab, select, selected, None).await?;
+        let replay = run_at_full_speed(lab, select, selected).await?;
         let kind = if replay.plan.exact.is_some() { "exact plan" } else { "cut-off" };
         figures.extend(peaks(&format!("{selected} of {count} messages, {kind}"), &replay, MAX_WORKER_MEMORY));
     }
@@ -202,7 +192,7 @@ async fn memory(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
 async fn sizes(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
     for (count, size) in [(600, 1_000_000), (50, 14_000_000)] {
         lab.fill_with(count, size).await?;
-        let replay = run_at_full_speed(lab, Value::Null, count, None).await?;
+        let replay = run_at_full_speed(lab, Value::Null, count).await?;
         let limit = ReadResources::DEFAULT_MEMORY.into();
         figures.extend(peaks(&format!("{count} messages of {size} bytes"), &replay, limit));
     }

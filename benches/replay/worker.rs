@@ -21,11 +21,10 @@ use crate::{Result, poll, process};
 /// Where the Job mounts its Secret.
 const MOUNT: &str = "/etc/redrive";
 /// The peak memory of a process can be read only while it runs.
-const SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
+pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
 
 pub(crate) struct MeasuredReplay {
     pub(crate) plan: ReplayPlan,
-    pub(crate) plan_time: Duration,
     /// The operator's peak memory until the Job exists, in MiB.
     pub(crate) operator_peak: f64,
     pub(crate) worker: WorkerUsage,
@@ -36,7 +35,6 @@ pub(crate) struct WorkerUsage {
     /// From the start of the process to its last audit record. The worker writes a record between the
     /// confirm and the acknowledgement of its message. The status reports that up to a second later.
     pub(crate) move_time: Duration,
-    pub(crate) lifetime: Duration,
     /// In MiB.
     pub(crate) peak: f64,
     /// Resident pages of files, which processes share and the kernel can reclaim. In MiB.
@@ -74,7 +72,7 @@ pub(crate) async fn run_replay(
         );
     }
     lab.await_depth(DLQ, unselected).await?;
-    Ok(MeasuredReplay { plan: replay.plan, plan_time, operator_peak, worker })
+    Ok(MeasuredReplay { plan: replay.plan, operator_peak, worker })
 }
 
 struct WorkerProcess {
@@ -124,7 +122,6 @@ impl WorkerProcess {
             let log = fs::read_to_string(self.directory.join("log"))?;
             return Err(format!("the worker failed ({status}): {log}").into());
         }
-        usage.lifetime = self.started.elapsed()?;
         let records = File::open(self.directory.join("records"))?;
         usage.move_time = records.metadata()?.modified()?.duration_since(self.started).unwrap_or_default();
         usage.audit_records =

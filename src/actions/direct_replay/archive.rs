@@ -22,7 +22,7 @@ use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
 
 /// The buffer of each archive.
-const BUFFER_BYTES: usize = 64 << 10;
+pub(super) const BUFFER_BYTES: usize = 64 << 10;
 
 /// The complete archive of a part.
 pub(super) struct WrittenArchive {

@@ -3,11 +3,12 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs::{self, File};
-use std::io::{self, BufRead as _, BufReader, Write as _};
+use std::io::{self, BufRead as _, BufReader, BufWriter, Write};
 use std::path::Path;
 
 use serde_json::value::{RawValue, to_raw_value};
 
+use super::archive::BUFFER_BYTES;
 use super::files::open_durable;
 
 /// Raw values keep every digit of a header.
@@ -23,28 +24,22 @@ pub(super) fn reduce_archive(
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(".new");
     let reduced = open_durable(temporary.as_ref(), true)?;
-    // A restore refuses an export with gaps in its sequence.
-    let write = |line: Option<ArchivedLine>, sequence: u64, is_last: bool| {
-        let Some(mut line) = line else { return Ok(()) };
-        line.remove("unfinishedDiscard");
-        line.insert("sequence".to_owned(), to_raw_value(&sequence)?);
-        line.insert("last".to_owned(), to_raw_value(&is_last)?);
-        (&*reduced).write_all((serde_json::to_string(&line)? + "\n").as_bytes())
-    };
     let mut replace = || {
+        let mut output = BufWriter::with_capacity(BUFFER_BYTES, &*reduced);
         let mut kept = 0;
         let mut pending = None;
-        for line in BufReader::new(File::open(path)?).lines() {
+        for line in BufReader::with_capacity(BUFFER_BYTES, File::open(path)?).lines() {
             let line: ArchivedLine = serde_json::from_str(&line?)?;
             let fingerprint: &str =
                 serde_json::from_str(line.get("fingerprint").map_or("", |raw| raw.get()))?;
             if let Some(left @ 1..) = recorded.get_mut(fingerprint) {
-                write(pending.replace(line), kept, false)?;
+                write_line(&mut output, pending.replace(line), kept, false)?;
                 *left -= 1;
                 kept += 1;
             }
         }
-        write(pending, kept, true)?;
+        write_line(&mut output, pending, kept, true)?;
+        output.flush()?;
         if kept < deleted {
             return Err(io::Error::other("it does not match the audit records"));
         }
@@ -52,6 +47,21 @@ pub(super) fn reduce_archive(
         fs::rename(&temporary, path).map(|()| kept)
     };
     replace().inspect_err(|_| drop(fs::remove_file(&temporary)))
+}
+
+/// Numbers the line anew, because a restore refuses an export with gaps in its sequence.
+fn write_line(
+    output: &mut impl Write,
+    line: Option<ArchivedLine>,
+    sequence: u64,
+    is_last: bool,
+) -> io::Result<()> {
+    let Some(mut line) = line else { return Ok(()) };
+    line.remove("unfinishedDiscard");
+    line.insert("sequence".to_owned(), to_raw_value(&sequence)?);
+    line.insert("last".to_owned(), to_raw_value(&is_last)?);
+    serde_json::to_writer(&mut *output, &line)?;
+    output.write_all(b"\n")
 }
 
 #[cfg(test)]

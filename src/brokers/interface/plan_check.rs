@@ -28,7 +28,7 @@ pub(crate) struct PlanFacts {
     pub(crate) ready: Option<u64>,
     /// The queues that the target reaches.
     pub(crate) routes: Vec<String>,
-    /// Whether an object forbids the run, whatever the messages are.
+    /// Whether the settings of a queue or an exchange forbid the run. The queue is then not read.
     pub(crate) is_refused: bool,
     /// The replay exchange of the settings, if it works.
     pub(crate) replay_exchange: Option<String>,

@@ -1,7 +1,7 @@
 //! A broker in memory, for tests with paused time. The contract suite holds it to the behaviour of RabbitMQ.
 //!
-//! It has one vhost, queues with a length limit and a dead-letter queue, locks, and replay exchanges. It is also the
-//! shortest example of an implementation of the interface.
+//! It has one vhost, queues with a length limit and a dead-letter queue, locks, and replay exchanges. A replay's target
+//! is a queue or a discard: tests of other targets need RabbitMQ.
 
 mod application;
 mod queue;

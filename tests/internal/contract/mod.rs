@@ -42,6 +42,8 @@ contract! {
     reads::scan_changes_nothing_even_if_it_is_dropped,
     reads::scan_is_partial_while_another_reader_holds_a_message,
     reads::missing_permission_is_named_and_never_gives_an_empty_result,
+    reads::discovery_finds_the_dlq_and_its_work_queue,
+    reads::lock_of_a_writer_keeps_readers_out_until_it_is_released,
     moves::only_planned_messages_move_and_only_once,
     moves::kill_at_each_step_loses_nothing_and_duplicates_at_most_a_window,
     moves::two_replays_at_once_move_no_message_twice,

@@ -1,15 +1,20 @@
 use std::future::pending;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::{Broker, CoveredScan, DeadLetterQueue, MessageVisitor, ScanError, ScanSink};
+use crate::brokers::interface::{
+    Broker, BrokerError, CoveredScan, DeadLetterQueue, LockPolicy, MessageVisitor, OpenOptions, ScanError,
+    ScanSink,
+};
 use crate::internal_tests::harness::{
-    BrokerFixture, DLQ, TestReplay, number_of, numbers_of, orders, wait_until,
+    BrokerFixture, DLQ, TestReplay, WORK_QUEUE, number_of, numbers_of, orders, wait_until,
 };
 use crate::replay::message::Message;
+use crate::topology::read_safety::ReaderOptions;
 
 #[derive(Default)]
 struct SeenNumbers(Vec<u32>);
@@ -99,4 +104,29 @@ pub(super) async fn missing_permission_is_named_and_never_gives_an_empty_result(
         }
     }
     assert_eq!(fixture.count_ready(DLQ).await, 5);
+}
+
+pub(super) async fn discovery_finds_the_dlq_and_its_work_queue(fixture: &impl BrokerFixture) {
+    let mut queues = fixture.client().discover(fixture.vhost()).await.unwrap();
+
+    queues.retain(|queue| queue.is_dead_letter_queue);
+    assert_eq!(Vec::from_iter(queues.iter().map(|queue| queue.name.as_str())), [DLQ]);
+    assert_eq!(queues[0].work_queues, [WORK_QUEUE]);
+}
+
+pub(super) async fn lock_of_a_writer_keeps_readers_out_until_it_is_released(fixture: &impl BrokerFixture) {
+    fixture.dead_letter(orders(0..2)).await;
+    let broker = fixture.client();
+    let options = || OpenOptions {
+        lock_policy: LockPolicy::Required,
+        lock_wait: Duration::from_secs(1),
+        ..OpenOptions::new("a test", ReaderOptions::default())
+    };
+    let lock = broker.lock(fixture.vhost(), DLQ, options()).await.unwrap();
+
+    let refusal = broker.open(fixture.vhost(), DLQ, options()).await.err();
+    assert!(matches!(refusal, Some(BrokerError::InUse { .. })), "{refusal:?}");
+
+    lock.release().await;
+    assert_eq!(scan(&*broker, fixture.vhost()).await.unwrap().visitor.0, [0, 1]);
 }

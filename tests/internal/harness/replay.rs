@@ -19,7 +19,7 @@ use crate::replay::settings::RunSettings;
 use crate::replay_worker::audit::{AuditSubject, AuditTrail};
 use crate::replay_worker::plan::{NewPlan, make_plan, open_options};
 use crate::replay_worker::store::{Directive, RequestedEnd};
-use crate::replay_worker::{WorkerEnd, WorkerPlan, clock, work};
+use crate::replay_worker::{WorkerEnd, WorkerError, WorkerPlan, clock, work};
 
 /// A spec that moves at full speed, needs no consumer and waits for no returns, unless `changes` say otherwise.
 pub(crate) fn to_spec(changes: &Value) -> DlqReplaySpec {
@@ -75,7 +75,9 @@ impl TestReplay {
     /// Starts one worker after another until the replay has an outcome.
     pub(crate) async fn finish(&self) -> ProgressOutcome {
         loop {
-            self.work(&CancellationToken::new(), u64::MAX).await;
+            if let Some(Err(error)) = self.work(&CancellationToken::new(), u64::MAX).await {
+                eprintln!("the worker has failed: {error}");
+            }
             if let Some(outcome) = self.progress().outcome {
                 return outcome;
             }
@@ -90,16 +92,16 @@ impl TestReplay {
 
     /// Runs a worker until it is stopped in an orderly way.
     pub(crate) async fn work_until(&self, stop: &CancellationToken) -> Option<WorkerEnd> {
-        self.work(stop, u64::MAX).await
+        self.work(stop, u64::MAX).await.map(Result::unwrap)
     }
 
     /// Runs a worker, and drops it at this step of [`WorkerStorage`]. Returns whether it got that far.
     pub(crate) async fn kill_at(&self, step: u64) -> bool {
-        self.work(&CancellationToken::new(), step).await.is_none()
+        self.work(&CancellationToken::new(), step).await.map(Result::unwrap).is_none()
     }
 
-    /// `None` if the worker was killed or has failed.
-    async fn work(&self, stop: &CancellationToken, last_step: u64) -> Option<WorkerEnd> {
+    /// `None` if the worker was killed.
+    async fn work(&self, stop: &CancellationToken, last_step: u64) -> Option<Result<WorkerEnd, WorkerError>> {
         let plan = WorkerPlan {
             broker: self.broker.clone(),
             run: self.run.clone(),
@@ -114,8 +116,7 @@ impl TestReplay {
         let storage = Arc::new(WorkerStorage::new(self.storage.clone(), last_step));
         let trail = AuditTrail::new(AuditSubject::default(), Some(storage.clone()), true, false);
         let worker = Box::pin(work(plan, storage.clone(), trail, stop));
-        let result = storage.killed.run_until_cancelled(worker).await?;
-        result.inspect_err(|error| eprintln!("the worker has failed: {error}")).ok()
+        storage.killed.run_until_cancelled(worker).await
     }
 
     /// The exchange through which the messages would keep their routing key.

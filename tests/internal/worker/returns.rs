@@ -95,6 +95,7 @@ async fn returns_include_messages_that_a_killed_worker_has_moved() {
         let _consumer = fixture.broker.consume(WORK_QUEUE, |_| ConsumerVerdict::Reject);
         let replay = TestReplay::plan(&fixture, waiting_for_returns()).await;
         if !replay.kill_at(step).await {
+            assert!(step > 6, "the replay has only {step} steps");
             return;
         }
 
@@ -117,6 +118,7 @@ async fn earlier_dead_letters_in_another_queue_are_no_returns_for_a_later_worker
         let _consumer = fixture.broker.consume(WORK_QUEUE, |_| ConsumerVerdict::Acknowledge);
         let replay = TestReplay::plan(&fixture, waiting_for_returns()).await.with_failure_queue(QUARANTINE);
         if !replay.kill_at(step).await {
+            assert!(step > 6, "the replay has only {step} steps");
             return;
         }
 

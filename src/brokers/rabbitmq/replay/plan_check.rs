@@ -61,7 +61,7 @@ impl<'a> ObjectCheck<'a> {
         Ok(check)
     }
 
-    /// What forbids the run, whatever the messages are.
+    /// Why the settings of a queue or an exchange forbid the run.
     pub(super) fn refusal(&self) -> Option<String> {
         let found = self.object_findings(Vec::new(), None).into_iter();
         let errors = found.filter(|finding| finding.severity == PreflightSeverity::Error);

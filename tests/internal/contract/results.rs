@@ -11,7 +11,8 @@ use crate::internal_tests::harness::{
 pub(super) async fn consumer_that_fails_everything_stops_the_replay(fixture: &impl BrokerFixture) {
     fixture.dead_letter(orders(0..100)).await;
     let _consumer = fixture.consume(|_| ConsumerVerdict::Reject).await;
-    let replay = TestReplay::plan(fixture, json!({"pace": {"messagesPerSecond": 10}})).await;
+    let spec = json!({"pace": {"messagesPerSecond": 10}, "guard": {"waitForReturns": "10s"}});
+    let replay = TestReplay::plan(fixture, spec).await;
 
     let cancel_when_paused = async {
         let why = replay.wait_for_pause().await;

@@ -4,6 +4,7 @@
 
 pub(crate) mod aliases;
 pub mod broker;
+pub(crate) mod drift;
 mod engine;
 pub(crate) mod preflight;
 mod renamed;

@@ -4,7 +4,6 @@
 //! part of the edit. A consequence, such as the lost bindings of a redeclared queue, is not reported separately.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use super::comparison::ComparisonInput;
 use super::desired::{self, Desired};
@@ -21,37 +20,36 @@ use super::spec::SourceOwnership;
 use super::uses;
 use super::validate::Pipeline;
 
+#[doc(hidden)]
+pub use crate::released::drift::*;
+
 /// If more markers than this are missing, the owner exchange was probably deleted, and one finding covers them all.
 const FEW_MARKERS: usize = 3;
 
-/// The prefix of the description of a missing object.
-pub(crate) const MISSING: &str = "is missing";
-
 /// One difference that another user or client has made.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Difference {
+#[derive(Debug)]
+pub(crate) struct ObjectDrift {
     /// The object, such as `queue orders.dlq`.
-    pub object: String,
+    pub(crate) object: String,
     /// What is wrong with it.
-    pub what: String,
+    pub(crate) what: String,
+    /// Whether the object is missing. A changed or overridden policy counts as missing.
+    pub(crate) is_missing: bool,
 }
 
-impl Difference {
-    fn new(object: impl ToString, what: impl Into<String>) -> Self {
-        Self { object: object.to_string(), what: what.into() }
+impl ObjectDrift {
+    fn changed(object: impl ToString, what: impl Into<String>) -> Self {
+        Self { object: object.to_string(), what: what.into(), is_missing: false }
     }
-}
 
-impl fmt::Display for Difference {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.object, self.what)
+    fn missing(object: impl ToString, what: &str) -> Self {
+        Self { object: object.to_string(), what: what.to_owned(), is_missing: true }
     }
 }
 
 /// The drift that a comparison shows. Obstacles to its repair are in the change list, as blocked.
-#[must_use]
-pub fn findings(context: &ComparisonInput<'_>, comparison: &Diff) -> Vec<Difference> {
-    let mut found: Vec<Difference> = comparison.missing.iter().filter_map(missing).collect();
+pub(crate) fn find_drift(context: &ComparisonInput<'_>, comparison: &Diff) -> Vec<ObjectDrift> {
+    let mut found: Vec<ObjectDrift> = comparison.missing.iter().filter_map(missing).collect();
     if context.edited {
         return found;
     }
@@ -69,30 +67,30 @@ pub fn findings(context: &ComparisonInput<'_>, comparison: &Diff) -> Vec<Differe
     found
 }
 
-fn missing(key: &ObjectKey) -> Option<Difference> {
+fn missing(key: &ObjectKey) -> Option<ObjectDrift> {
     match key {
-        ObjectKey::Queue(_) => Some(Difference::new(key, format!("{MISSING}; its messages are lost"))),
-        ObjectKey::Exchange(_) => Some(Difference::new(key, MISSING)),
+        ObjectKey::Queue(_) => Some(ObjectDrift::missing(key, "is missing; its messages are lost")),
+        ObjectKey::Exchange(_) => Some(ObjectDrift::missing(key, "is missing")),
         // These are derived from the steps.
         ObjectKey::Policy(_) | ObjectKey::Binding { .. } => None,
     }
 }
 
 /// The difference that a step repairs; declarations are reported with the missing objects, markers separately.
-fn undone(step: &Step, is_known: impl Fn(&str) -> bool) -> Option<Difference> {
+fn undone(step: &Step, is_known: impl Fn(&str) -> bool) -> Option<ObjectDrift> {
     match step {
         // The owner exchange belongs to no pipeline, and is in no inventory.
         Step::CreateExchange { exchange, marker: None } => {
-            Some(Difference::new(format!("exchange {}", exchange.name), MISSING))
+            Some(ObjectDrift::missing(format!("exchange {}", exchange.name), "is missing"))
         }
-        Step::Bind(binding) => Some(Difference::new(format!("binding {binding}"), MISSING)),
-        Step::Unbind(binding) => Some(Difference::new(
+        Step::Bind(binding) => Some(ObjectDrift::missing(format!("binding {binding}"), "is missing")),
+        Step::Unbind(binding) => Some(ObjectDrift::changed(
             format!("binding {binding}"),
             "is not part of the pipeline and changes message routing",
         )),
         Step::SetPolicy(policy) => {
             let what = if is_known(&policy.name) { "is missing or was changed" } else { "is missing" };
-            Some(Difference::new(format!("policy {}", policy.name), what))
+            Some(ObjectDrift::missing(format!("policy {}", policy.name), what))
         }
         Step::CreateQueue { .. }
         | Step::CreateExchange { .. }
@@ -168,14 +166,14 @@ impl<'a> Causes<'a> {
     }
 
     /// The finding for a missing or overridden policy without which rejected messages are lost.
-    fn lost_messages(&self, step: &Step) -> Option<Difference> {
+    fn lost_messages(&self, step: &Step) -> Option<ObjectDrift> {
         let Step::SetPolicy(policy) = step else { return None };
         let way = policy.definition.get("dead-letter-exchange")?;
         let applies = self.context.policies.named(&policy.name).is_some_and(|found| {
             found.definition.get("dead-letter-exchange") == Some(way) && found.priority >= policy.priority
         });
         let what = "is missing, changed or overridden; until it applies, rejected messages are lost";
-        (!applies).then(|| Difference::new(format!("policy {}", policy.name), what))
+        (!applies).then(|| ObjectDrift::missing(format!("policy {}", policy.name), what))
     }
 
     /// Whether Redrive's policy still applies as written, so that the step only copies keys from another policy.
@@ -206,7 +204,7 @@ impl<'a> Causes<'a> {
     }
 
     /// The findings for missing ownership markers.
-    fn markers(&self) -> Vec<Difference> {
+    fn markers(&self) -> Vec<ObjectDrift> {
         let lost = self.steps().filter_map(|planned| match &planned.step {
             Step::Mark(marker) => Some(&marker.destination),
             _ => None,
@@ -214,14 +212,14 @@ impl<'a> Causes<'a> {
         let (bare, unmarked): (Vec<_>, Vec<_>) = lost.partition(|object| self.bare.contains(object));
         let source =
             external_source(self.context, self.comparison).filter(|source| self.bare.contains(source));
-        let mut found: Vec<Difference> = bare.into_iter().chain(&source).map(declared_again).collect();
+        let mut found: Vec<ObjectDrift> = bare.into_iter().chain(&source).map(declared_again).collect();
         if self.declared.contains(&Destination::Exchange(OWNER_EXCHANGE.to_owned())) {
             // The owner exchange is already reported as missing.
             return found;
         }
         if unmarked.len() > FEW_MARKERS {
             let what = format!("has lost the ownership markers of {} objects", unmarked.len());
-            found.push(Difference::new(format!("exchange {OWNER_EXCHANGE}"), what));
+            found.push(ObjectDrift::changed(format!("exchange {OWNER_EXCHANGE}"), what));
         } else {
             found.extend(unmarked.into_iter().map(without_marker));
         }
@@ -229,7 +227,7 @@ impl<'a> Causes<'a> {
     }
 
     /// Objects of this pipeline that others have replaced. A new generation is used instead.
-    fn replaced(&self) -> Vec<Difference> {
+    fn replaced(&self) -> Vec<ObjectDrift> {
         let observed = self.context.observed;
         let is_there = |key: &&ObjectKey| match key {
             ObjectKey::Queue(name) => observed.queues.contains_key(name),
@@ -247,7 +245,7 @@ impl<'a> Causes<'a> {
     }
 
     /// The findings for changed rules of the recorded chain.
-    fn rules(&self) -> Vec<Difference> {
+    fn rules(&self) -> Vec<ObjectDrift> {
         let observed = self.context.observed;
         let before = generations::recorded(self.context);
         let wanted: BTreeSet<&Binding> = before.bindings.iter().map(|rule| &rule.binding).collect();
@@ -325,22 +323,22 @@ fn is_bare(object: &Destination, desired: &Desired, observed: &Observed) -> bool
     wanted && !leads_on && observed.bindings_to(object).next().is_none()
 }
 
-fn declared_again(object: &Destination) -> Difference {
+fn declared_again(object: &Destination) -> ObjectDrift {
     let what = match object {
         Destination::Queue(_) => "was deleted and declared again by another user; its messages are lost",
         Destination::Exchange(_) => "was deleted and declared again by another user, without its bindings",
     };
-    Difference::new(object, what)
+    ObjectDrift::changed(object, what)
 }
 
-fn without_marker(object: &Destination) -> Difference {
+fn without_marker(object: &Destination) -> ObjectDrift {
     let what = match object {
         Destination::Queue(_) => {
             "has lost its ownership marker; if it was deleted and declared again, its messages are lost"
         }
         Destination::Exchange(_) => "has lost its ownership marker",
     };
-    Difference::new(object, what)
+    ObjectDrift::changed(object, what)
 }
 
 /// The finding for an object of this pipeline that others have replaced.
@@ -349,7 +347,7 @@ fn replacement(
     before: &Desired,
     observed: &Observed,
     is_foreign: impl Fn(&Destination) -> bool,
-) -> Option<Difference> {
+) -> Option<ObjectDrift> {
     let (object, mismatches, lost) = match key {
         ObjectKey::Queue(name) => {
             let wanted = before.queues.iter().find(|queue| queue.queue.name == *name)?;
@@ -367,7 +365,7 @@ fn replacement(
         return None;
     }
     let how = describe_mismatches(&mismatches);
-    Some(Difference::new(
+    Some(ObjectDrift::changed(
         object,
         format!("was replaced by another user{lost}: {how}; Redrive uses a new generation instead"),
     ))

@@ -105,9 +105,12 @@ pub(super) fn compare(
     let differences = match context.applied.filter(|_| diff.keeps_applied) {
         Some(applied) => {
             // Steps that undo an unfinished recreation are not repairs.
-            drift::findings(&ComparisonInput { pipeline: applied, edited: diff.recreates, ..context }, &diff)
+            drift::find_drift(
+                &ComparisonInput { pipeline: applied, edited: diff.recreates, ..context },
+                &diff,
+            )
         }
-        None => drift::findings(&context, &diff),
+        None => drift::find_drift(&context, &diff),
     };
     // A change of the spec is applied regardless of the drift policy.
     let report_only = (*settled || diff.keeps_applied)

@@ -4,7 +4,7 @@ use super::state::DetectedDrift;
 use crate::api::DriftAction;
 use crate::controller::broker_events::ChangeFeed;
 use crate::topology::diff::Diff;
-use crate::topology::drift::{Difference, MISSING};
+use crate::topology::drift::ObjectDrift;
 use crate::topology::plan::{Blocked, BlockedBy};
 use crate::topology::queue_troubles::QueueTrouble;
 
@@ -19,17 +19,13 @@ pub(super) fn add_drift(known: &mut Vec<DetectedDrift>, findings: &[DetectedDrif
 
 /// Drift that can be repaired.
 pub(super) fn repairable_drift(
-    found: Vec<Difference>,
+    found: Vec<ObjectDrift>,
     action: DriftAction,
     changes: &ChangeFeed,
 ) -> Vec<DetectedDrift> {
-    let drift = |Difference { object, what }: Difference| {
-        let by = if what.starts_with(MISSING) {
-            changes.author_of_missing(&object)
-        } else {
-            changes.author_of(&object)
-        };
-        DetectedDrift { object, what, by, names_author: false, action }
+    let drift = |ObjectDrift { object, what, is_missing }: ObjectDrift| {
+        let by = if is_missing { changes.author_of_missing(&object) } else { changes.author_of(&object) };
+        DetectedDrift { object, what, is_missing, by, names_author: false, action }
     };
     found.into_iter().map(drift).collect()
 }
@@ -67,6 +63,7 @@ fn drift(blocked: &Blocked, by: Option<String>) -> DetectedDrift {
     DetectedDrift {
         object: blocked.object.clone(),
         what: blocked.why.clone(),
+        is_missing: blocked.by == BlockedBy::Missing,
         by,
         names_author: false,
         action,

@@ -14,7 +14,6 @@ use super::state::{DetectedDrift, PipelineState};
 use super::{inventory, uid, update_status};
 use crate::api::conditions::{PipelineCondition, PipelineReason};
 use crate::api::{DeletionPolicy, DriftAction, RetryPipeline, RetryPipelineStatus};
-use crate::topology::drift::MISSING;
 use crate::topology::ownership::Inventory;
 use crate::topology::plan::Blocked;
 use crate::topology::temporary_queues;
@@ -48,9 +47,9 @@ impl ReportedDrift {
             match findings.iter_mut().find(|now| now.object == earlier.object) {
                 Some(now) if now.is_open() => {}
                 // An object that Redrive has recreated without its marker looks like another user's.
-                Some(now) if now.what == earlier.what || earlier.what.starts_with(MISSING) => *now = earlier,
+                Some(now) if now.what == earlier.what || earlier.is_missing => *now = earlier,
                 // The earlier difference was not repaired: it has disappeared with its object.
-                Some(now) if now.what.starts_with(MISSING) => {}
+                Some(now) if now.is_missing => {}
                 _ if is_applied => findings.push(earlier),
                 _ => self.in_repair.push(earlier),
             }
@@ -346,6 +345,7 @@ mod tests {
         let finding = |(what, action): (&str, DriftAction)| DetectedDrift {
             object: "queue orders".to_owned(),
             what: what.to_owned(),
+            is_missing: what == "is missing",
             by: None,
             names_author: false,
             action,

@@ -93,6 +93,7 @@ impl PipelineState {
 pub(crate) struct DetectedDrift {
     pub(crate) object: String,
     pub(crate) what: String,
+    pub(crate) is_missing: bool,
     /// The RabbitMQ user who made the change, if the broker reports it.
     pub(crate) by: Option<String>,
     /// Whether `what` already names that user.

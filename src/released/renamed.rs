@@ -13,6 +13,7 @@ use crate::replay::rewrite::Purpose;
 use crate::replay::run::ReplayControls;
 use crate::replay::selection::schedule::RecoverySchedule;
 use crate::replay::selection::{Criteria, Expression};
+use crate::topology::changes::ChangeAuthors;
 use crate::topology::consumers::{ConsumerHistory, ConsumerMistake, ConsumerVerdict};
 
 #[doc(hidden)]
@@ -80,5 +81,16 @@ impl ConsumerHistory {
             ConsumerVerdict::Unknown(_) => None,
         };
         self.verdicts().into_iter().filter_map(mistake).collect()
+    }
+}
+
+#[doc(hidden)]
+impl ChangeAuthors {
+    /// The user who last wrote a policy whose quoted name occurs in `text`.
+    #[deprecated(note = "use `of`")]
+    #[must_use]
+    pub fn of_policy_in(&self, text: &str) -> Option<String> {
+        let is_named = |name: &str| text.contains(&format!("policy {name:?}"));
+        self.of_any(|object| object.strip_prefix("policy ").is_some_and(is_named))
     }
 }

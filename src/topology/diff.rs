@@ -15,7 +15,7 @@ mod repairs;
 mod summary;
 mod takeover;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use super::comparison::ComparisonInput;
 use super::desired::Desired;
@@ -56,9 +56,16 @@ pub struct Diff {
     pub recreates: bool,
     /// Queues that still exist although the inventory says that they are being deleted.
     undeleted: Vec<String>,
+    /// The name of the foreign policy behind each obstacle that a single policy causes.
+    blocking_policies: BTreeMap<Blocked, String>,
 }
 
 impl Diff {
+    /// The name of the foreign policy that causes an obstacle.
+    pub(crate) fn blocking_policy(&self, blocked: &Blocked) -> Option<&str> {
+        self.blocking_policies.get(blocked).map(String::as_str)
+    }
+
     /// Reduces the change list to the circuit breaker's steps that need no repair first. Returns false, and changes
     /// nothing, if there are none.
     pub fn keep_only_switch(&mut self, context: &ComparisonInput<'_>) -> bool {
@@ -199,6 +206,8 @@ fn differ<'a>(context: &'a ComparisonInput<'a>) -> (DiffBuilder<'a>, Desired) {
         usable: BTreeSet::new(),
         unequal: BTreeSet::new(),
         blocking: BTreeSet::new(),
+        blocking_policies: BTreeMap::new(),
+        is_external_source_missing: false,
         leaderless: BTreeSet::new(),
         inflow: Vec::new(),
         forgotten: Vec::new(),
@@ -240,6 +249,8 @@ struct DiffBuilder<'a> {
     unequal: BTreeSet<String>,
     /// Objects that block the specification and were not in use before: no route may lead to them.
     blocking: BTreeSet<Destination>,
+    blocking_policies: BTreeMap<Blocked, String>,
+    is_external_source_missing: bool,
     /// Queues that block the spec because they have no leader.
     leaderless: BTreeSet<String>,
     /// The user's bindings that are missing, with their key.
@@ -347,10 +358,8 @@ impl<'a> DiffBuilder<'a> {
         let recreation = recreation.filter(|_| self.leaderless.is_empty() && self.check_temporary_queues());
         let conflict = self.plan.blocked.iter().any(|blocked| blocked.by == BlockedBy::Conflict);
         let first_time = !self.context.inventory.values().any(|record| record.state != RecordState::Intended);
-        let refused = |blocked: &Blocked| {
-            matches!(blocked.by, BlockedBy::PolicyShadowed | BlockedBy::PolicyConflict)
-                || (blocked.by == BlockedBy::Missing && blocked.object.starts_with("queue "))
-        };
+        let is_by_policy =
+            |blocked: &Blocked| matches!(blocked.by, BlockedBy::PolicyShadowed | BlockedBy::PolicyConflict);
         // No messages are routed to a queue that does not respond after its declaration.
         let half_declared = !self.leaderless.is_empty()
             || self.plan.blocked.iter().any(|blocked| blocked.by == BlockedBy::Unavailable);
@@ -368,7 +377,8 @@ impl<'a> DiffBuilder<'a> {
             || conflict
             || half_declared
             || self.waits_for_blocking_object()
-            || (first_time && self.plan.blocked.iter().any(refused))
+            || (first_time && self.is_external_source_missing)
+            || (first_time && self.plan.blocked.iter().any(is_by_policy))
         {
             if let Some(applied) = self.context.applied {
                 return self.keep_applied(applied);
@@ -382,7 +392,7 @@ impl<'a> DiffBuilder<'a> {
         }
         self.plan.sort();
         let missing = self.missing(&desired);
-        let Self { plan, inventory, forgotten, .. } = self;
+        let Self { plan, inventory, forgotten, blocking_policies, .. } = self;
         Diff {
             desired,
             plan,
@@ -392,6 +402,7 @@ impl<'a> DiffBuilder<'a> {
             keeps_applied: false,
             recreates,
             undeleted: Vec::new(),
+            blocking_policies,
         }
     }
 
@@ -418,6 +429,7 @@ impl<'a> DiffBuilder<'a> {
         };
         let mut kept = compare(&context);
         kept.plan.blocked.extend(self.plan.blocked);
+        kept.blocking_policies.extend(self.blocking_policies);
         kept.plan.pending = self.plan.pending;
         kept.plan.sort();
         Diff { keeps_applied: true, ..kept }

@@ -182,9 +182,9 @@ impl ChangeFeed {
         self.state().authors.of_missing(object)
     }
 
-    /// The user who last wrote a policy that this text names.
-    pub(crate) fn author_of_policy(&self, text: &str) -> Option<String> {
-        self.state().authors.of_policy_in(text)
+    /// The user who last wrote a policy, if the broker has reported it.
+    pub(crate) fn author_of_policy(&self, name: &str) -> Option<String> {
+        self.state().authors.of_policy(name)
     }
 
     #[cfg(test)]

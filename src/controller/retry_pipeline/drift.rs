@@ -40,7 +40,7 @@ pub(super) fn blocked_drift(
 ) -> Vec<DetectedDrift> {
     let is_drift = |blocked: &&Blocked| settled && !blocked.by.refuses_edit() && !blocked.by.may_recover();
     let blocked = diff.plan.blocked.iter().filter(is_drift);
-    let blocked = blocked.map(|blocked| drift(blocked, author(blocked, changes)));
+    let blocked = blocked.map(|blocked| drift(blocked, author(blocked, diff, changes)));
     let troubles = troubles.iter().filter(|trouble| !trouble.blocked.by.may_recover());
     let troubles = troubles.map(|trouble| DetectedDrift {
         names_author: trouble.blocked.by == BlockedBy::Consumer,
@@ -51,9 +51,11 @@ pub(super) fn blocked_drift(
 
 /// The user who caused an obstacle. For a policy conflict that is the policy's author, not the user who changed the
 /// queue.
-fn author(blocked: &Blocked, changes: &ChangeFeed) -> Option<String> {
+fn author(blocked: &Blocked, diff: &Diff, changes: &ChangeFeed) -> Option<String> {
     match blocked.by {
-        BlockedBy::PolicyShadowed | BlockedBy::PolicyConflict => changes.author_of_policy(&blocked.why),
+        BlockedBy::PolicyShadowed | BlockedBy::PolicyConflict => {
+            changes.author_of_policy(diff.blocking_policy(blocked)?)
+        }
         _ => changes.author_of(&blocked.object),
     }
 }

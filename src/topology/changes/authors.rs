@@ -77,13 +77,15 @@ impl ChangeAuthors {
         names.filter_map(|name| self.last.get(name)).map(|(user, _)| user).next()
     }
 
-    /// The user who last wrote a policy whose quoted name occurs in `text`.
-    #[must_use]
-    pub fn of_policy_in(&self, text: &str) -> Option<String> {
-        let policies =
-            self.last.iter().filter_map(|(object, last)| Some((object.strip_prefix("policy ")?, last)));
-        let named = policies.filter(|(name, _)| text.contains(&format!("policy {name:?}")));
-        named.max_by_key(|(_, (_, change))| *change).map(|(_, (user, _))| user.name.to_string())
+    /// The user who last wrote a policy.
+    pub(crate) fn of_policy(&self, name: &str) -> Option<String> {
+        self.of(&BrokerChange::PolicySet(name.to_owned()).to_string())
+    }
+
+    /// The user who made the latest change to any of the selected objects.
+    pub(crate) fn of_any(&self, is_selected: impl Fn(&str) -> bool) -> Option<String> {
+        let selected = self.last.iter().filter(|(object, _)| is_selected(object));
+        selected.max_by_key(|(_, (_, change))| *change).map(|(_, (user, _))| user.name.to_string())
     }
 
     /// Forgets all authors.
@@ -156,6 +158,16 @@ mod tests {
     }
 
     #[test]
+    fn policy_author_is_found_by_the_policy_name() {
+        let mut authors = ChangeAuthors::default();
+        authors.record(&event(BrokerChange::PolicySet("limits".to_owned()), "eve"));
+        authors.record(&deleted("limits", "bob"));
+        assert_eq!(authors.of_policy("limits").as_deref(), Some("eve"));
+        assert_eq!(authors.of_policy("other"), None);
+    }
+
+    #[test]
+    #[allow(deprecated, reason = "tests a released method")]
     fn policy_author_is_found_by_the_quoted_name_in_a_message() {
         let mut authors = ChangeAuthors::default();
         authors.record(&event(BrokerChange::PolicySet("wild\"card".to_owned()), "eve"));

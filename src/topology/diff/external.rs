@@ -57,6 +57,7 @@ pub(super) fn compare(context: &ComparisonInput<'_>) -> Diff {
         keeps_applied: false,
         recreates: false,
         undeleted: Default::default(),
+        blocking_policies: Default::default(),
     }
 }
 

@@ -147,6 +147,7 @@ impl DiffBuilder<'_> {
             let why =
                 "does not exist: its application must declare an External source, or use ownership Managed";
             self.block(BlockedBy::Missing, &object, why);
+            self.is_external_source_missing = true;
             return;
         };
         match external_problem(queue, found) {

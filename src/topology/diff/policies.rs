@@ -6,7 +6,7 @@ use super::super::desired::{Desired, DesiredPolicy, DesiredQueue};
 use super::super::effective::{Subject, ambiguity, top_priority};
 use super::super::model::{Destination, ObjectKey, Policy};
 use super::super::ownership::{RecordState, is_policy_of};
-use super::super::plan::{BlockedBy, Stage, Step};
+use super::super::plan::{Blocked, BlockedBy, Stage, Step};
 use super::super::policy_check::{self, UnsafePolicyKey};
 use super::super::upgrades::{overridden, writable};
 use super::{ComparisonInput, DiffBuilder};
@@ -24,6 +24,12 @@ pub(super) fn raise_priority(context: &ComparisonInput<'_>, desired: &mut Desire
 }
 
 impl DiffBuilder<'_> {
+    fn block_by_policy(&mut self, policy: &str, by: BlockedBy, object: String, why: String) {
+        let blocked = Blocked { by, object, why };
+        self.blocking_policies.insert(blocked.clone(), policy.to_owned());
+        self.plan.blocked.push(blocked);
+    }
+
     pub(super) fn check_policies(&mut self, desired: &Desired) {
         let owner = &self.context.pipeline.identity;
         // A policy is reported once, however many queues it matches.
@@ -54,7 +60,8 @@ impl DiffBuilder<'_> {
         }
         for (kind, met) in [("queue", queues), ("exchange", exchanges)] {
             for (danger, names) in met {
-                self.block(BlockedBy::PolicyShadowed, all_of(kind, names), danger.to_string());
+                let objects = all_of(kind, names);
+                self.block_by_policy(&danger.policy, BlockedBy::PolicyShadowed, objects, danger.to_string());
             }
         }
     }
@@ -101,7 +108,7 @@ impl DiffBuilder<'_> {
                 other.priority,
                 other.priority
             );
-            self.block(by, format!("queue {}", wanted.queue), why);
+            self.block_by_policy(&other.name, by, format!("queue {}", wanted.queue), why);
             // The pipeline's policy must already exist when the other one is deleted.
             return (!external).then_some(policy);
         }
@@ -121,7 +128,8 @@ impl DiffBuilder<'_> {
                 "policy {:?} routes its dead letters elsewhere, which Redrive's policy overrides: remove that key from it, or the policy",
                 other.name
             );
-            self.block(BlockedBy::PolicyConflict, format!("queue {}", wanted.queue), why);
+            let object = format!("queue {}", wanted.queue);
+            self.block_by_policy(&other.name, BlockedBy::PolicyConflict, object, why);
         }
         Some(policy)
     }
@@ -136,7 +144,7 @@ impl DiffBuilder<'_> {
                 other.name,
                 keys.join(", ")
             );
-            self.block(BlockedBy::PolicyConflict, object, why);
+            self.block_by_policy(&other.name, BlockedBy::PolicyConflict, object, why);
             return None;
         }
         let ours = |key: &str| policy.definition.get(key);
@@ -170,7 +178,7 @@ impl DiffBuilder<'_> {
             return Some(policy);
         }
         let why = whys.join("; ");
-        self.block(BlockedBy::PolicyConflict, object, why);
+        self.block_by_policy(&other.name, BlockedBy::PolicyConflict, object, why);
         None
     }
 }

@@ -7,6 +7,7 @@ pub mod broker;
 pub(crate) mod drift;
 mod engine;
 pub(crate) mod preflight;
+pub(crate) mod queue_troubles;
 mod renamed;
 pub(crate) mod replay_run;
 pub(crate) mod retry_counters;

@@ -10,6 +10,9 @@ use super::consumers::ConsumerVerdict;
 use super::desired::{Desired, QueuePurpose};
 use super::plan::{Blocked, BlockedBy};
 
+#[doc(hidden)]
+pub use crate::released::queue_troubles::*;
+
 /// Findings about the queues of a vhost, from several reads.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct QueueFindings {
@@ -45,22 +48,12 @@ pub fn troubles(desired: &Desired, draining: &[String], seen: &QueueFindings) ->
     let consumed = tiers.filter_map(|name| Some(consumed(name, seen.consumers.get(name)?)));
     let dying = named(|role| matches!(role, QueuePurpose::Retry { .. } | QueuePurpose::Source));
     let dying = dying.chain(draining.iter().map(String::as_str));
-    let stuck = dying.filter(|name| seen.stuck.contains(*name)).map(stuck);
+    let stuck = dying.filter(|name| seen.stuck.contains(*name));
+    let stuck = stuck.map(|name| StoredQueueProblem::Stuck.to_trouble(name));
     let all: BTreeSet<&str> = named(|_| true).chain(draining.iter().map(String::as_str)).collect();
-    let unavailable = all.into_iter().filter(|name| seen.unavailable.contains(*name)).map(unavailable);
+    let unavailable = all.into_iter().filter(|name| seen.unavailable.contains(*name));
+    let unavailable = unavailable.map(|name| StoredQueueProblem::Unavailable.to_trouble(name));
     consumed.chain(stuck).chain(unavailable).collect()
-}
-
-/// Whether a report names a queue as one whose dead letters do not move.
-#[must_use]
-pub fn reports_stuck(report: &str, queue: &str) -> bool {
-    report.contains(&stuck(queue).blocked.to_string())
-}
-
-/// Whether a message reports a queue as unavailable.
-#[must_use]
-pub fn reports_unavailable(report: &str, queue: &str) -> bool {
-    report.contains(&unavailable(queue).blocked.to_string())
 }
 
 fn consumed(queue: &str, users: &BTreeSet<String>) -> QueueTrouble {
@@ -73,21 +66,50 @@ fn consumed(queue: &str, users: &BTreeSet<String>) -> QueueTrouble {
     QueueTrouble { blocked: Blocked { by: BlockedBy::Consumer, object: format!("queue {queue}"), why }, by }
 }
 
-fn stuck(queue: &str) -> QueueTrouble {
-    let why = "its dead letters are held and do not move: the queue that they lead to is full, gone or without a majority; make room there, and they move within six minutes".to_owned();
-    QueueTrouble {
-        blocked: Blocked { by: BlockedBy::Stuck, object: format!("queue {queue}"), why },
-        by: None,
-    }
+/// A problem that takes several reads to detect. After a restart, a condition's message is its only record.
+///
+/// The queue's name and the description are a stored format. Only the advice can be reworded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum StoredQueueProblem {
+    Stuck,
+    Unavailable,
 }
 
-fn unavailable(queue: &str) -> QueueTrouble {
-    let why = "too few of its nodes are running: start them, and the queue recovers with its messages. If all nodes \
-               run, restart the one on which `rabbitmq-queues quorum_status` shows no process"
-        .to_owned();
-    QueueTrouble {
-        blocked: Blocked { by: BlockedBy::Unavailable, object: format!("queue {queue}"), why },
-        by: None,
+impl StoredQueueProblem {
+    fn to_trouble(self, queue: &str) -> QueueTrouble {
+        let mut blocked = self.stored_part(queue);
+        blocked.why.push_str(self.advice());
+        QueueTrouble { blocked, by: None }
+    }
+
+    /// Whether a condition's message reports this problem for the queue.
+    pub(crate) fn is_reported_in(self, message: &str, queue: &str) -> bool {
+        message.contains(&self.stored_part(queue).to_string())
+    }
+
+    fn stored_part(self, queue: &str) -> Blocked {
+        let by = match self {
+            Self::Stuck => BlockedBy::Stuck,
+            Self::Unavailable => BlockedBy::Unavailable,
+        };
+        let description = match self {
+            Self::Stuck => "its dead letters are held and do not move",
+            Self::Unavailable => "too few of its nodes are running",
+        };
+        Blocked { by, object: format!("queue {queue}"), why: format!("{description}: ") }
+    }
+
+    fn advice(self) -> &'static str {
+        match self {
+            Self::Stuck => {
+                "the queue that they lead to is full, gone or without a majority; make room there, and they move \
+                 within six minutes"
+            }
+            Self::Unavailable => {
+                "start them, and the queue recovers with its messages. If all nodes run, restart the one on which \
+                 `rabbitmq-queues quorum_status` shows no process"
+            }
+        }
     }
 }
 
@@ -277,8 +299,6 @@ mod tests {
         assert!(!waiting.stuck(at(60), LONG).is_empty());
         waiting.update(at(120), [("orders".to_owned(), 2)]);
         assert!(waiting.stuck(at(120), LONG).is_empty());
-        let report = format!("x; {}", stuck("orders").blocked);
-        assert!(reports_stuck(&report, "orders") && !reports_stuck(&report, "rders"));
     }
 
     #[test]
@@ -322,5 +342,31 @@ mod tests {
         assert!(waiting.is_empty());
         waiting.update(at(400), [("orders".to_owned(), 3)]);
         assert!(waiting.stuck(at(600), LONG).is_empty());
+    }
+
+    #[test]
+    fn stored_problem_is_read_back_only_for_its_kind_and_queue() {
+        let problems = [StoredQueueProblem::Stuck, StoredQueueProblem::Unavailable];
+        for written in problems {
+            let message = format!("x; {}; and 2 more", written.to_trouble("orders").blocked);
+            for read in problems {
+                assert_eq!(read.is_reported_in(&message, "orders"), read == written);
+                assert!(!read.is_reported_in(&message, "rders"));
+            }
+        }
+    }
+
+    #[test]
+    fn stored_problems_of_released_versions_are_read() {
+        let stuck = "queue orders: its dead letters are held and do not move: the queue that they lead to is full, \
+            gone or without a majority; make room there, and they move within six minutes";
+        assert!(StoredQueueProblem::Stuck.is_reported_in(stuck, "orders"));
+        let short = "queue orders: too few of its nodes are running: start them, and the queue recovers with its \
+            messages";
+        let long = format!(
+            "{short}. If all nodes run, restart the one on which `rabbitmq-queues quorum_status` shows no process"
+        );
+        assert!(StoredQueueProblem::Unavailable.is_reported_in(short, "orders"));
+        assert!(StoredQueueProblem::Unavailable.is_reported_in(&long, "orders"));
     }
 }

@@ -170,6 +170,33 @@ fn at_least_once(state: &PipelineState) -> ConditionUpdate {
     update(PipelineCondition::AtLeastOnce, "False", PipelineReason::ClassicQueue, text)
 }
 
+/// The message of the condition Drifted. It is a stored format: after a restart, it shows which open findings were
+/// reported.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct DriftedMessage(String);
+
+impl DriftedMessage {
+    fn from_findings(findings: Vec<String>) -> Self {
+        Self(listed(findings))
+    }
+
+    pub(super) fn from_state(state: &PipelineState) -> Self {
+        Self(drifted(state).message)
+    }
+
+    pub(super) fn from_conditions(conditions: &[Condition]) -> Option<Self> {
+        let kind = PipelineCondition::Drifted.as_str();
+        let condition = conditions.iter().find(|condition| condition.type_ == kind)?;
+        Some(Self(condition.message.clone()))
+    }
+
+    /// Whether this message reports one of the current findings. A message lists only the first findings, so it covers
+    /// the others if it equals the current message.
+    pub(super) fn reports(&self, finding: &str, current: &Self) -> bool {
+        self == current || self.0.contains(finding)
+    }
+}
+
 fn drifted(state: &PipelineState) -> ConditionUpdate {
     let open = open(state);
     let differs = |blocked: &&Blocked| {
@@ -184,7 +211,7 @@ fn drifted(state: &PipelineState) -> ConditionUpdate {
     let others: Vec<String> = open.iter().filter(|text| !texts.contains(text)).cloned().collect();
     texts.extend(others);
     if !texts.is_empty() {
-        return update(PipelineCondition::Drifted, "True", reason, listed(texts));
+        return update(PipelineCondition::Drifted, "True", reason, DriftedMessage::from_findings(texts).0);
     }
     if !state.keeps_applied && state.blocked.iter().any(|blocked| blocked.by.refuses_edit()) {
         let text = "while an edit is refused, Redrive detects only missing objects";
@@ -343,5 +370,34 @@ mod tests {
         set(&mut conditions, ready("False", PipelineReason::DriftFound), Some(2));
         assert_ne!(conditions[0].last_transition_time, before);
         assert_eq!(conditions.len(), 1);
+    }
+
+    fn stored_message(message: &str) -> DriftedMessage {
+        let mut conditions = Vec::new();
+        let drifted = update(PipelineCondition::Drifted, "True", PipelineReason::DriftFound, message);
+        set(&mut conditions, drifted, Some(1));
+        DriftedMessage::from_conditions(&conditions).unwrap()
+    }
+
+    #[test]
+    fn drifted_message_covers_unlisted_findings_only_while_it_is_unchanged() {
+        let findings: Vec<String> =
+            (0..=NAMED).map(|number| format!("exchange {number} is missing")).collect();
+        let written = DriftedMessage::from_findings(findings.clone());
+        let stored = stored_message(&written.0);
+        assert!(findings.iter().all(|finding| stored.reports(finding, &written)));
+        let changed = DriftedMessage::from_findings(findings[1..].to_vec());
+        assert!(stored.reports(&findings[1], &changed));
+        assert!(!stored.reports(&findings[NAMED], &changed));
+    }
+
+    #[test]
+    fn drifted_message_of_released_versions_is_read() {
+        let stored =
+            stored_message("queue orders.dlq is missing; its messages are lost; exchange a is missing");
+        let current = DriftedMessage::from_findings(Vec::new());
+        assert!(stored.reports("queue orders.dlq is missing; its messages are lost", &current));
+        assert!(stored.reports("exchange a is missing", &current));
+        assert!(!stored.reports("exchange b is missing", &current));
     }
 }

@@ -7,7 +7,7 @@ use super::super::Context;
 use super::super::api_server::WriteError;
 use super::super::events::EventKind;
 use super::super::vhost::VhostError;
-use super::conditions::{self, ConditionUpdate};
+use super::conditions::{self, ConditionUpdate, DriftedMessage};
 use super::drift::add_drift;
 use super::obstacle::Obstacle;
 use super::state::{DetectedDrift, PipelineState};
@@ -88,15 +88,13 @@ impl Reported {
 
     /// The findings that are new compared with the previous status.
     fn new_drift(&self, object: &RetryPipeline, state: &PipelineState) -> Vec<DetectedDrift> {
-        let condition_updates = &conditions::of_state(state);
         let mut reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let memory = reported.entry(uid(object)).or_default();
         let findings = memory.with_earlier_repairs(&state.drift, state.is_applied());
         let open: BTreeSet<String> =
             findings.iter().filter(|finding| finding.is_open()).map(ToString::to_string).collect();
         // After a restart, only the status shows what was reported.
-        let in_status = |text: &&String| is_in_status(object, text, condition_updates);
-        let known = memory.open.take().unwrap_or_else(|| open.iter().filter(in_status).cloned().collect());
+        let known = memory.open.take().unwrap_or_else(|| findings_in_status(object, state, &open));
         memory.open = Some(open);
         let is_new = |finding: &&DetectedDrift| !finding.is_open() || !known.contains(&finding.to_string());
         let repaired = findings.iter().filter(|finding| finding.action == DriftAction::Repaired).count();
@@ -119,15 +117,17 @@ impl Reported {
     }
 }
 
-/// Whether the condition Drifted already reports the finding: by name, or by an identical message if that could not
-/// name all findings.
-fn is_in_status(object: &RetryPipeline, finding: &str, condition_updates: &[ConditionUpdate]) -> bool {
-    let drifted = |kind: &str| kind == PipelineCondition::Drifted.as_str();
-    let said = object.status.iter().flat_map(|status| &status.conditions);
-    let now = condition_updates.iter().find(|update| drifted(update.condition.as_str()));
-    said.filter(|condition| drifted(&condition.type_)).any(|condition| {
-        condition.message.contains(finding) || now.is_some_and(|now| now.message == condition.message)
-    })
+/// The open findings that the condition Drifted already reports.
+fn findings_in_status(
+    object: &RetryPipeline,
+    state: &PipelineState,
+    open: &BTreeSet<String>,
+) -> BTreeSet<String> {
+    let stored =
+        object.status.as_ref().and_then(|status| DriftedMessage::from_conditions(&status.conditions));
+    let Some(stored) = stored else { return BTreeSet::new() };
+    let current = DriftedMessage::from_state(state);
+    open.iter().filter(|finding| stored.reports(finding, &current)).cloned().collect()
 }
 
 /// Reports the state of a pipeline.

@@ -18,7 +18,7 @@ use crate::controller::vhost::{Pipelines, ReportedProblems, WatchedQueues};
 use crate::controller::watching::ListedNamespaces;
 use crate::topology::model::ObjectKey;
 use crate::topology::ownership::ExistingPipelines;
-use crate::topology::queue_troubles::{reports_stuck, reports_unavailable};
+use crate::topology::queue_troubles::StoredQueueProblem;
 
 /// The pipelines that are watched.
 pub(crate) struct WatchedPipelines {
@@ -105,14 +105,16 @@ fn reported_problems(object: &RetryPipeline) -> Option<ReportedProblems> {
     let status = object.status.as_ref()?;
     let messages: Vec<&str> = status.conditions.iter().map(|condition| condition.message.as_str()).collect();
     let queues: Vec<String> = inventory::read(object).into_keys().filter_map(queue_name).collect();
-    let reported = |reports: fn(&str, &str) -> bool| {
-        let queues = queues.iter().filter(|queue| messages.iter().any(|message| reports(message, queue)));
+    let reported = |problem: StoredQueueProblem| {
+        let queues = queues
+            .iter()
+            .filter(|queue| messages.iter().any(|message| problem.is_reported_in(message, queue)));
         queues.cloned().collect()
     };
     let consumers = reported_mistake(object).map(|mistake| (object.spec.source.queue.name.clone(), mistake));
     Some(ReportedProblems {
-        stuck: reported(reports_stuck),
-        unavailable: reported(reports_unavailable),
+        stuck: reported(StoredQueueProblem::Stuck),
+        unavailable: reported(StoredQueueProblem::Unavailable),
         consumers,
     })
 }

@@ -3,6 +3,7 @@
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::PostParams;
+use kube::core::Status;
 use serde_json::json;
 
 use super::cluster::Connected;
@@ -46,9 +47,7 @@ pub(crate) async fn create(
                 replay.metadata.name = Some(format!("{name}-{attempt}"));
             }
             // An older CRD drops `to.edited`, and its validation then finds no target.
-            Err(kube::Error::Api(status))
-                if replay.spec.edit().is_some() && status.message.contains("set exactly one of") =>
-            {
+            Err(kube::Error::Api(status)) if replay.spec.edit().is_some() && rejects_target(&status) => {
                 return Err(ActionError::Invalid(
                     "the cluster's CRDs have no spec.to.edited: upgrade Redrive first".to_owned(),
                 ));
@@ -61,6 +60,12 @@ pub(crate) async fn create(
             result => return Ok(result?),
         }
     }
+}
+
+/// Whether the API server rejects `spec.to` itself, whose only rule requires exactly one member.
+fn rejects_target(status: &Status) -> bool {
+    let mut causes = status.details.iter().flat_map(|details| &details.causes);
+    causes.any(|cause| cause.field == "spec.to")
 }
 
 /// Why the operator would end the replay as `InvalidSpec`. Returns `None` if the replay is valid, if the user
@@ -129,5 +134,16 @@ mod tests {
         let long = generated_name(&format!("{}.b", "a".repeat(44)), now);
         assert_eq!(long, format!("{}-20261129-220005", "a".repeat(44)));
         assert!(generated_name(&"a".repeat(63), now).len() <= MAX_NAME);
+    }
+
+    #[test]
+    fn rejected_target_is_recognized_by_its_field() {
+        let invalid = |field: &str| -> Status {
+            let cause = json!({"reason": "FieldValueInvalid", "message": "any", "field": field});
+            serde_json::from_value(json!({"code": 422, "details": {"causes": [cause]}})).unwrap()
+        };
+        assert!(rejects_target(&invalid("spec.to")));
+        assert!(!rejects_target(&invalid("spec.to.edited")));
+        assert!(!rejects_target(&invalid("spec.from")));
     }
 }

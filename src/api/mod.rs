@@ -32,6 +32,7 @@ pub(crate) use k8s_openapi::ByteString;
 pub use operation::ReplayOperation;
 pub use pace::*;
 pub use retry_pipeline::*;
+pub(crate) use schema::union_rule;
 pub(crate) use selection::MAX_SELECTED_FINGERPRINTS;
 pub use selection::Selection;
 

@@ -213,12 +213,17 @@ pub(super) fn union(schema: &mut Schema) {
         }
     }
     let names: Vec<&str> = members.keys().map(String::as_str).collect();
-    let set: Vec<String> = names.iter().map(|name| format!("has(self.{name})")).collect();
-    let rule = format!("[{}].filter(set, set).size() == 1", set.join(", "));
+    let rule = union_rule(&names);
     let message = format!("set exactly one of {}", names.join(", "));
     schema.insert("type".into(), "object".into());
     schema.insert("properties".into(), Value::Object(members));
     push_rules(schema, &[(&rule, &message)]);
+}
+
+/// The CEL rule that requires exactly one of these members.
+pub(crate) fn union_rule(members: &[&str]) -> String {
+    let set: Vec<String> = members.iter().map(|name| format!("has(self.{name})")).collect();
+    format!("[{}].filter(set, set).size() == 1", set.join(", "))
 }
 
 /// Makes the API server keep `null` in the fields of an object and in the values of its maps, which it would drop.

@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use serde_json::{Map, Value};
 
 use super::yaml::Segment;
-use crate::api::{Duration, crds};
+use crate::api::{Duration, crds, union_rule};
 
 /// A value that does not match the schema, with its path.
 #[derive(Debug, PartialEq, Eq)]
@@ -96,7 +96,7 @@ impl SchemaCheck {
         }
         // An unknown field has its own error, and may be a misspelled member.
         let members = map.keys().filter(|field| known.is_some_and(|known| known.contains_key(*field)));
-        if let Some(message) = union_rule(schema)
+        if let Some(message) = union_message(schema)
             && (map.is_empty() || members.count() > 1)
         {
             self.add(message);
@@ -164,12 +164,12 @@ impl SchemaCheck {
 }
 
 /// The message of the validation rule that requires exactly one member of a union.
-fn union_rule(schema: &Value) -> Option<&str> {
+fn union_message(schema: &Value) -> Option<&str> {
     let rules = schema["x-kubernetes-validations"].as_array()?;
-    rules
-        .iter()
-        .filter_map(|rule| rule["message"].as_str())
-        .find(|text| text.starts_with("set exactly one of"))
+    let members: Vec<&str> = schema["properties"].as_object()?.keys().map(String::as_str).collect();
+    let wanted = union_rule(&members);
+    let rule = rules.iter().find(|rule| rule["rule"] == wanted)?;
+    rule["message"].as_str()
 }
 
 fn unknown(field: &str, known: Option<&Map<String, Value>>) -> String {

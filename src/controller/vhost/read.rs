@@ -8,7 +8,6 @@
 use std::time::{Duration, Instant};
 
 use super::observation::ObserveRequest;
-use super::polled::PolledRead;
 use super::state::{KnownBroker, VhostState};
 use super::worker::VhostWorker;
 use super::{SharedByWorkers, VhostError};
@@ -71,10 +70,7 @@ impl VhostWorker {
                 self.shared.worker_context.claims.set(claim, id, &self.key.vhost, queues.iter().cloned());
             }
         }
-        // An edit may have arrived during the poll. Its change list needs a new read, which includes all changes on the
-        // broker from before the edit.
-        let is_changed = requests.iter().any(|request| request.reader.is_changed);
-        if let Some(read) = polled.and_then(PolledRead::recent).filter(|read| read.is_err() || !is_changed) {
+        if let Some(read) = polled.and_then(|polled| polled.reuse_for(requests, began)) {
             return read;
         }
         if let Some(names) = self.own_objects(requests, &broker.facts) {

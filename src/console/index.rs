@@ -194,7 +194,8 @@ impl MessageIndex {
             let value = value.printed().filter(|value| value.len() <= MAX_HEADER_BYTES)?;
             Some(self.share(&format!("{name}={value}")))
         });
-        let (headers, id): (Box<[_]>, _) = (headers.collect(), message.properties.message_id.as_deref());
+        let headers: Box<[_]> = headers.collect();
+        let id = message.properties.message_id.as_deref();
         self.row_bytes +=
             size_of::<MessageRow>() + size_of_val(&*headers) + id.map_or(0, str::len) + STRING_OVERHEAD;
         let text = matches!(cause, Cause::Error { .. }).then(|| error_message(message)).flatten();

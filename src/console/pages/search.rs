@@ -281,7 +281,8 @@ impl QueueSearch {
                 @else if rules.is_some_and(|rules| !rules.allows_bodies) { span.muted { "An export has no bodies, because replayPolicy.allowBody is false." } }
             }
             @if let (Some(flags), Some(_)) = (shown.and_then(|shown| self.filter.flags(&shown.select)), self.queue.source.pipeline()) {
-                @let (pipeline, from) = (&self.queue.name, self.filter.from.as_str());
+                @let pipeline = &self.queue.name;
+                @let from = self.filter.from.as_str();
                 @let export_from = from.split_once(':').map_or_else(|| format!(" --{from}"), |(flag, category)| format!(" --{flag} {}", shell_word(category)));
                 details { summary { "Commands" }
                     (command(&format!("redrive replay {pipeline}{}{}{flags} --watch -j JUSTIFICATION", self.flags, from_flag(from))))

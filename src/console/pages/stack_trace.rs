@@ -19,7 +19,8 @@ pub(super) fn find(details: &MessageDetails) -> Option<&str> {
 }
 
 pub(super) fn folded(trace: &str) -> Markup {
-    let (lines, open): (Vec<&str>, _) = (trace.lines().collect(), open_lines(trace));
+    let lines: Vec<&str> = trace.lines().collect();
+    let open = open_lines(trace);
     let fold = |lines: &[&str], noun| {
         html! { @if !lines.is_empty() { details { summary { (counted(lines.len(), noun)) } pre { (lines.join("\n")) } } } }
     };

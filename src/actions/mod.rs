@@ -12,6 +12,7 @@ pub(crate) mod credentials;
 pub(crate) mod direct_replay;
 pub(crate) mod edit_examples;
 pub(crate) mod error;
+pub(crate) mod explanation;
 pub(crate) mod export;
 pub(crate) mod inspect;
 pub(crate) mod list;

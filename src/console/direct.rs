@@ -12,6 +12,7 @@ use super::scans::{QueueSource, Scans};
 use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PartObserver};
 use crate::actions::edit_examples::EditExample;
 use crate::actions::error::ActionError;
+use crate::actions::explanation::RefusalExplanation;
 use crate::api::conditions::ReplayReason;
 use crate::api::conditions::ReplayReason::{Cancelled, PreflightFailed};
 use crate::api::{DlqReplay, ReplayEdit, ReplaySummary, Time};
@@ -36,7 +37,7 @@ pub(super) enum ConsoleReplayStage {
 pub(super) struct ConsoleReplayState {
     pub(super) stage: ConsoleReplayStage,
     /// Why the replay ended before it touched any message.
-    pub(super) refusal: Option<String>,
+    pub(super) refusal: Option<RefusalExplanation>,
     /// One replay for each target.
     pub(super) parts: Vec<DlqReplay>,
     pub(super) warnings: Vec<String>,
@@ -76,14 +77,14 @@ impl ConsoleReplay {
         }
     }
 
-    fn explain(&self, error: &DirectReplayError) -> String {
+    fn explain(&self, error: &DirectReplayError) -> RefusalExplanation {
         let spec = &self.request.spec;
         match error {
             DirectReplayError::HasPipeline(refusal) => {
                 let edit = spec.edit().map(edit_flags).unwrap_or_default();
                 refusal.with_advice(spec, replay_flags(spec).map(|flags| flags + &edit).as_deref())
             }
-            _ => error.to_string(),
+            _ => error.to_string().into(),
         }
     }
 
@@ -106,7 +107,7 @@ impl ConsoleReplay {
     }
 
     /// Plans, waits for the user's confirmation, and runs. An error means that no message was touched.
-    async fn run(&self, source: &QueueSource, directory: &Path) -> Result<ReplayReason, String> {
+    async fn run(&self, source: &QueueSource, directory: &Path) -> Result<ReplayReason, RefusalExplanation> {
         let (queue, broker) = source.open().await?;
         let direct = Box::pin(DirectReplay::plan(
             &queue,
@@ -133,12 +134,12 @@ impl ConsoleReplay {
             ..ConsoleReplayState::default()
         };
         if let Some(refusal) = direct.refusal() {
-            return Err(refusal.to_string());
+            return Err(refusal.to_string().into());
         }
         self.state().stage = ConsoleReplayStage::Planned;
         let confirmed = tokio::time::timeout(PLAN_LIFETIME, self.confirmed.cancelled());
         let Some(Ok(())) = self.cancel.run_until_cancelled(confirmed).await else {
-            return Err("the plan has expired after one hour: make a new plan".to_owned());
+            return Err("the plan has expired after one hour: make a new plan".to_owned().into());
         };
         // Another replay may have taken the name since the plan.
         let archive = direct.default_archive(directory);
@@ -246,7 +247,7 @@ impl ConsoleReplays {
                     (result, None)
                 }
                 Err(_) if replay.cancel.is_cancelled() => {
-                    (Cancelled, Some("cancelled on request".to_owned()))
+                    (Cancelled, Some("cancelled on request".to_owned().into()))
                 }
                 Err(why) => (PreflightFailed, Some(why)),
             };

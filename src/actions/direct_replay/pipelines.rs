@@ -2,6 +2,7 @@
 
 use super::DirectReplayError;
 use super::assignment::TargetAssignment;
+use crate::actions::explanation::RefusalExplanation;
 use crate::api::{DlqReplaySpec, ReplayOperation};
 use crate::brokers::interface::{PipelineClaim, PipelineOwner, QueueSurroundings};
 use crate::topology::names::shell_word;
@@ -23,19 +24,23 @@ pub(crate) struct PipelineRefusal {
 impl PipelineRefusal {
     /// The refusal with its remedy. `flags` repeats the refused request, with a space before each flag. If it is
     /// `None`, no command is suggested.
-    pub(crate) fn with_advice(&self, spec: &DlqReplaySpec, flags: Option<&str>) -> String {
+    pub(crate) fn with_advice(&self, spec: &DlqReplaySpec, flags: Option<&str>) -> RefusalExplanation {
         let Self { reason, command, if_deleted } = self;
         let advice = match flags {
-            Some(flags) => format!("Run:\n  {command}{flags}"),
-            None => "Select these messages through the pipeline, without --broker.".to_owned(),
+            Some(_) => "Run:",
+            None => "Select these messages through the pipeline, without --broker.",
         };
-        let archive = match spec.operation() {
-            ReplayOperation::Discard => {
-                "A pipeline's discard writes no archive: save the messages with `redrive export` first.\n"
-            }
-            _ => "",
-        };
-        format!("{reason} {advice}\n{archive}{if_deleted}")
+        let mut explanation = RefusalExplanation::from(format!("{reason} {advice}"));
+        if let Some(flags) = flags {
+            explanation.push_command(format!("{command}{flags}"));
+        }
+        if spec.operation() == ReplayOperation::Discard {
+            explanation.push_prose(
+                "A pipeline's discard writes no archive: save the messages with `redrive export` first.",
+            );
+        }
+        explanation.push_prose(if_deleted);
+        explanation
     }
 }
 

@@ -126,7 +126,7 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
         }
         Err(DirectReplayError::HasPipeline(refusal)) => {
             let flags = given_flags::for_pipeline(std::env::args_os().skip(1));
-            return Ok(refused(&refusal.with_advice(&spec, flags.as_deref())));
+            return Ok(refused(&refusal.with_advice(&spec, flags.as_deref()).to_string()));
         }
         Err(error) => return Ok(refused(&error.to_string())),
     };

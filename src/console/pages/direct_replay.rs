@@ -14,6 +14,7 @@ use super::parts::{ago, badge, capitalized, command, counted, facts, phase_badge
 use super::replay::ReplayPageQuery;
 use super::{ConsoleState, PageResult, edit, replay_sections as sections};
 use crate::actions::error::ActionError;
+use crate::actions::explanation::ExplanationLine;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayOperation};
 use crate::console::direct::ConsoleReplayStage::{Ended, Planned, Planning, Preparing, Running};
@@ -118,7 +119,12 @@ fn stage(replays: &ConsoleReplays, replay: &ConsoleReplay, state: &ConsoleReplay
         }
         @if let Some(why) = &state.refusal {
             p { b { "No message was " (operation.participle()) "." } }
-            @for line in why.lines() { @if let Some(line) = line.strip_prefix("  ") { (command(line)) } @else { p { (capitalized(line)) } } }
+            @for line in &why.lines {
+                @match line {
+                    ExplanationLine::Prose(text) => { p { (capitalized(text)) } }
+                    ExplanationLine::Command(text) => { (command(text)) }
+                }
+            }
         } @else if let Some(audit) = &state.audit_file {
             (facts([
                 ("Vhost", Some(html! { (replay.vhost) })),

@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 use super::cluster::Connected;
 use super::error::ActionError;
 use crate::api::conditions::ReplayReason;
+use crate::api::field_phrase::FieldPhrase;
 use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
 use crate::brokers::interface::{
     Broker, BrokerError, DeadLetterQueue, LockPolicy, OpenOptions, QueueLock, ScanError,
@@ -104,7 +105,8 @@ impl ReadableQueue {
             let replay = replay.name_any();
             let pipeline = pipeline.name_any();
             return Err(ActionError::Conflict(format!(
-                "the replay {replay} is reading the dead letters of {pipeline}: wait until it has ended, suspend it, or read its status.plan"
+                "the replay {replay} is reading the dead letters of {pipeline}: wait until it has ended, {}",
+                FieldPhrase::SuspendOrReadPlan
             ))
             .into());
         }

@@ -15,6 +15,7 @@ pub mod crds;
 mod death_reason;
 mod dlq_replay;
 pub mod duration;
+pub(crate) mod field_phrase;
 mod json_object;
 mod operation;
 mod pace;

@@ -138,10 +138,13 @@ fn compare_args(mismatches: &mut Vec<SettingMismatch>, wanted: &Args, found: &Ar
     }
 }
 
+/// The end of each description of mismatches. An import omits it, because it gives its own remedy.
+pub(super) const IMMUTABLE_NOTE: &str = "; it can't be changed in place and is left alone";
+
 pub(super) fn describe_mismatches(mismatches: &[SettingMismatch]) -> String {
     let parts: Vec<String> = mismatches
         .iter()
         .map(|mismatch| format!("{} is {} instead of {}", mismatch.key, mismatch.found, mismatch.wanted))
         .collect();
-    format!("{}; it can't be changed in place and is left alone", parts.join(", "))
+    format!("{}{IMMUTABLE_NOTE}", parts.join(", "))
 }

@@ -30,6 +30,7 @@ pub(crate) mod queue_settings;
 pub mod queue_troubles;
 pub(crate) mod read_safety;
 mod recreation;
+pub(crate) mod remedy_command;
 pub mod removal;
 pub mod retired_queues;
 pub mod rights;

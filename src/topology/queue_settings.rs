@@ -4,6 +4,7 @@ use super::effective::{PolicyIndex, Subject, top_priority};
 use super::model::{ApplyTo, Arg, Policy, QueueType};
 use super::names::{exact_pattern, shell_word};
 use super::observed::{BrokerFacts, ObservedQueue};
+use super::remedy_command::RemedyCommand;
 
 const DELIVERY_LIMIT: &str = "delivery-limit";
 
@@ -189,9 +190,12 @@ impl<'a> QueueSettings<'a> {
         };
         let [vhost, name, pattern, definition] =
             [vhost, &name, &pattern, &serde_json::json!(definition).to_string()].map(shell_word);
+        let arguments = format!(
+            "set_operator_policy -p {vhost} --apply-to quorum_queues --priority {priority} {name} {pattern} {definition}"
+        );
+        let command = RemedyCommand { arguments: &arguments };
         format!(
-            "lift the limit permanently with --lift-delivery-limit when you run redrive inspect on this queue, or with: rabbitmqctl \
-             set_operator_policy -p {vhost} --apply-to quorum_queues --priority {priority} {name} {pattern} {definition}"
+            "lift the limit permanently with --lift-delivery-limit when you run redrive inspect on this queue, or with: {command}"
         )
     }
 }

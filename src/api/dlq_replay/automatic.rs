@@ -3,6 +3,7 @@
 use super::run::numbers::DEFAULT_RATE;
 use super::run::originals::KEEP_ORIGINALS_FIELD;
 use super::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayRecovery, RunName};
+use crate::api::field_phrase::FieldPhrase;
 use crate::api::rules::{BREAKER_NEEDS_RETRIES, RECOVERY_NEEDS_TARGET};
 use crate::api::{Duration, Guard, Pace, RetryMode, RetryPipeline, RetryPipelineSpec};
 use crate::replay::settings::RunSettings;
@@ -78,12 +79,13 @@ impl RetryPipelineSpec {
 
 impl DlqReplay {
     /// Why a replay with `spec.cancel` ends.
-    pub(crate) fn cancellation(&self) -> &'static str {
+    pub(crate) fn cancellation(&self) -> String {
+        let cancelled = FieldPhrase::Cancelled;
         match self.is_automatic() {
-            true => {
-                "spec.cancel is true (the operator cancels when recovery is blocked, as by a user's replay, or its rule changes)"
-            }
-            false => "spec.cancel is true",
+            true => format!(
+                "{cancelled} (the operator cancels when recovery is blocked, as by a user's replay, or its rule changes)"
+            ),
+            false => cancelled.to_string(),
         }
     }
 

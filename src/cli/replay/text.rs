@@ -22,6 +22,7 @@ use crate::cli::suggested_command::SuggestedCommand;
 use crate::cli::units;
 use crate::replay::cause::UNTYPED_ERROR;
 use crate::replay::plan::counts::MAX_PLANNED_VARIANTS;
+use crate::topology::remedy_command::RemedyCommand;
 
 /// The maximum number of values in one section of the histogram.
 const SHOWN: usize = 10;
@@ -291,9 +292,9 @@ fn findings(out: &mut String, found: &[Finding], operation: ReplayOperation) {
         };
         // A wrapped command can't be pasted.
         let message = clean(&finding.message);
-        let (prose, command) = message.split_at(message.find("rabbitmqctl ").unwrap_or(message.len()));
+        let (prose, command) = RemedyCommand::split_message(&message);
         paragraph(out, mark, prose);
-        if !command.is_empty() {
+        if let Some(command) = command {
             let _ = writeln!(out, "    {command}");
         }
     }

@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use maud::{Markup, html};
 
 use crate::api::conditions::{PipelineCondition, ReplayReason};
+use crate::api::field_phrase::FieldPhrase;
 use crate::api::{Condition, DlqReplay, ReplayOperation, RetryPipeline, Time};
 
 pub(super) const NO_REQUESTER: &str = "To replay you need the role redrive-requester in this namespace.";
@@ -86,11 +87,13 @@ pub(super) fn capitalized(text: &str) -> String {
 
 /// Replaces the field names and CLI flags in a message with wording for the console.
 pub(super) fn plain_text(message: &str) -> String {
+    let message = FieldPhrase::reword_message(message, |phrase| match phrase {
+        FieldPhrase::Suspended => "paused on request",
+        FieldPhrase::Cancelled => "cancelled on request",
+        FieldPhrase::PlanShows => "the plan shows",
+        FieldPhrase::SuspendOrReadPlan => "or pause it",
+    });
     let phrases = [
-        ("spec.suspend is true", "paused on request"),
-        ("spec.cancel is true", "cancelled on request"),
-        ("suspend it, or read its status.plan", "or pause it"),
-        ("status.plan shows", "the plan shows"),
         (
             "select these with --cause, and then use --to queue:NAME",
             "select only these, and then enter a target queue",
@@ -98,7 +101,7 @@ pub(super) fn plain_text(message: &str) -> String {
         ("run the command again", "make another plan afterwards"),
         ("raise --scan-limit", "use redrive replay --scan-limit"),
     ];
-    phrases.into_iter().fold(message.to_owned(), |text, (field, plain)| text.replace(field, plain))
+    phrases.into_iter().fold(message, |text, (advice, plain)| text.replace(advice, plain))
 }
 
 pub(super) fn operation_badge(operation: ReplayOperation) -> Markup {

@@ -1,6 +1,7 @@
 //! The conditions of a replay, computed from its phase.
 
 use crate::api::conditions::{ReplayCondition, ReplayReason, put, shortened};
+use crate::api::field_phrase::FieldPhrase;
 use crate::api::{Condition, DlqReplay, DlqReplayStatus, ReplayProgress};
 
 /// The phase of a replay, from which its conditions follow.
@@ -81,9 +82,12 @@ pub(super) fn set_conditions(
     set(ReplayCondition::Succeeded, succeeded, *reason, message);
     set(ReplayCondition::Running, truth(moving), *reason, message);
     let suspended = object.spec.suspend && !ended;
-    let text =
-        if suspended { "spec.suspend is true: no messages are moved" } else { "spec.suspend is false" };
-    set(ReplayCondition::Suspended, truth(suspended), *reason, text);
+    let text = if suspended {
+        format!("{}: no messages are moved", FieldPhrase::Suspended)
+    } else {
+        "spec.suspend is false".to_owned()
+    };
+    set(ReplayCondition::Suspended, truth(suspended), *reason, &text);
     let text = if ended && !is_good { message } else { "the replay has not failed" };
     set(ReplayCondition::Stalled, truth(ended && !is_good), *reason, text);
     let text = if ended { "the replay has ended" } else { message };

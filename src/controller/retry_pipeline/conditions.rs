@@ -6,6 +6,7 @@
 use super::obstacle::Obstacle;
 use super::state::PipelineState;
 use crate::api::conditions::{PipelineCondition, PipelineReason, put, shortened};
+use crate::api::field_phrase::FieldPhrase;
 use crate::api::{Condition, RetryPipeline};
 use crate::brokers::interface::BrokerError;
 use crate::controller::vhost::VhostError;
@@ -271,11 +272,12 @@ pub(super) fn of_suspended() -> Vec<ConditionUpdate> {
     use PipelineCondition::{AtLeastOnce, Drifted, Ready, Reconciling, Stalled, Suspended};
     let reason = PipelineReason::Suspended;
     let unknown = "not checked: spec.suspend has been true since the pipeline was created";
+    let suspended = format!("{}: Redrive changes nothing on the broker", FieldPhrase::Suspended);
     vec![
         update(Ready, "Unknown", reason, unknown),
         update(AtLeastOnce, "Unknown", reason, unknown),
         update(Drifted, "Unknown", reason, unknown),
-        update(Suspended, "True", reason, "spec.suspend is true: Redrive changes nothing on the broker"),
+        update(Suspended, "True", reason, suspended),
         update(Stalled, "False", reason, "no changes are in progress"),
         update(Reconciling, "False", reason, "no changes are in progress"),
     ]

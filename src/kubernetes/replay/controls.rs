@@ -4,6 +4,7 @@ use kube::ResourceExt;
 
 use crate::api::annotations::TEST_NOW;
 use crate::api::conditions::{PipelineCondition, PipelineReason, ReplayReason};
+use crate::api::field_phrase::FieldPhrase;
 use crate::api::{AuditLevel, Broker, DlqReplay, DlqReplaySpec, ReplayPolicy, ReplayTo, RetryPipeline};
 use crate::replay::run::{ReplayControls, RunGuard, RunPace};
 use crate::replay_worker::store::{Directive, RequestedEnd};
@@ -36,7 +37,7 @@ pub(crate) fn directive(
         _ => return end(ReplayReason::Cancelled, "the replay was deleted"),
     };
     if replay.spec.cancel {
-        return end(ReplayReason::Cancelled, replay.cancellation());
+        return end(ReplayReason::Cancelled, &replay.cancellation());
     }
     let pipeline = match pipeline {
         Some(pipeline) if pipeline.metadata.deletion_timestamp.is_none() => pipeline,
@@ -51,7 +52,7 @@ pub(crate) fn directive(
     let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
     let invalid = pace_and_guard(&within_max_rate(&replay.spec, &policy), &policy).err();
     let pause = if replay.spec.suspend {
-        Some("spec.suspend is true".to_owned())
+        Some(FieldPhrase::Suspended.to_string())
     } else if pipeline.spec.suspend {
         Some("the pipeline is suspended".to_owned())
     } else {

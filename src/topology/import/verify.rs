@@ -6,6 +6,7 @@ use super::super::comparison::ComparisonInput;
 use super::super::desired::{Desired, QueuePurpose};
 use super::super::diff::{self, Diff};
 use super::super::generations;
+use super::super::mismatch::IMMUTABLE_NOTE;
 use super::super::names::OWNER_EXCHANGE;
 use super::super::ownership::Inventory;
 use super::super::plan::{Blocked, BlockedBy, Plan, Step};
@@ -180,7 +181,7 @@ fn instead(blocked: &[Blocked]) -> &'static str {
 
 /// An obstacle without the general text that a change list adds to obstacles.
 fn short(blocked: &Blocked) -> String {
-    blocked.to_string().replace("; it can't be changed in place and is left alone", "")
+    blocked.to_string().replace(IMMUTABLE_NOTE, "")
 }
 
 fn sentence(parts: impl Iterator<Item = impl ToString>) -> String {

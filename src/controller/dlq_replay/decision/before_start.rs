@@ -13,6 +13,7 @@ use super::super::planning::FailedPlan;
 use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
 use super::super::{history, refusal};
 use crate::api::conditions::ReplayReason;
+use crate::api::field_phrase::FieldPhrase;
 use crate::api::{AdmittedBy, DlqReplay, ReplayOperation, ReplayPlan, RetryPipeline, Time};
 use crate::replay::plan::preflight::{EDIT_CHECK, NO_SUCH_MESSAGE_CHECK, SCAN_LIMIT_CHECK, STAYING_CHECKS};
 use crate::replay_worker::plan;
@@ -32,7 +33,7 @@ fn untouched(why: &str, replay: &DlqReplay) -> String {
 }
 
 pub(super) fn end_if_cancelled_or_copied(replay: &DlqReplay) -> Decision {
-    end_if(replay.spec.cancel.then(|| (ReplayReason::Cancelled, untouched(replay.cancellation(), replay))))?;
+    end_if(replay.spec.cancel.then(|| (ReplayReason::Cancelled, untouched(&replay.cancellation(), replay))))?;
     let text =
         "this is a copy of a replay that has run, such as from a backup: use another name for a new one";
     end_if(history::is_copy_of_run(replay).then_some((ReplayReason::AlreadyRun, text)))
@@ -197,8 +198,10 @@ fn await_next_attempt(facts: &ReplayFacts, FailedPlan { failure, first, last }: 
 /// Ends a dry run, and a replay whose plan has found an error.
 pub(super) fn end_if_plan_decides(replay: &DlqReplay, plan: &ReplayPlan) -> Decision {
     end_if(refusal::dangers(plan))?;
-    let text =
-        untouched(&format!("status.plan shows what the {} would do", replay.spec.operation().noun()), replay);
+    let text = untouched(
+        &format!("{} what the {} would do", FieldPhrase::PlanShows, replay.spec.operation().noun()),
+        replay,
+    );
     end_if(
         replay.spec.dry_run.then(|| (ReplayReason::Completed, with_finding(&text, replay, SCAN_LIMIT_CHECK))),
     )
@@ -269,7 +272,7 @@ pub(super) fn await_start(facts: &ReplayFacts, allowance: Allowance) -> Decision
             ReplayConditionUpdate::waiting(ReplayReason::Scheduled, "the replay waits until spec.notBefore");
         return Break(ReplayStep::Wait(shown(update), Some(left)));
     }
-    let paused = ReplayConditionUpdate::paused(untouched("spec.suspend is true", &facts.replay));
+    let paused = ReplayConditionUpdate::paused(untouched(&FieldPhrase::Suspended.to_string(), &facts.replay));
     step_if(facts.replay.spec.suspend, ReplayStep::Wait(shown(paused), time_until_expiry(facts)))?;
     await_turn(&facts.turn, shown)
 }

@@ -93,7 +93,7 @@ pub(super) fn follow_worker(facts: &ReplayFacts) -> ReplayStep {
         }
         // No worker is available to perform the cancellation.
         WorkerState::NotStarted(_) | WorkerState::KilledTwice(_) if replay.spec.cancel => {
-            ended(ReplayReason::Cancelled, replay.cancellation())
+            ended(ReplayReason::Cancelled, &replay.cancellation())
         }
         WorkerState::NotStarted(why) => {
             ReplayStep::RunWorker(ReplayConditionUpdate::paused(format!("the worker can't start: {why}")))

@@ -360,6 +360,8 @@ impl<'a> DiffBuilder<'a> {
         let first_time = !self.context.inventory.values().any(|record| record.state != RecordState::Intended);
         let is_by_policy =
             |blocked: &Blocked| matches!(blocked.by, BlockedBy::PolicyShadowed | BlockedBy::PolicyConflict);
+        let forbids_first_write =
+            self.is_external_source_missing || self.plan.blocked.iter().any(is_by_policy);
         // No messages are routed to a queue that does not respond after its declaration.
         let half_declared = !self.leaderless.is_empty()
             || self.plan.blocked.iter().any(|blocked| blocked.by == BlockedBy::Unavailable);
@@ -377,8 +379,7 @@ impl<'a> DiffBuilder<'a> {
             || conflict
             || half_declared
             || self.waits_for_blocking_object()
-            || (first_time && self.is_external_source_missing)
-            || (first_time && self.plan.blocked.iter().any(is_by_policy))
+            || (first_time && forbids_first_write)
         {
             if let Some(applied) = self.context.applied {
                 return self.keep_applied(applied);

@@ -5,17 +5,20 @@ mod integrity;
 mod read;
 #[cfg(test)]
 mod tests;
+mod write;
 
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
+use serde::{Deserialize, Serialize, Serializer};
+use serde_json::{Value, json};
 
 pub(crate) use self::integrity::LineIntegrity;
 pub(crate) use self::read::{ExportLineError, ExportReader, ParsedExportLine};
-use super::cause::{Cause, CauseVariant, cause_of_id};
+use self::write::ExportedText;
+pub(crate) use self::write::MessageLine;
+use super::cause::{Cause, CauseVariant};
 use super::error_text::is_error_text;
 use super::fingerprint::Fingerprint;
 use super::framework::{FRAMEWORKS, SNEAKERS_INFO};
-use super::message::{HeaderTable, HeaderValue, Message, Properties};
+use super::message::Message;
 use super::pipeline_queues::OWN_HEADERS;
 
 /// The prefixes of the headers in which RabbitMQ and Redrive record a failure.
@@ -49,30 +52,19 @@ pub(crate) struct UnfinishedDiscard {
 }
 
 /// The permitted parts of a message, and the names of the omitted headers.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
+#[derive(Debug)]
 pub struct ExportedMessage {
-    cause: String,
+    /// Without its body and the omitted headers.
+    message: Message,
     variant: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    fingerprint: Option<String>,
-    exchange: String,
-    routing_key: String,
-    properties: Map<String, Value>,
-    headers: Map<String, Value>,
-    /// Null for a message without a table of headers.
-    header_types: Option<Map<String, Value>>,
+    fingerprint: Option<Fingerprint>,
     /// Headers that the pipeline does not permit.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub omitted_headers: Vec<String>,
     body_bytes: usize,
-    /// A string, or `{"base64": …}` if it is not UTF-8. Missing if the pipeline does not permit it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    body: Option<Value>,
+    /// `None` if the pipeline does not permit it.
+    body: Option<Vec<u8>>,
     /// The position in its export, from 1. Together with `last` it reveals missing lines.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) sequence: Option<u64>,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) last: bool,
 }
 
@@ -85,26 +77,23 @@ impl ExportedMessage {
     }
 
     /// As [`Self::new`], for a caller that has the variant.
-    pub(crate) fn of_variant(message: Message, variant: &CauseVariant, rules: &ExportRules) -> Self {
-        let Message { exchange, routing_key, redelivered: _, mut properties, body } = message;
-        let is_permitted = |(name, _): &(String, HeaderValue)| {
+    pub(crate) fn of_variant(mut message: Message, variant: &CauseVariant, rules: &ExportRules) -> Self {
+        let is_permitted = |name: &String| {
             rules.headers.as_ref().is_none_or(|listed| listed.contains(name)) || is_failure_header(name)
         };
-        let has_table = properties.headers.is_some();
-        let (headers, omitted): (HeaderTable, HeaderTable) =
-            properties.headers.take().into_iter().flatten().partition(is_permitted);
+        let mut omitted_headers = Vec::new();
+        if let Some(headers) = &mut message.properties.headers {
+            omitted_headers
+                .extend(headers.extract_if(.., |name, _| !is_permitted(name)).map(|(name, _)| name));
+        }
+        let body = std::mem::take(&mut message.body);
         Self {
-            cause: cause_of_id(&variant.id).to_owned(),
+            message,
             variant: variant.id.clone(),
             fingerprint: None,
-            exchange,
-            routing_key,
-            properties: properties_to_json(properties),
-            headers: table_to_json(&headers),
-            header_types: has_table.then(|| header_types::of_table(&headers)),
-            omitted_headers: omitted.into_keys().collect(),
+            omitted_headers,
             body_bytes: body.len(),
-            body: rules.with_bodies.then(|| text_to_json(&body)),
+            body: rules.with_bodies.then_some(body),
             sequence: None,
             last: false,
         }
@@ -112,66 +101,22 @@ impl ExportedMessage {
 
     /// Adds the fingerprint of the message as it was read. The caller of [`Self::new`] may have edited the message.
     pub(crate) fn with_fingerprint(self, fingerprint: Fingerprint) -> Self {
-        Self { fingerprint: Some(fingerprint.to_string()), ..self }
+        Self { fingerprint: Some(fingerprint), ..self }
     }
 }
 
-fn properties_to_json(properties: Properties) -> Map<String, Value> {
-    // Without `..`, so that no property can be forgotten.
-    let Properties {
-        content_type,
-        content_encoding,
-        headers: _,
-        delivery_mode,
-        priority,
-        correlation_id,
-        reply_to,
-        expiration,
-        message_id,
-        timestamp,
-        kind,
-        user_id,
-        app_id,
-        cluster_id,
-    } = properties;
-    let all = json!({
-        "contentType": content_type, "contentEncoding": content_encoding, "deliveryMode": delivery_mode,
-        "priority": priority, "correlationId": correlation_id, "replyTo": reply_to, "expiration": expiration,
-        "messageId": message_id, "timestamp": timestamp, "type": kind, "userId": user_id, "appId": app_id,
-        "clusterId": cluster_id,
-    });
-    let Value::Object(mut all) = all else { return Map::new() };
-    all.retain(|_, value| !value.is_null());
-    all
-}
-
-fn table_to_json(table: &HeaderTable) -> Map<String, Value> {
-    table.iter().map(|(name, value)| (name.clone(), value_to_json(value))).collect()
-}
-
-/// Types that JSON lacks are objects with the name of the type as their only key.
-fn value_to_json(value: &HeaderValue) -> Value {
-    match value {
-        HeaderValue::Short(text) => json!(text),
-        HeaderValue::Text(bytes) => text_to_json(bytes),
-        HeaderValue::Bytes(bytes) => base64(bytes),
-        HeaderValue::Array(values) => values.iter().map(value_to_json).collect(),
-        HeaderValue::Table(table) => table_to_json(table).into(),
-        HeaderValue::Timestamp(seconds) => json!({"timestamp": seconds}),
-        HeaderValue::Decimal { .. } => json!({"decimal": value.printed()}),
-        HeaderValue::F64(number) if number.is_finite() => json!(number),
-        // A cast would add digits: 0.1 would become 0.10000000149011612.
-        HeaderValue::F32(number) if number.is_finite() => json!(number.to_string().parse::<f64>().ok()),
-        // Booleans, integers and void. NaN and infinity are strings.
-        other => other.printed().map_or(Value::Null, |text| text.parse().unwrap_or(Value::String(text))),
+impl Serialize for ExportedMessage {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut line = MessageLine::whole(&self.message, &self.variant, self.fingerprint);
+        line.omitted_headers = &self.omitted_headers;
+        line.body_bytes = self.body_bytes;
+        line.body = self.body.as_deref().map(ExportedText);
+        line.sequence = self.sequence;
+        line.last = self.last;
+        line.serialize(serializer)
     }
 }
 
 pub(crate) fn text_to_json(bytes: &[u8]) -> Value {
-    std::str::from_utf8(bytes).map_or_else(|_| base64(bytes), Value::from)
-}
-
-fn base64(bytes: &[u8]) -> Value {
-    use base64::Engine as _;
-    json!({"base64": base64::engine::general_purpose::STANDARD.encode(bytes)})
+    json!(ExportedText(bytes))
 }

@@ -3,6 +3,7 @@ use proptest::prelude::*;
 use rstest::rstest;
 
 use super::*;
+use crate::replay::message::{HeaderValue, Properties};
 use crate::replay::pipeline_queues::PipelineQueues;
 
 fn to_line(message: &Message) -> String {
@@ -136,7 +137,7 @@ fn unchanged_line_with_an_unusual_nan_is_accepted() {
 #[test]
 fn floats_are_exported_with_a_decimal_point_and_no_extra_digits() {
     let floats = vec![HeaderValue::F64(1.0), HeaderValue::F32(1.0), HeaderValue::F32(0.1)];
-    assert_eq!(value_to_json(&HeaderValue::Array(floats)).to_string(), "[1.0,1.0,0.1]");
+    assert_eq!(json!(write::ExportedHeader(&HeaderValue::Array(floats))).to_string(), "[1.0,1.0,0.1]");
 }
 
 /// The lines are from an export of three messages.

@@ -49,16 +49,32 @@ pub struct Deaths {
 /// Reads a message's dead-lettering history from its headers.
 #[must_use]
 pub fn deaths(message: &Message) -> Deaths {
-    let properties = &message.properties;
-    let text = |name: &str| properties.header(name).and_then(text);
-    let entries: Vec<Death> = tables(properties.header(DEATHS)).map(entry).collect();
-    let last = Death {
-        queue: text("x-last-death-queue").or_else(|| entries.first()?.queue.clone()),
-        reason: text("x-last-death-reason").or_else(|| entries.first()?.reason.clone()),
+    let entries = tables(message.properties.header(DEATHS)).map(entry).filter_map(known).collect();
+    Deaths { first: first(message), last: last(message), entries, time: last_time(message) }
+}
+
+/// The last death, as [`Deaths::last`], without the rest.
+pub(super) fn last(message: &Message) -> Option<Death> {
+    let newest = || tables(message.properties.header(DEATHS)).next();
+    let read =
+        |header, key| message.properties.header(header).and_then(text).or_else(|| text(newest()?.get(key)?));
+    known(Death {
+        queue: read("x-last-death-queue", "queue"),
+        reason: read("x-last-death-reason", "reason"),
         ..Death::default()
-    };
-    let entries = entries.into_iter().filter_map(known).collect();
-    Deaths { first: first(message), last: known(last), entries, time: last_time(message) }
+    })
+}
+
+/// The queue of [`first`], without the rest.
+pub(super) fn first_queue(message: &Message) -> Option<String> {
+    message.properties.header("x-first-death-queue").and_then(text).or_else(|| first(message)?.queue)
+}
+
+/// How often consumers have rejected a message, in all queues.
+pub(super) fn rejections(message: &Message) -> u64 {
+    let entries = tables(message.properties.header(DEATHS));
+    let rejected = entries.filter(|entry| entry.get("reason").and_then(text).as_deref() == Some("rejected"));
+    rejected.filter_map(|entry| entry.get("count")?.as_count()).fold(0, u64::saturating_add)
 }
 
 /// The first death, as [`Deaths::first`], without the rest.

@@ -1,6 +1,8 @@
 //! Why, where and when a dead letter has failed. The broker records that if it dead-letters the message. If a consumer
 //! publishes a copy instead, the broker's headers are those of an earlier attempt, and only the library's are current.
 
+use std::cell::LazyCell;
+
 use super::death::{self, Death, Deaths};
 use super::error_type::error_type;
 use super::framework::{self, FRAMEWORKS};
@@ -28,8 +30,9 @@ impl Failure {
     /// Reads the headers of a message.
     #[must_use]
     pub fn of(message: &Message, queues: &PipelineQueues) -> Self {
-        let deaths = death::deaths(message);
-        let last = deaths.last.clone().filter(|last| !is_end_of_delay(last, &deaths, message, queues));
+        // The last death explains most messages.
+        let deaths = LazyCell::new(|| death::deaths(message));
+        let last = death::last(message).filter(|last| !is_end_of_delay(last, message, queues));
         let Death { reason, queue, .. } = last.unwrap_or_default();
         let before_delay = || deaths.entries.iter().find(|death| !is_expiry(death))?.queue.clone();
         let queue = match queue {
@@ -41,7 +44,7 @@ impl Failure {
         let queue = queue.or_else(|| possible.as_ref().filter(|all| all.len() == 1)?.first().cloned());
         let is_routed_elsewhere =
             queue.is_none() && possible.is_some_and(|all| !all.iter().any(|one| queues.contains(one)));
-        let first_queue = deaths.first.and_then(|first| first.queue).or_else(|| queue.clone());
+        let first_queue = death::first_queue(message).or_else(|| queue.clone());
         Self { reason, queue, first_queue, is_routed_elsewhere }
     }
 
@@ -113,12 +116,10 @@ pub fn attempts(message: &Message, queues: &PipelineQueues) -> Option<u64> {
     });
     // A library that leaves the retries to the broker counts one attempt.
     by_library.filter(|attempts| *attempts > 1).or_else(|| {
-        let deaths = death::deaths(message);
-        let rejections = deaths.entries.iter().filter(|death| death.reason.as_deref() == Some("rejected"));
-        let rejections = rejections.map(|death| death.count).fold(0, u64::saturating_add);
+        let rejections = death::rejections(message);
         // A consumer that publishes a copy acknowledges its last attempt.
         let is_copy =
-            deaths.last.as_ref().is_some_and(|last| is_end_of_delay(last, &deaths, message, queues));
+            death::last(message).as_ref().is_some_and(|last| is_end_of_delay(last, message, queues));
         (rejections > 0).then(|| rejections.saturating_add(is_copy.into())).or(by_library)
     })
 }
@@ -150,7 +151,8 @@ fn is_expiry(death: &Death) -> bool {
 }
 
 /// Whether a death only brought the message back to its work queue, whose consumer then gave up.
-fn is_end_of_delay(death: &Death, deaths: &Deaths, message: &Message, queues: &PipelineQueues) -> bool {
+fn is_end_of_delay(death: &Death, message: &Message, queues: &PipelineQueues) -> bool {
+    let deaths = LazyCell::new(|| death::deaths(message));
     let is_work_queue =
         |death: &Death| death.queue.as_deref().is_some_and(|queue| queues.is_work_queue(queue));
     is_expiry(death)
@@ -161,7 +163,7 @@ fn is_end_of_delay(death: &Death, deaths: &Deaths, message: &Message, queues: &P
             || queues
                 .routes
                 .as_ref()
-                .is_some_and(|routes| routes.after_delay(last_entry(deaths).unwrap_or(death)).is_some())
+                .is_some_and(|routes| routes.after_delay(last_entry(&deaths).unwrap_or(death)).is_some())
             || error_type(message).is_some())
 }
 

@@ -1,7 +1,5 @@
 //! The replay id: how consumers recognise a message that a crash published twice.
 
-use std::fmt::Write as _;
-
 use sha2::{Digest, Sha256};
 
 use super::death;
@@ -18,12 +16,9 @@ const COUNTERS: [&str; 2] = ["x-delivery-count", "x-acquired-count"];
 /// they are equal in all of these, and the plan counts such messages.
 #[must_use]
 pub fn replay_id(run: &str, message: &Message) -> String {
-    let mut id = String::with_capacity(32);
-    for byte in &digest(run, message)[..16] {
-        // Writing to a string never fails.
-        let _ = write!(id, "{byte:02x}");
-    }
-    id
+    let digest = digest(run, message);
+    let id = digest[..16].iter().fold(0, |number, byte| number << 8 | u128::from(*byte));
+    format!("{id:032x}")
 }
 
 /// The first 64 bits of the id, for counting duplicates.

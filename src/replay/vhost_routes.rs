@@ -36,7 +36,8 @@ impl VhostRoutes {
     #[must_use]
     pub fn new(observed: Observed, dlq: &str) -> Self {
         let policies = PolicyIndex::of(&observed);
-        let (mut dead_letter_routes, mut senders) = (HashMap::new(), BTreeMap::<_, BTreeSet<_>>::new());
+        let mut dead_letter_routes = HashMap::new();
+        let mut senders = BTreeMap::<_, BTreeSet<_>>::new();
         for (name, queue) in observed.queues.iter().filter(|(name, _)| *name != dlq && !is_replay_lock(name))
         {
             let Some(DeadLetterRoute { exchange, key, .. }) = DeadLetterRoute::of(name, queue, &policies)

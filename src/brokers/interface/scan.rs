@@ -1,6 +1,8 @@
 //! The receivers of a read's messages.
 
 use async_trait::async_trait;
+use futures::FutureExt;
+use futures::future::{BoxFuture, ready};
 use tokio_util::sync::CancellationToken;
 
 use super::scan_error::ScanError;
@@ -37,10 +39,11 @@ pub(crate) struct CoveredScan<V> {
     pub(crate) counts: ReadCounts,
 }
 
-/// Runs a visitor on the blocking threads. A panic of the visitor cancels the read, which then keeps the queue's order.
+/// Runs a visitor on the blocking threads, while the next batch is read. A panic of the visitor cancels the read, which
+/// then keeps the queue's order.
 pub(super) struct VisitorSink<V> {
-    /// `None` after a panic.
-    visitor: Option<V>,
+    /// Ready when the visitor has finished its batch. `None` after a panic.
+    visitor: BoxFuture<'static, Option<V>>,
     batch: Vec<Message>,
     bytes: usize,
     stop: CancellationToken,
@@ -48,24 +51,31 @@ pub(super) struct VisitorSink<V> {
 
 impl<V: MessageVisitor> VisitorSink<V> {
     pub(super) fn new(visitor: V, stop: CancellationToken) -> Self {
-        Self { visitor: Some(visitor), batch: Vec::new(), bytes: 0, stop }
+        Self { visitor: ready(Some(visitor)).boxed(), batch: Vec::new(), bytes: 0, stop }
     }
 
     /// Returns the visitor after its last batch.
     pub(super) async fn finish(mut self) -> Result<V, ScanError> {
         self.flush().await;
-        self.visitor.ok_or_else(ScanError::panicked)
+        self.visitor.await.ok_or_else(ScanError::panicked)
     }
 
     async fn flush(&mut self) {
         let batch = std::mem::take(&mut self.batch);
         self.bytes = 0;
-        let Some(mut visitor) = self.visitor.take_if(|_| !self.stop.is_cancelled()) else { return };
+        let mut idle = (&mut self.visitor).await;
+        let Some(mut visitor) = idle.take_if(|_| !self.stop.is_cancelled()) else {
+            self.visitor = ready(idle).boxed();
+            return;
+        };
+        let stop = self.stop.clone();
         let visit = move || {
             batch.into_iter().for_each(|message| visitor.visit(message));
             visitor
         };
-        self.visitor = tokio::task::spawn_blocking(visit).await.inspect_err(|_| self.stop.cancel()).ok();
+        self.visitor = tokio::task::spawn_blocking(visit)
+            .map(move |visited| visited.inspect_err(|_| stop.cancel()).ok())
+            .boxed();
     }
 }
 

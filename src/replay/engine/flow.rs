@@ -13,6 +13,9 @@ use super::retry::RetryBackoff;
 /// The time limit for a confirm, and for a pass to settle.
 pub const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// How long confirmed messages wait for those in flight, so that one sync of the audit trail covers several.
+const RECORD_DELAY: Duration = Duration::from_millis(50);
+
 /// How long recorded messages wait, so that one acknowledgement covers several.
 const ACK_DELAY: Duration = Duration::from_millis(5);
 
@@ -29,6 +32,7 @@ pub(super) struct Flow {
     /// Unconfirmed publishes, with their times.
     in_flight: VecDeque<(Duration, Tag)>,
     confirmed: Vec<Tag>,
+    last_record: Duration,
     recording: Option<(CommandNumber, Vec<Tag>)>,
     /// Since when a recorded message waits for its acknowledgement.
     recorded_since: Option<Duration>,
@@ -61,7 +65,6 @@ impl Flow {
             outbox.push(EngineCommand::Publish(tag));
         }
         self.unsettled += 1;
-        self.record(outbox, now);
     }
 
     /// Leaves the waiting messages to the next pass.
@@ -126,12 +129,18 @@ impl Flow {
         pass.counts.timed_out - before
     }
 
-    /// Requests the audit records of all confirmed messages, one batch at a time.
-    pub(super) fn record(&mut self, outbox: &mut Outbox, now: Duration) {
-        if !self.confirmed.is_empty()
-            && self.recording.is_none()
-            && outbox.is_due(self.record_backoff.at, now)
+    /// Requests the audit records of all confirmed messages, one batch at a time. Under load, half of the window is
+    /// recorded and acknowledged while the other half is in flight.
+    pub(super) fn record(&mut self, window: u32, outbox: &mut Outbox, now: Duration) {
+        if self.confirmed.is_empty()
+            || self.recording.is_some()
+            || !outbox.is_due(self.record_backoff.at, now)
         {
+            return;
+        }
+        let is_complete = self.in_flight.is_empty() || self.confirmed.len() as u64 >= u64::from(window / 2);
+        if is_complete || outbox.is_due(self.last_record + RECORD_DELAY, now) {
+            self.last_record = now;
             let tags = std::mem::take(&mut self.confirmed);
             let number = outbox.request(|number| EngineCommand::Record(number, tags.clone()));
             self.recording = Some((number, tags));

@@ -104,6 +104,7 @@ impl Engine {
         }
         let mut progress = RunProgress::new(setup.limits, setup.checkpoint, now);
         progress.extent = options.extent;
+        progress.requeued = progress.requeued.max(options.requeued);
         Self {
             rate: RateLimit::new(setup.controls.pace.clone(), now),
             controls: setup.controls,
@@ -501,6 +502,8 @@ impl Engine {
             self.guard.on_publish();
             self.progress.started.get_or_insert_with(|| millis(now));
         }
+        // No confirm follows a discard.
+        self.flow.record(self.controls.pace.window, &mut self.outbox, now);
         self.pass.advance_consumer(false, &self.progress, self.controls.pace.window, &mut self.outbox);
         if let Some(next) = self.reason_to_end_pass() {
             self.begin_settling(next, now);
@@ -530,7 +533,7 @@ impl Engine {
             self.progress.counts.duplicates_possible += timed_out;
             self.checkpoints.revoke();
         }
-        self.flow.record(&mut self.outbox, now);
+        self.flow.record(self.controls.pace.window, &mut self.outbox, now);
         self.flow.acknowledge(self.controls.pace.window, &mut self.pass, &mut self.outbox, now);
     }
 

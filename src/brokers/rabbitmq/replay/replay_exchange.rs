@@ -45,6 +45,20 @@ impl ReplayExchange {
 
     /// Whether the broker's error text names this exchange.
     pub(super) fn is_refused(&self, reason: &str) -> bool {
-        reason.contains(self.name.as_str())
+        reason.contains(&format!("'{}'", self.name))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refusal_of_an_exchange_with_a_longer_name_is_not_its_own() {
+        let target = ReplayTarget::Queue("orders".to_owned());
+        let exchange = ReplayExchange::new(Some("orders.return.replay".to_owned()), &target).unwrap();
+
+        assert!(exchange.is_refused("NOT_FOUND - no exchange 'orders.return.replay' in vhost '/'"));
+        assert!(!exchange.is_refused("NOT_FOUND - no exchange 'big-orders.return.replay' in vhost '/'"));
     }
 }

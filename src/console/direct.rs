@@ -114,14 +114,15 @@ impl ConsoleReplay {
             broker.client(),
             &self.request.spec,
             SettingNames::Form,
+            Some(directory),
             &self.cancel,
         ))
         .await;
-        let direct = direct.map_err(|error| self.explain(&error))?;
+        let mut direct = direct.map_err(|error| self.explain(&error))?;
         let audit = directory.join(direct.default_audit_file());
         *self.state() = ConsoleReplayState {
             parts: direct.parts.iter().map(|part| part.replay.clone()).collect(),
-            warnings: direct.unplanned.warnings().collect(),
+            warnings: direct.unplanned.warnings(SettingNames::Form),
             new_exchanges: direct
                 .parts
                 .iter()
@@ -144,7 +145,7 @@ impl ConsoleReplay {
         // Another replay may have taken the name since the plan.
         let archive = direct.default_archive(directory);
         self.state().archives = direct.archives(&archive);
-        let audit_file = Box::pin(direct.prepare(&audit, Some(&archive), &queue, &self.cancel)).await;
+        let audit_file = Box::pin(direct.prepare(&audit, Some(&archive), &self.cancel)).await;
         let audit_file = audit_file.map_err(|error| error.to_string())?;
         self.state().stage = ConsoleReplayStage::Running;
         Ok(direct.run(&audit_file, &mut ShownParts(self), &self.cancel).await)
@@ -156,6 +157,8 @@ struct ShownParts<'a>(&'a ConsoleReplay);
 
 impl PartObserver for ShownParts<'_> {
     fn on_skipped(&mut self, _: usize) {}
+
+    fn on_joint_start(&mut self, _: &[usize]) {}
 
     fn on_start(&mut self, _: usize) {}
 

@@ -5,6 +5,8 @@
 
 use std::fmt;
 
+use super::setting_names::SettingNames;
+
 /// How much of a queue a read has seen. Messages that arrive after its start don't count.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ReadCoverage {
@@ -167,37 +169,37 @@ impl CoverageGap {
             Self::OtherConsumers | Self::HeldNotReported => None,
         }
     }
-}
 
-impl fmt::Display for CoverageGap {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+    pub(crate) fn describe(self, names: SettingNames) -> String {
         let (subject, pronoun) = match self.messages() {
             Some(1) => ("1 message was not read".to_owned(), "it"),
             Some(count) => (format!("{count} messages were not read"), "them"),
             None => ("some messages may not have been read".to_owned(), "them"),
         };
         match self {
-            Self::Held(_) => write!(
-                formatter,
+            Self::Held(_) => format!(
                 "{subject}, because another client holds {pronoun} unacknowledged: stop that client, and read again"
             ),
             Self::ExpiredOrTaken(_) => {
-                write!(
-                    formatter,
+                format!(
                     "{subject}: the broker expired {pronoun}, or another client took {pronoun} during the read"
                 )
             }
-            Self::BeyondScanLimit(_) => write!(formatter, "{subject}: raise --scan-limit"),
-            Self::OtherConsumers => write!(
-                formatter,
+            Self::BeyondScanLimit(_) => format!("{subject}: {}", names.scan_limit_remedy()),
+            Self::OtherConsumers => format!(
                 "{subject}, because other clients consume from the queue and can hold them unacknowledged: stop \
                  those clients, and read again"
             ),
-            Self::HeldNotReported => write!(
-                formatter,
+            Self::HeldNotReported => format!(
                 "{subject}, because the management API did not report whether another client holds any: read again"
             ),
         }
+    }
+}
+
+impl fmt::Display for CoverageGap {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.describe(SettingNames::Flags))
     }
 }
 

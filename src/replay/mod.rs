@@ -37,6 +37,7 @@ pub(crate) mod fuzz;
 pub(crate) mod header_spread;
 pub(crate) mod header_types;
 pub mod id;
+pub(crate) mod joint_guard;
 pub(crate) mod json_difference;
 pub mod message;
 pub mod origin;

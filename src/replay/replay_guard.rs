@@ -81,6 +81,11 @@ impl ReplayGuard {
         });
     }
 
+    /// The arrivals of all passes.
+    pub(crate) fn total(&self) -> u64 {
+        self.before + self.arrived
+    }
+
     /// How many messages returned while the last `sample` messages moved.
     pub fn returns(&mut self, sample: u32) -> u64 {
         let Some(last) = self.marks.back().copied() else { return 0 };

@@ -108,6 +108,14 @@ impl ReturnObservation {
     }
 }
 
+#[derive(Clone, Copy)]
+struct IdentifiedMessage<'a> {
+    message: &'a Message,
+    key: ReturnKey,
+    has_id: bool,
+    has_replay_headers: bool,
+}
+
 /// Counts the returns among the messages of one queue, which must be added in order.
 #[derive(Debug)]
 pub(crate) struct ReturnCounter {
@@ -165,16 +173,25 @@ impl ReturnCounter {
         ReturnObservation { returned, suspected, unidentified, with_other_id, remembered }
     }
 
-    pub(crate) fn add(&mut self, mut message: Message) {
+    pub(crate) fn add(&mut self, message: Message) {
+        Self::add_to_all(std::slice::from_mut(self), message);
+    }
+
+    pub(crate) fn add_to_all(counters: &mut [Self], mut message: Message) {
         // This run would have replaced the headers of another replay.
         let has_replay_headers = message.properties.header(header::REQUEST).is_some();
         envelope::expose_replay_headers(&mut message);
-        let message = &message;
+        let (key, has_id) = ReturnKey::identify(&message);
+        let letter = IdentifiedMessage { message: &message, key, has_id, has_replay_headers };
+        counters.iter_mut().for_each(|counter| counter.count(letter));
+    }
+
+    fn count(&mut self, letter: IdentifiedMessage<'_>) {
+        let IdentifiedMessage { message, key, has_id, has_replay_headers } = letter;
         let ReturnCriteria { request, queues, may_drop_headers } = &self.criteria;
         let is_new = self.earlier.count == 0 || (self.earlier.were_read && !message.redelivered);
         self.earlier.count = self.earlier.count.saturating_sub(1);
         let has_own_headers = was_moved_by(message, request, self.fence);
-        let (key, has_id) = ReturnKey::identify(message);
         let missing = self.missing.get_mut(&key).filter(|count| **count > 0);
         let is_other = || {
             has_replay_headers

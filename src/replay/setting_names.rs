@@ -127,6 +127,11 @@ impl SettingNames {
         self.field_or_other_name(setting.key(), setting)
     }
 
+    /// The remedy for messages beyond the scan limit of a command or of the console.
+    pub(crate) fn scan_limit_remedy(self) -> &'static str {
+        if self == Self::Form { "use redrive replay --scan-limit" } else { "raise --scan-limit" }
+    }
+
     /// The setting that lets messages move to a target without consumers.
     pub(crate) fn without_consumers(self) -> String {
         let setting = NamedSetting::REQUIRE_CONSUMERS;

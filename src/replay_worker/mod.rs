@@ -20,4 +20,6 @@ pub(crate) mod store;
 pub(crate) mod transfer;
 
 pub(crate) use self::plan::WorkerPlan;
-pub(crate) use self::run::{WorkerEnd, WorkerError, end_without_run, work};
+pub(crate) use self::run::{
+    JointPlan, JointRun, MAX_JOINT_PARTS, WorkerEnd, WorkerError, end_without_run, work,
+};

@@ -1,202 +1,166 @@
-//! Copies the planned messages of all parts to their archives, with one read of the queue.
+//! The archive of a part. It has all planned messages during the run, and afterwards those that have left the queue.
 
-use std::collections::HashMap;
-use std::fmt::Display;
 use std::fs::{self, File};
-use std::io::{self, BufWriter, Write as _};
+use std::io;
 use std::path::{self, Path, PathBuf};
 use std::sync::Arc;
 
-use serde::Serialize;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::files::open_durable;
+use super::saved_messages::{SavedMessageIndex, SavedMessages};
 use super::{DirectReplay, DirectReplayError, DirectReplayPart};
-use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::MessageVisitor;
-use crate::replay::cause::Cause;
-use crate::replay::export::{ExportRules, ExportedMessage, UnfinishedDiscard};
+use crate::replay::export::UnfinishedDiscard;
 use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::Message;
-use crate::replay::pipeline_queues::PipelineQueues;
 
-/// The buffer of each archive.
-pub(super) const BUFFER_BYTES: usize = 64 << 10;
-
-/// The complete archive of a part.
-pub(super) struct WrittenArchive {
-    pub(super) path: PathBuf,
-    pub(super) messages: u64,
-    /// The number of planned messages that the archive lacks, by fingerprint. Another reader may hold them, and they
-    /// must not be moved.
-    missing: HashMap<Fingerprint, u64>,
+#[derive(Clone)]
+pub(super) struct Archive {
+    path: PathBuf,
+    index: SavedMessageIndex,
 }
 
-impl WrittenArchive {
-    /// The selected messages, except those that the archive lacks.
-    pub(super) fn restrict(&self, selected: &[Fingerprint]) -> Vec<Fingerprint> {
-        let mut missing = self.missing.clone();
-        let is_archived = |fingerprint: &Fingerprint| match missing.get_mut(fingerprint) {
-            Some(count @ 1..) => {
-                *count -= 1;
-                false
-            }
-            _ => true,
-        };
-        selected.iter().copied().filter(is_archived).collect()
+impl Archive {
+    /// Writes and syncs a new file. An error leaves no file.
+    fn create(
+        path: PathBuf,
+        messages: &SavedMessages,
+        marker: Option<&UnfinishedDiscard>,
+        stop: &CancellationToken,
+    ) -> io::Result<Self> {
+        let file = open_durable(&path, true)?;
+        let messages =
+            messages.export_to(file, marker, stop).inspect_err(|_| drop(fs::remove_file(&path)))?;
+        Ok(Self { path, index: messages.index })
     }
-}
 
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct NewArchiveLine<'a> {
-    #[serde(flatten)]
-    message: &'a ExportedMessage,
-    unfinished_discard: &'a UnfinishedDiscard,
+    /// Keeps one line for each audit record, so that a restore does not duplicate the other messages. A message is
+    /// recorded before it is `removed`. The file is unchanged after an error. Returns the number of lines.
+    fn reduce(&self, recorded: Vec<Fingerprint>, removed: u64) -> io::Result<u64> {
+        let file = Arc::new(File::open(&self.path)?);
+        let kept = SavedMessages { file, index: self.index.clone() }.select(recorded);
+        if kept.count() < removed {
+            return Err(io::Error::other("it does not match the audit records"));
+        }
+        if kept.count() == 0 {
+            return fs::remove_file(&self.path).map(|()| 0);
+        }
+        let reduced =
+            Self::create(self.path.with_added_extension("new"), &kept, None, &CancellationToken::new())?;
+        fs::rename(&reduced.path, &self.path).inspect_err(|_| drop(fs::remove_file(&reduced.path)))?;
+        Ok(kept.count())
+    }
 }
 
 impl DirectReplay {
-    /// Writes and syncs one new file for each part. An error leaves no file.
+    /// Writes one new file for each part, from the draft of the plan.
     pub(super) async fn write_archives(
-        &self,
+        &mut self,
         first: &Path,
         audit: &Path,
-        queue: &ReadableQueue,
         stop: &CancellationToken,
     ) -> Result<(), DirectReplayError> {
-        let mut created = Vec::new();
-        let result = self.create_and_fill(first, audit, &mut created, queue, stop).await;
-        if result.is_err() {
-            created.iter().for_each(|path| drop(fs::remove_file(path)));
-        }
-        for (part, archive) in self.parts.iter().zip(result?) {
-            part.archive.get_or_init(|| archive);
+        let draft =
+            self.draft.take().unwrap_or_else(|| Err(io::Error::other("the plan has saved no messages")));
+        let draft = draft.map_err(|source| DirectReplayError::Archive { path: first.to_owned(), source })?;
+        for (path, part) in self.archives(first).into_iter().zip(&mut self.parts) {
+            let written = part.write_archive(&draft, path.clone(), audit, stop.clone()).await;
+            part.archive = Some(written.map_err(|source| DirectReplayError::Archive { path, source })?);
         }
         Ok(())
     }
+}
 
-    async fn create_and_fill(
+impl DirectReplayPart {
+    async fn write_archive(
         &self,
-        first: &Path,
+        draft: &SavedMessages,
+        path: PathBuf,
         audit: &Path,
-        created: &mut Vec<PathBuf>,
-        queue: &ReadableQueue,
-        stop: &CancellationToken,
-    ) -> Result<Vec<WrittenArchive>, DirectReplayError> {
-        let Some(first_part) = self.parts.first() else { return Ok(Vec::new()) };
-        let mut files = Vec::new();
-        for (part, path) in self.parts.iter().zip(self.archives(first)) {
-            files.push(ArchiveFile::create(part, &path, audit).map_err(|error| unwritable(&path, error))?);
-            created.push(path);
+        stop: CancellationToken,
+    ) -> io::Result<Archive> {
+        let planned = || self.plan.messages.iter().flat_map(|all| all.within(self.run.limits.messages));
+        let messages = draft.select(planned());
+        if messages.count() < planned().count() as u64 {
+            return Err(io::Error::other("the queue has changed during the plan, so plan again"));
         }
-        let writer =
-            ArchiveWriter { files, attribution: self.attribution.clone(), rules: queue.export_rules() };
-        let open = queue
-            .open(&*self.broker, "redrive export", stop)
-            .await
-            .map_err(|error| unwritable(first, error))?;
-        let scan = open.scan(first_part.run.limits.scan, stop, writer).await;
-        open.close().await;
-        let files = scan.map_err(|error| unwritable(first, error))?.visitor.files;
-        let finish = move || files.into_iter().map(ArchiveFile::finish).collect::<Result<Vec<_>, _>>();
-        let archives = spawn_blocking(finish).await.map_err(|error| unwritable(first, error))??;
-        if archives.iter().any(|archive| archive.messages == 0) {
-            let noun = first_part.run.operation().noun();
-            return Err(DirectReplayError::Unprepared(format!(
-                "the planned messages are no longer in the queue, so plan the {noun} again"
-            )));
-        }
-        Ok(archives)
-    }
-}
-
-fn unwritable(path: &Path, why: impl Display) -> DirectReplayError {
-    DirectReplayError::Unprepared(format!("the archive {path:?} can't be written: {why}"))
-}
-
-struct ArchiveWriter {
-    files: Vec<ArchiveFile>,
-    attribution: PipelineQueues,
-    rules: ExportRules,
-}
-
-impl MessageVisitor for ArchiveWriter {
-    fn visit(&mut self, message: Message) {
-        let fingerprint = Fingerprint::of(&message);
-        let Some(file) = self.files.iter_mut().find(|file| file.wants(fingerprint)) else { return };
-        let cause = Cause::of(&message, &self.attribution);
-        file.add(
-            fingerprint,
-            ExportedMessage::new(message, &cause, &self.rules).with_fingerprint(fingerprint),
-        );
-    }
-}
-
-/// The archive of one part, while it is written.
-struct ArchiveFile {
-    archive: WrittenArchive,
-    output: BufWriter<Arc<File>>,
-    marker: UnfinishedDiscard,
-    /// The newest message. It is written when it is known whether it is the last.
-    pending: Option<ExportedMessage>,
-    /// The first error. Nothing is written after it.
-    error: Option<io::Error>,
-}
-
-impl ArchiveFile {
-    fn create(part: &DirectReplayPart, path: &Path, audit: &Path) -> io::Result<Self> {
         let audit_file = path::absolute(audit)?.display().to_string();
-        let mut missing = HashMap::new();
-        for fingerprint in part.plan.messages.iter().flat_map(|all| all.within(part.run.limits.messages)) {
-            *missing.entry(fingerprint).or_default() += 1;
-        }
-        Ok(Self {
-            archive: WrittenArchive { path: path.to_owned(), messages: 0, missing },
-            output: BufWriter::with_capacity(BUFFER_BYTES, open_durable(path, true)?),
-            marker: UnfinishedDiscard { uid: part.run.rewriting.run.clone(), audit_file },
-            pending: None,
-            error: None,
-        })
+        let marker = UnfinishedDiscard { uid: self.run.rewriting.run.clone(), audit_file };
+        spawn_blocking(move || Archive::create(path, &messages, Some(&marker), &stop)).await?
     }
 
-    fn wants(&self, fingerprint: Fingerprint) -> bool {
-        self.error.is_none() && self.archive.missing.contains_key(&fingerprint)
-    }
-
-    fn add(&mut self, fingerprint: Fingerprint, mut message: ExportedMessage) {
-        match self.archive.missing.get_mut(&fingerprint) {
-            Some(count @ 2..) => *count -= 1,
-            _ => drop(self.archive.missing.remove(&fingerprint)),
-        }
-        self.archive.messages += 1;
-        message.sequence = Some(self.archive.messages);
-        if let Some(previous) = self.pending.replace(message) {
-            self.error = self.write(&previous).err();
+    /// Reduces the archive to the messages that have left the queue. Returns a clause to append to the result message.
+    pub(super) async fn finish_archive(&self, recorded: Vec<Fingerprint>, removed: u64) -> String {
+        let Some(archive) = self.archive.clone() else { return String::new() };
+        let planned = archive.index.count();
+        let gone = self.run.operation().participle();
+        let reduced = spawn_blocking(move || archive.reduce(recorded, removed)).await;
+        match reduced.unwrap_or_else(|error| Err(error.into())) {
+            Ok(kept) if kept == 0 || removed == planned => String::new(),
+            Ok(kept) if kept == removed => format!("; the archive now has only the {gone} messages"),
+            Ok(kept) => format!("; the archive now has only the messages that may have been {gone} ({kept})"),
+            Err(error) => format!(
+                "; the archive can't be reduced to the {gone} messages ({error}), so keep the audit file for a restore"
+            ),
         }
     }
 
-    fn write(&mut self, message: &ExportedMessage) -> io::Result<()> {
-        serde_json::to_writer(
-            &mut self.output,
-            &NewArchiveLine { message, unfinished_discard: &self.marker },
-        )?;
-        self.output.write_all(b"\n")
+    /// The archive after the run. `None` if it was not wanted, or no message has left the queue.
+    pub(crate) fn kept_archive(&self) -> Option<&Path> {
+        self.archive.as_ref().map(|archive| archive.path.as_path()).filter(|path| path.exists())
     }
 
-    fn finish(mut self) -> Result<WrittenArchive, DirectReplayError> {
-        let result = self.error.take().map_or_else(|| self.write_end(), Err);
-        result.map_err(|error| unwritable(&self.archive.path, error))?;
-        self.archive.missing.shrink_to_fit();
-        Ok(self.archive)
-    }
-
-    fn write_end(&mut self) -> io::Result<()> {
-        if let Some(mut message) = self.pending.take() {
-            message.last = true;
-            self.write(&message)?;
+    /// Deletes the archive of a part that was never started.
+    pub(super) fn remove_unused_archive(&self) {
+        if let Some(Err(error)) = self.kept_archive().map(fs::remove_file) {
+            tracing::warn!(%error, "the unused archive can't be deleted");
         }
-        self.output.flush()?;
-        self.output.get_ref().sync_all()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::saved_messages::SavedMessageWriter;
+    use super::*;
+
+    /// Its second message has the fingerprint 2, and the other three have 1.
+    fn unfinished_archive(directory: &Path) -> Archive {
+        let mut draft = SavedMessageWriter::temporary(directory).unwrap();
+        for (number, fingerprint) in [1, 2, 1, 1].into_iter().enumerate() {
+            draft.add(Fingerprint(fingerprint), format!(r#"{{"body":{number}}}"#).as_bytes()).unwrap();
+        }
+        let marker = UnfinishedDiscard { uid: "u1".to_owned(), audit_file: "audit".to_owned() };
+        Archive::create(
+            directory.join("archive"),
+            &draft.finish().unwrap(),
+            Some(&marker),
+            &CancellationToken::new(),
+        )
+        .unwrap()
+    }
+
+    #[test]
+    fn reduced_archive_has_a_numbered_line_for_each_record_and_no_marker() {
+        let directory = tempfile::tempdir().unwrap();
+        let archive = unfinished_archive(directory.path());
+
+        assert_eq!(archive.reduce(vec![Fingerprint(1); 2], 2).unwrap(), 2);
+
+        assert_eq!(
+            Vec::from_iter(fs::read_to_string(&archive.path).unwrap().lines()),
+            [r#"{"body":0,"sequence":1,"last":false}"#, r#"{"body":2,"sequence":2,"last":true}"#]
+        );
+        assert_eq!(fs::read_dir(&directory).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn archive_keeps_all_lines_and_their_markers_if_records_are_missing() {
+        let directory = tempfile::tempdir().unwrap();
+        let archive = unfinished_archive(directory.path());
+
+        assert!(archive.reduce(vec![Fingerprint(1); 2], 3).is_err());
+
+        let marker = r#""unfinishedDiscard":{"uid":"u1","auditFile":"audit"}"#;
+        assert_eq!(fs::read_to_string(&archive.path).unwrap().matches(marker).count(), 4);
     }
 }

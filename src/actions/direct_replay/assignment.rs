@@ -5,6 +5,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::DirectReplayError;
+use super::draft::ArchiveDraft;
 use crate::actions::edit_examples::EditExampleCollector;
 use crate::api::conditions::cut;
 use crate::api::{CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity, VariantCount};
@@ -20,6 +21,7 @@ use crate::replay::plan::messages::MAX_EXACT_PLAN;
 use crate::replay::plan::preflight::SUPERSEDED_ADVICE;
 use crate::replay::run::RunFence;
 use crate::replay::selection::{CompiledSelection, SelectionAnswer};
+use crate::replay::setting_names::SettingNames;
 use crate::replay_worker::clock;
 
 /// The maximum number of work queues that a finding names.
@@ -47,7 +49,7 @@ pub(crate) struct UnplannedMessages {
 }
 
 impl UnplannedMessages {
-    pub(crate) fn warnings(self) -> impl Iterator<Item = String> {
+    pub(crate) fn warnings(self, names: SettingNames) -> Vec<String> {
         let Self {
             without_queue,
             unjudged,
@@ -59,14 +61,22 @@ impl UnplannedMessages {
             superseded,
             uneditable,
         } = self;
-        let reasons = [
+        let is_form = names == SettingNames::Form;
+        let choose_target = match is_form {
+            true => "select only these, and then enter a target queue",
+            false => "select these with --cause, and then use --to queue:NAME",
+        };
+        let repeat = if is_form { "make another plan afterwards" } else { "run the command again" };
+        let reasons: [(u64, &str); _] = [
             (
                 without_queue,
-                "stay, because their work queue is unknown or deleted: replay the others first, or select these with --cause, and then use --to queue:NAME",
+                &format!(
+                    "stay, because their work queue is unknown or deleted: replay the others first, or {choose_target}"
+                ),
             ),
             (unjudged, "stay, because they lack the time, reason or value that the selection needs"),
-            (too_many, "stay, because they don't fit into one plan: run the command again"),
-            (unread, "were not read: raise --scan-limit"),
+            (too_many, &format!("stay, because they don't fit into one plan: {repeat}")),
+            (unread, &format!("were not read: {}", names.scan_limit_remedy())),
             (held, "were not read, because another client holds them unacknowledged: stop that client"),
             (gone, "were not read, because they expired or another client took them"),
             (missing_fingerprints, "with the listed fingerprints are not in the queue"),
@@ -76,7 +86,10 @@ impl UnplannedMessages {
         let uneditable = uneditable.map(|(count, why)| {
             format!("some messages can't be edited, and stay ({count} in all): in the first, {why}")
         });
-        reasons.map(|(count, why)| format!("some messages {why} ({count} in all)")).chain(uneditable)
+        reasons
+            .map(|(count, why)| format!("some messages {why} ({count} in all)"))
+            .chain(uneditable)
+            .collect()
     }
 }
 
@@ -147,6 +160,7 @@ pub(super) struct TargetAssignment {
     /// The queues in which selected messages have failed; `None` for an unknown one.
     pub(super) work_queues: BTreeSet<Option<String>>,
     pub(super) edit: Option<EditExampleCollector>,
+    pub(super) draft: Option<ArchiveDraft>,
     /// Why the messages of a target can't be counted.
     pub(super) error: Option<DirectReplayError>,
     new_counter: CounterFactory,
@@ -174,6 +188,7 @@ impl TargetAssignment {
             targets: Default::default(),
             work_queues: Default::default(),
             edit: None,
+            draft: None,
             error: None,
             new_counter,
             selection,
@@ -255,9 +270,17 @@ impl TargetAssignment {
             },
         };
         messages.fingerprints.push(fingerprint);
-        messages.causes.add(CauseValues::of(&message, self.selection.queues()).with_variant(&message), &[]);
-        *messages.by_work_queue.entry(failed_in.map(|queue| cut(&queue, MAX_PLAN_VALUE))).or_default() += 1;
+        let values = CauseValues::of(&message, self.selection.queues()).with_variant(&message);
         messages.within_limit += usize::from(self.assigned <= self.limit);
+        // A message that can't move does not count towards the limit.
+        if messages.counter.movable() < messages.within_limit
+            && let Some(draft) = &mut self.draft
+            && let Some(variant) = &values.variant
+        {
+            draft.add(&message, fingerprint, variant);
+        }
+        messages.causes.add(values, &[]);
+        *messages.by_work_queue.entry(failed_in.map(|queue| cut(&queue, MAX_PLAN_VALUE))).or_default() += 1;
         messages.counter.add_listed(message, fingerprint);
     }
 }

@@ -2,26 +2,30 @@
 //! `DlqReplay` that exists only in memory.
 //!
 //! A worker has one target, so a queue that several work queues share gets one part for each of them. One read plans
-//! all parts, and a second one writes all archives.
+//! all parts and saves their messages, and a second one moves them.
 
 mod archive;
 mod assignment;
+mod draft;
 mod files;
 mod pipelines;
 mod plan;
 mod prepare;
-mod reduce_archive;
 mod run;
+mod saved_messages;
+mod store;
 
-use std::sync::{Arc, OnceLock};
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
 
-use self::archive::WrittenArchive;
+use self::archive::Archive;
 pub(crate) use self::assignment::UnplannedMessages;
 pub(crate) use self::run::PartObserver;
+use self::saved_messages::SavedMessages;
 use super::edit_examples::EditExample;
 use crate::api::{DlqReplay, InvalidRun, Severity};
 use crate::brokers::interface::{Broker, BrokerError, ScanError};
-use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::settings::RunSettings;
 use crate::replay_worker::plan::NewPlan;
 
@@ -36,6 +40,8 @@ pub(crate) enum DirectReplayError {
     Scan(#[from] ScanError),
     #[error(transparent)]
     HasPipeline(pipelines::PipelineRefusal),
+    #[error("the archive {path:?} can't be written: {source}")]
+    Archive { path: PathBuf, source: io::Error },
     #[error("{0}")]
     Unprepared(String),
 }
@@ -55,8 +61,8 @@ pub(crate) struct DirectReplay {
     /// `None` without an edit.
     pub(crate) examples: Option<Vec<EditExample>>,
     broker: Arc<dyn Broker>,
-    /// Attributes messages to their work queues.
-    attribution: PipelineQueues,
+    /// The selected messages, until they are in the archives. `None` if no archive is wanted.
+    draft: Option<io::Result<SavedMessages>>,
 }
 
 /// The messages for one target.
@@ -68,7 +74,7 @@ pub(crate) struct DirectReplayPart {
     /// Whether the target lacks the exchange through which messages keep their routing key.
     needs_exchange: bool,
     /// Set once the archive is complete.
-    archive: OnceLock<WrittenArchive>,
+    archive: Option<Archive>,
 }
 
 impl DirectReplayPart {

@@ -1,11 +1,13 @@
 //! Plans all parts of a replay with one read of the queue.
 
-use std::sync::{Arc, OnceLock};
+use std::path::Path;
+use std::sync::Arc;
 
 use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
 
 use super::assignment::{AssignedMessages, TargetAssignment};
+use super::draft::ArchiveDraft;
 use super::{DirectReplay, DirectReplayError, DirectReplayPart, NAMESPACE, pipelines};
 use crate::actions::create::generated_name;
 use crate::actions::edit_examples::EditExampleCollector;
@@ -30,12 +32,14 @@ use crate::replay_worker::plan::{
 use crate::topology::read_safety::ReaderOptions;
 
 impl DirectReplay {
-    /// Plans the replay. `spec.to` must be the work queue, a queue or a discard.
+    /// Plans the replay. `spec.to` must be the work queue, a queue or a discard. Only a plan with an
+    /// `archive_directory` can write archives later.
     pub(crate) async fn plan(
         queue: &ReadableQueue,
         broker: Arc<dyn Broker>,
         spec: &DlqReplaySpec,
         names: SettingNames,
+        archive_directory: Option<&Path>,
         stop: &CancellationToken,
     ) -> Result<Self, DirectReplayError> {
         let stem = queue.name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
@@ -53,7 +57,8 @@ impl DirectReplay {
                 surroundings: open.surroundings().await?,
                 made: plan_time(clock::now()),
             };
-            Arc::new(planner).plan(&*open, broker.clone(), whole, stop).await
+            let draft = archive_directory.map(ArchiveDraft::create);
+            Arc::new(planner).plan(&*open, broker.clone(), whole, draft, stop).await
         };
         let planned = Box::pin(plan).await;
         open.close().await;
@@ -90,13 +95,15 @@ impl PartPlanner {
         open: &dyn DeadLetterQueue,
         broker: Arc<dyn Broker>,
         whole: RunSettings,
+        draft: Option<ArchiveDraft>,
         stop: &CancellationToken,
     ) -> Result<DirectReplay, DirectReplayError> {
         let dlq = &self.readable.name;
         pipelines::refuse_managed_queue(&self.surroundings, dlq)?;
         let in_queue = open.ready().unwrap_or_default();
         let scan_limit = whole.limits.scan;
-        let assignment = self.clone().start_assignment(whole, in_queue, open.max_header_size())?;
+        let mut assignment = self.clone().start_assignment(whole, in_queue, open.max_header_size())?;
+        assignment.draft = draft;
         let CoveredScan { visitor: mut assignment, coverage, counts } =
             open.scan(scan_limit, stop, assignment).await?;
         if let Some(error) = assignment.error.take() {
@@ -118,7 +125,7 @@ impl PartPlanner {
             unplanned,
             examples: assignment.edit.map(|collector| collector.examples),
             broker,
-            attribution: self.surroundings.attribution.clone(),
+            draft: assignment.draft.map(ArchiveDraft::finish),
         })
     }
 
@@ -214,7 +221,7 @@ impl PartPlanner {
         }
         replay.status = Some(DlqReplayStatus { plan: Some(shown), ..DlqReplayStatus::default() });
         let needs_exchange = lacks_exchange && self.surroundings.other_queues.contains(target);
-        Ok(DirectReplayPart { replay, run, plan, needs_exchange, archive: OnceLock::new() })
+        Ok(DirectReplayPart { replay, run, plan, needs_exchange, archive: None })
     }
 
     async fn check_part(

@@ -8,16 +8,14 @@ use tokio_util::sync::CancellationToken;
 
 use super::files::open_durable;
 use super::{DirectReplay, DirectReplayError};
-use crate::actions::readable_queue::ReadableQueue;
 
 impl DirectReplay {
     /// Writes the archives, declares the replay exchanges, and returns the audit file. Without `archive`, no copy is
     /// kept. An error leaves no new file.
     pub(crate) async fn prepare(
-        &self,
+        &mut self,
         audit: &Path,
         archive: Option<&Path>,
-        queue: &ReadableQueue,
         stop: &CancellationToken,
     ) -> Result<Arc<File>, DirectReplayError> {
         let is_new = audit.symlink_metadata().is_err();
@@ -27,7 +25,7 @@ impl DirectReplay {
         })?;
         let prepare = async {
             if let Some(first) = archive {
-                self.write_archives(first, audit, queue, stop).await?;
+                self.write_archives(first, audit, stop).await?;
             }
             self.declare_exchanges().await
         };

@@ -38,10 +38,10 @@ pub use self::scan::MessageVisitor;
 pub(crate) use self::scan::{CoveredScan, ReadResult, ScanSink};
 pub use self::scan_error::ScanError;
 pub(crate) use self::session::{
-    Delivered, PendingPublish, Published, QueueCheck, ReadCommand, Requeue, SessionEnded, SessionOutput,
+    CountedQueue, Delivered, PendingPublish, Published, ReadCommand, Requeue, SessionEnded, SessionOutput,
     SessionSignal, TransferSession,
 };
-pub(crate) use self::transfer::{ExitWatch, Transfer, TransferFacts};
+pub(crate) use self::transfer::{ExitWatch, TargetCheck, TargetReport, Transfer, TransferFacts};
 use crate::replay::settings::RunSettings;
 
 /// One broker, as one user reaches it. It connects when a method needs that.

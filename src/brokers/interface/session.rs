@@ -13,8 +13,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use super::error::BrokerError;
 use super::queue::DeadLetterQueue;
 use super::scan_error::ScanError;
-use crate::replay::engine::{Tag, TargetObservation, TargetQueueState};
-use crate::replay::exits::RunDepth;
+use crate::replay::engine::{Tag, TargetQueueState};
+use crate::replay::exits::QueueDepth;
 use crate::replay::message::{Message, Outgoing};
 
 /// The maximum size of the bodies that wait for their classification. A larger batch is admitted alone.
@@ -37,8 +37,8 @@ pub(crate) trait TransferSession: Send + Sync {
     /// [`BrokerError::NotFound`] if the queue does not exist.
     async fn count_ready(&self, expected: u64, wait: Duration) -> Result<u64, BrokerError>;
 
-    /// Counts the replayed queue and the target, and finds out how many messages the target's exits permit.
-    async fn check_queues(&self, run: RunDepth) -> Result<QueueCheck, BrokerError>;
+    /// Counts any queue of the vhost, even if the user has no permission on it.
+    async fn count_queue(&self, queue: &str) -> Result<CountedQueue, BrokerError>;
 
     /// Starts or cancels a consumer. Its messages arrive through [`SessionOutput::deliver`].
     fn read(&self, command: ReadCommand) -> Result<(), SessionEnded>;
@@ -77,13 +77,28 @@ pub(crate) struct Requeue {
     pub(crate) messages: u64,
 }
 
-pub(crate) struct QueueCheck {
-    /// The ready messages of the replayed queue.
-    pub(crate) ready: u64,
-    /// The target, if it is one known queue.
-    pub(crate) target: Option<TargetQueueState>,
-    /// `None` if the transfer has no exits.
-    pub(crate) observation: Option<TargetObservation>,
+pub(crate) enum CountedQueue {
+    Counted(QueueDepth),
+    Missing,
+    /// Its node is down, or the statistics lack it.
+    Unknown,
+}
+
+impl CountedQueue {
+    /// A target that can't be counted is treated as having no consumer.
+    pub(in crate::brokers) fn into_target_state(self, name: &str) -> TargetQueueState {
+        match self {
+            Self::Counted(QueueDepth { ready, consumers, .. }) => TargetQueueState { ready, consumers },
+            Self::Missing => TargetQueueState::MISSING,
+            Self::Unknown => {
+                tracing::warn!(
+                    queue = name,
+                    "the target can't be counted, and is treated as having no consumer"
+                );
+                TargetQueueState { ready: 0, consumers: 0 }
+            }
+        }
+    }
 }
 
 /// A message that is kept until the result of its publish is known.

@@ -7,13 +7,14 @@ use async_trait::async_trait;
 
 use super::error::BrokerError;
 use super::session::{SessionOutput, TransferSession};
-use crate::replay::exits::{TargetExits, UnverifiedExits};
+use crate::replay::engine::{TargetObservation, TargetQueueState};
+use crate::replay::exits::{RunDepth, TargetExits, UnverifiedExits};
 use crate::replay::message::Outgoing;
 use crate::replay::pipeline_queues::PipelineQueues;
 
 /// A checked route from the replayed queue to the target. It outlasts lost connections.
 #[async_trait]
-pub(crate) trait Transfer: Send + Sync {
+pub(crate) trait Transfer: TargetCheck {
     fn facts(&self) -> &TransferFacts;
 
     /// `None` for a discard that keeps no originals.
@@ -24,6 +25,26 @@ pub(crate) trait Transfer: Send + Sync {
 
     /// Connects. The session reports its deliveries, confirms and its end to `output`.
     async fn connect(&self, output: SessionOutput) -> Result<Arc<dyn TransferSession>, BrokerError>;
+}
+
+/// The check that a run repeats while its messages move.
+#[async_trait]
+pub(crate) trait TargetCheck: Send + Sync {
+    /// Counts the target, and finds out how many messages its exits permit. The session can belong to another transfer
+    /// from the same queue.
+    async fn check_target(
+        &self,
+        session: &dyn TransferSession,
+        run: RunDepth,
+    ) -> Result<TargetReport, BrokerError>;
+}
+
+#[derive(Default)]
+pub(crate) struct TargetReport {
+    /// The target, if it is one known queue.
+    pub(crate) target: Option<TargetQueueState>,
+    /// `None` if the transfer has no exits.
+    pub(crate) observation: Option<TargetObservation>,
 }
 
 /// The result of the checks before the start.

@@ -93,7 +93,9 @@ impl DeadLetterQueue for OpenQueue {
         settings: &'a RunSettings,
         assumes_exchange: bool,
     ) -> Result<Box<dyn PlanCheck + 'a>, ScanError> {
-        Ok(Box::new(self.connection.read(|state| Ok(TargetCheck::new(state, settings, assumes_exchange)))?))
+        Ok(Box::new(
+            self.connection.read(|state| Ok(MemoryPlanCheck::new(state, settings, assumes_exchange)))?,
+        ))
     }
 
     async fn read(
@@ -136,12 +138,12 @@ impl DeadLetterQueue for OpenQueue {
 }
 
 /// Only a missing target forbids a run.
-pub(super) struct TargetCheck {
+pub(super) struct MemoryPlanCheck {
     pub(super) facts: PlanFacts,
     pub(super) refusal: Option<String>,
 }
 
-impl TargetCheck {
+impl MemoryPlanCheck {
     pub(super) fn new(state: &BrokerState, settings: &RunSettings, assumes_exchange: bool) -> Self {
         let target = match &settings.target {
             ReplayTarget::Queue(name) => Some(name),
@@ -161,7 +163,7 @@ impl TargetCheck {
 }
 
 #[async_trait]
-impl PlanCheck for TargetCheck {
+impl PlanCheck for MemoryPlanCheck {
     fn facts(&self) -> &PlanFacts {
         &self.facts
     }

@@ -11,14 +11,15 @@ use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::MemoryBroker;
-use super::queue::{MAX_HEADER_SIZE, OpenQueue, TargetCheck};
+use super::queue::{MAX_HEADER_SIZE, MemoryPlanCheck, OpenQueue};
 use super::state::{BrokerState, Connection};
 use crate::brokers::interface::{
-    BrokerError, DeadLetterQueue, ExitWatch, PendingPublish, Published, QueueCheck, ReadCommand, Requeue,
-    ScanError, SessionEnded, SessionOutput, SessionSignal, Transfer, TransferFacts, TransferSession,
+    BrokerError, CountedQueue, DeadLetterQueue, ExitWatch, PendingPublish, Published, ReadCommand, Requeue,
+    ScanError, SessionEnded, SessionOutput, SessionSignal, TargetCheck, TargetReport, Transfer,
+    TransferFacts, TransferSession,
 };
-use crate::replay::engine::{Tag, TargetObservation, TargetQueueState};
-use crate::replay::exits::{RunDepth, TargetExits, TargetPermit, UnverifiedExits};
+use crate::replay::engine::{Tag, TargetObservation};
+use crate::replay::exits::{QueueDepth, RunDepth, TargetExits, TargetPermit, UnverifiedExits};
 use crate::replay::message::Outgoing;
 use crate::replay::settings::RunSettings;
 
@@ -35,7 +36,7 @@ pub(super) struct MemoryTransfer {
 
 impl MemoryTransfer {
     pub(super) fn prepare(broker: MemoryBroker, settings: &RunSettings) -> Result<Self, BrokerError> {
-        let check = broker.connect()?.read(|state| Ok(TargetCheck::new(state, settings, false)))?;
+        let check = broker.connect()?.read(|state| Ok(MemoryPlanCheck::new(state, settings, false)))?;
         let target = settings.target.only_queue(&check.facts.routes);
         let facts = TransferFacts {
             refusal: check.refusal,
@@ -47,6 +48,24 @@ impl MemoryTransfer {
             ..TransferFacts::default()
         };
         Ok(Self { broker, facts, from: settings.from.clone(), target })
+    }
+}
+
+#[async_trait]
+impl TargetCheck for MemoryTransfer {
+    async fn check_target(
+        &self,
+        session: &dyn TransferSession,
+        _: RunDepth,
+    ) -> Result<TargetReport, BrokerError> {
+        let Some(name) = &self.target else { return Ok(TargetReport::default()) };
+        let target = session.count_queue(name).await?.into_target_state(name);
+        let state = self.broker.state.0.borrow();
+        let permit = state.queues.get(name).map_or(TargetPermit::Allows(0), |queue| queue.permit(name));
+        Ok(TargetReport {
+            target: Some(target),
+            observation: Some(TargetObservation { permit, delayed: Some(0) }),
+        })
     }
 }
 
@@ -72,7 +91,7 @@ impl Transfer for MemoryTransfer {
             channels: Mutex::default(),
         });
         let task = AbortOnDropHandle::new(tokio::spawn(shared.clone().run(received, output)));
-        Ok(Arc::new(MemorySession { shared, target: self.target.clone(), commands, _task: task }))
+        Ok(Arc::new(MemorySession { shared, commands, _task: task }))
     }
 }
 
@@ -222,7 +241,6 @@ impl SessionState {
 
 struct MemorySession {
     shared: Arc<SessionState>,
-    target: Option<String>,
     commands: mpsc::UnboundedSender<SessionCommand>,
     _task: AbortOnDropHandle<()>,
 }
@@ -245,23 +263,11 @@ impl TransferSession for MemorySession {
         connection.read(|state| Ok(state.queue(from)?.ready()))
     }
 
-    async fn check_queues(&self, _: RunDepth) -> Result<QueueCheck, BrokerError> {
+    async fn count_queue(&self, queue: &str) -> Result<CountedQueue, BrokerError> {
         self.shared.connection.read(|state| {
-            let ready = state.queue(&self.shared.from)?.ready();
-            let Some(name) = &self.target else {
-                return Ok(QueueCheck { ready, target: None, observation: None });
-            };
-            let queue = state.queues.get(name);
-            let target = queue.map_or(TargetQueueState::MISSING, |queue| TargetQueueState {
-                ready: queue.ready(),
-                consumers: queue.consumers.len() as u64,
-            });
-            let permit = queue.map_or(TargetPermit::Allows(0), |queue| queue.permit(name));
-            Ok(QueueCheck {
-                ready,
-                target: Some(target),
-                observation: Some(TargetObservation { permit, delayed: None }),
-            })
+            let Some(queue) = state.queues.get(queue) else { return Ok(CountedQueue::Missing) };
+            let consumers = queue.consumers.len() as u64;
+            Ok(CountedQueue::Counted(QueueDepth { ready: queue.ready(), consumers, is_delayed: false }))
         })
     }
 

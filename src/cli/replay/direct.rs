@@ -1,6 +1,7 @@
 //! `redrive replay --broker --queue`: plans, asks, and moves the messages in this process.
 
 mod given_flags;
+mod joint_progress;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -9,6 +10,7 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
+use self::joint_progress::JointProgress;
 use super::edit::describe_examples;
 use super::error::{ReplayFlagError, ReplayStartError};
 use super::follow::Screen;
@@ -19,6 +21,7 @@ use crate::actions::direct_replay::{
 };
 use crate::actions::overview::only_work_queue;
 use crate::actions::readable_queue::ReadableQueue;
+use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, DlqReplaySpec, ReplayOperation, ReplaySummary, TargetKind};
 use crate::brokers::interface::ScanError;
 use crate::cli::delivery_limit::offer_to_lift;
@@ -88,6 +91,13 @@ pub(super) struct DirectArguments {
     allow_unknown_settings: bool,
 }
 
+impl DirectArguments {
+    fn archive_directory(&self) -> Option<&Path> {
+        let directory = self.archive.as_deref().and_then(Path::parent).unwrap_or(Path::new(""));
+        (!self.no_archive).then_some(directory)
+    }
+}
+
 impl ReplayArguments {
     pub(super) fn is_direct(&self) -> bool {
         self.pipeline.is_none() && !self.batch_of.is_given()
@@ -111,11 +121,13 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
     }
     let chosen = choose_queue(arguments).await?;
     let spec = super::search::select_matches(arguments, spec, &chosen).await?;
-    let direct = match DirectReplay::plan(
+    let archive_directory = arguments.direct.archive_directory().filter(|_| !spec.dry_run);
+    let mut direct = match DirectReplay::plan(
         &chosen.queue,
         chosen.broker.client(),
         &spec,
         SettingNames::Flags,
+        archive_directory,
         &chosen.stop,
     )
     .await
@@ -154,7 +166,7 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
         .run_until_cancelled(confirm_start(arguments, &replays))
         .await
         .ok_or(ReplayStartError::Interrupted)??;
-    let audit_file = match prepare(&arguments.direct, &direct, &chosen).await {
+    let audit_file = match prepare(&arguments.direct, &mut direct, &chosen.stop).await {
         Ok(file) => file,
         Err(error) => return Ok(untouched(&error.to_string())),
     };
@@ -169,12 +181,22 @@ async fn run_parts(
     chosen: &ChosenQueue,
     audit_file: &Arc<File>,
 ) -> Ending {
-    let mut printer =
-        PartPrinter { arguments, direct, queue: &chosen.queue, screen: None, has_started: false };
+    let mut printer = PartPrinter {
+        arguments,
+        direct,
+        queue: &chosen.queue,
+        screen: None,
+        joint: None,
+        has_started: false,
+        incomplete: Vec::new(),
+    };
     let result = tokio::select! {
         result = direct.run(audit_file, &mut printer, &chosen.stop) => result,
         never = explain_slow_stop(&chosen.stop) => never,
     };
+    if direct.parts.len() > 1 && !printer.incomplete.is_empty() {
+        eprint!("\n{}", text::wrap(&format!("Not completed: {}", printer.incomplete.join(", "))));
+    }
     match Ending::of(result) {
         // That exit code promises that no message was moved.
         Ending::Refused if printer.has_started => Ending::Stopped,
@@ -230,7 +252,10 @@ fn describe_plans(arguments: &ReplayArguments, direct: &DirectReplay) -> String 
 
 async fn describe_unplanned(unplanned: UnplannedMessages, chosen: &ChosenQueue) -> String {
     let mut out = String::new();
-    unplanned.warnings().for_each(|warning| text::paragraph(&mut out, "warning: ", &warning));
+    unplanned
+        .warnings(SettingNames::Flags)
+        .into_iter()
+        .for_each(|warning| text::paragraph(&mut out, "warning: ", &warning));
     if unplanned.without_queue > 0
         && let Some(queue) = only_work_queue(&*chosen.broker.client(), &chosen.queue).await
     {
@@ -245,13 +270,13 @@ async fn describe_unplanned(unplanned: UnplannedMessages, chosen: &ChosenQueue) 
 /// Prepares the replay, and prints the names of its files.
 async fn prepare(
     arguments: &DirectArguments,
-    direct: &DirectReplay,
-    chosen: &ChosenQueue,
+    direct: &mut DirectReplay,
+    stop: &CancellationToken,
 ) -> Result<Arc<File>, DirectReplayError> {
     let audit = arguments.audit_file.clone().unwrap_or_else(|| direct.default_audit_file());
     let archive = arguments.archive.clone().unwrap_or_else(|| direct.default_archive(Path::new("")));
     let archive = (!arguments.no_archive).then_some(archive.as_path());
-    let audit_file = direct.prepare(&audit, archive, &chosen.queue, &chosen.stop).await?;
+    let audit_file = direct.prepare(&audit, archive, stop).await?;
     for archive in archive.iter().flat_map(|first| direct.archives(first)) {
         print(&format!("Archive       {}\n", text::clean(&archive.to_string_lossy())));
     }
@@ -265,12 +290,23 @@ struct PartPrinter<'a> {
     direct: &'a DirectReplay,
     queue: &'a ReadableQueue,
     screen: Option<Screen>,
+    /// Set while parts move together.
+    joint: Option<JointProgress>,
     /// Whether a part has passed the checks at its start.
     has_started: bool,
+    /// The target and the result of each part that has not completed.
+    incomplete: Vec<String>,
 }
 
 impl PartPrinter<'_> {
-    fn print_heading(&self, index: usize) {
+    fn note_result(&mut self, index: usize, result: ReplayReason) {
+        let plan = self.direct.parts[index].replay.plan().filter(|_| result != ReplayReason::Completed);
+        self.incomplete.extend(plan.map(|plan| format!("{} ({result})", text::routes(plan))));
+    }
+
+    fn begin_part(&mut self, index: usize) {
+        self.screen = None;
+        self.joint = None;
         if let Some(plan) = self.direct.parts[index].replay.plan().filter(|_| self.direct.parts.len() > 1) {
             print(&format!("\nTo {}\n", text::routes(plan)));
         }
@@ -279,16 +315,31 @@ impl PartPrinter<'_> {
 
 impl PartObserver for PartPrinter<'_> {
     fn on_skipped(&mut self, index: usize) {
-        self.print_heading(index);
+        self.begin_part(index);
+        self.note_result(index, ReplayReason::Cancelled);
         print("Not started: its messages stay in the queue\n");
     }
 
+    fn on_joint_start(&mut self, indexes: &[usize]) {
+        eprintln!("\nReplaying to {} work queues", indexes.len());
+        let joint = JointProgress::new(
+            indexes.iter().map(|index| (*index, self.direct.parts[*index].replay.clone())),
+        );
+        self.screen = Some(self.arguments.screen(&joint.to_replay()));
+        self.joint = Some(joint);
+    }
+
     fn on_start(&mut self, index: usize) {
-        self.print_heading(index);
+        self.begin_part(index);
         self.screen = Some(self.arguments.screen(&self.direct.parts[index].replay));
     }
 
-    fn on_progress(&mut self, _: usize, replay: &DlqReplay) {
+    fn on_progress(&mut self, index: usize, replay: &DlqReplay) {
+        let sum = self.joint.as_mut().map(|joint| {
+            joint.update(index, replay.clone());
+            joint.to_replay()
+        });
+        let replay = sum.as_ref().unwrap_or(replay);
         if let Some(screen) = &mut self.screen {
             screen.show(replay, replay.progress().is_some_and(|progress| progress.outcome.is_some()));
         }
@@ -296,6 +347,7 @@ impl PartObserver for PartPrinter<'_> {
 
     fn on_end(&mut self, index: usize, replay: &DlqReplay, summary: ReplaySummary) {
         self.screen = None;
+        self.note_result(index, summary.result);
         self.has_started |= Ending::of(summary.result) != Ending::Refused;
         print(&text::wrap_for(&std::io::stdout(), text::summary(replay, &summary)));
         if let Some(archive) = self.direct.parts[index].kept_archive() {
@@ -307,6 +359,10 @@ impl PartObserver for PartPrinter<'_> {
                 text::clean(&file)
             ));
             print(&restore.to_block());
+        } else if !self.arguments.direct.no_archive {
+            eprintln!(
+                "The archive is not kept, because the command has removed none of its messages from the queue."
+            );
         }
     }
 }

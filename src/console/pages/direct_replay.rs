@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 
 use super::layout::{PageLayout, PageRefresh};
-use super::parts::{ago, badge, capitalized, command, counted, facts, phase_badge, plain_text, seconds};
+use super::parts::{ago, badge, capitalized, command, counted, facts, phase_badge, seconds};
 use super::replay::ReplayPageQuery;
 use super::{ConsoleState, PageResult, edit, replay_sections as sections};
 use crate::actions::error::ActionError;
@@ -55,7 +55,7 @@ pub(in crate::console) async fn show(
             div { div.title { h1 { (title) } (stage_badge(&state)) } p.lead { (spec.justification) } }
             (stage)
             (sections::count_difference(counts))
-            @for warning in &state.warnings { p.notice.warn { (capitalized(&plain_text(warning))) "." } }
+            @for warning in &state.warnings { p.notice.warn { (capitalized(warning)) "." } }
         }
         div #controls data-live { form.actions method="post" {
             @if state.stage == Planned { button class={ "button " (class) } name="action" value="Start" { "Start: " (verb) " " (counted(total, "message")) } }

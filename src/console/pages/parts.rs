@@ -85,23 +85,14 @@ pub(super) fn capitalized(text: &str) -> String {
     letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).collect()
 }
 
-/// Replaces the field names and CLI flags in a message with wording for the console.
+/// Replaces the field names in a status message with wording for the console.
 pub(super) fn plain_text(message: &str) -> String {
-    let message = FieldPhrase::reword_message(message, |phrase| match phrase {
+    FieldPhrase::reword_message(message, |phrase| match phrase {
         FieldPhrase::Suspended => "paused on request",
         FieldPhrase::Cancelled => "cancelled on request",
         FieldPhrase::PlanShows => "the plan shows",
         FieldPhrase::SuspendOrReadPlan => "or pause it",
-    });
-    let phrases = [
-        (
-            "select these with --cause, and then use --to queue:NAME",
-            "select only these, and then enter a target queue",
-        ),
-        ("run the command again", "make another plan afterwards"),
-        ("raise --scan-limit", "use redrive replay --scan-limit"),
-    ];
-    phrases.into_iter().fold(message, |text, (advice, plain)| text.replace(advice, plain))
+    })
 }
 
 pub(super) fn operation_badge(operation: ReplayOperation) -> Markup {

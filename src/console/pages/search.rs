@@ -18,6 +18,7 @@ use crate::console::scans::{NextScan, QueueChange, QueueScan, QueueSource, ScanP
 use crate::console::state::{Console, READ_ONLY, ShownQueue};
 use crate::replay::body_traits::TraitCount;
 use crate::replay::search::SearchGaps;
+use crate::replay::setting_names::SettingNames;
 use crate::topology::names::shell_word;
 
 const NO_PARKING_LOT: &str = "To set messages aside, the pipeline needs deadLetter.parkingLot: true.";
@@ -190,7 +191,7 @@ impl QueueSearch {
                 @if listed + others < read {
                     p.notice.warn { "This page and its search cover the oldest " (number(listed + others)) " of " (number(progress.in_queue.max(read))) " messages. The command redrive replay can select the others." }
                 }
-                @for gap in progress.coverage.gaps() { p.notice.warn { b { "Incomplete: " } (plain_text(&gap.to_string())) "." } }
+                @for gap in progress.coverage.gaps() { p.notice.warn { b { "Incomplete: " } (gap.describe(SettingNames::Form)) "." } }
             }
             @if others > 0 { p.notice.plain { (counted(others, "message")) " in this queue belong to other " @if self.is_team { "or unknown " } "work queues, and are not shown." } }
             @if let Some(warning) = progress.index.as_ref().and_then(|index| index.redelivery_warning.as_ref()) { p.notice.warn { (warning) } }

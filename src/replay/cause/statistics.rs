@@ -106,7 +106,7 @@ impl CauseGroup {
 pub struct CauseValues {
     pub(in crate::replay) id: String,
     pub(in crate::replay) cause: Cause,
-    pub(in crate::replay) variant: Option<CauseVariant>,
+    pub(crate) variant: Option<CauseVariant>,
     /// When the message has failed, in seconds since 1970.
     pub time: Option<u64>,
     attempts: Option<u64>,

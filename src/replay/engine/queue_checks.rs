@@ -159,6 +159,13 @@ impl QueueChecks {
     }
 }
 
+impl TargetQueueState {
+    /// Whether a run that a user has requested may publish to this target.
+    pub(crate) fn takes_messages(self, guard: &RunGuard) -> bool {
+        target_problem(self, guard, None, SettingNames::default()).is_none()
+    }
+}
+
 fn target_problem(
     target: TargetQueueState,
     guard: &RunGuard,

@@ -188,6 +188,11 @@ impl SelectionCounter {
         Some(PlannedMessages(self.movable.iter().chain(&self.staying).take(size).copied().collect()))
     }
 
+    /// The selected messages so far that can move, up to the size of an exact plan.
+    pub(crate) fn movable(&self) -> usize {
+        self.movable.len()
+    }
+
     /// The messages that would go to the target.
     pub(crate) fn outgoing(&self) -> &OutgoingMessages {
         &self.outgoing

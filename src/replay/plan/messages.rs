@@ -131,6 +131,14 @@ impl PlanChecklist {
         }
     }
 
+    pub(crate) fn contains(&self, fingerprint: Fingerprint) -> bool {
+        self.sorted.binary_search_by_key(&fingerprint, |(planned, _)| *planned).is_ok()
+    }
+
+    pub(crate) fn count_moved(&self) -> u64 {
+        self.moved.iter().map(|bits| u64::from(bits.count_ones())).sum()
+    }
+
     pub(crate) fn mark_moved(&mut self, PlanPosition(position): PlanPosition) {
         self.moved[position / 8] |= 1 << (position % 8);
     }

@@ -10,4 +10,4 @@ mod trail;
 
 pub(crate) use record::{AuditRecord, AuditSubject, AuditedResource};
 pub(crate) use status_log::{StatusLog, stored_records};
-pub(crate) use trail::{AuditTrail, Recorded, read_stream};
+pub(crate) use trail::{AuditFile, AuditTrail, Recorded, read_stream};

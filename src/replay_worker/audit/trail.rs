@@ -1,14 +1,15 @@
 //! Writes audit records to standard output, and to a stream or a file if one is configured.
 
-use std::collections::HashMap;
 use std::fs::File;
 use std::io::{self, Write};
 use std::sync::Arc;
 
+use serde::Serialize;
 use tokio::sync::Mutex;
 
 use super::record::{AuditRecord, AuditSubject};
 use crate::brokers::interface::{RecordStream, RecordStreamError};
+use crate::replay::fingerprint::Fingerprint;
 use crate::replay_worker::transfer::MovedMessage;
 
 /// Why records can't be written. Their messages must then stay in the queue.
@@ -24,8 +25,36 @@ pub(crate) enum AuditError {
     File(#[from] io::Error),
 }
 
-/// The number of records in the audit file for each fingerprint of one run.
-type RecordedFingerprints = Arc<Mutex<HashMap<String, u64>>>;
+/// The audit file of a replay without a cluster. All its parts share it.
+pub(crate) struct AuditFile {
+    file: Arc<File>,
+    recorded: Mutex<Vec<Fingerprint>>,
+}
+
+impl AuditFile {
+    /// `file` is open for appending.
+    pub(crate) fn new(file: Arc<File>) -> Self {
+        Self { file, recorded: Mutex::default() }
+    }
+
+    /// The fingerprint of each record that this replay has written.
+    pub(crate) async fn recorded(&self) -> Vec<Fingerprint> {
+        self.recorded.lock().await.clone()
+    }
+
+    /// Appends and syncs a record for each message.
+    pub(in crate::replay_worker) async fn record<'a>(
+        &self,
+        entries: &[MovedMessage],
+        subject_of: impl Fn(&MovedMessage) -> &'a AuditSubject,
+    ) -> Result<(), AuditError> {
+        let lines = to_lines(entries.iter().map(|entry| AuditRecord::new(subject_of(entry), entry)))?;
+        let file = self.file.clone();
+        tokio::task::spawn_blocking(move || append(&file, &lines)).await.map_err(io::Error::other)??;
+        self.recorded.lock().await.extend(entries.iter().filter_map(|entry| entry.fingerprint));
+        Ok(())
+    }
+}
 
 /// The trail of one run.
 pub(crate) struct AuditTrail {
@@ -34,7 +63,7 @@ pub(crate) struct AuditTrail {
     /// Whether a message may move only after the stream has confirmed its record.
     required: bool,
     print: bool,
-    file: Option<(Arc<File>, RecordedFingerprints)>,
+    file: Option<Arc<AuditFile>>,
 }
 
 /// Whether a batch of records has reached the audit stream.
@@ -57,9 +86,9 @@ impl AuditTrail {
         Self { about, stream, required, print, file: None }
     }
 
-    /// Requires that each record is synced to this file, which is open for appending.
-    pub(crate) fn with_file(self, file: Arc<File>, counts: RecordedFingerprints) -> Self {
-        Self { file: Some((file, counts)), ..self }
+    /// A trail that requires each record to be synced to this file, and writes no other copy.
+    pub(crate) fn in_file(about: AuditSubject, file: Arc<AuditFile>) -> Self {
+        Self { file: Some(file), ..Self::new(about, None, false, false) }
     }
 
     /// Checks that a required audit stream is available.
@@ -67,23 +96,19 @@ impl AuditTrail {
         self.write_to_stream(&[]).await.map(drop)
     }
 
-    /// Records messages; an error means that they must not leave their queue.
+    /// Records messages; an error means that they must not leave their queue. Returns the records that no file has.
     pub(crate) async fn record(
         &self,
         entries: &[MovedMessage],
     ) -> Result<(Vec<AuditRecord>, Recorded), AuditError> {
+        if let Some(file) = &self.file {
+            file.record(entries, |_| &self.about).await?;
+            return Ok((Vec::new(), Recorded::WithoutStream));
+        }
         let records: Vec<AuditRecord> =
             entries.iter().map(|entry| AuditRecord::new(&self.about, entry)).collect();
         // The durable copy first: if that fails, a printed line would report a move that never happened.
         let recorded = self.write_to_stream(&records).await?;
-        if let Some((file, counts)) = self.file.clone() {
-            let lines = to_lines(&records)?;
-            tokio::task::spawn_blocking(move || append(&file, &lines)).await.map_err(io::Error::other)??;
-            let mut counts = counts.lock().await;
-            for fingerprint in records.iter().filter_map(|record| record.fingerprint.clone()) {
-                *counts.entry(fingerprint).or_default() += 1;
-            }
-        }
         if self.print {
             print(&records)?;
         }
@@ -129,10 +154,10 @@ fn stream_key(namespace: &str, name: &str) -> String {
 }
 
 /// One JSON object per line.
-fn to_lines(records: &[AuditRecord]) -> Result<Vec<u8>, AuditError> {
+fn to_lines(records: impl IntoIterator<Item = impl Serialize>) -> Result<Vec<u8>, AuditError> {
     let mut lines = Vec::new();
     for record in records {
-        serde_json::to_writer(&mut lines, record)?;
+        serde_json::to_writer(&mut lines, &record)?;
         lines.push(b'\n');
     }
     Ok(lines)

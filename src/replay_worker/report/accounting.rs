@@ -34,8 +34,17 @@ impl RemainingMessages {
         }
     }
 
-    pub(in crate::replay_worker) fn add(&mut self, mut message: Message) {
-        let Some(position) = self.checklist.find(Fingerprint::of(&message), 0) else { return };
+    /// Counts a message for the first plan that lists it.
+    pub(in crate::replay_worker) fn add_to_its_plan(plans: &mut [Self], message: Message) {
+        let fingerprint = Fingerprint::of(&message);
+        for plan in plans {
+            if let Some(position) = plan.checklist.find(fingerprint, 0) {
+                return plan.add(message, position);
+            }
+        }
+    }
+
+    fn add(&mut self, mut message: Message, position: PlanPosition) {
         self.classifier.prepare(&mut message);
         let reason = match self.classifier.classify(message, self.fence) {
             MessageDecision::Leave(KeptReason::TooManyReplays) => StayReason::TooManyReplays,

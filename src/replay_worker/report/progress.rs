@@ -67,6 +67,13 @@ impl Progress {
         change(&mut self.current.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
+    /// Records a count of the messages that have failed again, unless an earlier count was higher.
+    pub(in crate::replay_worker) fn raise_returned(&self, count: u64) {
+        self.update(|progress| {
+            progress.returned = progress.returned.max((count > 0).then_some(count.cast_signed()))
+        });
+    }
+
     /// Adds audit records to the next write.
     pub(in crate::replay_worker) fn keep_records(&self, records: &[AuditRecord]) {
         let mut log = self.records.lock().unwrap_or_else(PoisonError::into_inner);
@@ -80,6 +87,7 @@ impl Progress {
             return;
         }
         let total = self.total;
+        self.raise_returned(report.returned);
         self.update(|progress| {
             let (state, message) = match &report.activity {
                 Activity::Running => (ProgressState::Running, None),
@@ -89,8 +97,6 @@ impl Progress {
             progress.state = Some(state);
             progress.message = message;
             progress.next_test = report.next_test.map(second);
-            progress.returned =
-                progress.returned.max((report.returned > 0).then_some(report.returned.cast_signed()));
             progress.queue_released = report.has_released_queue && state == ProgressState::Paused;
             if let Some(fence) = report.fence {
                 progress.fence = Some(fence_status(fence));
@@ -246,7 +252,7 @@ fn fence_status(fence: RunFence) -> api::Fence {
 }
 
 /// A time in the precision of the status.
-fn second(time: Timestamp) -> Time {
+pub(in crate::replay_worker) fn second(time: Timestamp) -> Time {
     Time(Timestamp::from_second(time.as_second()).unwrap_or(time))
 }
 

@@ -1,5 +1,8 @@
 //! A replay worker, from its plan to the outcome.
 
+mod conclusion;
+mod consumers;
+mod joint;
 mod journal;
 mod remaining;
 mod returns;
@@ -10,32 +13,34 @@ mod start;
 mod supervise;
 mod task;
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
+use futures::stream::BoxStream;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use self::conclusion::WorkerGroup;
+pub(crate) use self::joint::{JointPlan, JointRun, MAX_JOINT_PARTS};
 use self::journal::RunJournal;
 use self::round::controls_of;
 use self::supervise::ReplaySupervision;
-use self::task::{ReplayTask, RunParts};
+use self::task::{ReplayTask, StartedRun};
 use super::audit::AuditTrail;
 use super::clock;
 use super::plan::WorkerPlan;
-use super::report::outcome::{self, outcome, outcome_of};
+use super::report::outcome::{self, outcome};
 use super::report::progress::Progress;
-use super::report::verdict;
-use super::store::{ReplayStore, RequestedEnd, StoreError};
+use super::store::{Directive, ReplayStore, RequestedEnd, StoreError};
 use super::transfer::{RunReport, TransferSteering};
 use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{ProgressOutcome, ProgressState};
 use crate::brokers::interface::{BrokerError, ScanError};
 use crate::replay::adaptive::ReplayRound;
 use crate::replay::outcome::{Activity, ReplayOutcome, RunEnd};
-use crate::replay::plan::preflight::SCAN_LIMIT_CHECK;
 
 /// The interval between checks for unsaved progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -80,8 +85,7 @@ pub(crate) async fn work(
     trail: AuditTrail,
     stop: &CancellationToken,
 ) -> Result<WorkerEnd, WorkerError> {
-    let saved = store.saved_progress();
-    if saved.outcome.is_some() {
+    if store.saved_progress().outcome.is_some() {
         return Ok(WorkerEnd::Finished);
     }
     if !plan.is_intact() {
@@ -90,25 +94,14 @@ pub(crate) async fn work(
         return end_without_run(store, &RequestedEnd { reason: ReplayReason::Failed, why }, stop).await;
     }
     let mut directives = store.directives();
-    let supervision = &ReplaySupervision::new(&plan.run, directives.next().await);
-    let task = ReplayTask::new(plan, &saved);
-    let progress = &Arc::new(Progress::new(store, task.plan.total(), task.checklist.clone()));
-    let mut worker = Worker { task, progress, supervision, stop };
+    let mut worker = Worker::new(plan, store, directives.next().await, stop.clone());
+    let exchange = worker.exchange_with_store(directives);
     // Futures that contain a connection attempt are large. Boxing keeps them off the stack.
     let result = tokio::select! {
         result = Box::pin(worker.run_or_wait(trail)) => result,
-        never = supervision.follow(directives) => never,
-        never = write_periodically(progress) => never,
+        never = exchange => never,
     };
-    let end = match result {
-        Ok(WorkResult::Ended(outcome)) => return finish(progress, outcome, stop).await,
-        Ok(WorkResult::Interrupted) => Ok(WorkerEnd::Interrupted),
-        Ok(WorkResult::Disconnected) => Ok(WorkerEnd::Disconnected),
-        Err(error) => Err(error.into()),
-    };
-    // The run has settled: these counts are exact, and the next worker continues from them.
-    progress.write_now().await?;
-    end
+    worker.save_result(result).await
 }
 
 /// Ends a replay for which no plan can be carried out, without contacting the broker.
@@ -130,14 +123,53 @@ enum WorkResult {
     Disconnected,
 }
 
-struct Worker<'a> {
+struct Worker {
     task: ReplayTask,
-    progress: &'a Arc<Progress>,
-    supervision: &'a ReplaySupervision,
-    stop: &'a CancellationToken,
+    progress: Arc<Progress>,
+    supervision: Arc<ReplaySupervision>,
+    stop: CancellationToken,
 }
 
-impl Worker<'_> {
+impl Worker {
+    fn new(
+        plan: WorkerPlan,
+        store: Arc<dyn ReplayStore>,
+        first: Option<Directive>,
+        stop: CancellationToken,
+    ) -> Self {
+        let supervision = Arc::new(ReplaySupervision::new(&plan.run, first));
+        let task = ReplayTask::new(plan, &store.saved_progress());
+        let progress = Arc::new(Progress::new(store, task.plan.total(), task.checklist.clone()));
+        Self { task, progress, supervision, stop }
+    }
+
+    /// Applies the directives and writes changed progress, until the future is dropped.
+    fn exchange_with_store<T>(
+        &self,
+        directives: BoxStream<'static, Directive>,
+    ) -> impl Future<Output = T> + use<T> {
+        let supervision = self.supervision.clone();
+        let progress = self.progress.clone();
+        async move {
+            tokio::select! {
+                never = supervision.follow(directives) => never,
+                never = write_periodically(&progress) => never,
+            }
+        }
+    }
+
+    async fn save_result(&self, result: Result<WorkResult, ScanError>) -> Result<WorkerEnd, WorkerError> {
+        let end = match result {
+            Ok(WorkResult::Ended(outcome)) => return finish(&self.progress, outcome, &self.stop).await,
+            Ok(WorkResult::Interrupted) => Ok(WorkerEnd::Interrupted),
+            Ok(WorkResult::Disconnected) => Ok(WorkerEnd::Disconnected),
+            Err(error) => Err(error.into()),
+        };
+        // The run has settled: these counts are exact, and the next worker continues from them.
+        self.progress.write_now().await?;
+        end
+    }
+
     /// Runs the replay. An outage, a limit, a new password or another reader causes a wait, and not a failure, until
     /// the deadline.
     async fn run_or_wait(&mut self, trail: AuditTrail) -> Result<WorkResult, ScanError> {
@@ -155,8 +187,22 @@ impl Worker<'_> {
     }
 
     async fn run(&mut self, trail: AuditTrail) -> Result<WorkResult, ScanError> {
+        let started = match Box::pin(self.start(trail)).await? {
+            ControlFlow::Continue(started) => started,
+            ControlFlow::Break(result) => return Ok(result),
+        };
+        Ok(match Box::pin(self.drive(&started)).await? {
+            WorkResult::Ended(ended) => {
+                WorkResult::Ended(outcome::with_unreviewed_warning(ended, &self.task.plan))
+            }
+            result => result,
+        })
+    }
+
+    /// Makes all checks that precede the first move.
+    async fn start(&mut self, trail: AuditTrail) -> Result<ControlFlow<WorkResult, StartedRun>, ScanError> {
         if self.supervision.ended.is_cancelled() {
-            return Ok(self.end_early(ReplayOutcome::Cancelled).await);
+            return Ok(ControlFlow::Break(self.end_early(ReplayOutcome::Cancelled).await));
         }
         let WorkerPlan { broker, broker_id, .. } = &self.task.plan;
         if let Some(recorded) = broker_id
@@ -166,22 +212,22 @@ impl Worker<'_> {
             let why = format!(
                 "the connection leads to the broker {found}, but the pipeline's queues are on {recorded}: correct the connection, then create a new replay"
             );
-            return Ok(WorkResult::Ended(outcome(ReplayReason::Failed, &why)));
+            return Ok(ControlFlow::Break(WorkResult::Ended(outcome(ReplayReason::Failed, &why))));
         }
         let transfer = self.task.prepare_transfer().await?;
         let is_first = self.progress.checkpoint_so_far().is_none();
         if is_first && let Some(why) = start::refuse_start(&self.task.plan, &*transfer) {
             tracing::warn!(why, "the replay does not start");
-            return Ok(WorkResult::Ended(outcome(ReplayReason::PreflightFailed, &why)));
+            return Ok(ControlFlow::Break(WorkResult::Ended(outcome(ReplayReason::PreflightFailed, &why))));
         }
         if let Some(why) = start::refuse_originals(&self.task.plan, &*transfer) {
             tracing::warn!(why, "the originals can't be kept");
-            return Ok(self.end_early(ReplayOutcome::Failed(why)).await);
+            return Ok(ControlFlow::Break(self.end_early(ReplayOutcome::Failed(why)).await));
         }
         while let Err(error) = trail.check().await {
             self.pause(&error.to_string());
             if let Some(result) = self.wait_or_end(RETRY_DELAY).await {
-                return Ok(result);
+                return Ok(ControlFlow::Break(result));
             }
         }
         self.task.read_depths_before(is_first).await;
@@ -189,20 +235,14 @@ impl Worker<'_> {
             let depth = self.task.target_depth().await;
             self.progress.update(|progress| progress.target_depth_before = depth.map(u64::cast_signed));
         }
-        let parts =
-            RunParts { transfer, journal: Arc::new(RunJournal { trail, progress: self.progress.clone() }) };
-        Ok(match Box::pin(self.drive(&parts)).await? {
-            WorkResult::Ended(ended) => {
-                WorkResult::Ended(outcome::with_unreviewed_warning(ended, &self.task.plan))
-            }
-            result => result,
-        })
+        let journal = Arc::new(RunJournal { trail, progress: self.progress.clone() });
+        Ok(ControlFlow::Continue(StartedRun { transfer, journal }))
     }
 
     /// Moves all messages, or those of one round. A round that exceeds its time limit is interrupted.
     async fn drive_engine(
         &self,
-        parts: &RunParts,
+        started: &StartedRun,
         round: Option<&ReplayRound>,
     ) -> Result<RunEnd, BrokerError> {
         let (sender, mut reports) = watch::channel(RunReport::default());
@@ -210,7 +250,7 @@ impl Worker<'_> {
         let stop = self.stop.child_token();
         let (applied, controls) = watch::channel(controls_of(round, requested.borrow_and_update().clone()));
         let test_requests = self.supervision.test_requests.clone();
-        let run = match self.task.to_transfer_run(parts, self.progress, round, applied.borrow().clone()) {
+        let run = match self.task.to_transfer_run(started, &self.progress, round, applied.borrow().clone()) {
             Ok(run) => run,
             Err(error) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(error.to_string()))),
         };
@@ -245,50 +285,17 @@ impl Worker<'_> {
         tokio::join!(Box::pin(drive), follow).0
     }
 
-    async fn drive(&self, parts: &RunParts) -> Result<WorkResult, ScanError> {
+    async fn drive(&self, started: &StartedRun) -> Result<WorkResult, ScanError> {
         let end = match self.task.plan.run.is_adaptive {
-            true => Box::pin(self.drive_rounds(parts)).await?,
-            false => self.drive_engine(parts, None).await?,
+            true => Box::pin(self.drive_rounds(started)).await?,
+            false => self.drive_engine(started, None).await?,
         };
-        let RunEnd::Finished(mut ended) = end else { return Ok(WorkResult::Interrupted) };
-        let plan = &self.task.plan;
-        // Messages that arrived after an exact plan don't concern it.
-        if ended == ReplayOutcome::ScanLimitReached
-            && plan.messages.is_some()
-            && plan.shown.finding(SCAN_LIMIT_CHECK).is_none()
-        {
-            ended = ReplayOutcome::Completed;
-        }
-        if !ended.is_at_end() {
-            return Ok(self.end_early(ended).await);
-        }
-        if !self.until_grace_ends(async |stop| self.account_for_plan(&stop).await).await
-            && self.stop.is_cancelled()
-        {
-            return Ok(WorkResult::Interrupted);
-        }
-        let reached = self.progress.update(|progress| outcome::at_end(ended, plan, progress));
-        Ok(Box::pin(self.with_returns(reached)).await)
+        let RunEnd::Finished(ended) = end else { return Ok(WorkResult::Interrupted) };
+        Ok(Box::pin(WorkerGroup(&[self]).conclude(ended)).await.remove(0))
     }
 
-    /// Counts what a run that has not reached its end leaves in the queue, and what has failed again so far.
     async fn end_early(&self, ended: ReplayOutcome) -> WorkResult {
-        let requested = self.supervision.requested_end();
-        // The other requested ends withdraw the permission to read the queue.
-        if requested.as_ref().is_none_or(|end| end.reason == ReplayReason::Cancelled) {
-            let count = async |stop| {
-                self.count_remaining(&stop).await;
-                self.count_returns_so_far(&stop).await;
-            };
-            self.until_grace_ends(count).await;
-        }
-        let ended = outcome_of(ended, requested, &self.task.plan);
-        let ended = self.progress.update(|progress| outcome::with_counts(ended, &self.task.plan, progress));
-        let mut ended = self.with_unfinished(ended);
-        if self.progress.update(|progress| progress.replayed) > 0 {
-            ended = verdict::with_exits(ended, &self.unverified_exits());
-        }
-        WorkResult::Ended(ended)
+        Box::pin(WorkerGroup(&[self]).end_early(ended)).await.remove(0)
     }
 
     /// Waits, and returns whether the worker has to stop.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::{RETRY_DELAY, Worker};
+use super::{RETRY_DELAY, Worker, WorkerGroup};
 use crate::api::ProgressState;
 use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, OpenOptions, ScanError};
 use crate::replay::message::Message;
@@ -17,13 +17,94 @@ use crate::replay_worker::transfer::SharedChecklist;
 /// How long the last reads wait for the broker or another reader, and how long they may delay a cancellation.
 const GRACE_PERIOD: Duration = Duration::from_secs(15);
 
-impl MessageVisitor for RemainingMessages {
+impl MessageVisitor for Vec<RemainingMessages> {
     fn visit(&mut self, message: Message) {
-        self.add(message);
+        RemainingMessages::add_to_its_plan(self, message);
     }
 }
 
-impl Worker<'_> {
+/// A run with an exact plan that has begun.
+struct ExactRun<'a> {
+    worker: &'a Worker,
+    planned: i64,
+    checklist: &'a SharedChecklist,
+    fence: RunFence,
+}
+
+impl<'a> ExactRun<'a> {
+    fn of(worker: &'a Worker) -> Option<Self> {
+        Some(Self {
+            worker,
+            planned: worker.task.plan.shown.exact.as_ref()?.messages,
+            checklist: worker.task.checklist.as_ref()?,
+            fence: worker.progress.checkpoint_so_far()?.fence,
+        })
+    }
+
+    fn account(&self, found: FoundMessages) {
+        let limit = self.worker.task.plan.total();
+        self.worker.progress.update(|progress| account(self.planned, limit, found, progress));
+    }
+}
+
+impl WorkerGroup<'_> {
+    /// Accounts for the messages of exact plans. Returns false if that needed a read, which has failed.
+    pub(super) async fn account_for_plans(self, stop: &CancellationToken) -> bool {
+        let mut incomplete = Vec::new();
+        for run in self.0.iter().copied().filter_map(ExactRun::of) {
+            if run.worker.progress.update(|progress| progress.moved()) >= run.planned {
+                run.account(FoundMessages::default());
+                continue;
+            }
+            run.worker.progress.update(|progress| {
+                progress.state = Some(ProgressState::Running);
+                progress.message =
+                    Some("counting the planned messages that are still in the queue".to_owned());
+                progress.rate = None;
+                progress.eta = None;
+                progress.next_test = None;
+            });
+            incomplete.push(run);
+        }
+        match find_remaining(&incomplete, stop).await {
+            Ok(found) => incomplete.iter().zip(found).for_each(|(run, found)| run.account(found)),
+            Err(error) => {
+                tracing::warn!(%error, "the remaining messages can't be read");
+                incomplete.iter().for_each(|run| run.account(FoundMessages::default()));
+                return false;
+            }
+        }
+        true
+    }
+}
+
+async fn find_remaining(
+    runs: &[ExactRun<'_>],
+    stop: &CancellationToken,
+) -> Result<Vec<FoundMessages>, ScanError> {
+    let Some(ExactRun { worker: first, .. }) = runs.first() else { return Ok(Vec::new()) };
+    let limit = first.task.plan.run.limits.scan;
+    let queue = first.open_queue(&first.task.plan.run.from, stop).await?;
+    let scan = async {
+        let mut remaining = Vec::new();
+        for run in runs {
+            let classifier = run.worker.task.classifier(queue.max_header_size())?;
+            remaining.push(RemainingMessages::new(&run.checklist.lock(), classifier, run.fence));
+        }
+        let mut is_complete = true;
+        if queue.state().is_some() {
+            let scan = queue.scan(limit, stop, remaining).await?;
+            is_complete = queue.ready() <= Some(limit) && !scan.coverage.may_miss_held_messages();
+            remaining = scan.visitor;
+        }
+        Ok(remaining.into_iter().map(|one| FoundMessages { by_reason: one.by_reason, is_complete }).collect())
+    };
+    let found = scan.await;
+    queue.close().await;
+    found
+}
+
+impl Worker {
     /// Runs reads with a token that ends them when the worker stops, or shortly after a cancellation.
     pub(super) async fn until_grace_ends<F: Future>(
         &self,
@@ -65,60 +146,8 @@ impl Worker<'_> {
         Ok(stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??)
     }
 
-    /// Accounts for the messages of an exact plan. Returns false if that needed a read, which has failed.
-    pub(super) async fn account_for_plan(&self, stop: &CancellationToken) -> bool {
-        let (Some(exact), Some(checklist), Some(checkpoint)) =
-            (&self.task.plan.shown.exact, &self.task.checklist, self.progress.checkpoint_so_far())
-        else {
-            return true;
-        };
-        let mut found = Ok(Default::default());
-        if self.progress.update(|progress| progress.moved()) < exact.messages {
-            self.progress.update(|progress| {
-                progress.state = Some(ProgressState::Running);
-                progress.message =
-                    Some("counting the planned messages that are still in the queue".to_owned());
-                progress.rate = None;
-                progress.eta = None;
-                progress.next_test = None;
-            });
-            found = self.find_remaining(checklist, checkpoint.fence, stop).await;
-        }
-        let found =
-            found.inspect_err(|error| tracing::warn!(%error, "the remaining messages can't be read")).ok();
-        let is_read = found.is_some();
-        self.progress.update(|progress| {
-            account(exact.messages, self.task.plan.total(), found.unwrap_or_default(), progress)
-        });
-        is_read
-    }
-
-    async fn find_remaining(
-        &self,
-        checklist: &SharedChecklist,
-        fence: RunFence,
-        stop: &CancellationToken,
-    ) -> Result<FoundMessages, ScanError> {
-        let limit = self.task.plan.run.limits.scan;
-        let queue = self.open_queue(&self.task.plan.run.from, stop).await?;
-        let scan = async {
-            if queue.state().is_none() {
-                return Ok(FoundMessages { is_complete: true, ..FoundMessages::default() });
-            }
-            let classifier = self.task.classifier(queue.max_header_size())?;
-            let remaining = RemainingMessages::new(&checklist.lock(), classifier, fence);
-            let scan = queue.scan(limit, stop, remaining).await?;
-            let is_complete = queue.ready() <= Some(limit) && !scan.coverage.may_miss_held_messages();
-            Ok(FoundMessages { by_reason: scan.visitor.by_reason, is_complete })
-        };
-        let found = scan.await;
-        queue.close().await;
-        found
-    }
-
-    /// As [`Self::account_for_plan`]. Without an exact plan, only the depth of the queue shows missing messages.
-    pub(super) async fn count_remaining(&self, stop: &CancellationToken) {
-        self.account_for_plan(stop).await;
+    /// Without an exact plan, only the depth of the queue shows missing messages.
+    pub(super) async fn count_missing_by_depth(&self) {
         let Some(mut checkpoint) =
             self.progress.checkpoint_so_far().filter(|_| self.task.checklist.is_none())
         else {

@@ -1,56 +1,175 @@
-//! After the last message: waits for the consumers, and counts the moved messages that are dead letters again.
+//! After the last message: counts the moved messages that are dead letters again.
 
 use std::time::Duration;
 
-use tokio::time::Instant;
+use futures::future::join_all;
 use tokio_util::sync::CancellationToken;
 
-use super::{RETRY_DELAY, WorkResult, Worker};
+use super::{RETRY_DELAY, WorkResult, Worker, WorkerGroup};
 use crate::api::conditions::{ReplayReason, shortened};
-use crate::api::{ProgressOutcome, ProgressState, ReplayOperation};
+use crate::api::{ProgressOutcome, ReplayOperation};
 use crate::brokers::interface::{BrokerError, ExitWatch, ScanError};
 use crate::replay::count::Count;
-use crate::replay::drain::{DrainState, TargetDrain};
 use crate::replay::exits::UnverifiedExits;
-use crate::replay::outcome::{Checkpoint, Counts};
-use crate::replay::returns::{EarlierMessages, ReturnObservation};
-use crate::replay::run::{FailureHandling, RunFence, RunGuard};
+use crate::replay::outcome::Checkpoint;
+use crate::replay::returns::ReturnObservation;
 use crate::replay::setting_names::NamedSetting;
 use crate::replay_worker::report::outcome::with;
-use crate::replay_worker::report::verdict::{FinalCheck, failed_to_count, span, with_exits};
+use crate::replay_worker::report::verdict::{FinalCheck, failed_to_count, with_exits};
 use crate::replay_worker::store::RequestedEnd;
 use crate::replay_worker::transfer::left_in_queue;
 
-/// The interval between reads of the target's depth. The broker updates it every five seconds.
-const DEPTH_INTERVAL: Duration = Duration::from_secs(6);
-
 impl FinalCheck {
-    fn add_gap(&mut self, why: impl Into<String>) {
+    pub(super) fn add_gap(&mut self, why: impl Into<String>) {
         self.returned = self.returned.clone().with_gap(why);
     }
 
     /// Records a failure, whose reason takes precedence over earlier gaps.
-    fn add_failure(&mut self, why: impl Into<String>) {
+    pub(super) fn add_failure(&mut self, why: impl Into<String>) {
         if !std::mem::replace(&mut self.has_failed, true) {
             self.returned = Count::unknown(why) + self.returned.clone();
         }
     }
 }
 
-impl Worker<'_> {
-    /// Adds the returns of the moved messages to the outcome of a run that has reached its end.
-    pub(super) async fn with_returns(&self, reached: ProgressOutcome) -> WorkResult {
+/// A run whose returns are being counted.
+struct PendingCount<'a> {
+    worker: &'a Worker,
+    reached: ProgressOutcome,
+    check: FinalCheck,
+    /// The maximum number of messages that it has moved.
+    possibly_moved: u64,
+    /// The dead letters that may be among those messages.
+    unidentified: u64,
+}
+
+/// The step that follows the last move.
+enum FinalStep<'a> {
+    Report(ProgressOutcome),
+    Count(PendingCount<'a>),
+}
+
+impl WorkerGroup<'_> {
+    /// Adds the returns of the moved messages to the outcomes of runs that have reached their end.
+    pub(super) async fn with_returns(self, reached: Vec<ProgressOutcome>) -> Vec<WorkResult> {
+        let mut steps = Vec::new();
+        for (worker, reached) in self.0.iter().zip(reached) {
+            steps.push(worker.choose_final_step(reached).await);
+        }
+        let mut pending = Vec::new();
+        for step in &mut steps {
+            if let FinalStep::Count(count) = step {
+                pending.push(count);
+            }
+        }
+        let waits =
+            Vec::from_iter(pending.iter_mut().map(|count| count.worker.wait_for_consumers(&mut count.check)));
+        let is_stopped = join_all(waits).await.contains(&None) || count_returns(&mut pending).await.is_none();
+        let to_result = |step| match step {
+            FinalStep::Report(outcome) => WorkResult::Ended(outcome),
+            FinalStep::Count(count) if is_stopped => count.worker.stopped(count.reached),
+            FinalStep::Count(count) => WorkResult::Ended(count.worker.add_check(count.check, count.reached)),
+        };
+        steps.into_iter().map(to_result).collect()
+    }
+
+    /// Reads one queue for dead letters. All runs must have begun.
+    pub(super) async fn count_returns_in(
+        self,
+        from: &str,
+        stop: &CancellationToken,
+    ) -> Result<Vec<ReturnObservation>, ScanError> {
+        let Some(first) = self.0.first() else { return Ok(Vec::new()) };
+        let mut counters = Vec::new();
+        for Worker { task, progress, .. } in self.0 {
+            let Checkpoint { fence, counts, .. } = progress.checkpoint_so_far().expect("the run has begun");
+            counters.push(
+                task.returns.counter(fence, task.earlier_messages(from, left_in_queue(fence, &counts))),
+            );
+        }
+        let queue = first.open_queue(from, stop).await?;
+        let observed = first.task.returns.observe_all(&*queue, counters, stop).await;
+        queue.close().await;
+        observed
+    }
+
+    /// Counts the returns of runs that end early, without waiting for their consumers.
+    pub(super) async fn count_returns_so_far(self, stop: &CancellationToken) {
+        let workers = Vec::from_iter(self.0.iter().copied().filter(|worker| {
+            let is_wanted = !worker.supervision.controls.borrow().guard.wait_for_returns.is_zero();
+            is_wanted && worker.progress.checkpoint_so_far().is_some_and(|last| last.started.is_some())
+        }));
+        let Some(first) = workers.first() else { return };
+        let mut totals = vec![0; workers.len()];
+        for from in first.task.failure_queues() {
+            match WorkerGroup(&workers).count_returns_in(&from, stop).await {
+                Ok(observed) => {
+                    totals
+                        .iter_mut()
+                        .zip(observed)
+                        .for_each(|(total, one)| *total += one.returned.at_least());
+                }
+                Err(error) => tracing::warn!(%error, "the messages that came back can't be counted"),
+            }
+        }
+        workers.iter().zip(totals).for_each(|(worker, total)| worker.progress.raise_returned(total));
+    }
+}
+
+/// Scans all queues for dead letters. Waits for another reader or an outage until the deadline. `None` if the workers
+/// are stopped.
+async fn count_returns(pending: &mut [&mut PendingCount<'_>]) -> Option<()> {
+    let workers = Vec::from_iter(pending.iter().map(|count| count.worker));
+    let Some(first) = workers.first() else { return Some(()) };
+    for from in first.task.failure_queues() {
+        loop {
+            match WorkerGroup(&workers).count_returns_in(&from, &first.stop).await {
+                Ok(observations) => {
+                    for (count, observed) in pending.iter_mut().zip(observations) {
+                        count.unidentified += observed.count_possible_returns(count.possibly_moved);
+                        count.check.returned = count.check.returned.clone() + observed.returned;
+                    }
+                }
+                Err(ScanError::Cancelled) => return None,
+                Err(ScanError::Broker(error @ BrokerError::Forbidden { .. })) => {
+                    pending.iter_mut().for_each(|count| count.check.add_gap(error.to_string()));
+                }
+                Err(error) if error.can_pass() && !first.is_past_deadline() => {
+                    for worker in &workers {
+                        worker.report_waiting(format!("waiting to count those that came back: {error}"));
+                    }
+                    if first.is_over_within(RETRY_DELAY).await {
+                        return None;
+                    }
+                    continue;
+                }
+                Err(error) => pending.iter_mut().for_each(|count| count.check.add_failure(error.to_string())),
+            }
+            break;
+        }
+    }
+    for PendingCount { check, unidentified, .. } in pending.iter_mut().filter(|count| count.unidentified > 0)
+    {
+        check.add_gap(format!(
+            "{unidentified} of the dead letters may be moved messages without Redrive's headers, or other failures"
+        ));
+    }
+    Some(())
+}
+
+impl Worker {
+    async fn choose_final_step(&self, reached: ProgressOutcome) -> FinalStep<'_> {
         let run = &self.task.plan.run;
-        let Some(Checkpoint { fence, mut counts, in_flight, .. }) = self.progress.checkpoint_so_far() else {
-            return WorkResult::Ended(reached);
+        let Some(Checkpoint { counts, in_flight, .. }) = self.progress.checkpoint_so_far() else {
+            return FinalStep::Report(reached);
         };
         // A killed worker may have moved messages without counting them.
-        counts.duplicates_possible += in_flight;
-        if counts.replayed + counts.duplicates_possible == 0 {
-            return WorkResult::Ended(reached);
+        let published = counts.replayed + counts.duplicates_possible + in_flight;
+        if published == 0 {
+            return FinalStep::Report(reached);
         }
         if run.operation() != ReplayOperation::Replay {
-            return WorkResult::Ended(with_exits(reached, &self.unverified_exits()));
+            return FinalStep::Report(with_exits(reached, &self.unverified_exits()));
         }
         let mut check = FinalCheck {
             moved: counts.replayed,
@@ -60,28 +179,23 @@ impl Worker<'_> {
             exits: UnverifiedExits::default(),
             is_automatic: run.criteria.recovery.is_some(),
         };
-        let guard = self.supervision.controls.borrow().guard.clone();
-        let mut reached = reached;
-        if let Some(why) = self.reason_not_to_check(&guard).await {
-            reached = self.with_unfinished(reached);
+        if let Some(why) = self.reason_not_to_check().await {
             check.add_gap(why);
-        } else {
-            self.progress.update(|progress| progress.unfinished = None);
-            let is_stopped = self.wait_for_consumers(guard.wait_for_returns, &mut check).await.is_none()
-                || self.count_returns(fence, &counts, &mut check).await.is_none();
-            if is_stopped {
-                return self.stopped(reached);
-            }
+            return FinalStep::Report(self.add_check(check, self.with_unfinished(reached)));
         }
+        self.progress.update(|progress| progress.unfinished = None);
+        let possibly_moved = published + counts.uncounted;
+        FinalStep::Count(PendingCount { worker: self, reached, check, possibly_moved, unidentified: 0 })
+    }
+
+    fn add_check(&self, mut check: FinalCheck, reached: ProgressOutcome) -> ProgressOutcome {
         // Another replay may have moved the messages that the replay guard has counted.
         let counted = self.progress.update(|progress| progress.returned).unwrap_or_default().unsigned_abs();
         check.returned =
             check.returned.clone() + Count::Complete(counted.saturating_sub(check.returned.at_least()));
-        if let returned @ 1.. = check.returned.at_least() {
-            self.progress.update(|progress| progress.returned = i64::try_from(returned).ok());
-        }
+        self.progress.raise_returned(check.returned.at_least());
         check.exits = self.unverified_exits();
-        WorkResult::Ended(check.add_to(reached))
+        check.add_to(reached)
     }
 
     /// Adds the exits that this worker has seen to the progress, so that its successor reports them too. Returns all.
@@ -98,7 +212,8 @@ impl Worker<'_> {
         exits
     }
 
-    async fn reason_not_to_check(&self, guard: &RunGuard) -> Option<String> {
+    async fn reason_not_to_check(&self) -> Option<String> {
+        let guard = self.supervision.controls.borrow().guard.clone();
         let task = &self.task;
         if guard.wait_for_returns.is_zero() {
             return Some(match task.plan.run.criteria.recovery {
@@ -119,170 +234,6 @@ impl Worker<'_> {
             .inspect_err(|error| tracing::warn!(%error, "the consumers can't be counted"))
             .unwrap_or(true);
         (!has_consumers).then(|| "the target has no consumer".to_owned())
-    }
-
-    /// Waits for `at_least`, and then while consumers may still work on moved messages. `None` if the worker is stopped.
-    async fn wait_for_consumers(&self, at_least: Duration, check: &mut FinalCheck) -> Option<()> {
-        let before = self.progress.update(|progress| progress.target_depth_before);
-        // An earlier depth may lack the moved messages.
-        let at_least = if before.is_some() { at_least.max(DEPTH_INTERVAL) } else { at_least };
-        self.report_waiting(format!("waiting {} for messages that come back", span(at_least)));
-        let mut drain = TargetDrain::new(before.unwrap_or_default().unsigned_abs());
-        let began = Instant::now();
-        let mut delay = at_least;
-        loop {
-            if self.is_over_within(delay).await {
-                return None;
-            }
-            check.waited += delay;
-            self.unverified_exits();
-            // Messages that still wait in the target can take an exit that has changed since their move.
-            if let Some(target) = self.task.exits()
-                && let Err(error) = target.refresh().await
-            {
-                check.add_gap(format!("the settings of the target can't be read: {error}"));
-            }
-            let depth = self.task.target_depth().await;
-            if depth.is_none() && before.is_none() {
-                check.add_gap("the broker does not report the depth of the target");
-                return Some(());
-            }
-            match drain.update(depth.unwrap_or(u64::MAX), began.elapsed()) {
-                DrainState::Drained => {
-                    self.check_delay_queues(check).await;
-                    return Some(());
-                }
-                DrainState::Draining if !self.is_past_deadline() => {}
-                DrainState::Draining | DrainState::Stalled => {
-                    // The application may delay other messages there too.
-                    let own = self.task.depth_of(self.task.delay_queues()).await.unwrap_or_default();
-                    let in_target = depth.map(|depth| depth.saturating_sub(own));
-                    if own > 0
-                        && in_target.is_some_and(|count| count <= before.unwrap_or_default().unsigned_abs())
-                    {
-                        self.check_delay_queues(check).await;
-                        return Some(());
-                    }
-                    let why = depth.map_or_else(
-                        || "the depth of the target can't be read".to_owned(),
-                        |depth| format!("{depth} messages are still in the target or its retry queues"),
-                    );
-                    check.add_failure(format!("{why} after {}", span(check.waited)));
-                    return Some(());
-                }
-            }
-            self.report_waiting("waiting until the consumers have finished them".to_owned());
-            delay = DEPTH_INTERVAL;
-        }
-    }
-
-    /// Moved messages that have failed can be among the messages that wait for a retry.
-    async fn check_delay_queues(&self, check: &mut FinalCheck) {
-        let plan = &self.task.plan;
-        let mut queues = self.task.delay_queues();
-        if plan.may_drop_headers || plan.run.rewriting.on_failure == FailureHandling::Retry {
-            queues.extend(plan.retry_queues.iter().cloned());
-        }
-        if queues.is_empty() {
-            return;
-        }
-        match self.task.depth_of(queues).await {
-            Some(0) => {}
-            Some(count) => check.add_gap(format!("{count} messages wait in the retry queues of the target")),
-            None => check.add_gap("the depth of the retry queues can't be read"),
-        }
-    }
-
-    fn report_waiting(&self, text: String) {
-        let pause = self.supervision.controls.borrow().pause.clone();
-        if let Some(why) = pause {
-            return self.pause(&why);
-        }
-        tracing::info!(why = text, "the replay waits");
-        self.progress.update(|progress| {
-            progress.queue_released = false;
-            progress.state = Some(ProgressState::Running);
-            let state = if progress.moved() >= self.task.plan.total() {
-                "all messages have moved"
-            } else {
-                "no more messages move"
-            };
-            progress.message = Some(shortened(format!("{state}; {text}")));
-            progress.rate = None;
-            progress.eta = None;
-        });
-    }
-
-    /// Scans all queues for dead letters. Waits for another reader or an outage until the deadline. `None` if the worker
-    /// is stopped.
-    async fn count_returns(&self, fence: RunFence, counts: &Counts, check: &mut FinalCheck) -> Option<()> {
-        let left = left_in_queue(fence, counts);
-        let moved = counts.replayed + counts.duplicates_possible + counts.uncounted;
-        let mut unidentified = 0;
-        for from in self.task.failure_queues() {
-            loop {
-                match self.count_returns_in(&from, fence, left, self.stop).await {
-                    Ok(observed) => {
-                        unidentified += observed.count_possible_returns(moved);
-                        check.returned = check.returned.clone() + observed.returned;
-                    }
-                    Err(ScanError::Cancelled) => return None,
-                    Err(ScanError::Broker(error @ BrokerError::Forbidden { .. })) => {
-                        check.add_gap(error.to_string())
-                    }
-                    Err(error) if error.can_pass() && !self.is_past_deadline() => {
-                        self.report_waiting(format!("waiting to count those that came back: {error}"));
-                        if self.is_over_within(RETRY_DELAY).await {
-                            return None;
-                        }
-                        continue;
-                    }
-                    Err(error) => check.add_failure(error.to_string()),
-                }
-                break;
-            }
-        }
-        if unidentified > 0 {
-            check.add_gap(format!(
-                "{unidentified} of the dead letters may be moved messages without Redrive's headers, or other failures"
-            ));
-        }
-        Some(())
-    }
-
-    async fn count_returns_in(
-        &self,
-        from: &str,
-        fence: RunFence,
-        left: EarlierMessages,
-        stop: &CancellationToken,
-    ) -> Result<ReturnObservation, ScanError> {
-        let earlier = self.task.earlier_messages(from, left);
-        let queue = self.open_queue(from, stop).await?;
-        let returned = self.task.returns.observe(&*queue, fence, earlier, stop).await;
-        queue.close().await;
-        returned
-    }
-
-    /// Counts the returns of a run that ends early, without waiting for its consumers.
-    pub(super) async fn count_returns_so_far(&self, stop: &CancellationToken) {
-        let is_wanted = !self.supervision.controls.borrow().guard.wait_for_returns.is_zero();
-        let Some(last) = self.progress.checkpoint_so_far().filter(|last| is_wanted && last.started.is_some())
-        else {
-            return;
-        };
-        let mut returned = 0;
-        for from in self.task.failure_queues() {
-            match self
-                .count_returns_in(&from, last.fence, left_in_queue(last.fence, &last.counts), stop)
-                .await
-            {
-                Ok(observed) => returned += observed.returned.at_least().cast_signed(),
-                Err(error) => tracing::warn!(%error, "the messages that came back can't be counted"),
-            }
-        }
-        self.progress
-            .update(|progress| progress.returned = progress.returned.max((returned > 0).then_some(returned)));
     }
 
     /// Adds the messages that the last round of an adaptive replay has not waited for.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::round_reader::RoundReader;
-use super::{RETRY_DELAY, RunParts, Worker};
+use super::{RETRY_DELAY, StartedRun, Worker};
 use crate::api::ProgressState;
 use crate::brokers::interface::ScanError;
 use crate::replay::adaptive::{AdaptivePace, AdaptiveSettings, AdaptiveStep, ReplayRound};
@@ -20,8 +20,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Another client can hold messages for a moment. After this many consecutive incomplete reads, the replay stops.
 const MAX_INCOMPLETE_READS: u32 = 5;
 
-impl Worker<'_> {
-    pub(super) async fn drive_rounds(&self, parts: &RunParts) -> Result<RunEnd, ScanError> {
+impl Worker {
+    pub(super) async fn drive_rounds(&self, started: &StartedRun) -> Result<RunEnd, ScanError> {
         let began = Instant::now();
         let mut pace = self.first_pace();
         let mut delay = Duration::ZERO;
@@ -31,7 +31,7 @@ impl Worker<'_> {
             if let Some(end) = self.wait_between_rounds(delay).await {
                 return Ok(end);
             }
-            let read = match Box::pin(self.read_queues(pace, parts, began)).await {
+            let read = match Box::pin(self.read_queues(pace, started, began)).await {
                 Err(ScanError::Cancelled) => return Ok(self.requested_end()),
                 Err(ScanError::Unsafe(why)) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(why))),
                 read => read?,
@@ -62,7 +62,7 @@ impl Worker<'_> {
                         ?target,
                         "a round begins"
                     );
-                    match self.drive_round(parts, &round).await? {
+                    match self.drive_round(started, &round).await? {
                         RunEnd::Finished(end) if is_end_of_round(&end) => reached = end,
                         end => return Ok(end),
                     }
@@ -75,7 +75,7 @@ impl Worker<'_> {
                     self.progress.update(|progress| progress.unfinished = unfinished);
                     let outcome =
                         if left > 0 { self.outcome_with_failing_causes(&pace, returned) } else { reached };
-                    return self.quarantine_poison(parts, read.poison, outcome).await;
+                    return self.quarantine_poison(started, read.poison, outcome).await;
                 }
             }
         }
@@ -96,8 +96,8 @@ impl Worker<'_> {
         self.supervision.controls.borrow().pace.clone()
     }
 
-    async fn drive_round(&self, parts: &RunParts, round: &ReplayRound) -> Result<RunEnd, ScanError> {
-        let end = self.drive_engine(parts, Some(round)).await?;
+    async fn drive_round(&self, started: &StartedRun, round: &ReplayRound) -> Result<RunEnd, ScanError> {
+        let end = self.drive_engine(started, Some(round)).await?;
         // The engine counts only the messages of its round as selected.
         self.progress.update(|progress| progress.matched = progress.matched.max(self.task.plan.total()));
         let has_timed_out = end == RunEnd::Interrupted && !self.stop.is_cancelled();
@@ -108,7 +108,7 @@ impl Worker<'_> {
     /// counts.
     async fn quarantine_poison(
         &self,
-        parts: &RunParts,
+        started: &StartedRun,
         messages: Vec<u64>,
         outcome: ReplayOutcome,
     ) -> Result<RunEnd, ScanError> {
@@ -120,7 +120,7 @@ impl Worker<'_> {
                 time_limit: self.task.plan.run.limits.deadline,
                 is_test: false,
             };
-            match self.drive_round(parts, &round).await? {
+            match self.drive_round(started, &round).await? {
                 RunEnd::Finished(end) if is_end_of_round(&end) => {}
                 end => return Ok(end),
             }
@@ -173,12 +173,13 @@ impl Worker<'_> {
     async fn read_queues(
         &self,
         pace: AdaptivePace,
-        parts: &RunParts,
+        started: &StartedRun,
         began: Instant,
     ) -> Result<RoundReader, ScanError> {
         let task = &self.task;
         let last = self.progress.checkpoint_so_far();
-        let mut reader = RoundReader::new(pace, task, parts.transfer.facts().max_header_size, last.as_ref())?;
+        let mut reader =
+            RoundReader::new(pace, task, started.transfer.facts().max_header_size, last.as_ref())?;
         let replayed = &task.plan.run.from;
         let mut queues = if last.is_some() { task.failure_queues() } else { Vec::new() };
         queues.retain(|queue| queue != replayed);

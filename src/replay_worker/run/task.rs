@@ -16,7 +16,9 @@ use crate::replay::run::{Limits, ReplayControls, ReplayTarget, RunFence};
 use crate::replay::selection::ExpressionError;
 use crate::replay_worker::plan::{WorkerPlan, build_classifier};
 use crate::replay_worker::report::progress::Progress;
-use crate::replay_worker::transfer::{ReturnTracker, SharedChecklist, TransferJournal, TransferRun};
+use crate::replay_worker::transfer::{
+    ReturnTracker, SharedChecklist, TransferJournal, TransferPart, TransferRun,
+};
 
 /// After this wait for a lock, the broker's statistics include the messages from before it.
 const LOCK_WAIT: Duration = Duration::from_secs(6);
@@ -171,21 +173,40 @@ impl ReplayTask {
         Ok(build_classifier(&self.plan.run, max_header_size)?.within(scope))
     }
 
+    /// The remaining messages, or those of one round.
+    pub(super) fn to_transfer_part(
+        &self,
+        started: &StartedRun,
+        round: Option<&ReplayRound>,
+    ) -> Result<TransferPart, ExpressionError> {
+        let classifier = self.classifier(started.transfer.facts().max_header_size)?;
+        Ok(TransferPart::new(
+            started.transfer.clone(),
+            Box::new(RoundClassifier::new(classifier, round)),
+            self.returns.clone(),
+            self.checklist.clone().inspect(|checklist| checklist.lock().rewind()),
+        ))
+    }
+
     /// The transfer of all remaining messages, or of those of one round.
     pub(super) fn to_transfer_run(
         &self,
-        parts: &RunParts,
+        started: &StartedRun,
         progress: &Progress,
         round: Option<&ReplayRound>,
         controls: ReplayControls,
     ) -> Result<TransferRun, ExpressionError> {
         let WorkerPlan { run, shown, .. } = &self.plan;
-        let classifier = self.classifier(parts.transfer.facts().max_header_size)?;
         let extent = match (&shown.exact, &shown.cut_off) {
             (Some(_), _) => ReadExtent::WholeQueue,
             (None, Some(_)) => ReadExtent::AtPlan,
             (None, None) => ReadExtent::AtStart,
         };
+        // The plan has requeued these messages. To read them all would make each round slow, and each pause of a
+        // replay that is too large for an exact plan.
+        let keeps_order = shown.exact.is_some() && round.is_none();
+        let moved = progress.update(|saved| saved.moved()).unsigned_abs();
+        let requeued = shown.in_queue.unsigned_abs().min(run.limits.scan).saturating_sub(moved);
         let pending_test = progress.update(|saved| {
             Some(PendingTest {
                 at: saved.next_test.as_ref().filter(|_| round.is_none())?.0,
@@ -193,9 +214,9 @@ impl ReplayTask {
             })
         });
         Ok(TransferRun {
-            transfer: parts.transfer.clone(),
+            parts: vec![self.to_transfer_part(started, round)?],
+            check: started.transfer.clone(),
             queue: run.from.clone(),
-            classifier: Box::new(RoundClassifier::new(classifier, round)),
             setup: Setup {
                 limits: Limits { unselected: shown.unselected().unsigned_abs(), ..run.limits.clone() },
                 controls,
@@ -206,21 +227,20 @@ impl ReplayTask {
                 wakes_consumers: run.criteria.recovery.is_some(),
                 is_round: round.is_some(),
                 extent,
+                requeued: if keeps_order { requeued } else { 0 },
                 pending_test,
                 originals_queue: run.originals_queue().cloned(),
                 names: run.names,
                 ..EngineOptions::default()
             },
-            returns: self.returns.clone(),
-            checklist: self.checklist.clone().inspect(|checklist| checklist.lock().rewind()),
             audit_headers: Some(run.audit_headers.clone()),
-            journal: parts.journal.clone(),
+            journal: started.journal.clone(),
         })
     }
 }
 
 /// What all transfers of one worker share.
-pub(super) struct RunParts {
+pub(super) struct StartedRun {
     pub(super) transfer: Arc<dyn Transfer>,
     pub(super) journal: Arc<dyn TransferJournal>,
 }

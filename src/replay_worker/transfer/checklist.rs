@@ -20,31 +20,37 @@ impl SharedChecklist {
     }
 }
 
+/// A message of an exact plan.
+pub(super) struct ChecklistEntry {
+    pub(super) checklist: SharedChecklist,
+    pub(super) position: PlanPosition,
+}
+
 /// Planned messages between their audit record and the flush of their acknowledgement. A lost connection can still put
 /// them back into the queue.
 #[derive(Default)]
 pub(super) struct UnsettledPositions {
-    recorded: BTreeMap<(u16, u64), PlanPosition>,
-    acknowledged: Vec<PlanPosition>,
+    recorded: BTreeMap<(u16, u64), ChecklistEntry>,
+    acknowledged: Vec<ChecklistEntry>,
 }
 
 impl UnsettledPositions {
-    pub(super) fn on_recorded(&mut self, tag: Tag, position: PlanPosition) {
-        self.recorded.insert((tag.channel, tag.number), position);
+    pub(super) fn on_recorded(&mut self, tag: Tag, entry: ChecklistEntry) {
+        self.recorded.insert((tag.channel, tag.number), entry);
     }
 
     pub(super) fn on_ack(&mut self, channel: u16, number: u64, multiple: bool) {
         let tags = (channel, if multiple { 0 } else { number })..=(channel, number);
-        self.acknowledged.extend(self.recorded.extract_if(tags, |_, _| true).map(|(_, position)| position));
+        self.acknowledged.extend(self.recorded.extract_if(tags, |_, _| true).map(|(_, entry)| entry));
     }
 
-    pub(super) fn on_connection_closed(&mut self, checklist: &mut PlanChecklist) {
+    pub(super) fn on_connection_closed(&mut self) {
         self.recorded.clear();
-        self.acknowledged.drain(..).for_each(|position| checklist.mark_uncertain(position));
+        self.acknowledged.drain(..).for_each(|entry| entry.checklist.lock().mark_uncertain(entry.position));
     }
 
     /// The engine sends no acknowledgement while a flush is pending, so a flush covers all of them.
-    pub(super) fn on_flushed(&mut self, checklist: &mut PlanChecklist) {
-        self.acknowledged.drain(..).for_each(|position| checklist.mark_moved(position));
+    pub(super) fn on_flushed(&mut self) {
+        self.acknowledged.drain(..).for_each(|entry| entry.checklist.lock().mark_moved(entry.position));
     }
 }

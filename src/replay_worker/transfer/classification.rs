@@ -6,9 +6,9 @@ use std::sync::{Arc, OnceLock};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::task::spawn_blocking;
 
-use super::checklist::SharedChecklist;
+use super::part::TransferPart;
 use crate::brokers::interface::{Delivered, PendingPublish, Transfer};
-use crate::replay::classifier::{MessageClassifier, arrived_later};
+use crate::replay::classifier::arrived_later;
 use crate::replay::edit::{AppliedEdit, EditRecord};
 use crate::replay::engine::{MessageAction, Tag};
 use crate::replay::fingerprint::Fingerprint;
@@ -24,6 +24,8 @@ use crate::replay::size;
 /// The parts of a selected message that are kept until it is settled.
 #[derive(Debug, Default)]
 pub(super) struct MessageContent {
+    /// The index of its part.
+    pub(super) part: usize,
     pub(super) fingerprint: Option<Fingerprint>,
     /// Its position in an exact plan.
     pub(super) position: Option<PlanPosition>,
@@ -58,12 +60,17 @@ pub(super) enum ClassifierOutput {
     Panicked,
 }
 
+/// The part to which a message belongs.
+struct PartMatch {
+    part: usize,
+    position: Option<PlanPosition>,
+    is_above_limit: bool,
+}
+
 pub(super) struct Classification {
-    pub(super) classifier: Box<dyn MessageClassifier>,
+    pub(super) parts: Vec<TransferPart>,
+    /// The transfer whose sessions publish the messages of all parts.
     pub(super) transfer: Arc<dyn Transfer>,
-    pub(super) checklist: Option<SharedChecklist>,
-    /// The run as `namespace/name`.
-    pub(super) request: String,
     pub(super) audit_headers: Option<Vec<String>>,
     /// The driver sets it before it starts the first consumer.
     pub(super) fence: Arc<OnceLock<RunFence>>,
@@ -101,9 +108,34 @@ impl Classification {
         ClassifierOutput::Classified(classified.collect(), memory)
     }
 
+    /// A part without an exact plan gets every message.
+    fn find_part(&self, fingerprint: Fingerprint, pass: u32) -> Option<PartMatch> {
+        self.parts.iter().enumerate().find_map(|(part, TransferPart { tracking, .. })| {
+            let Some(checklist) = &tracking.checklist else {
+                return Some(PartMatch { part, position: None, is_above_limit: false });
+            };
+            let mut checklist = checklist.lock();
+            let position = checklist.find(fingerprint, pass)?;
+            Some(PartMatch {
+                part,
+                position: Some(position),
+                is_above_limit: !checklist.is_within_limit(position),
+            })
+        })
+    }
+
+    fn reason_for_unplanned(&self, message: &Message, fence: RunFence) -> KeptReason {
+        // The plan's read has flagged all earlier messages as redelivered.
+        let has_overtaken = !message.redelivered && message.properties.priority > Some(0);
+        let unplanned = if has_overtaken { KeptReason::BehindFence } else { KeptReason::NotSelected };
+        let mut requests = self.parts.iter().map(|part| &part.tracking.returns.criteria.request);
+        requests.find_map(|request| arrived_later(message, request, fence)).unwrap_or(unplanned)
+    }
+
     fn classify(&mut self, tag: Tag, mut message: Message, fence: RunFence) -> ClassifiedMessage {
         let fingerprint = Fingerprint::of(&message);
-        self.classifier.prepare(&mut message);
+        let found = self.find_part(fingerprint, tag.pass);
+        self.parts[found.as_ref().map_or(0, |found| found.part)].classifier.prepare(&mut message);
         let size = size::header_frame(&message.properties).saturating_add(message.body.len());
         let classified = |decision, content| ClassifiedMessage { tag, bytes: size as u64, decision, content };
         let name = message.properties.message_id.clone();
@@ -113,30 +145,22 @@ impl Classification {
                 None,
             )
         };
-        let mut position = None;
-        let mut is_above_limit = false;
-        if let Some(mut checklist) = self.checklist.as_ref().map(SharedChecklist::lock) {
-            let Some(found) = checklist.find(fingerprint, tag.pass) else {
-                // The plan's read has flagged all earlier messages as redelivered.
-                let has_overtaken = !message.redelivered && message.properties.priority > Some(0);
-                let unplanned = if has_overtaken { KeptReason::BehindFence } else { KeptReason::NotSelected };
-                return leave(arrived_later(&message, &self.request, fence).unwrap_or(unplanned));
-            };
-            position = Some(found);
-            is_above_limit = !checklist.is_within_limit(found);
-        }
+        let Some(PartMatch { part, position, is_above_limit }) = found else {
+            return leave(self.reason_for_unplanned(&message, fence));
+        };
         let original = Arc::new(match &self.audit_headers {
             Some(listed) => audited_part(&message, listed),
             None => without_body(&message),
         });
         let content = MessageContent {
+            part,
             fingerprint: Some(fingerprint),
             position,
             original,
             ..MessageContent::default()
         };
         let return_key = ReturnKey::of(&message);
-        match self.classifier.classify(message, fence) {
+        match self.parts[part].classifier.classify(message, fence) {
             MessageDecision::Leave(why) => leave(why),
             _ if is_above_limit => leave(KeptReason::NotSelected),
             MessageDecision::Discard => match self.prepare_discard(content) {
@@ -144,8 +168,8 @@ impl Classification {
                 None => leave(KeptReason::Unmovable),
             },
             MessageDecision::Publish { message, over_limit } => {
-                self.watch_exits(&message, over_limit);
-                let edit = self.classifier.take_edit();
+                self.watch_exits(part, &message, over_limit);
+                let edit = self.parts[part].classifier.take_edit();
                 // The original is in memory too.
                 let bytes = (size + edit.as_ref().map_or(0, |_| message.body.len())) as u64;
                 let content = MessageContent { return_key: (!over_limit).then_some(return_key), ..content };
@@ -163,7 +187,8 @@ impl Classification {
     /// A discard that keeps an original is a publish for the engine, which thus waits for the confirm. `None` if the
     /// original can't be published.
     fn prepare_discard(&mut self, content: MessageContent) -> Option<(MessageAction, MessageContent)> {
-        let Some(original) = self.classifier.take_edit().and_then(|edit| edit.original) else {
+        let Some(original) = self.parts[content.part].classifier.take_edit().and_then(|edit| edit.original)
+        else {
             return Some((MessageAction::Discard, content));
         };
         let outgoing = Some(self.pack_original(original)?);
@@ -208,8 +233,8 @@ impl Classification {
     }
 
     /// The exits of the target depend on the routing keys and the sizes of its messages.
-    fn watch_exits(&self, message: &Outgoing, over_limit: bool) {
-        match self.transfer.exits() {
+    fn watch_exits(&self, part: usize, message: &Outgoing, over_limit: bool) {
+        match self.parts[part].tracking.transfer.exits() {
             Some(exits) if over_limit => exits.add_over_limit(),
             Some(exits) => exits.add(message),
             None => {}

@@ -14,13 +14,14 @@ use tokio::sync::{Notify, mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::checklist::{SharedChecklist, UnsettledPositions};
+use super::checklist::{ChecklistEntry, UnsettledPositions};
 use super::classification::{ClassifiedMessage, ClassifierOutput, MessageContent};
 use super::journal::{JournalError, MovedMessage, RunReport, TransferJournal};
 use super::opening::{OpenSession, OpenedQueue, OpeningResult, SessionOpening};
-use super::returns::{ReturnTracker, left_in_queue};
+use super::part::PartTracking;
+use super::returns::left_in_queue;
 use crate::brokers::interface::{
-    BrokerError, Published, QueueCheck, ReadCommand, Requeue, ScanError, SessionSignal, Transfer,
+    BrokerError, Published, ReadCommand, Requeue, ScanError, SessionSignal, TargetCheck, TargetReport,
     TransferSession,
 };
 use crate::replay::engine::{
@@ -53,11 +54,10 @@ pub(super) struct DriverParts {
     pub(super) engine: Engine,
     /// The name of the replayed queue.
     pub(super) queue: String,
-    pub(super) transfer: Arc<dyn Transfer>,
+    pub(super) check: Arc<dyn TargetCheck>,
     /// Shared with the classification.
     pub(super) fence: Arc<OnceLock<RunFence>>,
-    pub(super) returns: ReturnTracker,
-    pub(super) checklist: Option<SharedChecklist>,
+    pub(super) tracked: Vec<Arc<PartTracking>>,
     pub(super) opening: SessionOpening,
     pub(super) journal: Arc<dyn TransferJournal>,
     pub(super) clock: WallClock,
@@ -195,8 +195,8 @@ impl Driver {
                 if let Some(observation) = observation {
                     self.parts.engine.observe_target(observation);
                 }
-                if let (EngineEvent::Flushed(_), Some(checklist)) = (&event, &self.parts.checklist) {
-                    self.positions.on_flushed(&mut checklist.lock());
+                if let EngineEvent::Flushed(_) = event {
+                    self.positions.on_flushed();
                 }
                 event
             }
@@ -213,8 +213,11 @@ impl Driver {
             }
             FinishedTask::Recorded(number, tags, Ok(())) => {
                 for tag in tags {
-                    if let Some(position) = self.contents.remove(&tag).and_then(|content| content.position) {
-                        self.positions.on_recorded(tag, position);
+                    if let Some(content) = self.contents.remove(&tag)
+                        && let Some(position) = content.position
+                        && let Some(checklist) = self.parts.tracked[content.part].checklist.clone()
+                    {
+                        self.positions.on_recorded(tag, ChecklistEntry { checklist, position });
                     }
                 }
                 EngineEvent::Recorded(number)
@@ -244,11 +247,19 @@ impl Driver {
     }
 
     fn on_published(&mut self, answer: Published) -> EngineEvent {
+        if let Published::Unroutable(tag) | Published::Refused(tag, _) = &answer
+            && let Some(content) = self.contents.get(tag)
+        {
+            self.parts.tracked[content.part].on_refused();
+        }
         match answer {
             Published::Confirmed(tag) => {
-                if let Some(return_key) = self.contents.get(&tag).and_then(|content| content.return_key) {
+                if let Some(content) = self.contents.get(&tag)
+                    && let Some(return_key) = content.return_key
+                {
+                    let returns = &self.parts.tracked[content.part].returns;
                     let time = u64::try_from(self.parts.clock.now().as_millis()).unwrap_or(u64::MAX);
-                    self.parts.returns.moved().record(return_key, time, &self.parts.returns.criteria);
+                    returns.moved().record(return_key, time, &returns.criteria);
                 }
                 EngineEvent::Confirmed(tag)
             }
@@ -281,7 +292,8 @@ impl Driver {
 
     /// A message with a new routing key or a larger size may take an exit that was not checked.
     fn revoke_outdated_permit(&mut self) {
-        let revision = self.parts.transfer.exits().map_or(0, |exits| exits.revision());
+        let watches = self.parts.tracked.iter().filter_map(|part| part.transfer.exits());
+        let revision = watches.map(|exits| exits.revision()).sum();
         if std::mem::replace(&mut self.checked_revision, revision) != revision {
             self.parts.engine.revoke_permit();
         }
@@ -290,9 +302,7 @@ impl Driver {
     /// Closes both connections, whichever of them was lost.
     fn close_session(&mut self) {
         self.contents.clear();
-        if let Some(checklist) = &self.parts.checklist {
-            self.positions.on_connection_closed(&mut checklist.lock());
-        }
+        self.positions.on_connection_closed();
         self.requeues.clear();
         if let Some(session) = self.session.take() {
             self.parts.opening.close(session);
@@ -384,7 +394,10 @@ impl Driver {
 
     fn publish(&mut self, tag: Tag) {
         let Some(session) = &self.session else { return };
-        let outgoing = self.contents.get_mut(&tag).and_then(|content| content.outgoing.take());
+        let outgoing = self.contents.get_mut(&tag).and_then(|content| {
+            self.parts.tracked[content.part].on_publish();
+            content.outgoing.take()
+        });
         if outgoing.is_none_or(|outgoing| session.link.publish(tag, outgoing).is_err()) {
             self.report_lost_session();
         }
@@ -418,8 +431,10 @@ impl Driver {
 
     fn check_queues(&mut self, number: CommandNumber) {
         let run = self.parts.engine.run_depth();
+        let check = self.parts.check.clone();
         self.spawn_in_session(|link| async move {
-            let QueueCheck { ready, target, observation } = link.check_queues(run).await?;
+            let ready = link.count_ready(0, Duration::ZERO).await?;
+            let TargetReport { target, observation } = check.check_target(&*link, run).await?;
             Ok((EngineEvent::QueuesChecked { number, ready, target }, observation))
         });
     }
@@ -440,7 +455,7 @@ impl Driver {
         let stop = self.scan.insert(CancellationToken::new()).clone();
         let session = self.session.as_ref().map(|session| session.number);
         let link = self.session.as_ref().map(|session| session.link.clone());
-        let returns = self.parts.returns.clone();
+        let returns = self.parts.tracked[0].returns.clone();
         let fence = self.parts.engine.fence();
         let earlier = fence.map(|fence| left_in_queue(fence, self.parts.engine.counts()));
         let released = self.parts.opening.released();

@@ -9,6 +9,7 @@ mod classification;
 mod driver;
 mod journal;
 mod opening;
+mod part;
 mod returns;
 
 use std::sync::Arc;
@@ -22,10 +23,11 @@ use self::driver::{Driver, DriverParts, Inputs};
 pub(crate) use self::journal::{JournalError, TransferJournal};
 pub use self::journal::{MovedMessage, RunReport};
 use self::opening::SessionOpening;
+pub(super) use self::part::PartTracking;
+pub(crate) use self::part::TransferPart;
 pub(crate) use self::returns::{ReturnTracker, left_in_queue};
 use super::clock::WallClock;
-use crate::brokers::interface::{BrokerError, SessionOutput, Transfer};
-use crate::replay::classifier::MessageClassifier;
+use crate::brokers::interface::{BrokerError, SessionOutput, TargetCheck};
 use crate::replay::engine::{Engine, EngineOptions, Setup};
 use crate::replay::outcome::{ReplayOutcome, RunEnd};
 use crate::replay::run::ReplayControls;
@@ -35,16 +37,14 @@ const CLASSIFIED_CAPACITY: usize = 16;
 
 /// One worker's part of a run, or one round of it.
 pub(crate) struct TransferRun {
-    pub(crate) transfer: Arc<dyn Transfer>,
+    /// At least one. The first part connects, and the engine's replay guard counts only its returns. Several parts need
+    /// exact plans, and a `check` that guards all of them.
+    pub(crate) parts: Vec<TransferPart>,
+    pub(crate) check: Arc<dyn TargetCheck>,
     /// The name of the replayed queue.
     pub(crate) queue: String,
-    pub(crate) classifier: Box<dyn MessageClassifier>,
     pub(crate) setup: Setup,
     pub(crate) options: EngineOptions,
-    /// Remembers the moved messages, for the replay guard and for a count after the run.
-    pub(crate) returns: ReturnTracker,
-    /// The messages of an exact plan. The classifier gets no others.
-    pub(crate) checklist: Option<SharedChecklist>,
     /// If set, the journal gets only these headers of each message, its id, and its origin as exchange and routing key.
     pub(crate) audit_headers: Option<Vec<String>>,
     pub(crate) journal: Arc<dyn TransferJournal>,
@@ -69,20 +69,15 @@ impl TransferRun {
     /// A broker error that lasts until an administrator acts, and [`BrokerError::InUse`] if another reader has the lock
     /// before the run has begun.
     pub(crate) async fn run(self, steering: TransferSteering) -> Result<RunEnd, BrokerError> {
-        let Self { transfer, queue, classifier, setup, options, returns, checklist, audit_headers, journal } =
-            self;
+        let Self { parts, check, queue, setup, options, audit_headers, journal } = self;
+        let tracked = Vec::from_iter(parts.iter().map(|part| part.tracking.clone()));
+        let transfer = tracked[0].transfer.clone();
         let TransferSteering { controls, test_requests, stop, reports } = steering;
         let (output, inbox) = SessionOutput::with_inbox();
         let (classified_sender, classified) = mpsc::channel(CLASSIFIED_CAPACITY);
         let fence = Arc::default();
-        let classification = Classification {
-            classifier,
-            transfer: transfer.clone(),
-            checklist: checklist.clone(),
-            request: returns.criteria.request.clone(),
-            audit_headers,
-            fence: Arc::clone(&fence),
-        };
+        let classification =
+            Classification { parts, transfer: transfer.clone(), audit_headers, fence: Arc::clone(&fence) };
         let classification = tokio::spawn(classification.run(inbox.deliveries, classified_sender));
         let clock = WallClock::start();
         let opening =
@@ -91,10 +86,9 @@ impl TransferRun {
         let driver = Driver::new(DriverParts {
             engine: Engine::start(setup, options, clock.now()),
             queue: queue.clone(),
-            transfer,
+            check,
             fence,
-            returns,
-            checklist,
+            tracked,
             opening,
             journal,
             clock,

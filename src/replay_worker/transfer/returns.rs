@@ -61,11 +61,22 @@ impl ReturnTracker {
         earlier: EarlierMessages,
         stop: &CancellationToken,
     ) -> Result<ReturnObservation, ScanError> {
+        Ok(self.observe_all(queue, vec![self.counter(fence, earlier)], stop).await?.remove(0))
+    }
+
+    /// As [`Self::observe`], with one read for the counters of several runs that have this scan limit.
+    pub(crate) async fn observe_all(
+        &self,
+        queue: &dyn DeadLetterQueue,
+        counters: Vec<ReturnCounter>,
+        stop: &CancellationToken,
+    ) -> Result<Vec<ReturnObservation>, ScanError> {
         if let Some(why) = self.unreachable_end(queue) {
-            return Ok(ReturnObservation::unknown(why));
+            return Ok(vec![ReturnObservation::unknown(why); counters.len()]);
         }
-        let scan = queue.scan(self.scan_limit, stop, self.counter(fence, earlier)).await?;
-        Ok(scan.visitor.observation(self.gap(queue, &scan.coverage)))
+        let scan = queue.scan(self.scan_limit, stop, counters).await?;
+        let gap = self.gap(queue, &scan.coverage);
+        Ok(scan.visitor.iter().map(|counter| counter.observation(gap.clone())).collect())
     }
 
     pub(crate) fn counter(&self, fence: RunFence, earlier: EarlierMessages) -> ReturnCounter {
@@ -73,9 +84,9 @@ impl ReturnTracker {
     }
 }
 
-impl MessageVisitor for ReturnCounter {
+impl MessageVisitor for Vec<ReturnCounter> {
     fn visit(&mut self, message: Message) {
-        self.add(message);
+        ReturnCounter::add_to_all(self, message);
     }
 }
 

@@ -45,6 +45,7 @@ contract! {
     reads::discovery_finds_the_dlq_and_its_work_queue,
     reads::lock_of_a_writer_keeps_readers_out_until_it_is_released,
     moves::only_planned_messages_move_and_only_once,
+    moves::replay_that_ends_at_its_limit_keeps_the_order_of_the_rest,
     moves::kill_at_each_step_loses_nothing_and_duplicates_at_most_a_window,
     moves::two_replays_at_once_move_no_message_twice,
     moves::target_with_a_length_limit_loses_nothing,

@@ -29,6 +29,14 @@ pub(super) async fn only_planned_messages_move_and_only_once(fixture: &impl Brok
     assert_eq!(numbers_of(&fixture.take_ready(DLQ).await), others);
 }
 
+pub(super) async fn replay_that_ends_at_its_limit_keeps_the_order_of_the_rest(fixture: &impl BrokerFixture) {
+    fixture.dead_letter(orders(0..30)).await;
+
+    TestReplay::plan(fixture, json!({"select": {"limit": 3}, "pace": {"window": 2}})).await.finish().await;
+
+    assert_eq!(numbers_of(&fixture.take_ready(DLQ).await), Vec::from_iter(3..30));
+}
+
 pub(super) async fn kill_at_each_step_loses_nothing_and_duplicates_at_most_a_window(
     fixture: &impl BrokerFixture,
 ) {

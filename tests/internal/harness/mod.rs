@@ -1,5 +1,6 @@
 //! Runs the production planner and worker on any broker, without Kubernetes.
 
+mod direct;
 mod fixture;
 mod memory_fixture;
 mod rabbitmq_fixture;
@@ -8,6 +9,7 @@ mod storage;
 
 use std::time::Duration;
 
+pub(super) use self::direct::{EndedPart, TestDirectReplay};
 pub(super) use self::fixture::{
     BrokerFixture, DLQ, ROUTING_KEY, WORK_QUEUE, number_of, numbers_of, order, orders,
 };

@@ -20,7 +20,7 @@ use crate::replay::message::Message;
 use crate::topology::model::{ApplyTo, QueueType};
 
 pub(crate) struct RabbitMqFixture {
-    vhost: Vhost,
+    pub(crate) vhost: Vhost,
 }
 
 impl RabbitMqFixture {

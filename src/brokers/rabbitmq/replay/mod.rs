@@ -4,6 +4,7 @@
 //! that publishes, because an alarm blocks only publishers. Each has a task, and both are closed if one is lost.
 
 mod confirms;
+mod exit_check;
 pub mod lock;
 mod other_clients;
 mod plan_check;
@@ -19,7 +20,6 @@ pub(crate) mod scanner;
 mod session;
 mod size_limit;
 mod surroundings;
-mod target_check;
 mod target_watch;
 mod transfer;
 mod vhost_routes;

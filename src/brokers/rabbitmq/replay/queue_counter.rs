@@ -13,11 +13,10 @@ use tokio::time::{Instant, sleep};
 use super::lock;
 use super::reader::Channels;
 use super::replayed_queue::ReplayedQueue;
-use crate::brokers::interface::{BrokerError, Requeue};
+use crate::brokers::interface::{BrokerError, CountedQueue, Requeue};
 use crate::brokers::rabbitmq::amqp::PassiveDeclaration;
 use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp};
-use crate::replay::engine::TargetQueueState;
-use crate::replay::exits::{QueueDepth, QueueDepths};
+use crate::replay::exits::QueueDepth;
 
 /// How long the broker may take to requeue the unacknowledged messages of a lost connection.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -36,7 +35,7 @@ pub(in crate::brokers::rabbitmq) async fn count_remaining(
         Arc::new(ReadingConnection::open(endpoint, guard, vhost, "redrive end of a replay").await?);
     lock::acquire(&connection, endpoint, vhost, queue).await?;
     let counted =
-        QueueCounter::new(connection.clone(), from.clone(), management.clone(), None).proven(expected).await;
+        QueueCounter::new(connection.clone(), from.clone(), management.clone()).proven(expected).await;
     lock::unlock(&connection, queue).await;
     match counted {
         Err(BrokerError::NotFound { .. }) => Ok(0),
@@ -44,19 +43,11 @@ pub(in crate::brokers::rabbitmq) async fn count_remaining(
     }
 }
 
-enum CountedQueue {
-    Counted(QueueDepth),
-    Missing,
-    /// Its node is down, or the statistics lack it.
-    Unknown,
-}
-
 /// Counts by passive declarations, on a dedicated channel, because a missing queue closes the channel.
 pub(super) struct QueueCounter {
     connection: Arc<ReadingConnection>,
     channel: Mutex<Option<Channel>>,
     from: ReplayedQueue,
-    target: Option<String>,
     /// Counts the queues whose passive declaration the broker has refused.
     management: Management,
     forbidden: Mutex<BTreeSet<String>>,
@@ -67,16 +58,8 @@ impl QueueCounter {
         connection: Arc<ReadingConnection>,
         from: ReplayedQueue,
         management: Management,
-        target: Option<String>,
     ) -> Self {
-        Self {
-            connection,
-            channel: Default::default(),
-            from,
-            target,
-            management,
-            forbidden: Default::default(),
-        }
+        Self { connection, channel: Default::default(), from, management, forbidden: Default::default() }
     }
 
     /// Ready messages in the replayed queue, once there are at least `expected`, or after ten seconds: the broker may
@@ -134,34 +117,8 @@ impl QueueCounter {
         Ok(())
     }
 
-    /// The state of the target, if it is one known queue.
-    pub(super) async fn count_target(&self) -> Result<Option<TargetQueueState>, BrokerError> {
-        let Some(target) = &self.target else { return Ok(None) };
-        Ok(Some(match self.count_any(target).await? {
-            CountedQueue::Counted(QueueDepth { ready, consumers, .. }) => {
-                TargetQueueState { ready, consumers }
-            }
-            CountedQueue::Missing => TargetQueueState::MISSING,
-            CountedQueue::Unknown => {
-                tracing::warn!(target, "the target can't be counted, and is treated as having no consumer");
-                TargetQueueState { ready: 0, consumers: 0 }
-            }
-        }))
-    }
-
-    /// The counts of the queues that exist and can be counted.
-    pub(super) async fn depths(&self, queues: &BTreeSet<String>) -> Result<QueueDepths, BrokerError> {
-        let mut depths = QueueDepths::new();
-        for queue in queues {
-            if let CountedQueue::Counted(depth) = self.count_any(queue).await? {
-                depths.insert(queue.clone(), depth);
-            }
-        }
-        Ok(depths)
-    }
-
     /// Counts a queue on which the user may have no permission.
-    async fn count_any(&self, queue: &str) -> Result<CountedQueue, BrokerError> {
+    pub(super) async fn count_any(&self, queue: &str) -> Result<CountedQueue, BrokerError> {
         let is_forbidden = self.forbidden.lock().await.contains(queue);
         if !is_forbidden {
             match self.count(queue).await {
@@ -187,7 +144,7 @@ impl QueueCounter {
         }))
     }
 
-    pub(super) async fn ready(&self) -> Result<u64, BrokerError> {
+    async fn ready(&self) -> Result<u64, BrokerError> {
         let queue = &self.from.queue;
         let found = self.count(queue).await?;
         let missing = || BrokerError::NotFound {

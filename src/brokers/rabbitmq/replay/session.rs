@@ -21,14 +21,12 @@ use super::replay_exchange::ReplayExchange;
 use super::replayed_queue::ReplayedQueue;
 use super::scanner::Scanner;
 use super::size_limit::MessageSizeLimit;
-use super::target_check::TargetCheck;
 use crate::brokers::interface::{
-    BrokerError, DeadLetterQueue, OpenOptions, PendingPublish, QueueCheck, ReadCommand, Requeue, ScanError,
+    BrokerError, CountedQueue, DeadLetterQueue, OpenOptions, PendingPublish, ReadCommand, Requeue, ScanError,
     SessionEnded, SessionOutput, SessionSignal, TransferSession,
 };
 use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp, convert};
 use crate::replay::engine::Tag;
-use crate::replay::exits::RunDepth;
 use crate::topology::read_safety::{ReadFacts, ReaderOptions};
 
 /// The timeout for closing a connection gracefully. After it the connection is dropped.
@@ -53,12 +51,9 @@ const COMMAND_CAPACITY: usize = 64;
 pub(crate) struct SessionSettings {
     from: ReplayedQueue,
     management: Management,
-    /// The queue whose depth and consumers the run checks.
-    pub(crate) target: Option<String>,
     /// The consumer timeout to request, if the broker allows setting it.
     pub(crate) consumer_timeout: Option<Duration>,
     pub(crate) replay_exchange: Option<ReplayExchange>,
-    pub(super) exits: Option<TargetCheck>,
     pub(super) size_limit: MessageSizeLimit,
     delivery_count: HighestDeliveryCount,
     /// The number of reads that an unreadable message has ended.
@@ -70,10 +65,8 @@ impl SessionSettings {
         Self {
             from,
             management,
-            target: None,
             consumer_timeout: None,
             replay_exchange: None,
-            exits: None,
             size_limit: MessageSizeLimit::default(),
             delivery_count: HighestDeliveryCount::default(),
             crashes: Arc::default(),
@@ -126,12 +119,8 @@ impl Session {
         tasks.spawn(
             listen(publishing.events_listener(), output.clone(), settings.clone(), true).in_current_span(),
         );
-        let queue_counter = QueueCounter::new(
-            Arc::clone(&reading),
-            from.clone(),
-            settings.management.clone(),
-            settings.target.clone(),
-        );
+        let queue_counter =
+            QueueCounter::new(Arc::clone(&reading), from.clone(), settings.management.clone());
         let tasks = Mutex::new(tasks);
         Ok(Self {
             number: output.number,
@@ -168,14 +157,8 @@ impl TransferSession for Session {
         self.queue_counter.settled_within(expected, wait).await
     }
 
-    async fn check_queues(&self, run: RunDepth) -> Result<QueueCheck, BrokerError> {
-        let ready = self.queue_counter.ready().await?;
-        let target = self.queue_counter.count_target().await?;
-        let observation = match &self.settings.exits {
-            Some(exits) => Some(exits.observe(&self.queue_counter, run).await?),
-            None => None,
-        };
-        Ok(QueueCheck { ready, target, observation })
+    async fn count_queue(&self, queue: &str) -> Result<CountedQueue, BrokerError> {
+        self.queue_counter.count_any(queue).await
     }
 
     fn read(&self, command: ReadCommand) -> Result<(), SessionEnded> {

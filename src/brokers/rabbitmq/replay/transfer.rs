@@ -4,28 +4,37 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
+use super::exit_check::ExitCheck;
 use super::plan_check::ObjectCheck;
 use super::preflight::PreflightReader;
 use super::replay_exchange::ReplayExchange;
 use super::replayed_queue::ReplayedQueue;
 use super::session::{Session, SessionSettings};
-use super::target_check::TargetCheck;
 use crate::brokers::interface::{
-    BrokerError, ExitWatch, PlanCheck, ScanError, SessionOutput, Transfer, TransferFacts, TransferSession,
+    BrokerError, ExitWatch, PlanCheck, ScanError, SessionOutput, TargetCheck, TargetReport, Transfer,
+    TransferFacts, TransferSession,
 };
 use crate::brokers::rabbitmq::{Management, ReadingConnection, convert};
-use crate::replay::exits::OutgoingMessages;
+use crate::replay::exits::{OutgoingMessages, RunDepth};
 use crate::replay::message::Outgoing;
 use crate::replay::plan::failure_route::FailureDestination;
 use crate::replay::run::ReplayTarget;
 use crate::replay::settings::RunSettings;
 
 pub(crate) struct AmqpTransfer {
-    pub(crate) facts: TransferFacts,
-    pub(crate) sessions: SessionSettings,
+    facts: TransferFacts,
+    sessions: SessionSettings,
+    /// The queue whose depth and consumers the run checks.
+    target: Option<String>,
+    exits: Option<ExitCheck>,
 }
 
 impl AmqpTransfer {
+    /// For the released `run`, which does not check exits.
+    pub(crate) fn unchecked(sessions: SessionSettings, target: Option<String>) -> Self {
+        Self { facts: TransferFacts::default(), sessions, target, exits: None }
+    }
+
     pub(in crate::brokers::rabbitmq) async fn prepare(
         from: ReplayedQueue,
         management: &Management,
@@ -59,13 +68,13 @@ impl AmqpTransfer {
             },
         };
         let mut sessions = SessionSettings::new(from.clone(), management.clone());
-        sessions.target = settings.target.only_queue(&facts.routes);
+        let target = settings.target.only_queue(&facts.routes);
         sessions.consumer_timeout = check.objects.takes_timeout().then_some(settings.limits.deadline);
         let can_be_bypassed = facts.replay_exchange.clone().filter(|_| !needs_routing_keys);
         sessions.replay_exchange = ReplayExchange::new(can_be_bypassed, &settings.target);
         // The exits that depend on a message are checked when it is read.
-        sessions.exits = check.watch_target(OutgoingMessages::default()).await?.map(TargetCheck::new);
-        Ok(Self { facts, sessions })
+        let exits = check.watch_target(OutgoingMessages::default()).await?.map(ExitCheck::new);
+        Ok(Self { facts, sessions, target, exits })
     }
 }
 
@@ -82,13 +91,31 @@ async fn needs_routing_keys(
 }
 
 #[async_trait]
+impl TargetCheck for AmqpTransfer {
+    async fn check_target(
+        &self,
+        session: &dyn TransferSession,
+        run: RunDepth,
+    ) -> Result<TargetReport, BrokerError> {
+        let mut report = TargetReport::default();
+        if let Some(name) = &self.target {
+            report.target = Some(session.count_queue(name).await?.into_target_state(name));
+        }
+        if let Some(exits) = &self.exits {
+            report.observation = Some(exits.observe(session, run).await?);
+        }
+        Ok(report)
+    }
+}
+
+#[async_trait]
 impl Transfer for AmqpTransfer {
     fn facts(&self) -> &TransferFacts {
         &self.facts
     }
 
     fn exits(&self) -> Option<&dyn ExitWatch> {
-        Some(&self.sessions.exits.as_ref()?.watch)
+        Some(&self.exits.as_ref()?.watch)
     }
 
     fn can_publish(&self, message: &Outgoing) -> bool {

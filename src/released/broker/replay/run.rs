@@ -7,7 +7,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::returns::ReturnSearch;
-use crate::brokers::interface::{BrokerError, TransferFacts};
+use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::Management;
 use crate::brokers::rabbitmq::replay::{AmqpTransfer, ReplayExchange, ReplayedQueue, SessionSettings};
 use crate::replay::classifier::MessageClassifier;
@@ -15,7 +15,7 @@ use crate::replay::engine::{EngineOptions, Setup};
 use crate::replay::outcome::{Checkpoint, RunEnd};
 use crate::replay::run::{Limits, ReplayControls, ReplayTarget, RunFence};
 use crate::replay_worker::transfer::{
-    JournalError, MovedMessage, RunReport, TransferJournal, TransferRun, TransferSteering,
+    JournalError, MovedMessage, RunReport, TransferJournal, TransferPart, TransferRun, TransferSteering,
 };
 
 /// The fixed settings of a run.
@@ -93,17 +93,17 @@ pub async fn run<J: MessageClassifier, R: Journal>(
     let Assignment { from, target, limits, checkpoint, planned, .. } = assignment;
     let mut sessions =
         SessionSettings::new(from.clone(), Management::new(&from.endpoint, from.guard.clone())?);
-    sessions.target = target.only_queue(assignment.watched.as_slice());
     sessions.consumer_timeout = assignment.sets_consumer_timeout.then_some(limits.deadline);
     sessions.replay_exchange = ReplayExchange::new(assignment.replay_exchange, &target);
+    let transfer =
+        Arc::new(AmqpTransfer::unchecked(sessions, target.only_queue(assignment.watched.as_slice())));
+    let returns = ReturnSearch { request: assignment.request, scan_limit: limits.scan }.to_tracker();
     let run = TransferRun {
-        transfer: Arc::new(AmqpTransfer { facts: TransferFacts::default(), sessions }),
+        parts: vec![TransferPart::new(transfer.clone(), Box::new(assignment.classifier), returns, None)],
+        check: transfer,
         queue: from.queue,
-        classifier: Box::new(assignment.classifier),
-        returns: ReturnSearch { request: assignment.request, scan_limit: limits.scan }.to_tracker(),
         setup: Setup { limits, controls: controls.borrow().clone(), checkpoint, planned },
         options: EngineOptions::default(),
-        checklist: None,
         audit_headers: None,
         journal: Arc::new(JournalAdapter(journal)),
     };

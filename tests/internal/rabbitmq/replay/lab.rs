@@ -33,8 +33,8 @@ use crate::replay::run::{
 use crate::replay::setting_names::SettingNames;
 use crate::replay::settings::RunSettings;
 use crate::replay_worker::transfer::{
-    JournalError, MovedMessage, ReturnTracker, RunReport, SharedChecklist, TransferJournal, TransferRun,
-    TransferSteering,
+    JournalError, MovedMessage, ReturnTracker, RunReport, SharedChecklist, TransferJournal, TransferPart,
+    TransferRun, TransferSteering,
 };
 
 /// The replay's name in the header `header::REQUEST`.
@@ -240,11 +240,16 @@ impl Start {
         let criteria = ReturnCriteria { request: REQUEST.to_owned(), queues, may_drop_headers: false };
         let checklist = self.planned.map(|planned| PlanChecklist::new(&planned, self.limits.messages, &[]));
         let extent = if checklist.is_some() { ReadExtent::WholeQueue } else { ReadExtent::AtStart };
+        let returns = ReturnTracker::new(criteria, self.limits.scan, SettingNames::Fields);
         TransferRun {
-            transfer,
+            parts: vec![TransferPart::new(
+                transfer.clone(),
+                classifier,
+                returns,
+                checklist.map(SharedChecklist::new),
+            )],
+            check: transfer,
             queue: DLQ.to_owned(),
-            classifier,
-            returns: ReturnTracker::new(criteria, self.limits.scan, SettingNames::Fields),
             setup: Setup {
                 limits: self.limits,
                 controls: self.controls,
@@ -252,7 +257,6 @@ impl Start {
                 planned: None,
             },
             options: EngineOptions { extent, ..EngineOptions::default() },
-            checklist: checklist.map(SharedChecklist::new),
             audit_headers: Some(Vec::new()),
             journal: Arc::new(self.memory),
         }

@@ -12,3 +12,4 @@ mod odd;
 mod order;
 mod resources;
 mod rewritten;
+mod shared_queue;

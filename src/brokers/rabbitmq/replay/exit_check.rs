@@ -1,25 +1,22 @@
 //! The part of a run's periodic check that concerns the exits of its target.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use super::queue_counter::QueueCounter;
 use super::target_watch::TargetWatch;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, CountedQueue, TransferSession};
 use crate::replay::engine::TargetObservation;
-use crate::replay::exits::{DelayQueueCounts, RunDepth, TargetPermit};
+use crate::replay::exits::{DelayQueueCounts, QueueDepths, RunDepth, TargetPermit};
 
 /// The minimum interval between two counts of the application's delay queues.
 const DELAY_QUEUE_INTERVAL: Duration = Duration::from_millis(250);
 
-#[derive(Clone)]
-pub(super) struct TargetCheck {
+pub(super) struct ExitCheck {
     pub(super) watch: TargetWatch,
-    delay_queues: Arc<Mutex<DelayQueueCheck>>,
+    delay_queues: Mutex<DelayQueueCheck>,
 }
 
 #[derive(Default)]
@@ -28,14 +25,14 @@ struct DelayQueueCheck {
     counted_at: Option<Instant>,
 }
 
-impl TargetCheck {
+impl ExitCheck {
     pub(super) fn new(watch: TargetWatch) -> Self {
-        Self { watch, delay_queues: Arc::default() }
+        Self { watch, delay_queues: Mutex::default() }
     }
 
     pub(super) async fn observe(
         &self,
-        counter: &QueueCounter,
+        session: &dyn TransferSession,
         run: RunDepth,
     ) -> Result<TargetObservation, BrokerError> {
         let exits = match self.watch.current_exits().await {
@@ -46,22 +43,36 @@ impl TargetCheck {
                 return Ok(TargetObservation { permit, delayed: None });
             }
         };
-        let depths = counter.depths(&exits.counted_queues()).await?;
+        let depths = count_queues(session, &exits.counted_queues()).await?;
         let permit = self.watch.permit(&depths, run);
-        let delayed = self.count_delayed(counter, &exits.delay_queues).await?;
+        let delayed = self.count_delayed(session, &exits.delay_queues).await?;
         Ok(TargetObservation { permit, delayed })
     }
 
     async fn count_delayed(
         &self,
-        counter: &QueueCounter,
+        session: &dyn TransferSession,
         queues: &BTreeSet<String>,
     ) -> Result<Option<u64>, BrokerError> {
         let mut check = self.delay_queues.lock().await;
         if check.counted_at.is_none_or(|time| time.elapsed() >= DELAY_QUEUE_INTERVAL) {
-            check.counts.update(queues, &counter.depths(queues).await?);
+            check.counts.update(queues, &count_queues(session, queues).await?);
             check.counted_at = Some(Instant::now());
         }
         Ok(check.counts.delayed())
     }
+}
+
+/// The counts of the queues that exist and can be counted.
+async fn count_queues(
+    session: &dyn TransferSession,
+    queues: &BTreeSet<String>,
+) -> Result<QueueDepths, BrokerError> {
+    let mut depths = QueueDepths::new();
+    for queue in queues {
+        if let CountedQueue::Counted(depth) = session.count_queue(queue).await? {
+            depths.insert(queue.clone(), depth);
+        }
+    }
+    Ok(depths)
 }

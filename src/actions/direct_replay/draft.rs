@@ -1,0 +1,37 @@
+//! Saves the selected messages during the plan's read, so that the archives need no read of their own.
+
+use std::io;
+use std::path::Path;
+
+use super::saved_messages::{SavedMessageWriter, SavedMessages};
+use crate::replay::cause::CauseVariant;
+use crate::replay::export::MessageLine;
+use crate::replay::fingerprint::Fingerprint;
+use crate::replay::message::Message;
+
+pub(super) struct ArchiveDraft {
+    /// The first error replaces the writer, which frees its disk space. The plan can do without a draft.
+    writer: io::Result<SavedMessageWriter>,
+    json: Vec<u8>,
+}
+
+impl ArchiveDraft {
+    pub(super) fn create(directory: &Path) -> Self {
+        Self { writer: SavedMessageWriter::temporary(directory), json: Vec::new() }
+    }
+
+    pub(super) fn add(&mut self, message: &Message, fingerprint: Fingerprint, variant: &CauseVariant) {
+        let Ok(writer) = &mut self.writer else { return };
+        self.json.clear();
+        let line = MessageLine::whole(message, &variant.id, Some(fingerprint));
+        let encoded = serde_json::to_writer(&mut self.json, &line).map_err(io::Error::from);
+        if let Err(error) = encoded.and_then(|()| writer.add(fingerprint, &self.json)) {
+            tracing::warn!(%error, "the messages can't be saved for the archive");
+            self.writer = Err(error);
+        }
+    }
+
+    pub(super) fn finish(self) -> io::Result<SavedMessages> {
+        self.writer?.finish()
+    }
+}

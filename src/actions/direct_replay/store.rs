@@ -1,0 +1,76 @@
+//! The state of a part, which exists only in memory.
+
+use std::future::ready;
+
+use futures::future::BoxFuture;
+use futures::stream::{self, BoxStream, StreamExt};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::DirectReplayPart;
+use crate::api::conditions::{ReplayCondition, ReplayReason, put};
+use crate::api::{DlqReplay, ProgressState, ReplayProgress};
+use crate::replay::run::ReplayControls;
+use crate::replay_worker::store::{Directive, ReplayStore, RequestedEnd, StoreError};
+
+pub(super) struct MemoryStore {
+    state: watch::Sender<DlqReplay>,
+    controls: ReplayControls,
+    cancel: CancellationToken,
+}
+
+impl MemoryStore {
+    pub(super) fn new(part: &DirectReplayPart, cancel: CancellationToken) -> Self {
+        Self { state: watch::Sender::new(part.replay.clone()), controls: part.run.initial_controls(), cancel }
+    }
+
+    /// The part's replay with the saved progress.
+    pub(super) fn replay(&self) -> DlqReplay {
+        self.state.borrow().clone()
+    }
+
+    /// Each later state, unless a newer one replaces it first.
+    pub(super) fn changes(&self) -> BoxStream<'static, DlqReplay> {
+        let next = async |mut states: watch::Receiver<DlqReplay>| {
+            states.changed().await.ok()?;
+            let replay = states.borrow_and_update().clone();
+            Some((replay, states))
+        };
+        stream::unfold(self.state.subscribe(), next).boxed()
+    }
+}
+
+impl ReplayStore for MemoryStore {
+    fn saved_progress(&self) -> ReplayProgress {
+        self.state.borrow().progress().cloned().unwrap_or_default()
+    }
+
+    fn save_progress<'a>(&'a self, progress: &'a ReplayProgress) -> BoxFuture<'a, Result<(), StoreError>> {
+        let phase = match progress.state {
+            None | Some(ProgressState::Running) => ReplayReason::Running,
+            Some(ProgressState::Paused) => ReplayReason::Paused,
+            Some(ProgressState::Canary) => ReplayReason::Canary,
+        };
+        let mut message = progress.message.clone().unwrap_or_default();
+        message.extend(progress.next_test.as_ref().map(|time| format!("; the next test is at {}", time.0)));
+        self.state.send_modify(|replay| {
+            let status = replay.status.get_or_insert_default();
+            put(
+                &mut status.conditions,
+                ReplayCondition::Succeeded.as_str(),
+                "Unknown",
+                phase.as_str(),
+                message,
+                None,
+            );
+            status.progress = Some(progress.clone());
+        });
+        Box::pin(ready(Ok(())))
+    }
+
+    fn directives(&self) -> BoxStream<'static, Directive> {
+        let first = (!self.cancel.is_cancelled()).then(|| Directive::Go(self.controls.clone()));
+        let end = |()| Directive::End(RequestedEnd::interruption());
+        stream::iter(first).chain(stream::once(self.cancel.clone().cancelled_owned()).map(end)).boxed()
+    }
+}

@@ -1,0 +1,111 @@
+//! After the last message: waits until the consumers have finished the moved messages.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::Worker;
+use crate::api::ProgressState;
+use crate::api::conditions::shortened;
+use crate::replay::drain::{DrainState, TargetDrain};
+use crate::replay::run::FailureHandling;
+use crate::replay_worker::report::verdict::{FinalCheck, span};
+
+/// The interval between reads of the target's depth. The broker updates it every five seconds.
+pub(super) const DEPTH_INTERVAL: Duration = Duration::from_secs(6);
+
+impl Worker {
+    /// Waits for `waitForReturns`, and then while consumers may still work on moved messages. `None` if the worker is
+    /// stopped.
+    pub(super) async fn wait_for_consumers(&self, check: &mut FinalCheck) -> Option<()> {
+        let at_least = self.supervision.controls.borrow().guard.wait_for_returns;
+        let before = self.progress.update(|progress| progress.target_depth_before);
+        // An earlier depth may lack the moved messages.
+        let at_least = if before.is_some() { at_least.max(DEPTH_INTERVAL) } else { at_least };
+        self.report_waiting(format!("waiting {} for messages that come back", span(at_least)));
+        let mut drain = TargetDrain::new(before.unwrap_or_default().unsigned_abs());
+        let began = Instant::now();
+        let mut delay = at_least;
+        loop {
+            if self.is_over_within(delay).await {
+                return None;
+            }
+            check.waited += delay;
+            self.unverified_exits();
+            // Messages that still wait in the target can take an exit that has changed since their move.
+            if let Some(target) = self.task.exits()
+                && let Err(error) = target.refresh().await
+            {
+                check.add_gap(format!("the settings of the target can't be read: {error}"));
+            }
+            let depth = self.task.target_depth().await;
+            if depth.is_none() && before.is_none() {
+                check.add_gap("the broker does not report the depth of the target");
+                return Some(());
+            }
+            match drain.update(depth.unwrap_or(u64::MAX), began.elapsed()) {
+                DrainState::Drained => {
+                    self.check_delay_queues(check).await;
+                    return Some(());
+                }
+                DrainState::Draining if !self.is_past_deadline() => {}
+                DrainState::Draining | DrainState::Stalled => {
+                    // The application may delay other messages there too.
+                    let own = self.task.depth_of(self.task.delay_queues()).await.unwrap_or_default();
+                    let in_target = depth.map(|depth| depth.saturating_sub(own));
+                    if own > 0
+                        && in_target.is_some_and(|count| count <= before.unwrap_or_default().unsigned_abs())
+                    {
+                        self.check_delay_queues(check).await;
+                        return Some(());
+                    }
+                    let why = depth.map_or_else(
+                        || "the depth of the target can't be read".to_owned(),
+                        |depth| format!("{depth} messages are still in the target or its retry queues"),
+                    );
+                    check.add_failure(format!("{why} after {}", span(check.waited)));
+                    return Some(());
+                }
+            }
+            self.report_waiting("waiting until the consumers have finished them".to_owned());
+            delay = DEPTH_INTERVAL;
+        }
+    }
+
+    /// Moved messages that have failed can be among the messages that wait for a retry.
+    async fn check_delay_queues(&self, check: &mut FinalCheck) {
+        let plan = &self.task.plan;
+        let mut queues = self.task.delay_queues();
+        if plan.may_drop_headers || plan.run.rewriting.on_failure == FailureHandling::Retry {
+            queues.extend(plan.retry_queues.iter().cloned());
+        }
+        if queues.is_empty() {
+            return;
+        }
+        match self.task.depth_of(queues).await {
+            Some(0) => {}
+            Some(count) => check.add_gap(format!("{count} messages wait in the retry queues of the target")),
+            None => check.add_gap("the depth of the retry queues can't be read"),
+        }
+    }
+
+    pub(super) fn report_waiting(&self, text: String) {
+        let pause = self.supervision.controls.borrow().pause.clone();
+        if let Some(why) = pause {
+            return self.pause(&why);
+        }
+        tracing::info!(why = text, "the replay waits");
+        self.progress.update(|progress| {
+            progress.queue_released = false;
+            progress.state = Some(ProgressState::Running);
+            let state = if progress.moved() >= self.task.plan.total() {
+                "all messages have moved"
+            } else {
+                "no more messages move"
+            };
+            progress.message = Some(shortened(format!("{state}; {text}")));
+            progress.rate = None;
+            progress.eta = None;
+        });
+    }
+}

@@ -37,6 +37,8 @@ impl ExitCheck {
     ) -> Result<TargetObservation, BrokerError> {
         let exits = match self.watch.current_exits().await {
             Ok(exits) => exits,
+            // Only a new worker gets new credentials, and RabbitMQ 4.0 keeps the connections of an expired token open.
+            Err(error @ BrokerError::Unauthorized { .. }) => return Err(error),
             Err(error) => {
                 let permit =
                     TargetPermit::Unsafe(format!("the settings of the target can't be read: {error}"));

@@ -16,8 +16,8 @@ use crate::full::size;
 use crate::support::Version::{self, *};
 use crate::support::*;
 
-/// More than one batch of the scanner, and more output than a pipe takes.
-const MESSAGES: u32 = 300;
+/// More than the two batches that a scan has in memory, and more output than a pipe takes.
+const MESSAGES: u32 = 520;
 const BODY_BYTES: usize = 400;
 /// Quorum queues of 4.3 count the properties too.
 const MESSAGE_BYTES: usize = BODY_BYTES + 4;
@@ -108,7 +108,7 @@ async fn read_and_compare(v: &Vhost, name: &str) -> Option<String> {
         for _ in 0..size("reads of each queue with random settings", 2, 21) {
             let again = inspect(v, &read, &[]);
             assert!(
-                again.code == 0 && again.out.contains("300 of them read")
+                again.code == 0 && again.out.contains(&format!("{MESSAGES} of them read"))
                     || again.err.contains("near its limit"),
                 "{}{}",
                 again.out,
@@ -137,7 +137,7 @@ fn keys(is_quorum: bool) -> Value {
         }),
     };
     let common = json!({
-        "max-length": [MESSAGES, 400], "max-length-bytes": [MESSAGES as usize * MESSAGE_BYTES, 1_000_000],
+        "max-length": [MESSAGES, MESSAGES + 100], "max-length-bytes": [MESSAGES as usize * MESSAGE_BYTES, 1_000_000],
         "overflow": ["drop-head", "reject-publish", "reject-publish-dlx"], "message-ttl": [3_600_000],
         "expires": [3_600_000], "dead-letter-exchange": ["amq.fanout"], "dead-letter-routing-key": ["dead"],
         "consumer-timeout": [600_000], "single-active-consumer": [true, false], "queue-leader-locator": ["client-local"],

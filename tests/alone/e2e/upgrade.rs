@@ -82,7 +82,8 @@ async fn pipelines_replays_and_recovery_of_the_last_release_survive_the_upgrade(
 
     // Earlier releases lack this CRD, so an upgrade must be able to create it.
     kubectl::say(&["delete", "crd", "causenotesets.redrive.dev", "--ignore-not-found"]);
-    release.upgrade(&node::image().values());
+    // Without a release build both images have the same tag, and only the annotation replaces the pod.
+    release.upgrade(&format!("{},podAnnotations.version=new", node::image().values()));
     next_pod(&world, "controller", Some(&old_operator)).await;
     release.is_available().await;
     assert!(in_queue(&world).await < before + MESSAGES, "the replay has ended before the upgrade");

@@ -61,7 +61,7 @@ async fn replay_and_recover(world: &World, wire: &Wire, pipeline: &str, source: 
     wire.collect(&[source], MESSAGES).await;
 }
 
-/// Inspects, imports, replays and recovers an application's queues of type `kind`, which is also the work queue's name.
+/// Imports, inspects, replays and recovers an application's queues of type `kind`, which is also the work queue's name.
 async fn tour_external(world: &World, kind: &str, mut dlq_arguments: Value) {
     let (wire, dlq) = (Wire::open(world).await, format!("{kind}.dead"));
     dlq_arguments["x-queue-type"] = kind.into();
@@ -74,11 +74,12 @@ async fn tour_external(world: &World, kind: &str, mut dlq_arguments: Value) {
             .await;
     }
     fail(&wire, kind, &dlq).await;
+    // After a read, the broker's statistics can still list a consumer of the DLQ, which makes its role unclear.
+    let imported = command(world, &["import", "--external", "--queue", kind, "-n", &world.namespace]).await;
     let inspected = command(world, &["inspect", "--queue", &dlq]).await;
     assert!(inspected.contains("rejected"), "{inspected}");
     assert_exported(world, &dlq).await;
 
-    let imported = command(world, &["import", "--external", "--queue", kind, "-n", &world.namespace]).await;
     let manifest: Value = serde_yaml::from_str(&imported).unwrap();
     world.create(manifest).await;
     world.ready(kind).await;

@@ -28,8 +28,8 @@ test-fast: ## run lint and the tests that need neither cluster nor broker
 test-system: ## run the second stage of CI: outages, further failures and threats, the chart, the demo, the packages
 	@hack/test system
 
-test-full: ## run lint and all tests, with all combinations, whole series and the newest Kubernetes
-	@hack/test full
+test-full: ## run lint and all tests (LONG=1 adds hours of long series, optimised binaries and the newest Kubernetes)
+	@$(if $(LONG),REDRIVE_TEST_LONG=$(LONG)) hack/test full
 
 test-kubernetes: ## run the tests of admission, approvals and the chart on another Kubernetes (VERSION=1.33)
 	@hack/test kubernetes $(VERSION)

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use futures::future::join_all;
 use serde_json::{Value, json};
 
-use crate::support::full::full;
+use crate::support::full::long;
 use crate::support::kubernetes;
 use crate::support::log;
 use crate::support::proxy::Action;
@@ -269,7 +269,7 @@ impl Stage {
 
 /// All kill points, including before the first write and after the last. Only a few outside the full series.
 fn points(writes: usize) -> Vec<usize> {
-    let step = if full("a kill at each point between the writes, and not at a few") {
+    let step = if long("a kill at each point between the writes, and not at a few") {
         1
     } else {
         writes.div_ceil(FEW).max(1)

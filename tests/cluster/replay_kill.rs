@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::kill::Process;
 use crate::support::amqp::{Copies, Wire, numbered};
-use crate::support::full::{full, size};
+use crate::support::full::{long, size};
 use crate::support::replays::{DLQ, SOURCE, phase_of, text_of};
 use crate::support::worker::Run;
 use crate::support::world::World;
@@ -208,7 +208,7 @@ async fn a_worker_that_is_killed_at_full_speed_loses_nothing_on_4_0() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_worker_that_is_killed_fifty_times_loses_nothing() {
-    if full("a worker killed fifty times among 100,000 messages") {
+    if long("a worker killed fifty times among 100,000 messages") {
         kills_lose_nothing("43", "rk-many", 100_000, 50).await;
     }
 }

@@ -49,9 +49,6 @@ mod structure;
 mod topology_blocked;
 mod topology_cases;
 mod topology_changes;
-mod topology_damage;
-mod topology_drift;
-mod topology_edits;
 mod topology_golden;
 mod topology_import;
 mod topology_ownership;
@@ -63,7 +60,6 @@ mod topology_source;
 mod topology_takeover;
 mod topology_unlisted_bindings;
 mod topology_validation;
-mod topology_versions;
 mod transport;
 mod unreachable;
 #[path = "../support/ways.rs"]

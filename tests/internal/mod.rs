@@ -1,9 +1,12 @@
-//! Tests that call the same private entry points as the replay worker. `src/lib.rs` includes this folder, so they are
+//! Tests that call the same private entry points as the operator and the worker. `src/lib.rs` includes this folder, so they are
 //! part of the library's test binary and can't run the command.
 
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
+#[path = "../support/bench.rs"]
+mod bench;
 mod contract;
+mod drift;
 mod framework_messages;
 #[path = "../support/full.rs"]
 mod full;
@@ -20,6 +23,12 @@ mod replay_examples;
 mod replay_golden;
 #[path = "../support/routing.rs"]
 mod routing;
+#[path = "../support/specs.rs"]
+mod specs;
+mod topology_damage;
+mod topology_drift;
+mod topology_edits;
+mod topology_versions;
 #[path = "../support/ways.rs"]
 mod ways;
 mod worker;

@@ -22,15 +22,15 @@ use super::specs::Fixed;
 use super::ways::{assert_returns, assert_right, deaths, live_numbers, returns, walk, ways as ways_of};
 use super::world::{World, Write};
 
-/// Runs a property on the same cases every time: all of them in the full series, otherwise a sixth.
+/// Runs a property on the same cases every time: all of them in the long series, otherwise a sixth.
 /// `PROPERTY_FACTOR=20` multiplies their number.
 pub fn check<S: Strategy>(cases: u32, strategy: &S, property: impl Fn(S::Value))
 where
     S::Value: Clone,
 {
     let factor = std::env::var("PROPERTY_FACTOR").ok().and_then(|factor| factor.parse().ok());
-    let is_full = crate::full::full("properties of the topology: all cases instead of a sixth");
-    let cases = if is_full { cases } else { cases.div_ceil(6) };
+    let is_long = super::full::long("properties of the topology: all cases instead of a sixth");
+    let cases = if is_long { cases } else { cases.div_ceil(6) };
     let config = Config {
         cases: cases * factor.unwrap_or(1_u32),
         failure_persistence: None,

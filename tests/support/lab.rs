@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrive::topology::diff::{ComparisonInput, Diff, diff};
-use redrive::topology::drift;
 use redrive::topology::effective::PolicyIndex;
 use redrive::topology::model::{ObjectKey, QueueType};
 use redrive::topology::observed::BrokerFacts;
@@ -135,14 +134,7 @@ impl Lab {
         self.compare(pipeline, diff)
     }
 
-    /// The drift findings of a comparison, as strings.
-    pub fn drift(&self, pipeline: &Pipeline) -> Vec<String> {
-        self.compare(pipeline, |context| {
-            drift::findings(context, &diff(context)).iter().map(ToString::to_string).collect()
-        })
-    }
-
-    fn compare<T>(&self, pipeline: &Pipeline, run: impl FnOnce(&ComparisonInput<'_>) -> T) -> T {
+    pub fn compare<T>(&self, pipeline: &Pipeline, run: impl FnOnce(&ComparisonInput<'_>) -> T) -> T {
         let observed = &self.world.observed;
         let policies = PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref());
         let edited = self.applied.as_ref() != Some(&pipeline.spec);

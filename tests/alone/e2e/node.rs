@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
-use crate::support::full::full;
+use crate::support::full::long;
 use crate::support::{kubectl, variable};
 
 /// Runs a command, which has to succeed.
@@ -35,10 +35,10 @@ impl Image {
 }
 
 /// Puts the image of this checkout on the node. The release build takes many minutes, so the image has the tests'
-/// binary, except in `make e2e` and `make test-full`.
+/// binary, except in `make e2e` and `make test-full LONG=1`.
 pub(crate) fn image() -> Image {
     static RELEASED: OnceLock<Image> = OnceLock::new();
-    if std::env::var_os("REDRIVE_TEST_RELEASE").is_some() || full("the image as it is released") {
+    if std::env::var_os("REDRIVE_TEST_RELEASE").is_some() || long("the image as it is released") {
         RELEASED.get_or_init(released).clone()
     } else {
         image_of(env!("CARGO_BIN_EXE_redrive"))

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use rstest::rstest;
 
-use crate::support::full::full;
+use crate::support::full::long;
 
 /// `machine` is the `e_machine` value of the ELF header.
 #[rstest]
@@ -12,7 +12,7 @@ use crate::support::full::full;
 #[case("arm64", 0xb7)]
 fn release_binary_is_static_and_embeds_its_dependency_list(#[case] arch: &str, #[case] machine: u8) {
     let is_asked_for = arch == "amd64" && std::env::var_os("REDRIVE_TEST_RELEASE").is_some();
-    if !is_asked_for && !full(&format!("the released program for {arch}")) {
+    if !is_asked_for && !long(&format!("the released program for {arch}")) {
         return;
     }
     let root = env!("CARGO_MANIFEST_DIR");

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::outages::parts::alone;
 use crate::support::amqp::{Wire, numbered};
 use crate::support::broker::Broker;
-use crate::support::full::{full, size};
+use crate::support::full::{full, long, size};
 use crate::support::replays::{DLQ, SOURCE, phase_of};
 use crate::support::tcp::Tunnel;
 use crate::support::world::World;
@@ -151,7 +151,7 @@ async fn replay_loses_nothing_if_a_node_is_killed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn replay_loses_nothing_across_ten_node_kills() {
-    if full("nodes of a cluster killed ten times under a replay") {
+    if long("nodes of a cluster killed ten times under a replay") {
         // Kills the nodes in turn, so that those with the replay's connections are included.
         let first = below(3);
         let victims: Vec<usize> = (first..first + 10).map(|number| 1 + number % 3).collect();

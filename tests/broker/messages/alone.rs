@@ -7,10 +7,8 @@ use std::time::{Duration, Instant};
 
 use redrive::broker::amqp;
 
-use crate::full::size;
-use crate::messages::lab::{
-    Act, Audit, Broker, Consumer, Lab, Publisher, Trio, eventually_within, full, ids,
-};
+use crate::full::{long, size};
+use crate::messages::lab::{Act, Audit, Broker, Consumer, Lab, Publisher, Trio, eventually_within, ids};
 
 const LADDER: &str = "
 source:
@@ -121,7 +119,7 @@ async fn failing_messages_all_reach_the_dlq_though_the_leader_is_killed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn twenty_thousand_failing_messages_all_reach_the_dlq_though_every_node_is_killed_once() {
-    if full("a longer series of kills, on 4.3 and 4.0") {
+    if long("a longer series of kills, on 4.3 and 4.0") {
         kill_under_load("43", 20_000, &[1, 2, 3]).await;
         kill_under_load("40", 20_000, &[1, 2, 3]).await;
     }

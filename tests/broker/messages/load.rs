@@ -10,7 +10,7 @@ use tokio::task::JoinHandle;
 
 use crate::messages::edits::CALM;
 use crate::messages::lab::{
-    Act, Audit, Background, Consumer, Lab, PATIENCE, Publisher, Seen, eventually, full, id, ids,
+    Act, Audit, Background, Consumer, Lab, PATIENCE, Publisher, Seen, eventually, id, ids,
 };
 
 /// The number of batches that are published after an edit, through the new topology.
@@ -53,7 +53,7 @@ impl Load {
     }
 
     pub(crate) async fn of(lab: &Lab, script: impl Fn(&Seen) -> Act + Send + Sync + 'static) -> Self {
-        let batch = if full("20 messages for each write instead of 4") { 20 } else { 4 };
+        let batch = if crate::full::long("20 messages for each write instead of 4") { 20 } else { 4 };
         let consumer = Consumer::start(lab, "orders", 100, script);
         let publisher = Publisher::new(lab.connect().await).await.expect("a publisher");
         let (due, published) = (Arc::new(Semaphore::new(1)), Arc::default());

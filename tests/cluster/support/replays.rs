@@ -7,7 +7,7 @@ use redrive::controller::{ReplaySettings, WorkerMode};
 use serde_json::{Value, json};
 
 use super::broker::Broker;
-use super::full::full;
+use super::full::long;
 use super::world::{SLOW_POLL, World, merge};
 use super::{eventually, kubernetes};
 
@@ -31,7 +31,7 @@ impl World {
     /// Like [`Self::for_replays`], on this broker.
     pub(crate) async fn for_replays_at(broker: Broker, purpose: &str) -> Self {
         let mut world = Self::at(broker, purpose).await;
-        if !full("replays with an operator that polls every two seconds") {
+        if !long("replays with an operator that polls every two seconds") {
             world.settings.poll_interval = SLOW_POLL;
         }
         world.settings.replays = ReplaySettings {

@@ -3,8 +3,10 @@
 use redrive::topology::model::{ObjectKey, QueueType};
 use redrive::topology::spec::{Delays, ExchangeSpec, JitterSpec, Mode, SettingsSpec};
 
-use crate::lab::{checked, orders};
-use crate::topology_edits::{Change, application, arguments, lab_with, native, poison, policies, with};
+use crate::internal_tests::lab::{checked, orders};
+use crate::internal_tests::topology_edits::{
+    Change, application, arguments, lab_with, native, poison, policies, with,
+};
 
 #[test]
 fn supported_edits_are_applied_without_approval() {

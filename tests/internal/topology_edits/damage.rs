@@ -13,12 +13,12 @@ use redrive::topology::validate::{Pipeline, validate};
 
 use super::bench::Bench;
 use super::recreations::{EDITS, TEMPORARY_QUEUES};
-use crate::full::sample;
-use crate::lab::{Lab, checked, identity, orders};
-use crate::routing::Fate;
-use crate::topology_edits::{Change, poison, with};
-use crate::ways::{assert_returns, deaths, ways};
-use crate::world::{Write, writes};
+use crate::internal_tests::full::sample;
+use crate::internal_tests::lab::{Lab, checked, identity, orders};
+use crate::internal_tests::routing::Fate;
+use crate::internal_tests::topology_edits::{Change, poison, with};
+use crate::internal_tests::ways::{assert_returns, deaths, ways};
+use crate::internal_tests::world::{Write, writes};
 
 /// Deletes the resource with its status, and creates it again under the same name.
 fn create_again(bench: &mut Bench, spec: &PipelineSpec) -> Pipeline {

@@ -7,8 +7,8 @@ mod recreations;
 mod refused;
 mod series;
 
-use crate::lab::{Lab, checked};
-use crate::world::Write;
+use crate::internal_tests::lab::{Lab, checked};
+use crate::internal_tests::world::Write;
 use redrive::topology::model::{Arg, Args, Queue};
 use redrive::topology::spec::{Mode, PipelineSpec, QuarantineSpec, SettingsSpec, SourceOwnership};
 

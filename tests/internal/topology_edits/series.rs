@@ -11,12 +11,12 @@ use rstest::rstest;
 
 use self::Event::{CreateAgain, DeleteExchange, DeleteMarker, Edit, KillAfter, Rounds};
 use super::bench::Bench;
-use crate::bench::{check, pick};
-use crate::lab::{Lab, checked, orders};
-use crate::routing::Fate;
-use crate::topology_edits::{Change, poison, with};
-use crate::ways::{deaths, returns, ways};
-use crate::world::Write;
+use crate::internal_tests::bench::{check, pick};
+use crate::internal_tests::lab::{Lab, checked, orders};
+use crate::internal_tests::routing::Fate;
+use crate::internal_tests::topology_edits::{Change, poison, with};
+use crate::internal_tests::ways::{deaths, returns, ways};
+use crate::internal_tests::world::Write;
 
 /// Edits that toggle: applying one twice reverts it.
 const EDITS: [Change; 5] = [

@@ -9,11 +9,13 @@ use redrive::topology::spec::{BindingSpec, Delays, ExchangeSpec, Mode, PipelineS
 use redrive::topology::validate::Pipeline;
 
 use super::bench::{Bench, ROUNDS};
-use crate::full::sample;
-use crate::lab::{Lab, checked, orders};
-use crate::routing::Router;
-use crate::topology_edits::{Change, application, arguments, lab_with, native, poison, policies, with};
-use crate::world::{Write, mix};
+use crate::internal_tests::full::sample;
+use crate::internal_tests::lab::{Lab, checked, orders};
+use crate::internal_tests::routing::Router;
+use crate::internal_tests::topology_edits::{
+    Change, application, arguments, lab_with, native, poison, policies, with,
+};
+use crate::internal_tests::world::{Write, mix};
 
 pub(super) const EDITS: [(&str, Change, Change); 15] = [
     ("Broker to Application", |_| {}, application),

@@ -1,9 +1,9 @@
 //! Manual changes to a vhost are repaired without harm to any message.
 
-use crate::bench::{Bench, Watch, assert_allowed, bound, check, pick};
-use crate::lab::{Lab, MAX_ROUNDS, checked};
-use crate::specs::{edits, version};
-use crate::world::Write;
+use crate::internal_tests::bench::{Bench, Watch, assert_allowed, bound, check, pick};
+use crate::internal_tests::lab::{Lab, MAX_ROUNDS, checked};
+use crate::internal_tests::specs::{edits, version};
+use crate::internal_tests::world::Write;
 use proptest::prelude::*;
 use redrive::topology::model::{Arg, Binding, Destination, Exchange, ObjectKey, Queue};
 use redrive::topology::names::OWNER_EXCHANGE;

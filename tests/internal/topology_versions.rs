@@ -6,9 +6,9 @@ use redrive::topology::spec::SourceOwnership;
 use redrive::topology::validate::check_broker;
 use rstest::rstest;
 
-use crate::bench::{Bench, Watch, check};
-use crate::lab::{Lab, checked, facts, orders};
-use crate::specs::edits;
+use crate::internal_tests::bench::{Bench, Watch, check};
+use crate::internal_tests::lab::{Lab, checked, facts, orders};
+use crate::internal_tests::specs::edits;
 
 const V313: (u32, u32, u32) = (3, 13, 7);
 const V42: (u32, u32, u32) = (4, 2, 5);

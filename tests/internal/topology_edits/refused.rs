@@ -6,9 +6,11 @@ use redrive::topology::spec::{
     BindingSpec, Delays, ExchangeSpec, JitterSpec, Mode, PipelineSpec, SettingsSpec, SourceOwnership,
 };
 
-use crate::lab::{Lab, checked, orders};
-use crate::topology_edits::{Change, application, arguments, lab_with, native, poison, policies, with};
-use crate::world::Write;
+use crate::internal_tests::lab::{Lab, checked, orders};
+use crate::internal_tests::topology_edits::{
+    Change, application, arguments, lab_with, native, poison, policies, with,
+};
+use crate::internal_tests::world::Write;
 
 const ANOTHER_PIPELINE: &str = "create another RetryPipeline with another source queue";
 

@@ -1,7 +1,7 @@
 //! Manual changes are reported as drift, with one accurate finding for each cause.
 
-use crate::lab::{Lab, checked, identity, orders};
-use crate::world::Write;
+use crate::internal_tests::lab::{Lab, checked, identity, orders};
+use crate::internal_tests::world::Write;
 use redrive::topology::model::{
     ApplyTo, Arg, Args, Binding, Destination, Exchange, ObjectKey, Policy, Queue, QueueType,
 };

@@ -6,10 +6,10 @@ use redrive::topology::plan::Step;
 use redrive::topology::spec::PipelineSpec;
 use redrive::topology::validate::Pipeline;
 
-use crate::lab::Lab;
-use crate::routing::Router;
-use crate::topology_edits::lab_with;
-use crate::world::{World, Write, writes};
+use crate::internal_tests::lab::Lab;
+use crate::internal_tests::routing::Router;
+use crate::internal_tests::topology_edits::lab_with;
+use crate::internal_tests::world::{World, Write, writes};
 
 /// An upper bound on the rounds that any of these edits takes.
 pub(super) const ROUNDS: usize = 24;

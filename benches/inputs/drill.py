@@ -14,9 +14,12 @@ from pika.adapters.blocking_connection import BlockingChannel  # type: ignore[im
 
 RATE = 20
 TENANTS = 5
+BODY = b"x" * 200
 # Seconds from the start. The drill ends early once all good messages are handled.
 OUTAGE_BEGINS, OUTAGE_ENDS, TRAFFIC_ENDS, DRILL_ENDS = 15, 60, 120, 260
 SCRIPT_INTERVAL = 10
+BLIP_SECONDS = 3
+FIRST_DELAY = 300
 # The interval is no multiple of the broker's 5 s between statistics, so that batches meet them at different offsets.
 BATCH_SIZE, BATCH_INTERVAL = 40, 8.7
 # An overloaded dependency averages its calls over the first time, and stays down for the second.
@@ -31,7 +34,14 @@ class Outage:
     # Calls per second above which the dependency refuses the excess, or fails completely.
     refuses_above: int | None = None
     collapses_above: int | None = None
+    rate: float = RATE
+    outage_ends: float = OUTAGE_ENDS
+    tenants: int = TENANTS
     failing_tenants: int = TENANTS
+    # The consumer publishes its failures to the DLQ without a time, as Spring does.
+    undated_copies: bool = False
+    # The dependency fails for three seconds at this interval, instead of throughout the outage.
+    blip_interval: float | None = None
     # The share of calls that keep failing after the outage.
     failure_share: float = 0
     old_poison: int = 5
@@ -60,6 +70,8 @@ class Result:
     # Collapses after the dependency first came back; None if it never did.
     collapses: int | None
     breaker_opened: int
+    # The most replays of one poison message within the first default delay.
+    poison_runs: int
 
 
 class Dependency:
@@ -93,7 +105,9 @@ class Dependency:
         """Whether the call succeeds."""
         if self.is_collapsed(now) or not self.take_token(now):
             return False
-        if now < OUTAGE_ENDS:
+        if now < self.outage.outage_ends:
+            if self.outage.blip_interval and now % self.outage.blip_interval >= BLIP_SECONDS:
+                return True
             return now < OUTAGE_BEGINS or tenant >= self.outage.failing_tenants
         self.is_back = True
         self.attempts[name] += 1
@@ -110,6 +124,7 @@ class Drill:
         self.published: dict[str, float] = {}
         self.handled: dict[str, float] = {}
         self.failed: set[str] = set()
+        self.poison_replays: dict[str, list[float]] = {}
         self.failed_calls = self.duplicates = 0
 
     def now(self) -> float:
@@ -120,24 +135,24 @@ class Drill:
 
     def publish(self, channel: BlockingChannel, queue: str, name: str, tenant: int) -> None:
         properties = pika.BasicProperties(message_id=name, delivery_mode=2, headers={"tenant": tenant})
-        properties.timestamp = int(time.time())
-        channel.basic_publish("", queue, b"x" * 200, properties, mandatory=True)
+        properties.timestamp = None if self.outage.undated_copies else int(time.time())
+        channel.basic_publish("", queue, BODY, properties, mandatory=True)
         self.published[name] = self.now()
 
     def produce(self, channel: BlockingChannel) -> None:
         """One message in a hundred is poison."""
         chance = random.Random(1)
         for number, queue in enumerate(itertools.cycle(self.queues)):
-            is_late = number >= self.outage.traffic_ends * RATE
+            is_late = number >= self.outage.traffic_ends * self.outage.rate
             if is_late and not (self.outage.is_load_sensitive() and self.good_left() & self.failed):
                 return
-            if self.is_over.wait(number / RATE - self.now()):
+            if self.is_over.wait(number / self.outage.rate - self.now()):
                 return
             kind = "poison" if chance.randrange(100) == 0 else "good"
             if is_late and self.outage.failure_share:
                 # Some new messages are always in a retry, so the drill can't wait for them.
                 kind = "background"
-            self.publish(channel, queue, f"{kind}-{number}", chance.randrange(TENANTS))
+            self.publish(channel, queue, f"{kind}-{number}", chance.randrange(self.outage.tenants))
 
     def produce_batches(self, channel: BlockingChannel) -> None:
         """One poison message for each pipeline, so that its retry queue is not empty, and then only good messages."""
@@ -170,7 +185,12 @@ class Drill:
         self, channel: BlockingChannel, delivery: pika.spec.Basic.Deliver, properties: pika.BasicProperties, _: bytes
     ) -> None:
         def reject() -> None:
-            channel.basic_reject(delivery.delivery_tag, requeue=False)
+            if self.outage.undated_copies:
+                properties.headers["x-exception-message"] = "Invalid" if is_poison else "Connection refused"
+                channel.basic_publish("", f"{self.queues[0]}.dlq", BODY, properties)
+                channel.basic_ack(delivery.delivery_tag)
+            else:
+                channel.basic_reject(delivery.delivery_tag, requeue=False)
 
         def acknowledge() -> None:
             self.duplicates += name in self.handled
@@ -178,11 +198,14 @@ class Drill:
             channel.basic_ack(delivery.delivery_tag)
 
         name = properties.message_id
+        is_poison = name.startswith("poison")
+        if is_poison and "x-redrive-recovery-count" in properties.headers:
+            self.poison_replays.setdefault(name, []).append(self.now())
         if not self.dependency.call(self.now(), name, properties.headers["tenant"]):
             self.failed_calls += 1
             self.failed.add(name)
             channel.connection.call_later(self.outage.failure_seconds, reject)
-        elif name.startswith("poison"):
+        elif is_poison:
             reject()
         else:
             channel.connection.call_later(self.outage.success_seconds, acknowledge)
@@ -204,7 +227,8 @@ class Drill:
                 connection.sleep(OUTAGE_BEGINS)
                 for number in range(self.outage.old_poison):
                     self.publish(channel, f"{self.queues[number % len(self.queues)]}.dlq", f"poison-old-{number}", 0)
-                while self.now() < until and (not producer.done() or self.now() < OUTAGE_ENDS or self.good_left()):
+                outage_ends = self.outage.outage_ends
+                while self.now() < until and (not producer.done() or self.now() < outage_ends or self.good_left()):
                     connection.sleep(0.2)
             finally:
                 self.is_over.set()
@@ -228,15 +252,18 @@ class Drill:
                 if not lost:
                     break
         good = {name: self.handled.get(name, float("inf")) for name in self.published if name.startswith("good")}
-        backlog = {name for name, handled in good.items() if self.published[name] < OUTAGE_ENDS <= handled}
+        backlog = {name for name, handled in good.items() if self.published[name] < self.outage.outage_ends <= handled}
         last = max((good[name] for name in good.keys() & (backlog | self.failed)), default=0)
+        # A second allows for the time between a replay and its delivery.
+        runs = [sum(at < times[0] + FIRST_DELAY - 1 for at in times) for times in self.poison_replays.values()]
         return Result(
             failed_calls=self.failed_calls,
-            seconds=None if self.good_left() else max(0, last - OUTAGE_ENDS),
+            seconds=None if self.good_left() else max(0, last - self.outage.outage_ends),
             backlog=len(backlog),
             good_left=len(self.good_left()),
             lost=len(lost),
             duplicates=self.duplicates + sum(count - (name not in self.handled) for name, count in found.items()),
             collapses=self.dependency.collapses if self.dependency.is_back else None,
             breaker_opened=breaker_opened,
+            poison_runs=max(runs, default=0),
         )

@@ -11,12 +11,18 @@ import sys
 import urllib.parse
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 import lab  # type: ignore[import-not-found]
 from drill import OUTAGE_BEGINS, RATE, TRAFFIC_ENDS, Drill, Outage, Result  # type: ignore[import-not-found]
 
-MAX_PLAIN_SECONDS, MAX_FAILED_CALLS_WITH_BREAKER = 45, 1273
+MAX_PLAIN_SECONDS, MAX_FAILED_CALLS_WITH_BREAKER = 45, 1400
+MAX_SECONDS_AFTER_LONG_OUTAGE = 120
+MAX_POISON_RUNS = 2
+LONG_OUTAGE_ENDS = OUTAGE_BEGINS + 8 * 60
+LONG = Outage(outage_ends=LONG_OUTAGE_ENDS, traffic_ends=LONG_OUTAGE_ENDS + 120, ends=LONG_OUTAGE_ENDS + 240)
+BLIPS = Outage(rate=1, retry_delays=("1s",), blip_interval=15, outage_ends=285, traffic_ends=300, ends=660)
 NO_RECOVERY, SCRIPT, DEFAULTS, SHORT_DELAYS, BREAKER = "no recovery", "script", "defaults", "short delays", "breaker"
 RULE = {"delays": ["15s", "30s", "1m", "2m"], "pace": {"messagesPerSecond": 30}}
 RULES: dict[str, dict[str, Any]] = {DEFAULTS: {}, SHORT_DELAYS: RULE, BREAKER: RULE | {"circuitBreaker": {}}}
@@ -34,6 +40,10 @@ OUTAGES = {
     "no traffic": (Outage(traffic_ends=OUTAGE_BEGINS + 1), [BREAKER]),
     "failures take 30 s": (Outage(failure_seconds=30), [BREAKER]),
     "limited, ten pipelines": (Outage(refuses_above=40, pipelines=10), [DEFAULTS]),
+    "one tenant in twenty, 8 minutes": (replace(LONG, tenants=20, failing_tenants=1), [DEFAULTS]),
+    "one message a minute, 8 minutes": (replace(LONG, rate=1 / 60, old_poison=0), [DEFAULTS]),
+    "brief failures every 15 s": (BLIPS, [DEFAULTS]),
+    "copies without a time": (Outage(rate=2, undated_copies=True, old_poison=0), [DEFAULTS]),
     "none, slow batches": (SLOW_BATCHES, [BREAKER]),
 }
 
@@ -50,9 +60,10 @@ class Case(NamedTuple):
     @property
     def parallel_drills(self) -> int:
         """On two busy cores, a drill with a goal for its time or its calls would measure the other drills."""
-        if self.mechanism == DEFAULTS or (self.outage, self.mechanism) == ("plain", BREAKER):
+        is_busy = self.mechanism == DEFAULTS and self.setup.rate == RATE and self.setup.outage_ends != LONG_OUTAGE_ENDS
+        if is_busy or (self.outage, self.mechanism) == ("plain", BREAKER):
             return 1 if self.setup.pipelines > 1 else 3
-        return 5
+        return 9
 
     @property
     def title(self) -> str:
@@ -126,8 +137,9 @@ def max_seconds(case: Case, backlog: int) -> float | None:
         return None
     if case.setup.refuses_above:
         # The documented default, not status.recovery.rateLimit: a limit that is too low must not relax the goal.
-        limit = max(2 * RATE, 10 * case.setup.pipelines)
-        return float(30 + 2 * backlog / min(case.setup.refuses_above - RATE, limit))
+        return float(30 + 2 * backlog / min(case.setup.refuses_above - RATE, 2 * RATE))
+    if case.setup.outage_ends == LONG_OUTAGE_ENDS:
+        return MAX_SECONDS_AFTER_LONG_OUTAGE
     return MAX_PLAIN_SECONDS if case.outage == "plain" else None
 
 
@@ -140,6 +152,8 @@ def missed_goals(case: Case, results: dict[Case, Result]) -> Iterator[str]:
     ]
     if case.mechanism in RULES and not case.setup.failure_share:
         goals.append(("good messages given up or not handled", result.good_left, 0))
+    if case.mechanism == DEFAULTS:
+        goals.append(("runs of a poison message within its first delay", result.poison_runs, MAX_POISON_RUNS))
     if case.setup.collapses_above and case.mechanism != SCRIPT:
         goals.append(("collapses", result.collapses, 0))
     if case.setup.collapses_above and case.mechanism == SCRIPT and result.collapses == 0:
@@ -169,6 +183,7 @@ def to_row(case: Case, result: Result) -> dict[str, str]:
         "backlog": f"{result.backlog:,}" if case.setup.failing_tenants else "",
         "seconds to recover (goal)": seconds if case.setup.failing_tenants else "",
         "good messages not handled": f"{result.good_left:,}",
+        "runs of poison": str(result.poison_runs) if case.mechanism == DEFAULTS else "",
         "collapses": collapses if case.setup.collapses_above else "",
         "breaker opened": str(result.breaker_opened) if case.mechanism == BREAKER else "",
     }

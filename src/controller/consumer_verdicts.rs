@@ -7,7 +7,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use crate::topology::consumers::ConsumerVerdict;
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum LastConsumerCheck {
+pub(crate) enum LastConsumerCheck {
     /// This process has not reconciled the pipeline yet.
     Pending,
     /// `None` if the statistics are conclusive and show no mistake.

@@ -26,3 +26,8 @@ pub mod survey {
     pub use crate::replay::plan::counts::{SelectionCounter as Survey, SelectionCounts as Summary};
     pub use crate::replay::statistics::MessageHistogram;
 }
+
+/// The usual traffic of a pipeline.
+pub mod signs {
+    pub use crate::replay::recovery::usual_traffic::UsualTraffic;
+}

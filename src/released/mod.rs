@@ -8,6 +8,7 @@ pub(crate) mod drift;
 mod engine;
 pub(crate) mod preflight;
 pub(crate) mod queue_troubles;
+pub(crate) mod recovery;
 mod renamed;
 pub(crate) mod replay_run;
 pub(crate) mod retry_counters;

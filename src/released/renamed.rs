@@ -11,8 +11,7 @@ use crate::replay::message::Message;
 use crate::replay::recovery::retry_breaker::RetryBreaker;
 use crate::replay::rewrite::Purpose;
 use crate::replay::run::ReplayControls;
-use crate::replay::selection::schedule::RecoverySchedule;
-use crate::replay::selection::{Criteria, Expression};
+use crate::replay::selection::Expression;
 use crate::topology::changes::ChangeAuthors;
 use crate::topology::consumers::{ConsumerHistory, ConsumerMistake, ConsumerVerdict};
 
@@ -52,14 +51,6 @@ impl Expression {
     #[deprecated(note = "use `evaluate`")]
     pub fn holds(&self, message: &Message) -> Option<bool> {
         self.evaluate(message).ok()
-    }
-}
-
-#[doc(hidden)]
-impl RecoverySchedule {
-    #[deprecated(note = "the classifier counts each replay")]
-    pub fn record_replay(&self, message: &mut Message, criteria: &Criteria) {
-        self.record_replay_at(message, criteria, 0);
     }
 }
 

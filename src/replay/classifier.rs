@@ -15,7 +15,7 @@ use super::rewrite::{
     DeadLetterIdentity, PublishAddress, Purpose, Unmovable, Wire, header, replays, rewrite_edited,
 };
 use super::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
-use super::selection::schedule::{MessageSchedule, recoveries};
+use super::selection::schedule::{MessageSchedule, MessageScheduler, RecoveryContext, recoveries};
 use super::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use super::{death, envelope, failure};
 use crate::topology::names::MAX_NAME_BYTES;
@@ -106,6 +106,7 @@ pub struct ReplayClassifier {
     incompatibility: Cell<Option<IncompatibleFormat>>,
     edit: Option<MessageEdit>,
     applied_edit: Cell<Option<AppliedEdit>>,
+    recovery: RecoveryContext,
 }
 
 impl ReplayClassifier {
@@ -131,6 +132,7 @@ impl ReplayClassifier {
             incompatibility: Default::default(),
             edit: None,
             applied_edit: Cell::default(),
+            recovery: RecoveryContext::default(),
         }
     }
 
@@ -150,7 +152,21 @@ impl ReplayClassifier {
         Self { edit, ..self }
     }
 
-    pub(crate) fn within(self, scope: Option<PlanScope>) -> Self {
+    pub(crate) fn with_recovery(self, recovery: RecoveryContext) -> Self {
+        Self { recovery, ..self }
+    }
+
+    /// `None` for a user's replay.
+    pub(crate) fn scheduler(&self, now: u64) -> Option<MessageScheduler<'_>> {
+        let criteria = self.selection.criteria();
+        Some(MessageScheduler { rule: criteria.recovery.as_ref()?, criteria, context: &self.recovery, now })
+    }
+
+    pub(crate) fn within(mut self, scope: Option<PlanScope>) -> Self {
+        if matches!(scope, Some(PlanScope::Exact(_))) {
+            // The plan has left out the old messages.
+            self.recovery.old_undated.get_or_insert_default();
+        }
         Self { scope, ..self }
     }
 
@@ -235,17 +251,17 @@ impl ReplayClassifier {
         // Recovery counts its replay in the message, and the original must not have that count.
         let needs_original = self.changing_edit().is_some() || self.originals_queue().is_some();
         let original = needs_original.then(|| message.clone());
-        let is_over_limit = match &criteria.recovery {
+        let is_over_limit = match self.scheduler(fence.time) {
             None => {
                 replays(&message).saturating_sub(recoveries(&message))
                     >= u64::from(self.rewriting.max_replays)
             }
-            Some(schedule) => match schedule.of(&message, criteria, fence.time) {
-                MessageSchedule::Due => {
-                    schedule.record_replay_at(&mut message, criteria, fence.time);
+            Some(scheduler) => match scheduler.schedule(&message) {
+                Ok(MessageSchedule::Due) => {
+                    scheduler.record_replay(&mut message);
                     false
                 }
-                MessageSchedule::Quarantine => true,
+                Ok(MessageSchedule::Quarantine) => true,
                 _ => return MessageDecision::Leave(KeptReason::NotSelected),
             },
         };
@@ -541,7 +557,9 @@ mod tests {
         let is_marked = |decision| published(decision).0.properties.header(header::SUPERSEDED).is_some();
 
         let recovery = RecoverySchedule { delays: Vec::new(), others_succeed: true, has_quarantine: false };
-        assert_eq!(recovery.of(&original, &Criteria::default(), 0), MessageSchedule::Excluded);
+        let automatic =
+            classifier(queue(), Criteria { recovery: Some(recovery), ..Criteria::default() }, None);
+        assert_eq!(automatic.scheduler(0).unwrap().schedule(&original), Ok(MessageSchedule::Excluded));
         let listed = Criteria { fingerprints: vec![Fingerprint::of(&original)], ..Criteria::default() };
         assert_eq!(decide(queue(), listed, false), MessageDecision::Leave(KeptReason::Superseded));
         assert_eq!(decide(ReplayTarget::Discard, Criteria::default(), false), MessageDecision::Discard);

@@ -127,7 +127,12 @@ pub fn attempts(message: &Message, queues: &PipelineQueues) -> Option<u64> {
 /// When a message failed, in seconds since 1970. Falls back to when it was published.
 #[must_use]
 pub fn time(message: &Message) -> Option<u64> {
-    failure_times(message).chain(death::last_time(message)).max().or_else(|| publish_time(message))
+    recorded_time(message).or_else(|| publish_time(message))
+}
+
+/// When a message failed, if the broker or its consumer has recorded that.
+pub(super) fn recorded_time(message: &Message) -> Option<u64> {
+    failure_times(message).chain(death::last_time(message)).max()
 }
 
 /// As [`time`], as a timestamp.

@@ -59,6 +59,7 @@ pub mod size;
 pub mod sketch;
 mod stack_trace;
 pub mod statistics;
+pub(crate) mod thresholds;
 pub(crate) mod trace_link;
 pub mod vhost_routes;
 

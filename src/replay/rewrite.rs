@@ -28,6 +28,8 @@ pub mod header {
     pub const RECOVERIES: &str = "x-redrive-recovery-count";
     /// How many of the automatic replays used no attempt, a whole number. Absent if none did.
     pub const EXCUSED: &str = "x-redrive-excused-count";
+    /// How many retries the circuit breaker has skipped, a whole number. Absent if it has skipped none.
+    pub(crate) const SKIPPED_RETRIES: &str = "x-redrive-skipped-retries";
     /// `CAUSE/N`: the message's cause before its last automatic replay, and how many replays have tested that cause
     /// while other messages succeeded.
     pub const SAME_CAUSE: &str = "x-redrive-same-cause";
@@ -59,10 +61,11 @@ const SET_ASIDE_HEADERS: [&str; 5] = [
 ];
 
 /// Those of Redrive's headers whose type depends on the consumer. All others are always strings.
-const TYPED_HEADERS: [(&str, TypedHeader); 7] = [
+const TYPED_HEADERS: [(&str, TypedHeader); 8] = [
     (header::COUNT, TypedHeader::Integer),
     (header::RECOVERIES, TypedHeader::Integer),
     (header::EXCUSED, TypedHeader::Integer),
+    (header::SKIPPED_RETRIES, TypedHeader::Integer),
     (header::AT, TypedHeader::Integer),
     (header::SET_ASIDE_AT, TypedHeader::Integer),
     (origin::TIME, TypedHeader::Timestamp),

@@ -274,6 +274,6 @@ pub struct ReplayControls {
 }
 
 /// Converts a duration to milliseconds, the unit of a fence's time.
-pub(super) fn millis(span: Duration) -> u64 {
+pub(crate) fn millis(span: Duration) -> u64 {
     u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
 }

@@ -1,13 +1,17 @@
 //! The settings of one replay: validated, with all defaults filled in, and free of Kubernetes and of flags.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
 
+use super::adaptive::FailureTime;
 use super::compatibility::CompatibilityRules;
 use super::edit::MessageEdit;
 use super::exits::{ExitKind, ExitQuery, TargetUse};
+use super::fingerprint::Fingerprint;
 use super::plan::preflight::RequestedRun;
 use super::run::{Limits, ReplayControls, ReplayTarget, Rewriting, RunGuard, RunPace};
 use super::selection::Criteria;
+use super::selection::schedule::RecoveryContext;
 use super::setting_names::SettingNames;
 use crate::topology::read_safety::ReaderOptions;
 
@@ -41,6 +45,11 @@ pub(crate) struct RunSettings {
     pub(crate) pace: RunPace,
     /// Whether the run moves messages in rounds, with `pace` as the upper limit.
     pub(crate) is_adaptive: bool,
+    /// How long a moved message takes to fail, without the application's delay queues.
+    pub(crate) failure_time: FailureTime,
+    pub(crate) recovery: RecoveryContext,
+    /// The messages that the plan leaves to other replays.
+    pub(crate) withheld: Arc<HashSet<Fingerprint>>,
     /// The settings of the replay guard.
     pub(crate) guard: RunGuard,
     /// The limits on messages, time and resources.

@@ -1,13 +1,24 @@
 //! The replay that a recovery rule creates. It follows from the rule alone, so that any other one can be refused.
 
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use super::run::DEFAULT_DEADLINE;
 use super::run::numbers::DEFAULT_RATE;
 use super::run::originals::KEEP_ORIGINALS_FIELD;
 use super::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayRecovery, RunName};
+use crate::api::conditions::ReplayReason;
 use crate::api::field_phrase::FieldPhrase;
 use crate::api::rules::{BREAKER_NEEDS_RETRIES, RECOVERY_NEEDS_TARGET};
-use crate::api::{Duration, Guard, Pace, RetryMode, RetryPipeline, RetryPipelineSpec};
+use crate::api::{
+    Duration, Guard, OnFailure, Pace, QueueRole, RecoveryOverload, ReplayFrom, ReplayOperation, RetryMode,
+    RetryPipeline, RetryPipelineSpec,
+};
+use crate::replay::adaptive::FailureTime;
+use crate::replay::recovery::undated;
 use crate::replay::settings::RunSettings;
 use crate::topology::pipeline::Pipeline;
+use crate::topology::spec::Mode;
 use crate::topology::validate::Problem;
 
 const TIME_TO_LIVE: Duration = Duration::from_secs(24 * 3_600);
@@ -16,21 +27,28 @@ impl RetryPipelineSpec {
     /// The replay of the recovery rule, if there is a rule, for the pipeline with this name.
     #[must_use]
     pub fn automatic_replay(&self, name: &str, others_succeed: bool) -> Option<DlqReplaySpec> {
-        self.replay_of_rule(name, ReplayRecovery { others_succeed, ..ReplayRecovery::default() }, None)
+        self.replay_of_rule(name, ReplayRecovery { others_succeed, ..ReplayRecovery::default() }, None, None)
     }
 
     /// Like [`Self::automatic_replay`], with all values that the operator has `observed`. A rule without a rate gets
-    /// `rate_limit`.
+    /// `rate_limit`. Any rate stays below that of an `overload`.
     pub(crate) fn replay_of_rule(
         &self,
         name: &str,
         observed: ReplayRecovery,
         rate_limit: Option<i32>,
+        overload: Option<&RecoveryOverload>,
     ) -> Option<DlqReplaySpec> {
         let rule = self.recovery.as_ref()?;
-        let pace = rule.pace.clone().unwrap_or_default();
+        let mut pace = rule.pace.clone().unwrap_or_default();
         let max_rate = self.replay_policy.clone().unwrap_or_default().resolved().max_rate;
         let rate = pace.messages_per_second.unwrap_or(rate_limit.unwrap_or(DEFAULT_RATE).min(max_rate));
+        let rate = overload
+            .filter(|overload| overload.applies_to(rule))
+            .map_or(rate, |overload| overload.limit.min(rate));
+        if let Some(ramp) = pace.ramp.as_mut().filter(|_| rate_limit.is_some()) {
+            ramp.from = ramp.from.min(rate);
+        }
         Some(DlqReplaySpec {
             pipeline_ref: PipelineRef { name: name.to_owned() },
             select: rule.select.clone(),
@@ -38,6 +56,10 @@ impl RetryPipelineSpec {
             // The last round has waited for the returns.
             guard: Some(Guard { wait_for_returns: Some(Duration::from_secs(0)), ..Guard::default() }),
             justification: "automatic recovery, by spec.recovery of the pipeline".to_owned(),
+            // The test, two steps of the rate and the last round each wait for their results.
+            deadline: rule
+                .failure_time
+                .map(|time| Duration::from_millis(DEFAULT_DEADLINE.as_millis() + 4 * time.as_millis())),
             ttl_after_finished: Some(TIME_TO_LIVE),
             recovery: Some(ReplayRecovery {
                 delays: rule.delays(),
@@ -77,7 +99,65 @@ impl RetryPipelineSpec {
     }
 }
 
+impl RetryPipeline {
+    /// Adds what an adaptive replay needs to know about this pipeline.
+    pub(super) fn complete_settings(
+        &self,
+        replay: &DlqReplaySpec,
+        checked: &Pipeline,
+        settings: &mut RunSettings,
+    ) {
+        settings.failure_time = self.failure_time(replay, checked);
+        if replay.recovery.is_none() {
+            return;
+        }
+        if self.spec.breaker_mode().is_some() {
+            settings.recovery.skippable_retries = checked.tiers.len() as u64;
+        }
+        let stored = self.recovery_status().and_then(|status| status.undated.as_ref());
+        if stored.is_some_and(|stored| stored.digest == undated::digest(&checked.dlq, &HashSet::new())) {
+            settings.recovery.old_undated = Some(Arc::default());
+        }
+    }
+
+    /// The retry queues that the messages of a replay pass if they fail. `None` if they are not retried.
+    pub(crate) fn retry_queues_of(&self, replay: &DlqReplaySpec) -> Option<Vec<String>> {
+        let has_retries = match self.spec.mode() {
+            RetryMode::None => false,
+            RetryMode::Broker => !replay.is_adaptive() || replay.on_failure == Some(OnFailure::Retry),
+            _ => true,
+        };
+        let queues = self.status.iter().flat_map(|status| &status.queues);
+        has_retries.then(|| {
+            queues.filter(|queue| queue.role == QueueRole::Retry).map(|queue| queue.name.clone()).collect()
+        })
+    }
+
+    fn failure_time(&self, replay: &DlqReplaySpec, checked: &Pipeline) -> FailureTime {
+        if let Some(time) = self.spec.recovery.as_ref().and_then(|rule| rule.failure_time) {
+            return FailureTime::Stated(time.to_std());
+        }
+        let millis = match checked.spec.mode {
+            _ if self.retry_queues_of(replay).is_none() => 0,
+            Mode::Native { min, max, attempts } => {
+                (1..=attempts).map(|attempt| min.saturating_mul(attempt).min(max)).sum()
+            }
+            _ => checked.tiers.iter().map(|tier| tier.delay).sum(),
+        };
+        FailureTime::InQueues(Duration::from_millis(millis).to_std())
+    }
+}
+
 impl DlqReplay {
+    /// Whether this is a discard, set-aside or edit of dead letters that only awaits its approval. Recovery must not
+    /// replay those messages unchanged meanwhile.
+    pub(crate) fn withholds_messages(&self) -> bool {
+        self.phase() == Some(ReplayReason::AwaitingApproval)
+            && !self.spec.suspend
+            && (self.spec.operation() != ReplayOperation::Replay || self.spec.edit().is_some())
+            && self.spec.from() == (ReplayFrom::DeadLetter {})
+    }
+
     /// Why a replay with `spec.cancel` ends.
     pub(crate) fn cancellation(&self) -> String {
         let cancelled = FieldPhrase::Cancelled;
@@ -96,7 +176,9 @@ impl DlqReplay {
         // An outdated CRD drops the field of the status.
         let announced = pipeline.recovery_status().and_then(|status| status.rate_limit);
         let rate_limit = announced.or(own.rate());
-        let by_rule = |observed| pipeline.spec.replay_of_rule(&own.pipeline_ref.name, observed, rate_limit);
+        let overload = pipeline.recovery_status().and_then(|status| status.overload.as_ref());
+        let by_rule =
+            |observed| pipeline.spec.replay_of_rule(&own.pipeline_ref.name, observed, rate_limit, overload);
         own.recovery.clone().and_then(by_rule).as_ref() == Some(&own)
     }
 }

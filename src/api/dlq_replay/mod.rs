@@ -199,16 +199,15 @@ pub struct ReplayRecovery {
     /// The pipeline's recovery.includeUnknownAge.
     #[serde(default, skip_serializing_if = "is_false")]
     pub include_unknown_age: bool,
-    /// An outage or an overload may explain the returns of the replays since this time. Their messages are due
-    /// immediately, and use no attempt.
+    /// Set if messages may use their early repeat, because others have just succeeded. A last attempt is repeated only
+    /// if it was at this time or later.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub excused_since: Option<Time>,
     /// Whether the replay continues with a cause whose test messages fail, to find the good messages among them.
     #[serde(default, skip_serializing_if = "is_false")]
     pub searches_all: bool,
-    /// The successes of the last replays. The replay continues with up to so many messages without a reported error, even
-    /// if their tests fail.
+    /// The successes just before this replay. They permit its first early repeats.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub recent_successes: Option<i64>,

@@ -34,7 +34,7 @@ const DEFAULT_SCAN: i64 = 1_000_000;
 const DEFAULT_REPLAYS: i32 = 3;
 
 /// The default of `deadline`, counted from the first message.
-const DEFAULT_DEADLINE: Duration = Duration::from_secs(3_600);
+pub(super) const DEFAULT_DEADLINE: Duration = Duration::from_secs(3_600);
 
 /// The resource that a run belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,6 +74,7 @@ impl DlqReplay {
         let mut settings = settings.map_err(InvalidRun::Replay)?;
         pipeline.spec.vhost().clone_into(&mut settings.vhost);
         settings.reader.allows_unknown = pipeline.spec.reader_options().allows_unknown;
+        pipeline.complete_settings(&self.spec, &checked, &mut settings);
         Ok(settings)
     }
 }
@@ -172,6 +173,9 @@ impl DlqReplaySpec {
             },
             pace,
             is_adaptive: self.is_adaptive(),
+            failure_time: Default::default(),
+            recovery: Default::default(),
+            withheld: Default::default(),
             guard,
             limits,
             asked,

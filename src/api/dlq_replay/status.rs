@@ -388,10 +388,15 @@ pub struct ReplayProgress {
     /// of an adaptive pace, and at the end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<i64>,
-    /// Moved messages whose result an adaptive replay did not know at its end, by the depth of the target and its retry
-    /// queues.
+    /// Moved messages whose result an adaptive replay does not know, because they can still fail.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unfinished: Option<i64>,
+    /// The rate at which an adaptive replay has made messages fail, in messages per second. It stays at half of that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub harmful_rate: Option<i32>,
+    /// Whether an adaptive replay has seen a message return without Redrive's headers, which count its replays.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub headers_dropped: bool,
     /// The exits of the target through which moved messages may have left unseen.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4), inner(length(max = 1_024)), extend("x-kubernetes-list-type" = "atomic"))]

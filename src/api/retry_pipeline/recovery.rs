@@ -14,8 +14,8 @@ const DEFAULT_DELAYS: [i64; 5] = [5, 30, 120, 480, 1_440];
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Recovery {
-    /// The minimum time between the attempts for one message, 1 to 10 delays. The first attempt has no delay. An
-    /// attempt whose failure an outage or an overload may explain is repeated earlier. Recovery gives up on a
+    /// The minimum time between the attempts for one message, 1 to 10 delays. The first attempt has no delay. Each
+    /// message can be repeated early once, when an outage or an overload ends. Recovery gives up on a
     /// message that fails after the last delay. Default: 5m, 30m, 2h, 8h, 24h.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 10), extend("x-kubernetes-list-type" = "atomic"))]
@@ -26,14 +26,21 @@ pub struct Recovery {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "deserialize_selection")]
     pub select: Option<Selection>,
 
-    /// Also replay messages without a time of failure or a timestamp, which may be of any age. Default false.
+    /// Also replay messages without a time of failure or a timestamp, which were in the dead-letter queue before
+    /// recovery watched it, and may be of any age. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub include_unknown_age: bool,
 
-    /// The upper limit of the adaptive pace, with the fields of a DlqReplay. Default: about twice the usual traffic of the
-    /// work queue, at least 10 messages per second, and at most replayPolicy.maxRate.
+    /// The upper limit of the adaptive pace, with the fields of a DlqReplay. Default: twice the usual traffic of the
+    /// work queue, or 10 messages per second without steady traffic. More if consumers were seen to handle more, but at
+    /// most replayPolicy.maxRate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pace: Option<Pace>,
+
+    /// How long a failing message takes to reach the dead-letter queue. A test waits that long before it counts as a
+    /// success. Set it if the framework keeps failed messages outside the broker. Default: the delays of the retry queues.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure_time: Option<Duration>,
 
     /// Pauses retries while all deliveries fail, so that rejected messages go straight to the dead-letter
     /// queue. Only for mode Broker. Default: off.
@@ -47,6 +54,10 @@ impl Recovery {
     pub fn delays(&self) -> Vec<Duration> {
         let default = || DEFAULT_DELAYS.map(|minutes| Duration::from_secs(minutes * 60)).to_vec();
         self.delays.clone().unwrap_or_else(default)
+    }
+
+    pub(crate) fn rate(&self) -> Option<i32> {
+        self.pace.as_ref()?.messages_per_second
     }
 
     /// The first delay.
@@ -95,13 +106,13 @@ pub enum BreakerMode {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RecoveryStatus {
-    /// Idle: there are no messages to replay. Waiting: for the next test, or until messages are due. Replaying.
-    /// Blocked: see the reason.
+    /// Idle: there are no messages to replay. Waiting: for the next test, until messages are due, or for a user.
+    /// Replaying. Blocked: see the reason.
     pub state: RecoveryState,
     /// Why recovery is in this state, as one word.
     #[schemars(length(max = 64))]
     pub reason: String,
-    /// A human-readable explanation of the reason.
+    /// What recovery does next, when, and why.
     #[schemars(length(max = 1_024))]
     pub message: String,
     /// Messages that are due. Absent if the number may have changed since the operator last read the dead-letter queue.
@@ -111,6 +122,10 @@ pub struct RecoveryStatus {
     /// replay-limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub given_up: Option<i64>,
+    /// The same messages by reason, each with its remedy.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16), extend("x-kubernetes-list-type" = "atomic"))]
+    pub given_up_because: Vec<GivenUpMessages>,
     /// When recovery tries next. The end of an outage makes that earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
@@ -129,6 +144,87 @@ pub struct RecoveryStatus {
     /// The circuit breaker's decision. status.retriesPaused shows whether it is applied on the broker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub circuit_breaker: Option<BreakerStatus>,
+    /// The last overload that recovery has caused. It applies for seven days, or until recovery.pace.messagesPerSecond
+    /// is added or raised.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overload: Option<RecoveryOverload>,
+    /// The messages without a time of failure that were in the dead-letter queue before recovery watched it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undated: Option<UndatedMessages>,
+    /// After this time the status is out of date: a running operator would have updated it. Absent if recovery plans no
+    /// next step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub valid_until: Option<Time>,
+}
+
+impl RecoveryStatus {
+    /// A warning if no operator has updated the status in time.
+    pub(crate) fn staleness(&self, now: jiff::Timestamp) -> Option<String> {
+        let until = self.valid_until.as_ref().filter(|until| until.0 < now)?;
+        Some(format!("this status is out of date since {}: check that the operator is running", until.0))
+    }
+}
+
+/// Messages that recovery has given up for one reason.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct GivenUpMessages {
+    /// NoAttemptLeft, Poison, TooOld, UnknownAge, DeliveryLimit, NotSelected, Unmovable or Incompatible.
+    #[schemars(length(max = 64))]
+    pub reason: String,
+    /// The number of messages.
+    pub count: i64,
+    /// What a user can do.
+    #[schemars(length(max = 256))]
+    pub remedy: String,
+}
+
+impl std::fmt::Display for GivenUpMessages {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(formatter, "{} given up as {}: {}", self.count, self.reason, self.remedy)
+    }
+}
+
+/// A rate at which an automatic replay has made messages fail.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RecoveryOverload {
+    /// The rate, in messages per second.
+    pub rate: i32,
+    /// The highest rate of later replays.
+    pub limit: i32,
+    /// When recovery forgets the overload.
+    #[schemars(schema_with = "schema::moment")]
+    pub until: Time,
+    /// The value of recovery.pace.messagesPerSecond at the time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pace: Option<i32>,
+}
+
+impl RecoveryOverload {
+    pub(crate) fn applies_to(&self, rule: &Recovery) -> bool {
+        rule.rate() <= self.pace
+    }
+}
+
+impl std::fmt::Display for RecoveryOverload {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            formatter,
+            "messages began to fail at {} replays per second, so recovery stays at {} until {}, or until you raise \
+             recovery.pace.messagesPerSecond",
+            self.rate, self.limit, self.until.0
+        )
+    }
+}
+
+/// Identifies a set of messages without a time of failure.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct UndatedMessages {
+    /// The number of different messages.
+    pub count: i64,
+    /// A hash of their fingerprints and of the queue's name.
+    #[schemars(length(max = 64))]
+    pub digest: String,
 }
 
 /// What recovery currently does.

@@ -7,6 +7,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::MemoryBroker;
 use super::state::{BrokerState, Connection, HeldMessage, MemoryQueue};
 use crate::brokers::interface::BrokerError;
+use crate::replay::death::deaths;
 use crate::replay::message::{HeaderTable, HeaderValue, Message, Outgoing};
 use crate::replay_worker::clock;
 
@@ -111,7 +112,7 @@ impl MemoryBroker {
         }))
     }
 
-    fn subscribe(&self, name: &str) -> Result<Connection, BrokerError> {
+    pub(super) fn subscribe(&self, name: &str) -> Result<Connection, BrokerError> {
         let connection = self.connect()?;
         connection.change(|state| Ok(state.queue_mut(name)?.consumers.insert(connection.id)))?;
         Ok(connection)
@@ -137,9 +138,16 @@ async fn consume_one(
 
 fn dead_letter(state: &mut BrokerState, name: &str, message: Message) -> Result<(), BrokerError> {
     let Some(dlq) = state.queue(name)?.dead_letter_queue.clone() else { return Ok(()) };
+    state.publish(to_rejected(name, message, dlq));
+    Ok(())
+}
+
+/// The message that a consumer of the queue `name` has rejected, addressed to its next queue.
+pub(super) fn to_rejected(name: &str, message: Message, next_queue: String) -> Outgoing {
+    let earlier: u64 = deaths(&message).entries.iter().map(|death| death.count).sum();
     let Message { exchange, routing_key, mut properties, body, .. } = message;
     let death = HeaderTable::from([
-        ("count".to_owned(), HeaderValue::I64(1)),
+        ("count".to_owned(), HeaderValue::I64(earlier.cast_signed() + 1)),
         ("exchange".to_owned(), exchange.as_str().into()),
         ("queue".to_owned(), name.into()),
         ("reason".to_owned(), "rejected".into()),
@@ -148,6 +156,5 @@ fn dead_letter(state: &mut BrokerState, name: &str, message: Message) -> Result<
     ]);
     let deaths = HeaderValue::Array(vec![HeaderValue::Table(death)]);
     properties.headers.get_or_insert_default().insert("x-death".to_owned(), deaths);
-    state.publish(Outgoing { exchange: String::new(), routing_key: dlq, properties, body });
-    Ok(())
+    Outgoing { exchange: String::new(), routing_key: next_queue, properties, body }
 }

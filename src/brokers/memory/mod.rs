@@ -6,6 +6,7 @@
 mod application;
 mod queue;
 mod session;
+mod simulation;
 mod state;
 mod writer;
 
@@ -17,6 +18,8 @@ use async_trait::async_trait;
 pub(crate) use self::application::ConsumerVerdict;
 use self::queue::OpenQueue;
 use self::session::MemoryTransfer;
+pub(crate) use self::simulation::MemoryConsumer;
+pub(crate) use self::state::HeldMessage;
 use self::state::{Connection, SharedState};
 use self::writer::{MemoryLock, MemoryWriter};
 use super::interface::{
@@ -143,13 +146,13 @@ impl Broker for MemoryBroker {
 #[async_trait]
 impl QueueObserver for MemoryBroker {
     async fn count_messages(&self, _: &str, queue: &str) -> Result<Option<u64>, BrokerError> {
-        self.connect()?.read(|state| Ok(Some(state.queue(queue)?.depth())))
+        self.read_activity("", queue).await.map(|activity| Some(activity.ready + activity.held))
     }
 
     async fn read_activity(&self, _: &str, queue: &str) -> Result<ClientActivity, BrokerError> {
         self.connect()?.read(|state| {
             let queue = state.queue(queue)?;
-            Ok(ClientActivity { ready: queue.ready(), held: queue.depth() - queue.ready(), ..queue.counters })
+            Ok(queue.statistics.unwrap_or_else(|| queue.activity()))
         })
     }
 }

@@ -76,7 +76,7 @@ impl Transfer for MemoryTransfer {
     }
 
     fn exits(&self) -> Option<&dyn ExitWatch> {
-        self.target.as_ref().map(|_| &OnlyOverflow as &dyn ExitWatch)
+        self.target.as_ref().map(|_| self as &dyn ExitWatch)
     }
 
     fn can_publish(&self, _: &Outgoing) -> bool {
@@ -96,12 +96,17 @@ impl Transfer for MemoryTransfer {
 }
 
 /// The only exit is the length limit, which each check of the queues reads.
-struct OnlyOverflow;
-
 #[async_trait]
-impl ExitWatch for OnlyOverflow {
+impl ExitWatch for MemoryTransfer {
     fn current(&self) -> TargetExits {
-        TargetExits::default()
+        let state = self.broker.state.0.borrow();
+        let delays = state.queues.iter().filter_map(|(name, queue)| Some((name.clone(), queue.delay?)));
+        let delays = BTreeMap::from_iter(delays);
+        TargetExits {
+            delay: delays.values().sum(),
+            delay_queues: delays.into_keys().collect(),
+            ..TargetExits::default()
+        }
     }
 
     fn unverified(&self) -> UnverifiedExits {

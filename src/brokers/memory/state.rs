@@ -36,6 +36,10 @@ pub(super) struct MemoryQueue {
     pub(super) max_length: Option<u64>,
     pub(super) dead_letter_queue: Option<String>,
     pub(super) counters: ClientActivity,
+    /// What observers see, once a test updates the statistics itself. Until then they are always current.
+    pub(super) statistics: Option<ClientActivity>,
+    /// Set for an application's delay queue. The test moves its messages.
+    pub(super) delay: Option<Duration>,
 }
 
 pub(super) struct StoredMessage {
@@ -44,9 +48,9 @@ pub(super) struct StoredMessage {
 }
 
 /// A delivered message, and its key in [`MemoryQueue::messages`].
-pub(super) struct HeldMessage {
+pub(crate) struct HeldMessage {
     pub(super) id: u64,
-    pub(super) message: Message,
+    pub(crate) message: Message,
 }
 
 impl MemoryQueue {
@@ -56,6 +60,11 @@ impl MemoryQueue {
 
     pub(super) fn ready(&self) -> u64 {
         self.messages.values().filter(|stored| stored.holder.is_none()).count() as u64
+    }
+
+    pub(super) fn activity(&self) -> ClientActivity {
+        let ready = self.ready();
+        ClientActivity { ready, held: self.depth() - ready, ..self.counters }
     }
 
     /// Delivers at most `limit` ready messages, the oldest first.

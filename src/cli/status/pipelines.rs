@@ -26,6 +26,9 @@ struct PipelineStatusRow {
     state: String,
     top_cause: Option<String>,
     recovery: Option<RecoveryStatus>,
+    /// Set if no operator has updated `recovery` in time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    recovery_out_of_date: Option<String>,
     retries_paused: bool,
 }
 
@@ -70,6 +73,9 @@ fn pipeline_row(pipeline: &RetryPipeline) -> PipelineStatusRow {
         state: clean(state),
         top_cause: status.and_then(|status| status.dead_letters.as_ref()?.top_cause.as_deref()).map(clean),
         recovery: pipeline.recovery_status().cloned(),
+        recovery_out_of_date: pipeline
+            .recovery_status()
+            .and_then(|status| status.staleness(jiff::Timestamp::now())),
         retries_paused: pipeline.has_paused_retries(),
     }
 }
@@ -77,10 +83,22 @@ fn pipeline_row(pipeline: &RetryPipeline) -> PipelineStatusRow {
 /// `None` if recovery has nothing to report.
 fn recovery_row(row: &PipelineStatusRow) -> Option<[String; 5]> {
     let recovery = row.recovery.as_ref()?;
-    let state = format!("{:?} ({})", recovery.state, recovery.reason);
+    let age = if row.recovery_out_of_date.is_some() { ", out of date" } else { "" };
+    let state = format!("{:?} ({}){age}", recovery.state, recovery.reason);
     let retries = if row.retries_paused { "paused" } else { "on" }.to_owned();
     (recovery.state != RecoveryState::Idle || recovery.given_up > Some(0) || row.retries_paused)
         .then(|| [row.namespace.clone(), row.name.clone(), count(recovery.given_up), state, retries])
+}
+
+/// What recovery does next, and what it needs from the user.
+fn recovery_notes(row: &PipelineStatusRow) -> Vec<String> {
+    let Some(recovery) = &row.recovery else { return Vec::new() };
+    let next = (recovery.state != RecoveryState::Idle && recovery.reason != "GivenUp")
+        .then(|| recovery.message.clone());
+    let mut notes = Vec::from_iter(row.recovery_out_of_date.clone().or(next));
+    notes.extend(recovery.overload.iter().map(ToString::to_string));
+    notes.extend(recovery.given_up_because.iter().map(ToString::to_string));
+    notes.iter().map(|note| format!("{}/{}: {}\n", row.namespace, row.name, clean(note))).collect()
 }
 
 fn replay_row(replay: &DlqReplay) -> ReplayStatusRow {
@@ -99,6 +117,7 @@ fn tables(
     replays: Vec<ReplayStatusRow>,
 ) -> String {
     let recoveries: Vec<_> = pipelines.iter().filter_map(recovery_row).collect();
+    let notes: String = pipelines.iter().flat_map(recovery_notes).collect();
     let rows = pipelines.into_iter().map(|row| {
         [row.namespace, row.name, count(row.dead_letters), row.state, row.top_cause.unwrap_or_default()]
     });
@@ -110,6 +129,9 @@ fn tables(
     if !recoveries.is_empty() {
         let head = ["NAMESPACE", "PIPELINE", "GIVEN UP", "RECOVERY", "RETRIES"];
         let _ = write!(out, "\n{}", arguments.table(head, recoveries.into_iter()));
+    }
+    if !notes.is_empty() {
+        let _ = write!(out, "\n{notes}");
     }
     if !replays.is_empty() {
         let rows = replays

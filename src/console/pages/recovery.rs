@@ -1,5 +1,6 @@
 //! The state of a pipeline's recovery and of its circuit breaker.
 
+use jiff::Timestamp;
 use maud::{Markup, html};
 
 use super::parts::{ago, badge, date, figure, number, plain_text, seconds, words};
@@ -15,6 +16,9 @@ pub(super) fn badges(pipeline: &RetryPipeline) -> Markup {
 
 fn state(status: &RecoveryStatus) -> Markup {
     match status.state {
+        _ if status.staleness(Timestamp::now()).is_some() => badge("bad", "Recovery out of date"),
+        RecoveryState::Waiting if status.reason == "GivenUp" => badge("warn", "Messages given up"),
+        RecoveryState::Waiting if status.reason == "Unknown" => badge("warn", "Test result unknown"),
         RecoveryState::Idle if status.given_up > Some(0) => badge("warn", "Messages given up"),
         RecoveryState::Idle => badge("plain", "Recovery idle"),
         RecoveryState::Waiting if status.reason == "Outage" => badge("warn", "Outage"),
@@ -31,6 +35,7 @@ pub(super) fn section(pipeline: &RetryPipeline) -> Markup {
     html! {
         section.card #recovery {
             div.heading { h2 { "Recovery" } span { (badges(pipeline)) } }
+            @if let Some(warning) = status.staleness(Timestamp::now()) { p.notice.warn { b { "Warning: " } (warning) } }
             p { b { (words(&status.reason)) ": " } (plain_text(&status.message)) }
             @if let Some(breaker) = status.circuit_breaker.as_ref().filter(|one| one.state != BreakerState::Closed) {
                 p.notice.warn {
@@ -38,7 +43,11 @@ pub(super) fn section(pipeline: &RetryPipeline) -> Markup {
                     (breaker.message)
                 }
             }
+            @if let Some(overload) = &status.overload { p.notice.warn { b { "Slowed: " } (overload) } }
             div.figures { (figure("Due", count(status.due))) (figure("Given up", count(status.given_up))) }
+            @for entry in &status.given_up_because {
+                p { b { (words(&entry.reason)) " (" (number(entry.count)) "): " } (entry.remedy) }
+            }
             p.meta {
                 @if let Some(time) = &status.next_attempt { span { "Next attempt " (date(Some(seconds(time)))) } }
                 @if let Some(name) = &status.replay {

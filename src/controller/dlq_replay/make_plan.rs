@@ -6,7 +6,8 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 use super::planning::PlanFailure;
-use super::{decoded, line, resolve};
+use super::stored_plans::WITHHELD_CHECK;
+use super::{decoded, line, recovery_inputs, resolve};
 use crate::api::conditions::{ReplayReason, cut};
 use crate::api::{DlqReplay, Finding, MAX_FINDING, RetryPipeline, Severity};
 use crate::brokers::interface::{DeadLetterQueue, OpenOptions, ScanError};
@@ -48,9 +49,14 @@ pub(super) async fn make_plan(
 ) -> Result<NewPlan, PlanFailure> {
     let failure =
         |message, can_pass| PlanFailure { reason: ReplayReason::PreflightFailed, message, can_pass };
-    let run = replay
+    let mut run = replay
         .to_settings(pipeline)
         .map_err(|error| PlanFailure::permanent(ReplayReason::InvalidSpec, error.to_string()))?;
+    if replay.is_automatic() {
+        let withheld = recovery_inputs::withheld_messages(pipeline, context).await;
+        run.withheld = withheld.map_err(|error| failure(error.to_string(), true))?;
+        run.recovery.old_undated = context.replays.old_undated.get(pipeline).or(run.recovery.old_undated);
+    }
     let broker = resolve::broker(pipeline, context, failed_before).await;
     let broker = broker.map_err(|error| failure(error.to_string(), true))?;
     let read = async {
@@ -72,9 +78,24 @@ pub(super) async fn make_plan(
         };
         failure(message, error.can_pass())
     })?;
+    if !run.withheld.is_empty() {
+        plan.shown.findings.push(withheld_finding(plan.messages.is_some()));
+    }
     plan.shown.findings.extend(check_headers(pipeline));
     plan.shown.findings.extend(check_audit(context).await);
     Ok(plan)
+}
+
+/// Only an exact plan can leave out single messages.
+fn withheld_finding(is_exact: bool) -> Finding {
+    let message = match is_exact {
+        true => "the plan leaves out the messages of replays that await approval",
+        false => {
+            "the plan is too large to leave out the messages of a replay that awaits approval: approve or cancel that replay"
+        }
+    };
+    let severity = if is_exact { Severity::Info } else { Severity::Error };
+    Finding { severity, check: WITHHELD_CHECK.to_owned(), message: message.to_owned() }
 }
 
 /// A finding if the audit stream accepts no records. It is not part of the plan's hash, because it can be transient.

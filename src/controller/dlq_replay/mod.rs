@@ -18,6 +18,7 @@ mod history;
 mod line;
 mod make_plan;
 mod planning;
+pub(super) mod recovery_inputs;
 pub(super) mod refusal;
 pub(super) mod resolve;
 mod step;
@@ -67,6 +68,7 @@ pub(crate) struct Replays {
     workers: workers::ReplayWorkers,
     plans: planning::Plans,
     stored_plans: stored_plans::StoredPlans,
+    pub(super) old_undated: recovery_inputs::OldUndatedMessages,
     claims: line::TurnClaims,
     store: Store<GuardedReplay>,
     due: mpsc::Sender<ObjectRef<GuardedReplay>>,

@@ -20,6 +20,9 @@ const KEY: &str = "fingerprints";
 /// The number of fingerprints in memory (16 MB) from which a plan that can't be stored is refused.
 const MAX_IN_MEMORY: u64 = 2_000_000;
 
+/// The finding of a plan that leaves messages to other replays, and therefore has to stay exact.
+pub(super) const WITHHELD_CHECK: &str = "MessagesWithheld";
+
 const NOT_STORED_CHECK: &str = "PlanNotStored";
 const NOT_STORED: &str = "the operator can't create the ConfigMap for the plan's fingerprints: check its role, and the quota of its namespace";
 
@@ -56,7 +59,10 @@ impl StoredPlans {
         }
         let names_messages =
             replay.spec.select.as_ref().is_some_and(|select| !select.fingerprints.is_empty());
-        if names_messages || replay.spec.operation() == ReplayOperation::Discard {
+        if names_messages
+            || plan.finding(WITHHELD_CHECK).is_some()
+            || replay.spec.operation() == ReplayOperation::Discard
+        {
             let mut in_memory = self.lock();
             let (severity, effect) =
                 if in_memory.values().map(|plan| plan.count()).sum::<u64>() < MAX_IN_MEMORY {

@@ -26,14 +26,13 @@ pub(super) fn prevents_draining(
     status: &RecoveryStatus,
     replays: &[&DlqReplay],
 ) -> bool {
-    let mut started =
-        replays.iter().filter(|replay| replay.admission().is_some() && replay.summary().is_none());
+    let mut started = replays
+        .iter()
+        .filter(|replay| replay.is_automatic() && replay.admission().is_some() && replay.summary().is_none());
     let mut conditions = pipeline.status.iter().flat_map(|status| &status.conditions);
     let is_reconciled = conditions.any(|one| one.observed_generation == pipeline.metadata.generation);
     (status.state == RecoveryState::Blocked && is_reconciled)
-        || started.any(|replay| {
-            !replay.is_automatic() || replay.spec.suspend || replay.phase() == Some(ReplayReason::Paused)
-        })
+        || started.any(|replay| replay.spec.suspend || replay.phase() == Some(ReplayReason::Paused))
 }
 
 /// The breaker's next status; `None` without a circuit breaker. Without new `traffic` it neither opens nor closes.
@@ -43,12 +42,12 @@ pub(super) fn next(
     breaker: &mut RetryBreaker,
     traffic: Option<&TrafficHistory>,
     consumers: LastConsumerCheck,
+    retries: usize,
     is_blocked: bool,
     now: Time,
 ) -> Option<BreakerStatus> {
     let spec = pipeline.spec.recovery.as_ref()?.circuit_breaker.as_ref()?;
-    let effective = pipeline.status.as_ref().and_then(|status| status.effective.as_ref());
-    let thresholds = spec.thresholds(effective.map_or(0, |effective| effective.delays.len()));
+    let thresholds = spec.thresholds(retries);
     let last = current(pipeline);
     let closes =
         if spec.mode == Some(BreakerMode::Report) { RetryBreaker::would_close } else { RetryBreaker::closes };

@@ -1,66 +1,132 @@
 //! Reads a DLQ, to count the messages that are due.
 
-use std::time::{Duration, Instant};
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
 
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::api::RetryPipeline;
+use crate::api::{DlqReplay, RetryPipeline, UndatedMessages};
 use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError};
-use crate::controller::Context;
-use crate::controller::dlq_replay::resolve;
-use crate::controller::retry_pipeline::uid;
 use crate::replay::classifier::ReplayClassifier;
+use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
-use crate::replay::recovery::count::RecoveryCount;
+use crate::replay::recovery::count::DeadLetterCensus;
+use crate::replay::recovery::undated;
 use crate::replay::settings::RunSettings;
 use crate::replay_worker::clock::epoch_millis;
 use crate::replay_worker::plan::build_classifier;
 
-/// The count, and how long the read has taken.
-pub(super) type CountResult = Result<(RecoveryCount, Duration), ScanError>;
-
-pub(super) async fn count(
-    pipeline: &RetryPipeline,
-    excused_since: Option<u64>,
-    context: &Context,
-    stop: &CancellationToken,
-) -> CountResult {
-    let run = pipeline.to_pipeline().and_then(|checked| pipeline.spec.recovery_settings(&checked));
-    // The decision reports an invalid rule.
-    let mut run = run.ok().flatten().ok_or(ScanError::Cancelled)?;
-    run.criteria.recovery_scope.excused_since = excused_since;
-    let open = resolve::open_dlq(pipeline, context, "redrive recovery");
-    let dlq = stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??;
-    context.survey_times.begin(&uid(pipeline));
-    let result = scan(&*dlq, &run, stop).await;
-    context.delivery_counts.record(pipeline, dlq.delivery_count());
-    dlq.close().await;
-    context.survey_times.end(&uid(pipeline), Duration::ZERO);
-    result
+/// What a count needs to know from the state of recovery.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct CountRequest {
+    pub(super) excused_since: Option<u64>,
+    pub(super) old_undated: Option<OldUndated>,
+    /// Whether all undated messages count as old, because any of them may have been replayed.
+    pub(super) headers_dropped: bool,
+    /// The messages of users' replays that await approval.
+    pub(crate) withheld: Arc<HashSet<Fingerprint>>,
 }
 
-async fn scan(dlq: &dyn DeadLetterQueue, run: &RunSettings, stop: &CancellationToken) -> CountResult {
-    let limit = run.limits.scan;
-    if dlq.ready() > Some(limit) {
-        let why = format!("the queue has more than {limit} messages: raise recovery.select.scanLimit");
+/// The undated messages that were in a DLQ before recovery watched it.
+#[derive(Clone, Debug)]
+pub(super) struct OldUndated {
+    pub(super) queue: String,
+    pub(super) messages: Arc<HashSet<Fingerprint>>,
+    pub(super) status: UndatedMessages,
+}
+
+impl OldUndated {
+    fn new(queue: &str, messages: HashSet<Fingerprint>) -> Self {
+        let status =
+            UndatedMessages { count: messages.len() as i64, digest: undated::digest(queue, &messages) };
+        Self { queue: queue.to_owned(), messages: Arc::new(messages), status }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct CountedDeadLetters {
+    pub(super) census: DeadLetterCensus,
+    pub(super) took: Duration,
+    pub(super) excused_since: Option<u64>,
+    /// `None` if the read may have missed messages.
+    pub(super) old_undated: Option<OldUndated>,
+}
+
+pub(crate) async fn count(
+    pipeline: &RetryPipeline,
+    dlq: &dyn DeadLetterQueue,
+    request: CountRequest,
+    stop: &CancellationToken,
+) -> Result<CountedDeadLetters, ScanError> {
+    let replay = pipeline.spec.automatic_replay("", false).map(|spec| DlqReplay::new("", spec));
+    // The decision reports an invalid rule.
+    let mut run = replay.and_then(|replay| replay.to_settings(pipeline).ok()).ok_or(ScanError::Cancelled)?;
+    if dlq.ready() > Some(run.limits.scan) {
+        let why =
+            format!("the queue has more than {} messages: raise recovery.select.scanLimit", run.limits.scan);
         return Err(ScanError::Unsafe(why));
     }
-    let mut run = run.clone();
+    run.criteria.recovery_scope.excused_since = request.excused_since;
     run.criteria.queues = dlq.with_routes(&run.criteria.queues).await?;
-    let classifier = build_classifier(&run, dlq.max_header_size())?;
+    run.withheld = request.withheld;
+    run.recovery.old_undated = request.old_undated.map(|old| old.messages).or(run.recovery.old_undated);
+    let mut stored = pipeline.recovery_status().and_then(|status| status.undated.clone()).unwrap_or_default();
+    if request.headers_dropped {
+        run.recovery.old_undated = None;
+        stored = UndatedMessages::default();
+    }
+    let counted = scan(dlq, &run, &stored, stop).await?;
+    let has_new = |old: &&OldUndated| counted.census.undated.iter().any(|one| !old.messages.contains(one));
+    match counted.old_undated.as_ref().filter(|_| run.recovery.old_undated.is_none()).filter(has_new) {
+        // The first read of this process has taken the new messages for old ones.
+        Some(old) => {
+            run.recovery.old_undated = Some(old.messages.clone());
+            let again = scan(dlq, &run, &stored, stop).await?;
+            Ok(CountedDeadLetters { old_undated: Some(old.clone()), ..again })
+        }
+        None => Ok(counted),
+    }
+}
+
+async fn scan(
+    dlq: &dyn DeadLetterQueue,
+    run: &RunSettings,
+    stored: &UndatedMessages,
+    stop: &CancellationToken,
+) -> Result<CountedDeadLetters, ScanError> {
+    let counter = RecoveryCounter {
+        classifier: build_classifier(run, dlq.max_header_size())?,
+        withheld: run.withheld.clone(),
+        now: epoch_millis(),
+        census: DeadLetterCensus::default(),
+    };
     let began = Instant::now();
-    let counter = RecoveryCounter { classifier, now: epoch_millis(), count: RecoveryCount::default() };
-    Ok((dlq.scan(limit, stop, counter).await?.visitor.count, began.elapsed()))
+    let read = dlq.scan(run.limits.scan, stop, counter).await?;
+    let census = read.visitor.census;
+    let old = match &run.recovery.old_undated {
+        Some(old) => census.undated.iter().copied().filter(|one| old.contains(one)).collect(),
+        None => undated::find_old(&run.from, &census.undated, stored.count.unsigned_abs(), &stored.digest),
+    };
+    Ok(CountedDeadLetters {
+        census,
+        took: began.elapsed(),
+        excused_since: run.criteria.recovery_scope.excused_since,
+        old_undated: read.coverage.is_complete().then(|| OldUndated::new(&run.from, old)),
+    })
 }
 
 struct RecoveryCounter {
     classifier: ReplayClassifier,
+    withheld: Arc<HashSet<Fingerprint>>,
     now: u64,
-    count: RecoveryCount,
+    census: DeadLetterCensus,
 }
 
 impl MessageVisitor for RecoveryCounter {
     fn visit(&mut self, message: Message) {
-        self.count.add(message, &mut self.classifier, self.now);
+        let is_withheld = !self.withheld.is_empty() && self.withheld.contains(&Fingerprint::of(&message));
+        self.census.add(message, is_withheld, &mut self.classifier, self.now);
     }
 }

@@ -4,15 +4,18 @@ use k8s_openapi::jiff::Timestamp;
 use kube::{Resource, ResourceExt};
 use sha2::{Digest, Sha256};
 
+use super::explanation::{self, describe_time, to_time};
 use crate::api::annotations::RECOVERY_OF;
 use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{
-    BreakerMode, DlqReplay, Recovery, RecoveryState, RecoveryStatus, ReplayFrom, ReplayOperation,
+    BreakerMode, DlqReplay, QueueRole, Recovery, RecoveryOverload, RecoveryState, RecoveryStatus,
     ReplayRecovery, RetryMode, RetryPipeline, Time, timestamp,
 };
-use crate::replay::recovery::signs::UsualTraffic;
+use crate::replay::recovery::count::DeadLetterCensus;
 use crate::replay::recovery::timing::{RecoveryAction, RecoveryTiming};
-use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
+use crate::replay::recovery::usual_traffic::UsualTraffic;
+use crate::replay::selection::schedule::GiveUpReason;
+use crate::topology::pipeline::REPLAY_LIMIT_CATEGORY;
 
 /// The number of ended automatic replays that are kept for each pipeline.
 const KEPT_REPLAYS: usize = 10;
@@ -29,6 +32,15 @@ pub(super) struct RecoveryFacts<'a> {
     pub(super) replays: &'a [&'a DlqReplay],
     pub(super) timing: &'a RecoveryTiming,
     pub(super) usual: &'a UsualTraffic,
+    /// The last read of the DLQ.
+    pub(super) census: &'a DeadLetterCensus,
+    pub(super) overload: Option<&'a RecoveryOverload>,
+    /// Why the rule is invalid.
+    pub(super) invalid_rule: Option<&'a str>,
+    /// Whether the last replay has ended with messages that can still fail.
+    pub(super) is_result_unknown: bool,
+    /// Whether the running replay may have planned messages that a user's replay now withholds.
+    pub(super) is_plan_outdated: bool,
     /// A recent failure, which is not retried yet.
     pub(super) failure: Option<&'a Blockage>,
     /// Milliseconds since 1970.
@@ -45,7 +57,7 @@ pub(super) struct Blockage {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum RecoveryStep {
+pub(crate) enum RecoveryStep {
     Wait,
     /// Cancels a running count, and discards the last one.
     StandBack,
@@ -60,12 +72,13 @@ pub(super) enum RecoveryStep {
 pub(super) fn decide(facts: &RecoveryFacts<'_>) -> (RecoveryStep, Option<RecoveryStatus>) {
     let RecoveryFacts { pipeline, replays, .. } = *facts;
     let last = pipeline.recovery_status().cloned().unwrap_or_default();
+    let last = RecoveryStatus { overload: facts.overload.cloned(), ..last };
     if let Some(replay) = replays.iter().find(|replay| replay.is_automatic() && replay.summary().is_none()) {
         let (step, status) = follow(replay, facts, &last);
         return (step, Some(status));
     }
     let Some(rule) = &pipeline.spec.recovery else { return (RecoveryStep::StandBack, None) };
-    let (step, status) = match (by_user(facts).or_else(|| by_pipeline(pipeline)), facts.failure) {
+    let (step, status) = match (by_user(facts).or_else(|| by_pipeline(facts)), facts.failure) {
         (Some(blockage), _) => (RecoveryStep::StandBack, blocked(&blockage, &last)),
         (None, Some(failure)) => (RecoveryStep::Wait, blocked(failure, &last)),
         (None, None) => advance(rule, facts, last),
@@ -85,16 +98,18 @@ fn with_state(last: &RecoveryStatus, state: RecoveryState, reason: &str, message
 }
 
 fn blocked(blockage: &Blockage, last: &RecoveryStatus) -> RecoveryStatus {
-    let status = with_state(last, RecoveryState::Blocked, blockage.reason, &blockage.message);
-    RecoveryStatus {
-        due: None,
-        next_attempt: blockage.until.filter(|_| blockage.reason != UNREADABLE).and_then(time),
-        ..status
-    }
-}
-
-fn time(millis: u64) -> Option<Time> {
-    timestamp(millis.div_ceil(1_000)).map(Time)
+    let until = blockage.until.filter(|_| blockage.reason != UNREADABLE);
+    let message = match until {
+        Some(until) => {
+            format!("recovery tries again at {}, because {}", describe_time(until), blockage.message)
+        }
+        None if blockage.reason == UNREADABLE => {
+            format!("recovery tries to read the queue each minute, but {}", blockage.message)
+        }
+        None => format!("recovery waits while {}", blockage.message),
+    };
+    let status = with_state(last, RecoveryState::Blocked, blockage.reason, &message);
+    RecoveryStatus { due: None, next_attempt: until.and_then(to_time), ..status }
 }
 
 /// Cancels an automatic replay that can't start, no longer follows the rule, or must yield to a user. While the
@@ -106,8 +121,9 @@ fn follow(
 ) -> (RecoveryStep, RecoveryStatus) {
     let name = replay.name_any();
     let pipeline = facts.pipeline;
-    let can_not_start = replay.admission().is_none() && by_pipeline(pipeline).is_some();
-    let is_overtaken = can_not_start || !replay.follows_rule(pipeline) || by_user(facts).is_some();
+    let can_not_start = replay.admission().is_none() && by_pipeline(facts).is_some();
+    let is_overtaken =
+        can_not_start || facts.is_plan_outdated || !replay.follows_rule(pipeline) || by_user(facts).is_some();
     let step = if is_overtaken && !replay.spec.cancel {
         RecoveryStep::Cancel(name.clone())
     } else {
@@ -121,8 +137,7 @@ fn follow(
         return (step, last.clone());
     }
     let is_paused = replay.phase() == Some(ReplayReason::Paused);
-    let status = match by_pipeline(pipeline).filter(|_| pipeline.spec.suspend && replay.admission().is_some())
-    {
+    let status = match by_pipeline(facts).filter(|_| pipeline.spec.suspend && replay.admission().is_some()) {
         Some(blockage) => blocked(&blockage, last),
         None if is_paused => {
             let message = format!("the replay {name} is {}", replay.describe_phase());
@@ -134,7 +149,7 @@ fn follow(
 }
 
 fn replaying(name: &str, last: &RecoveryStatus) -> RecoveryStatus {
-    let message = format!("the replay {name} moves the messages that are due");
+    let message = explanation::replaying(name, last);
     RecoveryStatus {
         replay: Some(name.to_owned()),
         ..with_state(last, RecoveryState::Replaying, "MessagesDue", &message)
@@ -146,18 +161,13 @@ fn needs_turn(replay: &DlqReplay, now: u64) -> bool {
     let is_only_a_plan = replay.spec.dry_run
         || replay.spec.suspend
         || replay.phase() != Some(ReplayReason::Scheduled)
-        || replay.spec.not_before > time(now);
+        || replay.spec.not_before > to_time(now);
     replay.admission().is_some() || (replay.plan().is_some() && !is_only_a_plan)
 }
 
-/// Whether a discard, set-aside or edit of dead letters only awaits its approval. Recovery must not replay those
-/// messages unchanged meanwhile.
-fn withholds_messages(replay: &DlqReplay) -> bool {
-    let spec = &replay.spec;
-    replay.phase() == Some(ReplayReason::AwaitingApproval)
-        && !spec.suspend
-        && (spec.operation() != ReplayOperation::Replay || spec.edit().is_some())
-        && spec.from() == (ReplayFrom::DeadLetter {})
+/// Whether a replay withholds messages, and its plan doesn't say which.
+fn withholds_any_message(replay: &DlqReplay) -> bool {
+    replay.withholds_messages() && replay.plan().is_none_or(|plan| plan.exact.is_none())
 }
 
 /// A user's replay has priority from its start to its end, even if the user pauses it.
@@ -165,10 +175,10 @@ fn by_user(facts: &RecoveryFacts<'_>) -> Option<Blockage> {
     let open = facts.replays.iter().filter(|replay| {
         !replay.is_automatic()
             && replay.summary().is_none()
-            && (needs_turn(replay, facts.now) || withholds_messages(replay))
+            && (needs_turn(replay, facts.now) || withholds_any_message(replay))
     });
     let open =
-        open.map(|replay| (replay.name_any(), &replay.spec.pipeline_ref.name, withholds_messages(replay)));
+        open.map(|replay| (replay.name_any(), &replay.spec.pipeline_ref.name, replay.withholds_messages()));
     let (reason, message) = match open.min() {
         Some((name, other, _)) if *other != facts.pipeline.name_any() => (
             "ManualReplay",
@@ -176,9 +186,9 @@ fn by_user(facts: &RecoveryFacts<'_>) -> Option<Blockage> {
         ),
         Some((name, _, true)) => (
             "ManualReplay",
-            format!("the replay {name} awaits approval, and has priority: approve or cancel it"),
+            format!("the replay {name} awaits approval, and may concern any message: approve or cancel it"),
         ),
-        Some((name, ..)) => ("ManualReplay", format!("the replay {name} has priority until it ends")),
+        Some((name, ..)) => ("ManualReplay", format!("the replay {name} runs, which has priority")),
         None if facts.pipeline.spec.breaker_mode() == Some(BreakerMode::ForceOpen) => (
             "ForcedOpen",
             "the circuit breaker is forced open: change recovery.circuitBreaker.mode".to_owned(),
@@ -188,14 +198,10 @@ fn by_user(facts: &RecoveryFacts<'_>) -> Option<Blockage> {
     Some(Blockage { reason, message, until: None })
 }
 
-fn by_pipeline(pipeline: &RetryPipeline) -> Option<Blockage> {
-    let (reason, message) = match pipeline.why_unusable() {
-        Some(why) => (if pipeline.spec.suspend { "Suspended" } else { "PipelineNotReady" }, why),
-        None => {
-            let problems =
-                pipeline.to_pipeline().and_then(|checked| pipeline.spec.recovery_settings(&checked)).err()?;
-            ("InvalidRule", problems.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))
-        }
+fn by_pipeline(facts: &RecoveryFacts<'_>) -> Option<Blockage> {
+    let (reason, message) = match facts.pipeline.why_unusable() {
+        Some(why) => (if facts.pipeline.spec.suspend { "Suspended" } else { "PipelineNotReady" }, why),
+        None => ("InvalidRule", format!("its rule is invalid: {}", facts.invalid_rule?)),
     };
     Some(Blockage { reason, message, until: None })
 }
@@ -205,13 +211,15 @@ fn advance(
     facts: &RecoveryFacts<'_>,
     mut last: RecoveryStatus,
 ) -> (RecoveryStep, RecoveryStatus) {
-    let number = |count: u64| i64::try_from(count).unwrap_or(i64::MAX);
-    if let Some(count) = facts.timing.count() {
-        last.due = facts.timing.current_due(facts.now).map(number);
-        last.given_up = Some(number(count.given_up).saturating_add(quarantined(facts.pipeline)));
+    if facts.timing.count().is_some() {
+        let mut given_up = facts.census.given_up.clone();
+        *given_up.entry(GiveUpReason::Poison).or_default() += quarantined(facts.pipeline);
+        last.due = facts.timing.current_due(facts.now).map(u64::cast_signed);
+        last.given_up = Some(given_up.values().sum::<u64>().cast_signed());
+        last.given_up_because = explanation::given_up(&given_up);
     }
-    let waiting = |reason, message, until: Option<u64>| RecoveryStatus {
-        next_attempt: until.and_then(time),
+    let waiting = |reason, message: &str, until: Option<u64>| RecoveryStatus {
+        next_attempt: until.and_then(to_time),
         ..with_state(&last, RecoveryState::Waiting, reason, message)
     };
     // A check that changes nothing writes nothing.
@@ -220,7 +228,7 @@ fn advance(
         RecoveryState::Idle | RecoveryState::Waiting if !last.reason.is_empty() => last.clone(),
         _ => RecoveryStatus {
             due: None,
-            ..waiting("Checking", "the operator checks which messages are due", None)
+            ..waiting("Checking", "recovery checks now which messages are due", None)
         },
     };
     let status = match facts.timing.decide(rule.first_delay().to_std(), facts.now) {
@@ -228,25 +236,44 @@ fn advance(
         RecoveryAction::Count => return (RecoveryStep::Count, checking()),
         RecoveryAction::Replay { others_succeed } => return create(others_succeed, facts, &last),
         RecoveryAction::AwaitEnd(until) => {
-            let message =
-                "messages keep failing: recovery tests again when that ends, or at the next attempt";
-            RecoveryStatus { due: None, ..waiting("Outage", message, Some(until)) }
+            RecoveryStatus { due: None, ..waiting("Outage", &explanation::outage(until), Some(until)) }
+        }
+        RecoveryAction::Wait(until) if facts.is_result_unknown => {
+            waiting("Unknown", &explanation::unknown(until), Some(until))
         }
         RecoveryAction::Wait(until) => {
-            waiting("Scheduled", "dead letters wait for the next attempt", Some(until))
+            waiting("Scheduled", &explanation::scheduled(facts.timing, until), Some(until))
         }
-        RecoveryAction::Idle => {
-            with_state(&last, RecoveryState::Idle, "NothingToReplay", "there are no messages to replay")
-        }
+        RecoveryAction::Idle => without_next_step(facts, &last),
     };
     (RecoveryStep::Wait, status)
 }
 
-fn quarantined(pipeline: &RetryPipeline) -> i64 {
-    let name =
-        pipeline.to_pipeline().map(|checked: Pipeline| checked.names().quarantine(REPLAY_LIMIT_CATEGORY));
-    let mut queues = pipeline.status.iter().flat_map(|status| &status.queues);
-    queues.find(|queue| name.as_ref() == Ok(&queue.name)).map_or(0, |queue| queue.total())
+/// Recovery is idle only if no message waits for a user.
+fn without_next_step(facts: &RecoveryFacts<'_>, last: &RecoveryStatus) -> RecoveryStatus {
+    let withholding =
+        facts.replays.iter().filter(|replay| facts.census.withheld > 0 && replay.withholds_messages());
+    if let Some(name) = withholding.map(|replay| replay.name_any()).min() {
+        let message =
+            format!("recovery leaves the due messages to the replay {name}, until you approve or cancel it");
+        return with_state(last, RecoveryState::Waiting, "ManualReplay", &message);
+    }
+    match last.given_up_because.first() {
+        Some(first) => {
+            let message = format!("the remaining messages wait for you, with {first}");
+            with_state(last, RecoveryState::Waiting, "GivenUp", &message)
+        }
+        None => with_state(last, RecoveryState::Idle, "NothingToReplay", "there are no messages to replay"),
+    }
+}
+
+fn quarantined(pipeline: &RetryPipeline) -> u64 {
+    let queues = pipeline.status.iter().flat_map(|status| &status.queues);
+    let mut filled = queues.filter(|queue| queue.role == QueueRole::Quarantine && queue.total() > 0);
+    let is_for_poison = |name: &str| {
+        pipeline.to_pipeline().is_ok_and(|checked| checked.names().quarantine(REPLAY_LIMIT_CATEGORY) == name)
+    };
+    filled.find(|queue| is_for_poison(&queue.name)).map_or(0, |queue| queue.total().unsigned_abs())
 }
 
 fn create(
@@ -265,9 +292,9 @@ fn create(
         recent_successes: i64::try_from(facts.timing.recent_successes()).ok().filter(|count| *count > 0),
         ..ReplayRecovery::default()
     };
-    let has_retries = matches!(pipeline.spec.mode(), RetryMode::Native | RetryMode::Application);
-    let limit = facts.usual.rate_limit(has_retries);
-    let Some(spec) = pipeline.spec.replay_of_rule(&name, observed, limit.try_into().ok()) else {
+    let limit = facts.usual.default_limit();
+    let Some(spec) = pipeline.spec.replay_of_rule(&name, observed, limit.try_into().ok(), facts.overload)
+    else {
         return (RecoveryStep::Wait, last.clone());
     };
     let now = timestamp(facts.now / 1_000).unwrap_or(Timestamp::UNIX_EPOCH);
@@ -276,12 +303,9 @@ fn create(
     replay.metadata.namespace = pipeline.namespace();
     replay.metadata.labels = Some([(RECOVERY_OF.to_owned(), name)].into());
     replay.metadata.owner_references = pipeline.owner_ref(&()).map(|owner| vec![owner]);
-    let status = RecoveryStatus {
-        last_attempt: Some(Time(now)),
-        rate_limit: replay.spec.rate(),
-        ..replaying(&replay_name, last)
-    };
-    (RecoveryStep::Create(Box::new(replay)), status)
+    let status =
+        RecoveryStatus { last_attempt: Some(Time(now)), rate_limit: replay.spec.rate(), ..last.clone() };
+    (RecoveryStep::Create(Box::new(replay)), replaying(&replay_name, &status))
 }
 
 /// The pipeline's name. A long name is truncated, and gets a hash to stay unique.

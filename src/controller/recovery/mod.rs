@@ -1,19 +1,20 @@
 //! Recovery: one task for each pipeline with a rule samples its traffic, switches its circuit breaker, and creates
-//! replays. [`decision::decide`] chooses each step.
+//! replays. [`state::PipelineRecovery`] chooses each step.
 //!
 //! Each decision is written to the status before it is acted on. The reconciliation of the pipeline changes the
 //! routing, and the replay is an ordinary one. A task that starts again has lost only its samples and its last count.
 
 mod breaker;
-mod count;
-mod decision;
+pub(crate) mod count;
+pub(crate) mod decision;
+mod explanation;
 mod report;
-mod sampling;
+pub(crate) mod sampling;
+pub(crate) mod state;
 mod task;
 
 use std::collections::HashSet;
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures::FutureExt;
 use tokio::task::JoinSet;
@@ -23,16 +24,14 @@ use tokio_util::sync::CancellationToken;
 use self::task::{RecoveryLimits, RecoveryTask};
 use super::Context;
 use super::retry_pipeline::uid;
-
-/// The interval between checks for new rules. A check reads only the store.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+use crate::replay::thresholds::TICK;
 
 /// Runs the tasks until the shutdown.
 pub(super) async fn run(context: Arc<Context>, shutdown: &CancellationToken) {
     let mut tasks = JoinSet::new();
     let mut running = HashSet::new();
     let limits = Arc::new(RecoveryLimits::default());
-    while shutdown.run_until_cancelled(sleep(CHECK_INTERVAL)).await.is_some() {
+    while shutdown.run_until_cancelled(sleep(TICK)).await.is_some() {
         while let Some(Ok(ended)) = tasks.try_join_next() {
             running.remove(&ended);
         }

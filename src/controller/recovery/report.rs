@@ -2,6 +2,7 @@
 
 use serde_json::json;
 
+use crate::api::conditions::shortened;
 use crate::api::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
@@ -43,9 +44,18 @@ fn events(last: Option<&RecoveryStatus>, next: &RecoveryStatus) -> Vec<(EventKin
     }
     let given_up = |status: &RecoveryStatus| status.given_up.unwrap_or_default();
     if given_up(next) > last.map_or(0, given_up) {
-        let note =
-            format!("dead letters that recovery has given up: {}; see redrive inspect", given_up(next));
+        let reasons = Vec::from_iter(next.given_up_because.iter().map(ToString::to_string));
+        let note = shortened(format!(
+            "dead letters that recovery has given up: {}; {}",
+            given_up(next),
+            reasons.join("; ")
+        ));
         events.push((EventKind::Warning, "MessagesGivenUp".to_owned(), note));
+    }
+    if let Some(overload) = &next.overload
+        && last.is_none_or(|last| last.overload != next.overload)
+    {
+        events.push((EventKind::Warning, "RecoverySlowed".to_owned(), overload.to_string()));
     }
     events
 }

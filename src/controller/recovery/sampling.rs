@@ -8,15 +8,12 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::api::{QueueRole, RetryPipeline};
 use crate::brokers::interface::{BrokerError, QueueObserver};
-use crate::replay::recovery::signs::UsualTraffic;
 use crate::replay::recovery::traffic::TrafficSample;
+use crate::replay::thresholds::STATISTICS_INTERVAL;
 use crate::replay_worker::clock::epoch_millis;
 
 /// The minimum time between two samples on one broker.
 const SAMPLE_SPACING: Duration = Duration::from_millis(50);
-
-/// The broker updates its counters at this interval.
-pub(super) const STATISTICS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// When each broker may be sampled next, by its id.
 #[derive(Debug, Default)]
@@ -36,42 +33,54 @@ impl SampleTurns {
     }
 }
 
-/// `None` while the broker reports no depth of the DLQ.
-pub(super) async fn sample(
-    pipeline: &RetryPipeline,
-    broker: &dyn QueueObserver,
-    usual: &mut UsualTraffic,
-) -> Result<Option<TrafficSample>, BrokerError> {
-    let effective = pipeline.status.as_ref().and_then(|status| status.effective.as_ref());
-    let Some(dlq) = effective.map(|effective| &effective.dead_letter.name) else { return Ok(None) };
-    let vhost = pipeline.spec.vhost();
-    let activity = broker.read_activity(vhost, &pipeline.spec.source.queue.name).await?;
-    usual.add(activity.published_per_second, epoch_millis());
-    Ok(broker.count_messages(vhost, dlq).await?.map(|depth| TrafficSample {
-        time: epoch_millis(),
-        delivered: activity.delivered,
-        acknowledged: activity.acknowledged,
-        held: activity.held,
-        dead_letters: depth,
-    }))
+/// One read of a pipeline's queues.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PipelineSample {
+    pub(super) counters: TrafficSample,
+    pub(super) published_per_second: f64,
+    /// The messages in the retry queues. Only the circuit breaker needs them.
+    pub(super) retrying: Option<u64>,
 }
 
-/// The last count of the messages in a pipeline's retry queues.
+/// Samples one pipeline, and remembers the last count of its retry queues.
 #[derive(Debug, Default)]
-pub(super) struct RetryDepth {
+pub(crate) struct PipelineSampler {
     /// The time of the count, and the work queue's deliveries at that time.
     read: Option<(Instant, u64)>,
-    pub(super) messages: Option<u64>,
+    retrying: Option<u64>,
 }
 
-impl RetryDepth {
-    /// Reads the queues once for each update of the broker's statistics.
-    pub(super) async fn refresh(
+impl PipelineSampler {
+    /// `None` while the broker reports no depth of the DLQ.
+    pub(crate) async fn sample(
         &mut self,
-        delivered: u64,
         pipeline: &RetryPipeline,
+        dlq: &str,
         broker: &dyn QueueObserver,
-    ) {
+    ) -> Result<Option<PipelineSample>, BrokerError> {
+        let vhost = pipeline.spec.vhost();
+        let activity = broker.read_activity(vhost, &pipeline.spec.source.queue.name).await?;
+        let Some(dead_letters) = broker.count_messages(vhost, dlq).await? else { return Ok(None) };
+        let counters = TrafficSample {
+            time: epoch_millis(),
+            delivered: activity.delivered,
+            acknowledged: activity.acknowledged,
+            held: activity.held,
+            dead_letters,
+        };
+        match pipeline.spec.breaker_mode() {
+            Some(_) => self.count_retries(activity.delivered, pipeline, broker).await,
+            None => *self = Self::default(),
+        }
+        Ok(Some(PipelineSample {
+            counters,
+            published_per_second: activity.published_per_second,
+            retrying: self.retrying,
+        }))
+    }
+
+    /// Reads the retry queues once for each update of the broker's statistics.
+    async fn count_retries(&mut self, delivered: u64, pipeline: &RetryPipeline, broker: &dyn QueueObserver) {
         if self.read.is_some_and(|(time, before)| before == delivered && time.elapsed() < STATISTICS_INTERVAL)
         {
             return;
@@ -83,6 +92,6 @@ impl RetryDepth {
             let depth = depth.inspect_err(|error| tracing::debug!(%error, "a retry queue can't be counted"));
             total = total.zip(depth.ok().flatten()).map(|(total, depth)| total + depth);
         }
-        *self = Self { read: Some((Instant::now(), delivered)), messages: total };
+        *self = Self { read: Some((Instant::now(), delivered)), retrying: total };
     }
 }

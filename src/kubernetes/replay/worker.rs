@@ -10,9 +10,7 @@ use tokio_util::sync::CancellationToken;
 use super::controls::{in_force, is_checked_by_operator};
 use super::store::KubernetesStore;
 use crate::api::conditions::ReplayReason;
-use crate::api::{
-    AdmittedBy, AuditLevel, DlqReplay, InvalidRun, OnFailure, QueueRole, RetryMode, RetryPipeline,
-};
+use crate::api::{AdmittedBy, AuditLevel, DlqReplay, InvalidRun, RetryMode, RetryPipeline};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::rabbitmq::audit_stream::AuditStreamAddress;
 use crate::brokers::rabbitmq::{Endpoint, RabbitMq};
@@ -137,21 +135,15 @@ impl WorkerInput {
         let about = audit_subject(replay, pipeline, &run);
         let required = policy.audit == Some(AuditLevel::Required);
         let trail = AuditTrail::new(about, stream, required, self.print_records);
-        let queues = pipeline.status.iter().flat_map(|status| &status.queues);
-        let skips_retries = pipeline.spec.mode() == RetryMode::Broker
-            && run.is_adaptive
-            && replay.spec.on_failure != Some(OnFailure::Retry);
+        let retry_queues = pipeline.retry_queues_of(&replay.spec);
         let plan = WorkerPlan {
             broker: RabbitMq::client(self.endpoint.clone(), self.guard.clone()),
             run,
             messages: self.messages.clone().filter(|_| shown.exact.is_some()),
             shown,
             broker_id: pipeline.status.as_ref().and_then(|status| status.broker_id.clone()),
-            retry_queues: queues
-                .filter(|queue| queue.role == QueueRole::Retry && !skips_retries)
-                .map(|queue| queue.name.clone())
-                .collect(),
-            has_retries: !skips_retries && pipeline.spec.mode() != RetryMode::None,
+            has_retries: retry_queues.is_some(),
+            retry_queues: retry_queues.unwrap_or_default(),
             may_drop_headers: matches!(pipeline.spec.mode(), RetryMode::Application | RetryMode::None),
             admitted: replay.admission().map_or_else(Timestamp::now, |admission| admission.time.0),
         };

@@ -4,16 +4,14 @@
 
 use std::collections::HashMap;
 
-/// The maximum number of causes to remember.
-const MAX_CAUSES: usize = 100_000;
+/// The maximum number of causes, of waiting messages and of moved messages in memory.
+pub(super) const MAX_REMEMBERED: usize = 100_000;
 
 /// A cause's messages in the last read, and the number that this replay has moved.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct CauseRecord {
     /// When one of its messages was last replayed, in milliseconds since 1970.
     pub(super) last_replay: Option<u64>,
-    /// Whether a waiting message has never been replayed.
-    pub(super) has_new_messages: bool,
     is_waiting: bool,
     pub(super) sent: u64,
 }
@@ -40,10 +38,9 @@ impl CauseRecords {
         }
     }
 
-    pub(super) fn add_waiting(&mut self, cause: u64, was_replayed: bool) {
+    pub(super) fn add_waiting(&mut self, cause: u64) {
         if let Some(record) = self.record(cause) {
             record.is_waiting = true;
-            record.has_new_messages |= !was_replayed;
         }
     }
 
@@ -55,7 +52,7 @@ impl CauseRecords {
 
     /// `None` for a new cause beyond the limit.
     fn record(&mut self, cause: u64) -> Option<&mut CauseRecord> {
-        let has_room = self.0.len() < MAX_CAUSES || self.0.contains_key(&cause);
+        let has_room = self.0.len() < MAX_REMEMBERED || self.0.contains_key(&cause);
         has_room.then(|| self.0.entry(cause).or_default())
     }
 

@@ -3,18 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 
-use super::causes::CauseRecords;
+use super::super::thresholds::{MAX_TESTS, TEST_MESSAGES};
+use super::causes::{CauseRecords, MAX_REMEMBERED};
+use super::tally::FailureTally;
 
-/// The messages that test one group.
-pub(super) const TEST_MESSAGES: usize = 5;
-/// A group counts as interrupted if its earlier results predict this many successes, and none occurred.
-const MISSED_SUCCESSES: u64 = 10;
-/// Failures of one kind arrive together, so each group keeps the results of this many segments of its messages.
-const SEGMENTS: usize = 16;
 /// Further causes share the last group.
 const MAX_GROUPS: usize = 1_000;
-/// The maximum number of waiting messages to choose from, and of moved messages to remember.
-const MAX_MESSAGES: usize = 100_000;
 
 /// What the messages of a group have in common.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -42,6 +36,15 @@ pub struct PacedMessage {
     pub group: GroupKey,
 }
 
+/// A round has one kind of messages, in this order, because each kind has its own share of poison.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum AttemptKind {
+    #[default]
+    First,
+    Early,
+    AfterDelay,
+}
+
 /// A message that may move.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct WaitingMessage {
@@ -52,8 +55,13 @@ pub(super) struct WaitingMessage {
     /// Its position among the waiting messages of all groups.
     pub(super) position: u32,
     group: u16,
-    segment: u8,
+    pub(super) kind: AttemptKind,
     replays: u8,
+}
+
+/// In a random order each round has the same share of poison, so that only the rate can change its result.
+pub(super) fn shuffle(messages: &mut [WaitingMessage]) {
+    messages.sort_by_key(|message| message.return_key);
 }
 
 /// The state of a group, by its results so far.
@@ -69,76 +77,84 @@ pub(super) enum GroupState {
 
 #[derive(Debug, Default)]
 pub(super) struct MessageGroup {
-    pub(super) key: GroupKey,
+    pub(super) cause: u64,
+    pub(super) is_reported: bool,
     /// In the order of the queue.
     waiting: Vec<WaitingMessage>,
-    sent: u64,
-    returned: u64,
-    /// The sent and the returned messages of each segment.
-    segments: [(u64, u64); SEGMENTS],
-    /// The sent and the returned messages at the end of the last round.
-    judged: (u64, u64),
+    /// The rounds that have ended.
+    ended: FailureTally,
+    round: FailureTally,
     /// The messages that were sent up to the last round with a success.
     sent_at_success: u64,
+    early_repeats: u64,
 }
 
 impl MessageGroup {
     fn successes(&self) -> u64 {
-        self.sent_at_success.min(self.sent.saturating_sub(self.returned))
+        self.sent_at_success.min(self.ended.sent.saturating_sub(self.ended.failed))
     }
 
-    pub(super) fn size(&self) -> u64 {
-        self.sent + self.waiting.len() as u64
-    }
-
-    fn state(&self) -> GroupState {
-        let successes = self.successes();
-        let since_success = self.sent - self.sent_at_success;
-        match successes {
-            0 if self.sent < TEST_MESSAGES as u64 => GroupState::Untested,
+    pub(super) fn state(&self) -> GroupState {
+        let since_success = self.ended.sent - self.sent_at_success;
+        match self.successes() {
+            0 if self.ended.sent < TEST_MESSAGES => GroupState::Untested,
             0 => GroupState::Failing,
-            _ if since_success * successes >= MISSED_SUCCESSES * self.sent_at_success => {
+            // The earlier results predict as many successes as two tests have messages.
+            successes if since_success * successes >= 2 * TEST_MESSAGES * self.sent_at_success => {
                 GroupState::Interrupted
             }
             _ => GroupState::Succeeding,
         }
     }
 
-    /// Test messages, spread evenly over the least replayed messages of the group, including the first and the last.
-    pub(super) fn test_messages(&self) -> Vec<WaitingMessage> {
-        let mut sorted = self.waiting.clone();
-        sorted.sort_by_key(|message| (message.replays, Reverse(message.position)));
-        let fewest = sorted.partition_point(|message| message.replays == sorted[0].replays);
-        let last = fewest.max(TEST_MESSAGES) - 1;
-        (0..TEST_MESSAGES).filter_map(|step| sorted.get(step * last / (TEST_MESSAGES - 1)).copied()).collect()
+    /// The messages whose delay has passed.
+    pub(super) fn due(&self) -> impl Iterator<Item = WaitingMessage> {
+        self.waiting.iter().copied().filter(|message| message.kind != AttemptKind::Early)
     }
 
-    /// The oldest first. If many return, the best segments come first, each in a random order.
-    pub(super) fn messages(&self) -> Vec<WaitingMessage> {
-        let mut messages = self.waiting.clone();
-        if self.returned * 10 > self.sent {
-            let loss_percent = self.segments.map(|(sent, returned)| (100 * returned + 50) / (sent + 1));
-            messages.sort_by_key(|message| {
-                (loss_percent[usize::from(message.segment)], message.id.reverse_bits())
-            });
-        }
-        messages
+    /// Each success of the group permits as many early repeats as a test has messages. `recent` successes, which may have
+    /// had any cause, permit at most one round of tests.
+    pub(super) fn permitted_repeats(&self, recent: u64) -> impl Iterator<Item = WaitingMessage> {
+        let permitted = match self.state() {
+            GroupState::Interrupted => 0,
+            GroupState::Untested if self.due().next().is_some() => 0,
+            _ => self.successes() * TEST_MESSAGES + recent.saturating_mul(TEST_MESSAGES).min(MAX_TESTS),
+        };
+        let mut early =
+            Vec::from_iter(self.waiting.iter().copied().filter(|message| message.kind == AttemptKind::Early));
+        shuffle(&mut early);
+        early.into_iter().take(permitted.saturating_sub(self.early_repeats) as usize)
     }
+
+    /// Test messages, spread evenly over the least replayed messages of the group, including the first and the last.
+    pub(super) fn test_messages(&self) -> Vec<WaitingMessage> {
+        let count = TEST_MESSAGES as usize;
+        let mut sorted = Vec::from_iter(self.due());
+        sorted.sort_by_key(|message| (message.replays, Reverse(message.position)));
+        let fewest = sorted.partition_point(|message| message.replays == sorted[0].replays);
+        let last = fewest.max(count) - 1;
+        (0..count).filter_map(|step| sorted.get(step * last / (count - 1)).copied()).collect()
+    }
+}
+
+/// How often one message has returned. Equal messages have the same id.
+#[derive(Debug, Default)]
+struct ReturnedCopies {
+    in_read: u32,
+    counted: u32,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct MessageGroups {
     groups: Vec<MessageGroup>,
-    numbers: HashMap<GroupKey, u16>,
+    /// The group of each cause.
+    numbers: HashMap<u64, u16>,
     pub(super) waiting: u32,
     pub(super) causes: CauseRecords,
-    /// The moved messages that have not returned, by their return key, group and segment.
-    moved: BTreeMap<(u64, u16, u8), u32>,
-    /// The segment in which each waiting message was first seen.
-    segments: HashMap<u64, u8>,
+    /// The moved messages that have not returned, by their return key and group.
+    moved: BTreeMap<(u64, u16), u32>,
     last_moved: Option<u16>,
-    /// For each returned message: its number of copies in this read, and the maximum in any read.
-    returns: HashMap<u64, (u32, u32)>,
+    returns: HashMap<u64, ReturnedCopies>,
 }
 
 impl MessageGroups {
@@ -146,143 +162,135 @@ impl MessageGroups {
         self.waiting = 0;
         self.causes.begin_read();
         self.groups.iter_mut().for_each(|group| group.waiting.clear());
-        self.returns.values_mut().for_each(|(copies, _)| *copies = 0);
+        self.returns.values_mut().for_each(|copies| copies.in_read = 0);
     }
 
     pub(super) fn add_waiting(&mut self, message: PacedMessage) {
-        self.causes.add_waiting(message.group.cause, message.group.was_replayed);
-        if !self.numbers.contains_key(&message.group) && self.groups.len() < MAX_GROUPS {
-            self.numbers.insert(message.group, self.groups.len() as u16);
-            self.groups.push(MessageGroup { key: message.group, ..MessageGroup::default() });
+        let GroupKey { cause, is_reported, was_replayed, is_suspect } = message.group;
+        self.causes.add_waiting(cause);
+        if !self.numbers.contains_key(&cause) && self.groups.len() < MAX_GROUPS {
+            self.numbers.insert(cause, self.groups.len() as u16);
+            self.groups.push(MessageGroup { cause, is_reported, ..MessageGroup::default() });
         }
-        let group = self.numbers.get(&message.group).copied().unwrap_or(MAX_GROUPS as u16 - 1);
+        let group = self.numbers.get(&cause).copied().unwrap_or(MAX_GROUPS as u16 - 1);
         let waiting = &mut self.groups[usize::from(group)].waiting;
         // A large group at the head of the queue must not hide the others.
-        if (self.waiting as usize) < MAX_MESSAGES || waiting.len() < MAX_MESSAGES / MAX_GROUPS {
-            let PacedMessage { id, return_key, replays, .. } = message;
-            let replays = u8::try_from(replays).unwrap_or(u8::MAX);
+        if (self.waiting as usize) < MAX_REMEMBERED || waiting.len() < MAX_REMEMBERED / MAX_GROUPS {
+            let kind = match was_replayed {
+                _ if is_suspect => AttemptKind::Early,
+                true => AttemptKind::AfterDelay,
+                false => AttemptKind::First,
+            };
             waiting.push(WaitingMessage {
-                id,
-                return_key,
-                cause: message.group.cause,
+                id: message.id,
+                return_key: message.return_key,
+                cause,
                 position: self.waiting,
                 group,
-                segment: 0,
-                replays,
+                kind,
+                replays: u8::try_from(message.replays).unwrap_or(u8::MAX),
             });
         }
         self.waiting = self.waiting.saturating_add(1);
     }
 
-    pub(super) fn end_read(&mut self) {
-        let known = std::mem::take(&mut self.segments);
-        for MessageGroup { waiting, .. } in &mut self.groups {
-            let count = waiting.len();
-            for (index, message) in waiting.iter_mut().enumerate() {
-                message.segment = known.get(&message.id).copied().unwrap_or((index * SEGMENTS / count) as u8);
-                self.segments.insert(message.id, message.segment);
-            }
-        }
-    }
-
     /// Counts a return once, for the group that it has moved from. Its cause may have changed since then.
     pub(super) fn add_return(&mut self, message: PacedMessage) {
-        let (copies, most) = self.returns.entry(message.id).or_default();
-        *copies += 1;
-        if copies <= most {
+        let copies = self.returns.entry(message.id).or_default();
+        copies.in_read += 1;
+        if copies.in_read <= copies.counted {
             return;
         }
-        *most = *copies;
+        copies.counted = copies.in_read;
         // A return before the first round belongs to an earlier worker.
         let Some(last) = self.last_moved else { return };
         let key = message.return_key;
-        let groups = &mut self.groups;
-        let sources = self.moved.range_mut((key, 0, 0)..(key, u16::MAX, 0)).filter(|(_, count)| **count > 0);
-        let source = sources
-            .max_by_key(|((_, group, _), _)| groups[usize::from(*group)].key.cause == message.group.cause);
-        let group = match source {
-            Some(((_, group, segment), count)) => {
-                groups[usize::from(*group)].segments[usize::from(*segment)].1 += 1;
+        let of_cause = self.numbers.get(&message.group.cause).copied();
+        let sources = self.moved.range_mut((key, 0)..(key, u16::MAX)).filter(|(_, count)| **count > 0);
+        let group = match sources.max_by_key(|((_, group), _)| Some(*group) == of_cause) {
+            Some(((_, group), count)) => {
                 *count -= 1;
                 *group
             }
             // Its consumer has changed the message.
-            None => {
-                let is_source = |group: &MessageGroup| {
-                    group.key.cause == message.group.cause && group.returned < group.sent
-                };
-                groups.iter().position(is_source).map_or(last, |group| group as u16)
-            }
+            None => of_cause.filter(|group| self.groups[usize::from(*group)].round.sent > 0).unwrap_or(last),
         };
-        groups[usize::from(group)].returned += 1;
+        self.groups[usize::from(group)].round.failed += 1;
     }
 
     pub(super) fn on_moved(&mut self, messages: &[WaitingMessage]) {
-        if self.moved.len() > MAX_MESSAGES {
+        if self.moved.len() > MAX_REMEMBERED {
             self.moved.clear();
         }
         for message in messages {
-            *self.moved.entry((message.return_key, message.group, message.segment)).or_default() += 1;
+            *self.moved.entry((message.return_key, message.group)).or_default() += 1;
             let group = &mut self.groups[usize::from(message.group)];
-            group.sent += 1;
-            group.segments[usize::from(message.segment)].0 += 1;
+            group.round.sent += 1;
+            group.early_repeats += u64::from(message.kind == AttemptKind::Early);
             self.causes.on_moved(message.cause);
             self.last_moved = Some(message.group);
         }
     }
 
-    /// The returns since the end of the last round.
-    pub(super) fn new_returns(&self) -> u64 {
-        self.groups.iter().map(|group| group.returned - group.judged.1).sum()
+    pub(super) fn of(&self, message: &WaitingMessage) -> &MessageGroup {
+        &self.groups[usize::from(message.group)]
     }
 
-    /// Ends a round. Returns the numbers of sent and returned messages, counting only groups that had succeeded before
-    /// the round.
-    pub(super) fn end_round(&mut self, has_successes: bool) -> (u64, u64) {
-        let mut total = (0, 0);
+    /// The messages of the open round that have not returned.
+    pub(super) fn outstanding(&self) -> u64 {
+        self.groups.iter().map(|group| group.round.sent.saturating_sub(group.round.failed)).sum()
+    }
+
+    /// Whether the open round has taken the last messages of its groups.
+    pub(super) fn is_last_round(&self) -> bool {
+        self.all().all(|group| group.round.sent == 0 || group.waiting.is_empty())
+    }
+
+    /// The groups without a success so far, of which some messages of the open round have not returned.
+    pub(super) fn unproven(&self) -> impl Iterator<Item = &MessageGroup> {
+        self.groups.iter().filter(|group| group.successes() == 0 && group.round.failed < group.round.sent)
+    }
+
+    /// The open round, without the groups that fail at any rate.
+    pub(super) fn round_result(&self) -> FailureTally {
+        let can_succeed =
+            |group: &&MessageGroup| group.successes() > 0 || group.round.failed < group.round.sent;
+        self.groups
+            .iter()
+            .filter(can_succeed)
+            .fold(FailureTally::default(), |total, group| total + group.round)
+    }
+
+    /// Ends a round, of which up to `unfinished` messages can still fail.
+    pub(super) fn end_round(&mut self, unfinished: u64) {
         for group in &mut self.groups {
-            let sent = group.sent - group.judged.0;
-            let returned = group.returned - group.judged.1;
-            if group.sent_at_success > 0 {
-                total = (total.0 + sent, total.1 + returned);
+            let round = std::mem::take(&mut group.round);
+            group.ended += round;
+            if round.failed + unfinished < round.sent {
+                group.sent_at_success = group.ended.sent;
             }
-            if has_successes && returned < sent {
-                group.sent_at_success = group.sent;
-            }
-            group.judged = (group.sent, group.returned);
         }
-        total
     }
 
     /// The successes of the groups that still succeed.
     pub(super) fn successes(&self) -> u64 {
-        self.groups
-            .iter()
-            .filter(|group| group.state() == GroupState::Succeeding)
-            .map(MessageGroup::successes)
-            .sum()
+        self.in_state(GroupState::Succeeding).map(MessageGroup::successes).sum()
     }
 
-    /// The groups in this state that have waiting messages. Those that are most likely to succeed come first.
-    pub(super) fn in_state(&self, state: GroupState) -> Vec<&MessageGroup> {
-        let mut groups = Vec::from_iter(&self.groups);
-        groups.retain(|group| group.state() == state && !group.waiting.is_empty());
-        groups.sort_by_cached_key(|group| {
-            let replays: usize = group.waiting.iter().map(|message| usize::from(message.replays)).sum();
-            let newest = group.waiting.last().map(|message| message.position);
-            (group.key.is_suspect, group.returned * 4 / group.sent.max(1), replays, Reverse(newest))
-        });
-        groups
+    pub(super) fn all(&self) -> impl Iterator<Item = &MessageGroup> {
+        self.groups.iter()
     }
 
-    /// The untested groups. Causes take turns across replays: those that were replayed longest ago come first, and each
-    /// cause gets one test before any gets a second.
+    pub(super) fn in_state(&self, state: GroupState) -> impl Iterator<Item = &MessageGroup> {
+        self.all().filter(move |group| group.state() == state)
+    }
+
+    /// The untested groups. Causes take turns across replays: those that were replayed longest ago come first.
     pub(super) fn in_test_order(&self) -> Vec<&MessageGroup> {
-        let mut groups = self.in_state(GroupState::Untested);
+        let mut groups = Vec::from_iter(self.in_state(GroupState::Untested));
         groups.sort_by_cached_key(|group| {
-            let cause = self.causes.get(group.key.cause);
-            let is_second_test = cause.sent > 0 || (group.key.was_replayed && cause.has_new_messages);
-            (group.key.is_suspect, is_second_test, cause.last_replay)
+            let newest = group.waiting.last().map(|message| message.position);
+            (self.causes.get(group.cause).last_replay, Reverse(newest))
         });
         groups
     }

@@ -1,44 +1,33 @@
 //! The adaptive pace: a replay moves in rounds, and the result of each round decides the next one.
 //!
 //! Between two rounds the caller reads the queue, and passes on the messages that may move and those that have
-//! returned. The broker does not report individual acknowledgements. A message therefore counts as a success if it has
-//! not returned, the messages ahead of it are delivered, and the target has not grown by it. Times count from the start
-//! of the replay.
+//! returned. Times count from the start of the replay.
 
 mod causes;
+mod evidence;
 mod groups;
+mod live_failures;
 mod rate;
+mod tally;
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashSet;
 use std::time::Duration;
 
 pub(crate) use self::causes::RemainingCauses;
+use self::evidence::RoundEvidence;
+pub use self::evidence::TargetCounts;
+pub(crate) use self::evidence::{FailureTime, TargetSample};
+use self::groups::{AttemptKind, GroupState, MessageGroup, MessageGroups, WaitingMessage, shuffle};
 pub use self::groups::{GroupKey, PacedMessage};
-use self::groups::{GroupState, MessageGroup, MessageGroups, TEST_MESSAGES, WaitingMessage};
-use self::rate::AdaptiveRate;
+use self::live_failures::LiveFailures;
+use self::rate::{AdaptiveRate, RoundPace};
 use super::rate::RateLimit;
 use super::run::RunPace;
-
-/// The time between a round and the next read. Other readers can take the lock in it.
-const ROUND_GAP: Duration = Duration::from_millis(500);
-/// After this time the broker's statistics include a round.
-const STATISTICS_DELAY: Duration = Duration::from_secs(6);
-/// How long a round waits for consumers, which may poll or have to start.
-const MAX_WAIT: Duration = Duration::from_secs(600);
-/// [`MAX_WAIT`] if failed messages are retried before they return. The end of an outage can't be detected during the
-/// wait.
-const MAX_WAIT_WITH_RETRIES: Duration = Duration::from_secs(120);
-/// For how long one replay searches failing groups for good messages. New dead letters wait meanwhile.
-const MAX_SEARCH: Duration = Duration::from_secs(60);
-/// The test messages of one round.
-pub(crate) const MAX_TESTS: usize = 4 * TEST_MESSAGES;
-/// Without any success, a replay that tests every cause ends after this many messages. Each test counts against its
-/// message's replay limit.
-const MAX_FAILED_TESTS: u64 = 100;
-/// The replay ends after this many consecutive rounds that move no message.
-const MAX_EMPTY_ROUNDS: u32 = 3;
+use super::thresholds::{
+    MAX_FAILED_TESTS, MAX_TESTS, MAX_WAIT, PAUSE_PER_READ, RATE_FACTOR, STATISTICS_DELAY, TEST_INTERVAL,
+    TEST_MESSAGES, TICK, WINDOW,
+};
 
 /// The settings that are fixed before the first round.
 #[derive(Clone, Copy, Debug, Default)]
@@ -47,22 +36,10 @@ pub struct AdaptiveSettings {
     pub others_succeed: bool,
     /// Whether every failing cause is searched for good messages.
     pub searches_all: bool,
-    /// The successes of recent replays. They raise the size limit for searching a failing group without a reported
-    /// error, in which returns from overload can be mixed with poison.
+    /// The successes just before the replay. They permit its first early repeats.
     pub recent_successes: u64,
     /// Whether a message that fails again is retried before it returns.
     pub has_retries: bool,
-}
-
-/// The counts of the target, from the broker's statistics.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct TargetCounts {
-    /// All its messages, and those of its retry queues.
-    pub depth: Option<u64>,
-    /// The messages that wait for a consumer.
-    pub ready: u64,
-    /// The deliveries so far, or 0 if the broker counts none.
-    pub delivered: u64,
 }
 
 /// The next step after a read of the queue.
@@ -100,23 +77,10 @@ pub struct ReplayRound {
 #[derive(Debug)]
 struct OpenRound {
     messages: Vec<WaitingMessage>,
-    is_test: bool,
-    before: TargetCounts,
     ended: Duration,
-    /// Its unfinished messages at the last read with current statistics.
-    unfinished: u64,
-}
-
-impl OpenRound {
-    /// An upper bound for the round's messages that are still in the target. The depth alone is not enough: a shrinking
-    /// backlog hides them.
-    fn in_target(&self, target: TargetCounts) -> u64 {
-        let growth =
-            target.depth.zip(self.before.depth).map_or(0, |(now, before)| now.saturating_sub(before));
-        let delivered = target.delivered.saturating_sub(self.before.delivered);
-        let undelivered = (self.before.ready + self.messages.len() as u64).saturating_sub(delivered);
-        growth.max(undelivered.min(target.ready))
-    }
+    evidence: RoundEvidence,
+    /// The most failures that a read has shown. Retry queues become empty again.
+    failed: u64,
 }
 
 /// Decides the rounds of one replay.
@@ -124,14 +88,18 @@ impl OpenRound {
 pub struct AdaptivePace {
     settings: AdaptiveSettings,
     tests_every_cause: bool,
+    failure_time: FailureTime,
     groups: MessageGroups,
     rate: AdaptiveRate,
+    live_failures: LiveFailures,
     round: Option<OpenRound>,
+    kind: AttemptKind,
     read_began: Duration,
     search_began: Option<Duration>,
     lowest_depth: Option<u64>,
     moved: u64,
-    empty_rounds: u32,
+    empty_rounds: u64,
+    /// The messages of a round whose result has stayed unknown. No further round follows it.
     unfinished: u64,
 }
 
@@ -139,12 +107,17 @@ impl AdaptivePace {
     /// It starts at the first step of the ramp, or else at a quarter of the limit.
     #[must_use]
     pub fn new(settings: AdaptiveSettings, pace: &RunPace) -> Self {
+        let first_rate =
+            pace.ramp.as_ref().map_or(pace.per_second.div_ceil(RATE_FACTOR.pow(2)), |ramp| ramp.from);
         Self {
             settings,
             tests_every_cause: false,
+            failure_time: FailureTime::default(),
             groups: MessageGroups::default(),
-            rate: AdaptiveRate::new(pace.ramp.as_ref().map_or(pace.per_second.div_ceil(4), |ramp| ramp.from)),
+            rate: AdaptiveRate::new(first_rate),
+            live_failures: LiveFailures::default(),
             round: None,
+            kind: AttemptKind::First,
             read_began: Duration::ZERO,
             search_began: None,
             lowest_depth: None,
@@ -152,6 +125,16 @@ impl AdaptivePace {
             empty_rounds: 0,
             unfinished: 0,
         }
+    }
+
+    pub(crate) fn with_failure_time(self, failure_time: FailureTime) -> Self {
+        Self { failure_time, ..self }
+    }
+
+    /// Stays below the harmful rate that an earlier worker has found.
+    pub(crate) fn below(mut self, harmful_rate: Option<u32>) -> Self {
+        self.rate.confirmed_harm = harmful_rate;
+        self
     }
 
     /// Whether further causes are tested although all tests so far have failed. Recovery treats that as an outage
@@ -164,6 +147,7 @@ impl AdaptivePace {
     pub fn begin_read(&mut self, now: Duration) {
         self.read_began = now;
         self.groups.begin_read();
+        self.live_failures.begin_read(now);
     }
 
     /// Adds a message that may move, in the order of the queue.
@@ -186,24 +170,43 @@ impl AdaptivePace {
         self.groups.causes.remaining(self.unfinished == 0)
     }
 
-    /// Ends a read, and decides the next step.
-    pub fn decide(&mut self, target: TargetCounts, pace: &RunPace, now: Duration) -> AdaptiveStep {
-        self.groups.end_read();
-        self.lowest_depth = self.lowest_depth.into_iter().chain(target.depth).min();
+    /// Adds a dead letter of the target that neither may move nor has returned.
+    pub(crate) fn add_other(&mut self) {
+        self.live_failures.add();
+    }
+
+    /// The lowest rate that has made messages fail.
+    pub(crate) fn harmful_rate(&self) -> Option<u32> {
+        self.rate.harmful()
+    }
+
+    /// The moved messages whose result is not known.
+    pub(crate) fn unfinished(&self) -> u64 {
+        self.unfinished + self.groups.outstanding()
+    }
+
+    /// Ends a read, and decides the next step. `target` must be from before the read.
+    pub(crate) fn next_step(&mut self, target: TargetSample, pace: &RunPace, now: Duration) -> AdaptiveStep {
+        self.lowest_depth = self.lowest_depth.into_iter().chain(target.counts.depth).min();
         // Reading takes a bounded share of the time, however deep the queue is.
         let read_time = now.saturating_sub(self.read_began);
-        let slowdown = read_time.as_secs().clamp(1, 60) as u32;
-        if let Some(wait) = self.await_result(target, pace, now) {
-            return AdaptiveStep::Wait(wait.max(2 * read_time));
+        if let Some(wait) = self.await_result(target, read_time, now) {
+            return AdaptiveStep::Wait(wait.max(read_time));
         }
-        let limit = RateLimit::new(pace.clone(), Duration::ZERO).per_second(now);
-        let (per_second, seconds) = self.rate.next_round(limit);
-        let size = ((per_second * seconds * slowdown) as usize).max(TEST_MESSAGES);
-        let (mut messages, is_test) = self.choose_messages(size, now);
-        if messages.is_empty() || self.empty_rounds >= MAX_EMPTY_ROUNDS {
-            let left = if messages.is_empty() { self.groups.waiting.into() } else { 0 };
-            return AdaptiveStep::End { left, unfinished: self.unfinished };
+        let slowdown = read_time.clamp(TICK, TEST_INTERVAL).as_secs() as u32;
+        let tests = self.choose_tests();
+        let mut messages = self.choose_others(!tests.is_empty(), now);
+        if self.empty_rounds >= TEST_MESSAGES {
+            return AdaptiveStep::End { left: 0, unfinished: 0 };
         }
+        if self.unfinished > 0 || (tests.is_empty() && messages.is_empty()) {
+            return AdaptiveStep::End { left: self.groups.waiting.into(), unfinished: self.unfinished };
+        }
+        let RoundPace { per_second, length } = self.choose_pace(messages.first(), pace, now);
+        messages
+            .truncate((u64::from(per_second) * (length * slowdown).as_secs()).max(TEST_MESSAGES) as usize);
+        let is_test = messages.iter().all(|one| self.groups.of(one).state() == GroupState::Untested);
+        messages.extend(tests);
         if !pace.pause.is_zero() && !is_test {
             messages.truncate(pace.batch as usize);
         }
@@ -211,101 +214,130 @@ impl AdaptivePace {
         let round = ReplayRound {
             messages: messages.iter().map(|message| message.id).collect(),
             per_second,
-            max_target_depth: self.lowest_depth.unwrap_or_default() + u64::from(per_second / 2).max(10),
-            time_limit: Duration::from_secs(20) * slowdown,
+            max_target_depth: self.lowest_depth.unwrap_or_default()
+                + u64::from(per_second).max(MAX_TESTS) / 2,
+            time_limit: 2 * WINDOW * slowdown,
             is_test,
         };
-        self.round = Some(OpenRound { messages, is_test, before: target, ended: now, unfinished: u64::MAX });
+        self.live_failures.begin_round();
+        self.round =
+            Some(OpenRound { messages, ended: now, evidence: RoundEvidence::new(target), failed: 0 });
         AdaptiveStep::Move(round)
     }
 
-    /// Records that the first `count` messages of the round have moved. Returns the time until the next read.
+    /// Records that the first `count` messages of the round have moved. Returns the time until the next read, in which
+    /// other readers can take the lock.
     pub fn on_moved(&mut self, count: u64, pace: &RunPace, now: Duration) -> Duration {
         if let Some(round) = &mut self.round {
             round.messages.truncate(usize::try_from(count).unwrap_or(usize::MAX));
             round.ended = now;
+            round.evidence.sent = count;
             self.groups.on_moved(&round.messages);
         }
         self.moved += count;
         self.empty_rounds = if count == 0 { self.empty_rounds + 1 } else { 0 };
-        ROUND_GAP.max(pace.pause)
+        (TICK / 2).max(pace.pause)
+    }
+
+    /// Consumers that retry a message themselves acknowledge it, which proves nothing.
+    fn others_succeed(&self) -> bool {
+        self.settings.others_succeed && !self.settings.has_retries && self.failure_time.duration().is_zero()
+    }
+
+    /// Whether the next round must wait until the messages of this one can no longer fail. Just after an outage, a cause
+    /// without a reported error moves whatever its test shows.
+    fn needs_evidence(&self) -> bool {
+        let has_outage_ended = self.others_succeed() && self.settings.recent_successes > 0;
+        let is_blind = matches!(self.failure_time, FailureTime::Stated(_)) && self.rate.is_new();
+        is_blind
+            || self.groups.is_last_round()
+            || self.groups.unproven().any(|group| group.is_reported || !has_outage_ended)
     }
 
     /// Evaluates the open round, or returns how long to wait for its result.
-    fn await_result(&mut self, target: TargetCounts, pace: &RunPace, now: Duration) -> Option<Duration> {
+    fn await_result(&mut self, target: TargetSample, read_time: Duration, now: Duration) -> Option<Duration> {
+        let needs_evidence = self.needs_evidence();
         let round = self.round.as_mut()?;
-        let settings = self.settings;
         let waited = now.saturating_sub(round.ended);
-        let outstanding = (round.messages.len() as u64).saturating_sub(self.groups.new_returns());
-        let unfinished = round.in_target(target).min(outstanding);
-        // If consumers are known to work, or the ramp names a safe rate, the next round may overlap with a test.
-        let may_overlap = !settings.has_retries && (settings.others_succeed || pace.ramp.is_some());
-        let is_behind = unfinished > outstanding / 4;
-        let needs_statistics = is_behind || self.groups.waiting == 0 || (round.is_test && !may_overlap);
-        if outstanding > 0 && needs_statistics && waited < STATISTICS_DELAY {
-            return Some(STATISTICS_DELAY - waited);
+        let next_read = match STATISTICS_DELAY.saturating_sub(waited) {
+            Duration::ZERO => (read_time * PAUSE_PER_READ).clamp(STATISTICS_DELAY, TEST_INTERVAL),
+            rest => rest,
+        };
+        let mut result = self.groups.round_result();
+        let failed = result.failed + round.evidence.new_retries(target) + self.live_failures.excess();
+        round.failed = round.failed.max(failed);
+        // Only returns can show that no message has succeeded.
+        result.failed = result.failed.max(round.failed.min(result.sent.saturating_sub(1)));
+        let outstanding = self.groups.outstanding();
+        let is_overload = self.rate.is_overload(result);
+        // After an overload the dependency gets a rest, in which live messages can use their retries.
+        if is_overload && waited < WINDOW {
+            return Some(WINDOW - waited);
         }
-        let is_falling = unfinished < std::mem::replace(&mut round.unfinished, unfinished);
-        let max_wait = if settings.has_retries { MAX_WAIT_WITH_RETRIES } else { MAX_WAIT };
-        if is_behind && (is_falling || unfinished == outstanding) && waited < max_wait {
-            return Some(STATISTICS_DELAY.max(waited / 8));
+        let is_behind = 2 * round.evidence.in_target(target.counts) > outstanding;
+        let mut unfinished = Some(0);
+        if outstanding > 0 && (needs_evidence || is_behind || is_overload) {
+            unfinished = round.evidence.unfinished(target, outstanding, self.failure_time, waited);
         }
-        match self.groups.end_round(unfinished < outstanding) {
-            (0, _) if round.is_test || round.messages.is_empty() => {}
-            // Returns are expected while failing groups are searched.
-            (0, _) => self.rate.raise(),
-            (sent, returned) => self.rate.update(sent, returned + if is_behind { unfinished } else { 0 }),
+        match unfinished {
+            None if waited < MAX_WAIT.saturating_add(self.failure_time.duration()) => return Some(next_read),
+            None => self.unfinished = outstanding,
+            Some(_) => self.rate.update(result),
         }
+        self.groups.end_round(unfinished.unwrap_or(outstanding));
         self.round = None;
-        self.unfinished = if is_behind { unfinished } else { 0 };
         None
     }
 
     /// The test messages of the next round.
-    fn choose_tests(&self, successes: u64) -> Vec<WaitingMessage> {
-        let AdaptiveSettings { others_succeed, searches_all, .. } = self.settings;
-        let mut groups = self.groups.in_test_order();
-        let is_first_round = self.moved < TEST_MESSAGES as u64;
-        let mut limit = MAX_TESTS;
-        if !(is_first_round || others_succeed || searches_all || successes > 0) {
-            // Further tests would only wait behind the unfinished ones.
-            if !self.tests_every_cause || self.unfinished > 0 {
-                return Vec::new();
-            }
-            let mut chosen = HashSet::new();
-            groups.retain(|group| {
-                let cause = group.key.cause;
-                self.groups.causes.get(cause).sent < TEST_MESSAGES as u64 && chosen.insert(cause)
-            });
-            limit = limit.min(MAX_FAILED_TESTS.saturating_sub(self.moved) as usize);
-        }
-        groups.into_iter().flat_map(MessageGroup::test_messages).take(limit).collect()
+    fn choose_tests(&self) -> Vec<WaitingMessage> {
+        let successes = self.groups.successes();
+        let limit = if self.moved == 0 || successes > 0 || self.others_succeed() || self.settings.searches_all
+        {
+            MAX_TESTS.max(successes)
+        } else if self.tests_every_cause {
+            MAX_TESTS.min(MAX_FAILED_TESTS.saturating_sub(self.moved))
+        } else {
+            0
+        };
+        self.groups
+            .in_test_order()
+            .into_iter()
+            .flat_map(MessageGroup::test_messages)
+            .take(limit as usize)
+            .collect()
     }
 
-    /// The messages of the next round, and whether all are test messages.
-    fn choose_messages(&mut self, size: usize, now: Duration) -> (Vec<WaitingMessage>, bool) {
-        let AdaptiveSettings { others_succeed, searches_all, .. } = self.settings;
+    /// The messages that need no test.
+    fn choose_others(&mut self, has_tests: bool, now: Duration) -> Vec<WaitingMessage> {
         let groups = &self.groups;
-        let succeeding = groups.in_state(GroupState::Succeeding);
-        let mut messages = Vec::from_iter(succeeding.into_iter().flat_map(MessageGroup::messages).take(size));
-        let is_test = messages.is_empty();
-        let successes = groups.successes();
-        messages.extend(self.choose_tests(successes));
-        if !messages.is_empty() || now > *self.search_began.get_or_insert(now) + MAX_SEARCH {
-            return (messages, is_test);
+        let mut messages =
+            Vec::from_iter(groups.in_state(GroupState::Succeeding).flat_map(MessageGroup::due));
+        if !has_tests {
+            messages.extend(
+                groups.all().flat_map(|group| group.permitted_repeats(self.settings.recent_successes)),
+            );
         }
-        // Without a reported error, a group can mix poison with good messages. It is searched if it is no larger than
-        // the number of successes.
-        let may_hide_good_messages = |group: &&MessageGroup| match group.key {
-            GroupKey { is_reported: false, .. }
-                if group.size() <= successes + self.settings.recent_successes =>
-            {
-                true
-            }
-            GroupKey { is_suspect: true, .. } => false,
-            GroupKey { is_reported, .. } => searches_all || (others_succeed && !is_reported),
-        };
-        let failing = groups.in_state(GroupState::Failing).into_iter().filter(may_hide_good_messages);
-        (failing.flat_map(MessageGroup::messages).take(size).collect(), false)
+        // New dead letters wait for the next replay, so a search ends after one test interval.
+        if messages.is_empty() && !has_tests && now <= *self.search_began.get_or_insert(now) + TEST_INTERVAL {
+            // Without a reported error, a cause can mix poison with good messages.
+            let has_successes = self.others_succeed() || groups.successes() > 0;
+            let is_searched =
+                |group: &&MessageGroup| self.settings.searches_all || (has_successes && !group.is_reported);
+            messages
+                .extend(groups.in_state(GroupState::Failing).filter(is_searched).flat_map(MessageGroup::due));
+        }
+        let kind = messages.iter().map(|message| message.kind).min();
+        messages.retain(|message| Some(message.kind) == kind);
+        shuffle(&mut messages);
+        messages
+    }
+
+    fn choose_pace(&mut self, first: Option<&WaitingMessage>, pace: &RunPace, now: Duration) -> RoundPace {
+        if let Some(first) = first.filter(|first| first.kind != self.kind) {
+            self.kind = first.kind;
+            self.rate.forget_results();
+        }
+        self.rate.next_round(RateLimit::new(pace.clone(), Duration::ZERO).per_second(now) as u32)
     }
 }

@@ -1,81 +1,119 @@
-//! The rate of an adaptive replay: it rises while messages succeed, and halves when too many return.
+//! The rate of an adaptive replay. It doubles while messages fail no more often than before.
+//!
+//! If more fail, the next rounds run at a quarter of the rate. If that helps, the rate was *harmful*, and the replay
+//! stays at half of it. If not, the messages fail at any rate, and the replay speeds up again.
 
-/// The share of returns above the usual share that does not count as overload.
-const TOLERANCE: f64 = 0.1;
-const MIN_RATE: f64 = 1.0;
-/// The usual share of returns is the mean of about this many messages.
-const USUAL_SAMPLE: f64 = 50.0;
-/// The initial guess for the usual share of returns: a DLQ usually has some poison. It has the weight of one test.
-const FIRST_USUAL_LOSS: (f64, f64) = (0.2, 5.0);
+use std::time::Duration;
 
-/// Congestion control for one replay.
+use super::super::thresholds::{MAX_TESTS, RATE_FACTOR, TEST_MESSAGES, TICK, WINDOW};
+use super::tally::FailureTally;
+
 #[derive(Clone, Copy, Debug)]
+struct SuspectRate {
+    per_second: u32,
+    at_rate: FailureTally,
+    /// The later rounds at lower rates.
+    below: FailureTally,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct RoundPace {
+    pub(super) per_second: u32,
+    pub(super) length: Duration,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct AdaptiveRate {
-    per_second: f64,
-    /// The share of messages that return at any rate, such as poison, and the number of messages that it is based on.
-    usual_loss: (f64, f64),
-    /// The rate of the last round with too many returns, and the highest rate of successes while the rate has fallen.
-    overload: Option<(f64, f64)>,
-    /// Whether a second round has confirmed the overload. The rate then rises in small steps.
-    is_cautious: bool,
+    wanted: u32,
+    last: RoundPace,
+    /// The rounds whose failures, such as poison, don't depend on the rate.
+    usual: FailureTally,
+    /// The last rounds, if they had too many failures to raise the rate and too few to lower it.
+    doubtful: FailureTally,
+    suspect: Option<SuspectRate>,
+    pub(super) confirmed_harm: Option<u32>,
 }
 
 impl AdaptiveRate {
     pub(super) fn new(per_second: u32) -> Self {
-        Self {
-            per_second: per_second.into(),
-            usual_loss: FIRST_USUAL_LOSS,
-            overload: None,
-            is_cautious: false,
-        }
+        Self { wanted: per_second, ..Self::default() }
     }
 
-    /// The rate of the next round, and its length in seconds. A round is short if its rate is uncertain.
-    pub(super) fn next_round(&mut self, limit: f64) -> (u32, u32) {
-        // The rate has doubled after a good round at the limit.
-        let is_proven = self.per_second >= 2.0 * limit;
-        self.per_second = self.per_second.min(limit).max(MIN_RATE);
-        let seconds = match self.is_cautious {
-            true => 5,
-            false if is_proven => 10,
-            false if self.per_second >= limit => 5,
-            false => 2,
-        };
-        (self.per_second.round() as u32, seconds)
+    /// A round at a new rate is short, so that it can do little harm.
+    pub(super) fn next_round(&mut self, limit: u32) -> RoundPace {
+        let too_high = self.suspect.map(|suspect| suspect.per_second).or(self.confirmed_harm);
+        let per_second = self.wanted.min(limit).min(too_high.unwrap_or(u32::MAX) / RATE_FACTOR).max(1);
+        let proven = if per_second == self.last.per_second { self.last.length } else { TICK };
+        self.last = RoundPace { per_second, length: (proven * RATE_FACTOR).min(WINDOW) };
+        self.last
     }
 
-    /// Adjusts the rate to the result of a round.
-    pub(super) fn update(&mut self, sent: u64, lost: u64) {
-        let loss = lost.min(sent) as f64 / sent as f64;
-        let sent = sent as f64;
-        let rate = self.per_second.round();
-        let (usual, weight) = &mut self.usual_loss;
-        // Below the rate at which messages have succeeded, overload explains no return.
-        let is_safe = rate <= self.overload.map_or(0.0, |(_, successes)| successes).max(MIN_RATE);
-        let mean = usual.midpoint(loss);
-        let chance = (mean * (1.0 - mean) / sent).sqrt();
-        let is_excessive = |usual: f64| loss > usual + chance + TOLERANCE;
-        if is_safe || !is_excessive(*usual) {
-            *usual += (loss - *usual) * sent / (*weight + sent);
-            *weight = (*weight + sent).min(USUAL_SAMPLE);
+    /// Whether the last round was the first at its rate.
+    pub(super) fn is_new(&self) -> bool {
+        self.last.length == TICK * RATE_FACTOR
+    }
+
+    /// The lowest rate that has made messages fail.
+    pub(super) fn harmful(&self) -> Option<u32> {
+        let is_clear =
+            |suspect: &SuspectRate| suspect.at_rate.is_significantly_above(self.usual + suspect.below);
+        self.suspect.filter(is_clear).map(|suspect| suspect.per_second).or(self.confirmed_harm)
+    }
+
+    /// Starts a new comparison, because the next messages have another share of poison.
+    pub(super) fn forget_results(&mut self) {
+        *self = Self { last: self.last, confirmed_harm: self.harmful(), ..Self::new(self.wanted) };
+    }
+
+    /// Whether the last round suggests an overload.
+    pub(super) fn is_overload(&self, result: FailureTally) -> bool {
+        let recent = self.doubtful + result;
+        let excess = (recent.share() - self.usual.share()) * recent.sent as f64;
+        result.exceeds(self.usual) && excess.round() as u64 >= TEST_MESSAGES
+    }
+
+    pub(super) fn update(&mut self, result: FailureTally) {
+        let rate = self.last.per_second;
+        self.wanted = rate;
+        if result.sent > 0 && self.check_suspect(result) {
+            return;
         }
-        if lost > 1 && is_excessive(*usual) {
-            let earlier = self
-                .overload
-                .filter(|(overload, _)| rate < *overload)
-                .map_or(0.0, |(_, successes)| successes);
-            self.is_cautious = self.overload.replace((rate, earlier.max(rate * (1.0 - loss)))).is_some();
-            self.per_second /= 2.0;
+        if self.is_overload(result) {
+            let at_rate = std::mem::take(&mut self.doubtful) + result;
+            self.suspect = Some(SuspectRate { per_second: rate, at_rate, below: FailureTally::default() });
+            let handled = (f64::from(rate) * (1.0 - at_rate.share())) as u32;
+            self.wanted = handled.min(rate / RATE_FACTOR.pow(2));
+        } else if result.exceeds(self.usual) {
+            self.doubtful += result;
         } else {
-            let fails_at_any_rate = is_safe && loss > FIRST_USUAL_LOSS.0;
-            self.is_cautious &=
-                !fails_at_any_rate && self.overload.is_some_and(|(overload, _)| rate < 1.5 * overload);
-            self.per_second *= if self.is_cautious { 1.3 } else { 2.0 };
+            self.usual += std::mem::take(&mut self.doubtful) + result;
+            self.wanted = rate.saturating_mul(RATE_FACTOR);
         }
     }
 
-    /// Doubles the rate after a round whose returns were expected.
-    pub(super) fn raise(&mut self) {
-        self.per_second *= 2.0;
+    /// Compares a round with the suspect rate. Returns whether that has decided the next rate.
+    fn check_suspect(&mut self, result: FailureTally) -> bool {
+        let Some(suspect) = &mut self.suspect else { return false };
+        if result.failed >= result.sent {
+            // The dependency has collapsed, and is still down.
+            suspect.at_rate += result;
+            return true;
+        }
+        suspect.below += result;
+        let SuspectRate { per_second, at_rate, below } = *suspect;
+        let has_improved = result.share() < self.usual.share().midpoint(at_rate.share());
+        if has_improved && at_rate.is_significantly_above(self.usual + below) {
+            if below.sent >= MAX_TESTS {
+                self.confirmed_harm = Some(per_second);
+                self.suspect = None;
+            }
+            return false;
+        }
+        if below.sent >= MAX_TESTS {
+            self.usual = if has_improved { self.usual + below } else { at_rate + below };
+            self.suspect = None;
+            self.wanted = per_second;
+        }
+        true
     }
 }

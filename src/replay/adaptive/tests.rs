@@ -61,7 +61,7 @@ impl TestQueue {
             self.read(&mut pace, &returns, now);
             let in_target = if self.is_consumer_stuck { moved.len() as u64 } else { 0 };
             let target = TargetCounts { depth: Some(in_target), ready: in_target, delivered: 0 };
-            match pace.decide(target, &LIMIT, now) {
+            match pace.next_step(TargetSample { counts: target, held: 0 }, &LIMIT, now) {
                 AdaptiveStep::Wait(time) => now += time,
                 AdaptiveStep::Move(round) => {
                     for mut message in self.messages.extract_if(.., |one| round.messages.contains(&one.id)) {
@@ -156,7 +156,7 @@ fn failed_cause_is_not_tested_again_with_its_replayed_messages() {
 #[test]
 fn stuck_consumer_gets_only_the_first_round() {
     let result = TestQueue { is_consumer_stuck: true, ..TestQueue::new(9, 30) }.replay(manual());
-    assert_eq!(result.moved.len(), MAX_TESTS);
+    assert_eq!(result.moved.len() as u64, MAX_TESTS);
     assert_eq!(result.remaining, RemainingCauses { tested: 4, untested: 6, has_results: false });
 }
 

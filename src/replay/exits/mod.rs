@@ -138,6 +138,8 @@ pub(crate) struct TargetExits {
     pub(crate) targets: BTreeSet<String>,
     /// The application's queues in which a failed message waits, before it is retried or reaches the DLQ.
     pub(crate) delay_queues: BTreeSet<String>,
+    /// The sum of their message TTLs.
+    pub(crate) delay: Duration,
     /// The queues whose statistics matter. The list is provisional while the state lacks one of them.
     pub(crate) examined: BTreeSet<String>,
 }
@@ -181,6 +183,8 @@ pub(crate) fn list_exits(vhost: &VhostState, query: &ExitQuery, messages: &Outgo
     reached.copies.difference(&reached.receivers).for_each(|name| add(name, query.target_use, true));
     let limit_queue = query.limit_queue.iter().filter(|_| messages.has_over_limit);
     limit_queue.chain(&query.originals_queue).for_each(|name| add(name, TargetUse::Storage, false));
+    let delays = listed.delay_queues.iter().filter_map(|name| vhost.queue(name)?.message_ttl());
+    listed.delay = delays.fold(Duration::ZERO, Duration::saturating_add);
     listed.targets = reached.receivers.into_iter().filter(|name| vhost.queue(name).is_some()).collect();
     for exit in listed.exits.iter_mut().filter(|exit| query.accepted.contains(&exit.kind)) {
         if matches!(exit.effect, ExitEffect::Drops | ExitEffect::NeedsPace(_)) {

@@ -120,6 +120,11 @@ impl SelectionCounter {
         self.count(message, fingerprint, true);
     }
 
+    /// Counts a message that belongs to another replay as not selected.
+    pub(crate) fn add_withheld(&mut self) {
+        self.add_unlisted(self.counts.examined + 1);
+    }
+
     /// Counts the rest of the `read` messages as not selected, after [`Self::add_listed`] has got all listed ones.
     pub(crate) fn add_unlisted(&mut self, read: u64) {
         let unlisted = read.saturating_sub(self.counts.examined);

@@ -1,11 +1,15 @@
 //! Counts the messages of a DLQ that are due, and those that are given up.
 
+use std::collections::BTreeMap;
+
+use super::super::cause::Cause;
 use super::super::classifier::{MessageClassifier, ReplayClassifier};
 use super::super::failure;
+use super::super::fingerprint::Fingerprint;
 use super::super::message::Message;
 use super::super::run::{KeptReason, MessageDecision, RunFence, millis};
-use super::super::selection::schedule::{MessageSchedule, recoveries};
-use super::super::selection::{CompiledSelection, SelectionAnswer};
+use super::super::selection::SelectionAnswer;
+use super::super::selection::schedule::{GiveUpReason, MessageSchedule, is_undated, recoveries};
 
 /// The messages of a DLQ, by their schedule.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -20,40 +24,80 @@ pub struct RecoveryCount {
     pub next_due: Option<u64>,
 }
 
-impl RecoveryCount {
-    /// Counts a message. One that can't be published again is given up.
-    pub fn add(&mut self, mut message: Message, classifier: &mut ReplayClassifier, now: u64) {
+/// Everything that recovery learns from one read of a DLQ.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct DeadLetterCensus {
+    pub(crate) count: RecoveryCount,
+    pub(crate) given_up: BTreeMap<GiveUpReason, u64>,
+    /// Due messages that a user's replay has planned. They don't count as due.
+    pub(crate) withheld: u64,
+    /// Messages that a consumer has published to the DLQ, and messages that the broker has dead-lettered.
+    pub(crate) copies: u64,
+    pub(crate) rejected: u64,
+    /// The messages without a time of failure, in the order of the queue.
+    pub(crate) undated: Vec<Fingerprint>,
+}
+
+impl DeadLetterCensus {
+    pub(crate) fn add(
+        &mut self,
+        mut message: Message,
+        is_withheld: bool,
+        classifier: &mut ReplayClassifier,
+        now: u64,
+    ) {
         classifier.prepare(&mut message);
-        self.depth += 1;
-        match schedule_or_exclude(&message, classifier.selection(), now) {
-            MessageSchedule::Due | MessageSchedule::Quarantine => {
+        self.count.depth += 1;
+        if is_undated(&message) {
+            self.undated.push(Fingerprint::of(&message));
+        }
+        match Cause::of(&message, classifier.queues()) {
+            Cause::Unreported { reason: Some(_), .. } => self.rejected += 1,
+            _ => self.copies += 1,
+        }
+        match schedule_or_exclude(&message, classifier, now) {
+            Ok(MessageSchedule::Due | MessageSchedule::Quarantine) => {
                 match classifier.classify(message, RunFence { count: 0, time: now }) {
-                    MessageDecision::Leave(KeptReason::Unmovable | KeptReason::Incompatible) => {
-                        self.given_up += 1
+                    MessageDecision::Leave(KeptReason::Unmovable) => self.give_up(GiveUpReason::Unmovable),
+                    MessageDecision::Leave(KeptReason::Incompatible) => {
+                        self.give_up(GiveUpReason::Incompatible)
                     }
-                    _ => self.due += 1,
+                    _ if is_withheld => self.withheld += 1,
+                    _ => self.count.due += 1,
                 }
             }
-            MessageSchedule::Later(time) => self.next_due = Some(self.next_due.unwrap_or(time).min(time)),
-            MessageSchedule::GivenUp => self.given_up += 1,
-            MessageSchedule::Excluded => {}
+            Ok(MessageSchedule::Later(time)) => {
+                self.count.next_due = Some(self.count.next_due.unwrap_or(time).min(time))
+            }
+            Ok(_) => {}
+            Err(reason) => self.give_up(reason),
         }
+    }
+
+    fn give_up(&mut self, reason: GiveUpReason) {
+        self.count.given_up += 1;
+        *self.given_up.entry(reason).or_default() += 1;
     }
 }
 
 /// The schedule of any message, including one that is not selected yet or not any more.
-fn schedule_or_exclude(message: &Message, selection: &CompiledSelection, now: u64) -> MessageSchedule {
-    let criteria = selection.criteria();
-    let old_enough = criteria.older_than.zip(failure::time(message));
+fn schedule_or_exclude(
+    message: &Message,
+    classifier: &ReplayClassifier,
+    now: u64,
+) -> Result<MessageSchedule, GiveUpReason> {
+    let selection = classifier.selection();
+    let old_enough = selection.criteria().older_than.zip(failure::time(message));
     let old_enough =
         old_enough.map(|(age, failed)| failed.saturating_mul(1_000).saturating_add(millis(age) + 1));
     let time = old_enough.unwrap_or(now).max(now);
-    match (&criteria.recovery, selection.answer(message, RunFence { count: 0, time })) {
-        (Some(schedule), SelectionAnswer::Yes) => match schedule.of(message, criteria, time) {
+    match (classifier.scheduler(time), selection.answer(message, RunFence { count: 0, time })) {
+        (Some(scheduler), SelectionAnswer::Yes) => Ok(match scheduler.schedule(message)? {
             MessageSchedule::Due | MessageSchedule::Quarantine if time > now => MessageSchedule::Later(time),
             schedule => schedule,
-        },
-        _ if recoveries(message) > 0 => MessageSchedule::GivenUp,
-        _ => MessageSchedule::Excluded,
+        }),
+        (_, SelectionAnswer::OtherQueue) => Ok(MessageSchedule::Excluded),
+        _ if recoveries(message) > 0 => Err(GiveUpReason::NotSelected),
+        _ => Ok(MessageSchedule::Excluded),
     }
 }

@@ -3,7 +3,12 @@
 //! All times are milliseconds since 1970.
 
 pub mod count;
+mod health;
 pub mod retry_breaker;
-pub mod signs;
 pub mod timing;
 pub mod traffic;
+pub(crate) mod undated;
+pub(crate) mod usual_traffic;
+
+#[doc(hidden)]
+pub use crate::released::aliases::signs;

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use super::super::run::millis;
-use super::traffic::{HISTORY, TrafficHistory, TrafficWindow, WINDOW};
+use super::super::thresholds::{HOLD_TIME, WINDOW};
+use super::traffic::{TrafficHistory, TrafficWindow};
 
 /// The thresholds of a circuit breaker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,7 +53,7 @@ impl RetryBreaker {
         thresholds: &BreakerThresholds,
     ) -> Option<TrafficWindow> {
         self.last_unhealthy = traffic.last()?.time;
-        self.earliest_close = self.last_unhealthy + 2 * WINDOW;
+        self.earliest_close = self.last_unhealthy + 2 * millis(WINDOW);
         // Acknowledgements may belong to copies in the DLQ, and only a long window can match the two.
         let found = traffic.observed(self.last_open, thresholds.attempts).find(|window| {
             window.counts.failures + window.counts.successes >= thresholds.min_deliveries
@@ -88,7 +89,7 @@ impl RetryBreaker {
         };
         window.successes = window.successes.saturating_sub(self.failed_tests);
         // The next updates of the counters still include deliveries without retries.
-        self.last_open = last.time + WINDOW;
+        self.last_open = last.time + millis(WINDOW);
         let mut latest = traffic.observed(0, thresholds.attempts).take_while(|window| !window.is_long);
         let would_reopen = latest.any(|window| {
             !window.has_acknowledgements && window.counts.failures >= thresholds.min_deliveries
@@ -96,7 +97,8 @@ impl RetryBreaker {
         if would_reopen || thresholds.is_unhealthy(window) {
             self.record_unhealthy(last.time);
         }
-        let required = millis(thresholds.close_after).max(if window.successes > 0 { 1 } else { HISTORY });
+        let required =
+            millis(thresholds.close_after).max(if window.successes > 0 { 1 } else { millis(HOLD_TIME) });
         last.time >= self.earliest_close && last.time.saturating_sub(self.last_unhealthy) >= required
     }
 }

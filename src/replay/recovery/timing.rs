@@ -1,28 +1,14 @@
-//! When recovery reads the DLQ, when it creates a replay, and which returns it excuses.
+//! When recovery reads the DLQ, when it creates a replay, and when early repeats are due.
 
 use std::time::Duration;
 
-use super::super::adaptive::MAX_TESTS;
 use super::super::run::millis;
-use super::count::RecoveryCount;
-use super::signs::{NOISE, OutageSigns};
-use super::traffic::{TrafficHistory, TrafficWindow};
-
-/// The pause after a replay with successes, or after the counters have improved, in milliseconds.
-const SHORTEST_PAUSE: u64 = 2_000;
-/// Any other pause doubles with each attempt, within these bounds. It also batches isolated failures.
-const FIRST_PAUSE: u64 = 10_000;
-const LONGEST_PAUSE: u64 = 300_000;
-/// This many attempts without a success confirm that the remaining messages fail regardless of any outage.
-const CONFIRMATIONS: u32 = 3;
-/// If failed tests have kept messages waiting for this long, the next replay searches them for good ones.
-const SEARCH_AFTER: u64 = 900_000;
-/// Without a budget, a pause lasts this many times as long as a read of the DLQ, but at most `MAX_BUDGET_DELAYS` times
-/// the first delay.
-const PAUSE_PER_READ: u64 = 100;
-const MAX_BUDGET_DELAYS: u64 = 3;
-/// For this long after a replay, the window of the counters includes its messages.
-const REPLAY_ECHO: u64 = 20_000;
+use super::super::thresholds::{
+    HOLD_TIME, MAX_TESTS, MAX_WAIT, PAUSE_PER_READ, TEST_INTERVAL, TEST_MESSAGES, WINDOW,
+};
+use super::count::{DeadLetterCensus, RecoveryCount};
+use super::health::{ConsumerHealth, FalseAcknowledgements, HealthEvent};
+use super::traffic::TrafficHistory;
 
 /// What recovery does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,130 +44,143 @@ pub struct AttemptResult {
 #[derive(Clone, Copy, Debug)]
 struct LastCount {
     count: RecoveryCount,
-    ended: u64,
-    excused_since: Option<u64>,
-    /// The depth of the DLQ, if it has changed since.
-    new_depth: Option<u64>,
+    /// When the depth of the DLQ first differed from the count.
+    changed: Option<u64>,
 }
 
-/// The replays whose returns an outage or an overload may explain.
-#[derive(Clone, Copy, Debug)]
-struct DoubtfulReturns {
-    since: u64,
-    /// Whether one of these replays has had a success. The doubt then ends when the confirmations are used up.
-    has_success: bool,
+#[derive(Clone, Copy, Debug, Default)]
+struct LastReplay {
+    created: u64,
+    /// `None` while it runs.
+    ended: Option<u64>,
+    returned: u64,
+}
+
+/// The time before the next read or replay.
+#[derive(Clone, Copy, Debug, Default)]
+struct AttemptPause {
+    began: u64,
+    length: Duration,
 }
 
 /// What recovery remembers between decisions. A new process starts with the default.
 #[derive(Clone, Debug, Default)]
 pub struct RecoveryTiming {
-    signs: OutageSigns,
-    pause: u64,
-    /// The last attempt, or the last improvement of the counters.
-    last_activity: u64,
-    confirmations_left: u32,
-    doubtful: Option<DoubtfulReturns>,
-    recent_successes: u64,
+    health: ConsumerHealth,
+    has_samples: bool,
+    /// The acknowledgements that consumers send for most failing messages, and the most for any.
+    usual_acknowledgements: u64,
+    most_acknowledgements: u64,
+    pause: AttemptPause,
+    /// The successes that no replay has followed yet. They make early repeats due.
+    successes: u64,
     /// Since when every replay has left due messages.
     left_since: Option<u64>,
     last_count: Option<LastCount>,
-    given_up: Option<u64>,
-    read_time: u64,
+    last_replay: Option<LastReplay>,
+    read_time: Duration,
     lacks_budget: bool,
-    /// The end of the last replay, and its returns.
-    last_replay: (u64, u64),
-    /// The returns of the last replay, if it has had no success.
-    failed_tests: u64,
-    is_replaying: bool,
-    /// Whether other messages succeeded when the last replay was created.
-    others_succeeded: bool,
 }
 
 impl RecoveryTiming {
     /// Updates the state with the latest sample.
     pub fn observe(&mut self, traffic: &TrafficHistory) {
-        let sample = traffic.last().copied().unwrap_or_default();
-        let returns = match self.last_replay {
-            _ if self.is_replaying => u64::MAX,
-            (ended, returned) if sample.time < ended + REPLAY_ECHO => returned,
-            _ => 0,
+        self.has_samples = traffic.before(WINDOW).is_some();
+        let Some(sample) = traffic.last() else { return };
+        let discount = FalseAcknowledgements {
+            per_dead_letter: self.usual_acknowledgements,
+            for_returns: self
+                .most_acknowledgements
+                .saturating_mul(self.recent_returns(sample.time).unwrap_or(u64::MAX)),
         };
-        if self.signs.observe(traffic, returns) {
-            self.pause = 0;
-            self.confirmations_left = CONFIRMATIONS;
-            self.last_activity = sample.time;
-        } else if sample.time > self.last_activity + 2 * LONGEST_PAUSE {
-            self.pause = FIRST_PAUSE;
-            self.confirmations_left = 0;
+        match self.health.observe(traffic, discount) {
+            Some(HealthEvent::Resumed) => {
+                self.successes += self.health.successes;
+                self.pause = AttemptPause::default();
+                self.last_count.take_if(|last| last.count.due == 0);
+            }
+            Some(HealthEvent::Failing) if self.successes > 0 => {
+                self.successes = 0;
+                self.last_count = None;
+            }
+            _ => {}
         }
-        if let Some(last) = &mut self.last_count
-            && (last.new_depth.is_some() || last.count.depth != sample.dead_letters)
-        {
-            last.new_depth = Some(sample.dead_letters);
+        if let Some(last) = self.last_count.as_mut().filter(|last| last.count.depth != sample.dead_letters) {
+            last.changed.get_or_insert(sample.time);
+            // A user may have purged the queue.
+            if sample.dead_letters == 0 {
+                last.count.due = 0;
+            }
         }
+    }
+
+    /// The returns that the counters may still include. `None` while a replay runs.
+    fn recent_returns(&self, now: u64) -> Option<u64> {
+        let Some(last) = self.last_replay else { return Some(0) };
+        Some(if now < last.ended? + 2 * millis(WINDOW) { last.returned } else { 0 })
+    }
+
+    /// Learns from the dead letters how consumers report a failure. `retries` are those that consumers publish.
+    pub(crate) fn learn_acknowledgements(&mut self, census: &DeadLetterCensus, retries: u64) {
+        let usual = retries + u64::from(census.copies > census.rejected);
+        if std::mem::replace(&mut self.usual_acknowledgements, usual) < usual {
+            self.health.successes = 0;
+        }
+        self.most_acknowledgements = retries + u64::from(census.copies > 0);
     }
 
     /// Records the result of a read of the DLQ.
     pub fn on_count(&mut self, count: RecoveryCount, took: Duration, now: u64) {
-        // Giving up is final.
-        if self.given_up.replace(count.given_up).is_some_and(|before| before < count.given_up)
-            && self.excused_since().is_none()
-        {
-            self.doubtful = None;
-        }
         if count.due == 0 {
             self.left_since = None;
-            self.on_attempt(now);
+            self.successes = 0;
+            // Dead letters that recovery ignores must not cause one read after another.
+            if count.depth > 0 && self.last_count.is_some() {
+                self.pause = AttemptPause { began: now, length: TEST_INTERVAL };
+            }
         }
-        self.read_time = millis(took);
-        let excused_since = self.excused_since();
-        self.last_count = Some(LastCount { count, ended: now, excused_since, new_depth: None });
+        self.read_time = took;
+        self.last_count = Some(LastCount { count, changed: None });
     }
 
     /// Records a new replay. Call it after the replay's settings were derived from this state.
     pub fn on_replay_created(&mut self, now: u64) {
-        let is_excusing = self.excused_since().is_some();
-        self.doubtful.take_if(|doubtful| doubtful.has_success && !is_excusing);
-        self.doubtful.get_or_insert(DoubtfulReturns { since: now, has_success: false });
-        self.is_replaying = true;
-        self.others_succeeded = self.signs.others_succeed();
-        self.on_attempt(now);
-    }
-
-    /// Continues from the last replay of an earlier process: its creation, the returns that it has excused, and its
-    /// result.
-    pub fn resume(&mut self, created: u64, excused_since: Option<u64>, result: AttemptResult, now: u64) {
-        self.doubtful = Some(DoubtfulReturns { since: excused_since.unwrap_or(created), has_success: false });
-        self.confirmations_left = excused_since.map_or(0, |_| 1);
-        self.on_replay_ended(result, created);
-        self.last_activity = now;
+        self.successes = 0;
+        self.last_replay = Some(LastReplay { created: now, ..LastReplay::default() });
     }
 
     /// Records the result of a replay.
     pub fn on_replay_ended(&mut self, result: AttemptResult, now: u64) {
-        if result.succeeded > 0 {
-            self.confirmations_left = CONFIRMATIONS;
-            self.doubtful.iter_mut().for_each(|doubtful| doubtful.has_success = true);
-        }
-        if result.succeeded > NOISE {
-            self.pause = 0;
-        }
-        self.recent_successes = match result.succeeded {
-            0 => 0,
-            successes => self.recent_successes.saturating_sub(result.returned) + successes,
+        let created = self.last_replay.map_or(now, |last| last.created);
+        let has_resumed = self.successes > 0;
+        let length = match has_resumed || result.succeeded >= TEST_MESSAGES {
+            true => Duration::ZERO,
+            false => {
+                TEST_INTERVAL.saturating_sub(Duration::from_millis(now.saturating_sub(created))).max(WINDOW)
+            }
         };
-        self.failed_tests = if result.succeeded == 0 { result.returned } else { 0 };
+        self.pause = AttemptPause { began: now, length };
+        self.successes += result.succeeded;
+        self.health.failing_from.take_if(|_| result.succeeded > 0);
         self.left_since = result.has_left_messages.then(|| self.left_since.unwrap_or(now));
-        self.last_replay = (now, result.returned);
-        self.last_activity = now;
-        self.is_replaying = false;
+        self.last_replay = Some(LastReplay { created, ended: Some(now), returned: result.returned });
         self.last_count = None;
     }
 
-    /// Resets the timing, because a user or an edit has changed what is due. With `continues_soon` the pause is short.
+    /// Lets the next success count as the end of an outage that an earlier process has seen.
+    pub(crate) fn assume_failing(&mut self) {
+        self.health.failing_from.get_or_insert(u64::MAX);
+    }
+
+    /// Pauses, and reads the DLQ again. With `continues_soon` the pause is short.
     pub fn restart(&mut self, continues_soon: bool, now: u64) {
-        self.on_replay_ended(AttemptResult::default(), now);
-        self.pause = if continues_soon { FIRST_PAUSE } else { LONGEST_PAUSE };
+        self.pause = AttemptPause { began: now, length: if continues_soon { WINDOW } else { HOLD_TIME } };
+        self.last_count = None;
+    }
+
+    /// Reads the DLQ again, without changing the pause.
+    pub(crate) fn forget_count(&mut self) {
+        self.last_count = None;
     }
 
     /// Sets whether the broker's budget for surveys allows a read.
@@ -189,58 +188,40 @@ impl RecoveryTiming {
         self.lacks_budget = !has_budget;
     }
 
-    fn on_attempt(&mut self, now: u64) {
-        self.pause = (2 * self.pause).clamp(FIRST_PAUSE, LONGEST_PAUSE);
-        self.confirmations_left = self.confirmations_left.saturating_sub(1);
-        self.last_activity = now;
-    }
-
-    /// The returns of the replays from this time on are excused: during an outage, and after a success or an
-    /// improvement of the counters has shown that failures were temporary.
+    /// If early repeats are due: the creation of the last replay.
     #[must_use]
     pub fn excused_since(&self) -> Option<u64> {
-        self.doubtful
-            .filter(|_| self.confirmations_left > 0 || self.is_outage())
-            .map(|doubtful| doubtful.since)
+        self.last_replay.filter(|_| self.successes > 0).map(|last| last.created)
     }
 
-    /// Whether the next replay searches all causes whose tests fail.
+    /// Whether the next replay moves all causes, even if their tests fail.
     #[must_use]
     pub fn searches_all(&self, now: u64) -> bool {
-        !self.is_outage() && self.left_since.is_some_and(|since| since + SEARCH_AFTER <= now)
+        self.health.successes > 0 && self.left_since.is_some_and(|since| since + millis(MAX_WAIT) <= now)
     }
 
-    /// The successes since the last replay without any, minus the returns of later replays.
+    /// The successes of the last replay, or those that have ended an outage.
     #[must_use]
     pub fn recent_successes(&self) -> u64 {
-        if self.is_outage() { 0 } else { self.recent_successes }
-    }
-
-    /// Whether deliveries fail, and none succeeds.
-    #[must_use]
-    fn is_outage(&self) -> bool {
-        self.signs.is_outage()
+        self.successes
     }
 
     /// Whether the next attempt may follow within seconds.
     #[must_use]
     pub fn is_urgent(&self) -> bool {
-        self.is_outage() || (self.pause == 0 && self.count().is_some_and(|count| count.due > 0))
+        self.count().is_some_and(|count| count.due > 0) && (self.health.is_outage() || self.successes > 0)
     }
 
     /// How many recent acknowledgements may belong to failed test messages. `moved` is the count of a running replay.
     #[must_use]
     pub fn failed_tests(&self, moved: Option<u64>, now: u64) -> u64 {
-        let running = moved.filter(|moved| *moved <= MAX_TESTS as u64).map_or(0, |_| MAX_TESTS as u64);
-        running + if now < self.last_replay.0 + REPLAY_ECHO { self.failed_tests } else { 0 }
-    }
-
-    pub(crate) fn window(&self) -> Option<TrafficWindow> {
-        self.signs.window
+        let running = moved.filter(|moved| *moved <= MAX_TESTS).map_or(0, |_| MAX_TESTS);
+        let ended = self.recent_returns(now).filter(|_| self.successes == 0).unwrap_or_default();
+        running + self.most_acknowledgements * ended
     }
 
     pub(crate) fn read_time(&self) -> Duration {
-        Duration::from_millis(self.read_time)
+        self.read_time
     }
 
     /// The result of the last read of the DLQ, unless a replay has followed it.
@@ -252,44 +233,39 @@ impl RecoveryTiming {
     /// The due messages, unless the DLQ has changed or another message has become due since the last read.
     pub(crate) fn current_due(&self, now: u64) -> Option<u64> {
         let is_current =
-            |last: &LastCount| !self.is_outdated(last) && last.count.next_due.is_none_or(|due| now < due);
+            |last: &LastCount| last.changed.is_none() && last.count.next_due.is_none_or(|due| now < due);
         self.last_count.filter(is_current).map(|last| last.count.due)
     }
 
-    fn is_outdated(&self, last: &LastCount) -> bool {
-        let has_candidates = last.count.due > 0 || last.count.next_due.is_some();
-        last.new_depth.is_some() || (has_candidates && last.excused_since != self.excused_since())
+    /// The pause that slow reads need, if it is longer than the usual one. The end of an outage never waits for it.
+    pub(crate) fn pause_for_reads(&self) -> Option<Duration> {
+        let applies = self.lacks_budget && !self.pause.length.is_zero();
+        Some(self.read_time * PAUSE_PER_READ)
+            .filter(|pause| applies && *pause > TEST_INTERVAL.max(self.pause.length))
     }
 
-    /// The next action. A rule whose first delay is shorter than a pause shortens that pause.
+    /// The next action. No pause is longer than the rule's first delay.
     #[must_use]
     pub fn decide(&self, first_delay: Duration, now: u64) -> RecoveryAction {
-        if self.signs.window.is_none() {
+        if !self.has_samples {
             return RecoveryAction::Observe;
         }
         let Some(last) = self.last_count else { return RecoveryAction::Count };
-        let follows_outage = last.count.due > 0 && self.signs.others_succeed() && !self.others_succeeded;
-        let for_budget = match self.lacks_budget && self.pause > 0 && !follows_outage {
-            true => {
-                (self.read_time * PAUSE_PER_READ).min(millis(first_delay).saturating_mul(MAX_BUDGET_DELAYS))
-            }
-            false => 0,
-        };
-        let pause = self.pause.max(SHORTEST_PAUSE).min(millis(first_delay)).max(for_budget);
-        let is_still_due = last.count.due > 0
-            && last.new_depth != Some(0)
-            && (last.excused_since.is_none() || self.excused_since().is_some());
-        let replay = RecoveryAction::Replay { others_succeed: self.signs.others_succeed() };
-        let (time, action) = match last.count.next_due {
-            _ if is_still_due => (self.last_replay.0 + pause, replay),
-            _ if self.is_outdated(&last) => (last.ended + pause, RecoveryAction::Count),
-            Some(due) => (due.max(last.ended + pause), RecoveryAction::Count),
-            None => return RecoveryAction::Idle,
-        };
+        let mut time =
+            self.pause.began + millis(self.pause_for_reads().unwrap_or(self.pause.length).min(first_delay));
+        if last.count.due == 0 {
+            // New dead letters wait until the counters show whether other messages still succeed.
+            let after_change = last.changed.map(|changed| changed + millis(WINDOW.min(first_delay)));
+            let Some(next) = after_change.into_iter().chain(last.count.next_due).min() else {
+                return RecoveryAction::Idle;
+            };
+            time = time.max(next);
+        }
         match now < time {
-            true if self.is_outage() => RecoveryAction::AwaitEnd(time),
+            true if self.health.is_outage() => RecoveryAction::AwaitEnd(time),
             true => RecoveryAction::Wait(time),
-            false => action,
+            false if last.count.due == 0 => RecoveryAction::Count,
+            false => RecoveryAction::Replay { others_succeed: self.health.successes > 0 },
         }
     }
 }

@@ -1,11 +1,10 @@
 //! How the deliveries of a work queue end, estimated from the broker's counters.
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
-/// The shortest window. It covers two updates of the broker's statistics.
-pub(super) const WINDOW: u64 = 10_000;
-/// The longest window.
-pub(super) const HISTORY: u64 = 300_000;
+use super::super::run::millis;
+use super::super::thresholds::{HOLD_TIME, WINDOW};
 
 /// One read of the counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -20,6 +19,15 @@ pub struct TrafficSample {
     pub held: u64,
     /// Ready and unacknowledged messages in the DLQ, so that a scan does not change the number.
     pub dead_letters: u64,
+}
+
+impl TrafficSample {
+    /// Whether no restart of the broker has reset the counters since an `earlier` sample.
+    pub(super) fn continues(&self, earlier: &Self) -> bool {
+        earlier.time <= self.time
+            && earlier.delivered <= self.delivered
+            && earlier.acknowledged <= self.acknowledged
+    }
 }
 
 /// The deliveries between two samples.
@@ -56,8 +64,8 @@ struct StoredSample {
 /// The deliveries between two samples, classified by where their messages have gone.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ObservedWindow {
-    /// Its failures are only the new messages of the retry queues and the DLQ. The counters of deliveries and of held
-    /// messages have different ages, so their difference proves no failure.
+    /// Its failures are proven: new messages of the retry queues and the DLQ, or deliveries that have ended without an
+    /// acknowledgement.
     pub(super) counts: TrafficWindow,
     pub(super) has_acknowledgements: bool,
     /// Whether it covers two updates of each counter.
@@ -65,8 +73,9 @@ pub(super) struct ObservedWindow {
 }
 
 impl ObservedWindow {
-    /// `attempts` is the number of deliveries that precede a dead letter.
-    fn between(first: &StoredSample, last: &StoredSample, attempts: u64) -> Self {
+    /// `attempts` is the number of deliveries that precede a dead letter. `ended` is a lower bound for all deliveries
+    /// that consumers no longer hold.
+    fn between(first: &StoredSample, last: &StoredSample, attempts: u64, ended: u64) -> Self {
         let (retrying_before, retrying) = first.retrying.zip(last.retrying).unwrap_or_default();
         let first = &first.counters;
         let last = &last.counters;
@@ -78,11 +87,15 @@ impl ObservedWindow {
             estimate.deliveries.abs_diff(acknowledged.saturating_mul(attempts)) <= acknowledged / 2;
         let successes = if may_be_copies { estimate.successes } else { acknowledged };
         let arrived = (last.dead_letters + retrying).saturating_sub(first.dead_letters + retrying_before);
-        let failures = arrived.max(estimate.growth).min(estimate.deliveries.saturating_sub(successes));
+        let rejected = ended.saturating_sub(first.delivered + acknowledged);
+        let failures = arrived
+            .max(estimate.growth)
+            .max(rejected / attempts.max(1))
+            .min(estimate.deliveries.saturating_sub(successes));
         Self {
             counts: TrafficWindow { successes, failures, ..estimate },
             has_acknowledgements: acknowledged > 0,
-            is_long: last.time - first.time >= WINDOW,
+            is_long: last.time - first.time >= millis(WINDOW),
         }
     }
 }
@@ -99,15 +112,10 @@ impl TrafficHistory {
 
     /// As [`Self::add`], with the number of messages in the retry queues.
     pub fn add_with_retries(&mut self, sample: TrafficSample, retrying: Option<u64>) {
-        let is_continued = |last: &TrafficSample| {
-            last.time <= sample.time
-                && last.delivered <= sample.delivered
-                && last.acknowledged <= sample.acknowledged
-        };
-        if !self.last().is_none_or(is_continued) {
+        if self.last().is_some_and(|last| !sample.continues(last)) {
             self.0.clear();
         }
-        while self.0.get(1).is_some_and(|second| second.counters.time + HISTORY <= sample.time) {
+        while self.0.get(1).is_some_and(|second| second.counters.time + millis(HOLD_TIME) <= sample.time) {
             self.0.pop_front();
         }
         self.0.push_back(StoredSample { counters: sample, retrying });
@@ -119,16 +127,25 @@ impl TrafficHistory {
         self.0.back().map(|last| &last.counters)
     }
 
-    /// The samples at the start and the end of the last ten seconds.
-    pub(super) fn recent(&self) -> Option<(&TrafficSample, &TrafficSample)> {
-        let last = self.last()?;
-        Some((&self.starts(0).find(|first| last.time - first.counters.time >= WINDOW)?.counters, last))
+    /// The newest sample that is at least this much older than the last one.
+    pub(super) fn before(&self, age: Duration) -> Option<&TrafficSample> {
+        let now = self.last()?.time;
+        self.starts(0).map(|sample| &sample.counters).find(|sample| now - sample.time >= millis(age))
+    }
+
+    /// The counters of deliveries and of held messages have different ages. A delivery has therefore ended only if it
+    /// was not held at any time of the following window.
+    fn ended_deliveries(&self) -> u64 {
+        let Some(earlier) = self.before(WINDOW) else { return 0 };
+        let most_held = self.starts(earlier.time).map(|sample| sample.counters.held).max();
+        earlier.delivered.saturating_sub(most_held.unwrap_or_default())
     }
 
     /// The windows that begin no earlier than `since` and end with the last sample, the shortest first.
     pub(super) fn observed(&self, since: u64, attempts: u64) -> impl Iterator<Item = ObservedWindow> {
         let last = self.0.back().copied().unwrap_or_default();
-        self.starts(since).map(move |first| ObservedWindow::between(first, &last, attempts))
+        let ended = self.ended_deliveries();
+        self.starts(since).map(move |first| ObservedWindow::between(first, &last, attempts, ended))
     }
 
     fn starts(&self, since: u64) -> impl Iterator<Item = &StoredSample> {

@@ -1,20 +1,16 @@
 //! The attempts of one message, and when its next replay is due.
 //!
-//! A return is *excused* if an outage or an overload may explain it. The message is then due again immediately, and that
-//! replay repeats its attempt instead of using the next one.
+//! A message runs once for each delay. In addition it has one *early repeat*, for the end of an outage or an overload,
+//! and one for each retry that the circuit breaker has skipped. Headers and fields call such a repeat *excused*.
 
 use std::time::Duration;
 
 use super::super::run::millis;
+use super::super::thresholds::EARLY_REPEATS;
+pub use super::super::thresholds::POISON_REPLAYS;
 
-/// A message is poison if this many replays, including its last one, have failed with one cause while other messages
-/// succeeded.
-pub const POISON_REPLAYS: u64 = 3;
-/// The maximum number of excused returns of one message.
-pub const MAX_EXCUSED: u64 = 20;
-/// After this time and its delay, a suspect message uses its next attempt. Otherwise poison would never run out of
-/// attempts in a pipeline with frequent short outages.
-const SUSPECT_EXCUSE: u64 = 3_600_000;
+#[doc(hidden)]
+pub use crate::released::recovery::MAX_EXCUSED;
 
 /// What recovery does with a message that its selection matches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +32,7 @@ pub enum MessageSchedule {
 pub struct AttemptRule<'a> {
     /// The minimum delay after the first attempt, after the second, and so on.
     pub delays: &'a [Duration],
-    /// The returns of replays from this time on are excused.
+    /// Set if early repeats are due. A last attempt is repeated only if it was at this time or later.
     pub excused_since: Option<u64>,
     /// Whether consumers succeed with other messages.
     pub others_succeed: bool,
@@ -49,7 +45,7 @@ pub struct AttemptRule<'a> {
 pub struct MessageAttempts {
     /// All automatic replays.
     pub recoveries: u64,
-    /// The automatic replays that followed an excused return.
+    /// The automatic replays that were early repeats.
     pub excused: u64,
     /// The attempts that have failed with the current cause while other messages succeeded.
     pub repeats: u64,
@@ -57,63 +53,58 @@ pub struct MessageAttempts {
     pub replayed_at: Option<u64>,
 }
 
-impl MessageAttempts {
-    /// When the message is replayed next.
-    #[must_use]
-    pub fn schedule(&self, rule: AttemptRule<'_>) -> MessageSchedule {
-        match self.next_attempt(rule) {
-            _ if self.is_excused(rule) => MessageSchedule::Due,
-            _ if self.repeats >= POISON_REPLAYS => MessageSchedule::Quarantine,
+/// Decides the next replay of one message.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct NextAttempt<'a> {
+    pub(crate) past: MessageAttempts,
+    /// The retries of the message that the circuit breaker has skipped.
+    pub(crate) skipped_retries: u64,
+    pub(crate) rule: AttemptRule<'a>,
+}
+
+impl NextAttempt<'_> {
+    pub(crate) fn schedule(&self) -> MessageSchedule {
+        match self.end_of_delay() {
+            _ if self.is_early() => MessageSchedule::Due,
+            _ if self.past.repeats >= POISON_REPLAYS => MessageSchedule::Quarantine,
             None => MessageSchedule::GivenUp,
-            Some(due) if due > rule.now => MessageSchedule::Later(due),
+            Some(due) if due > self.rule.now => MessageSchedule::Later(due),
             Some(_) => MessageSchedule::Due,
         }
     }
 
-    /// Whether the message may be poison, and is due only because its return is excused.
-    #[must_use]
-    pub fn is_suspect(&self, rule: AttemptRule<'_>) -> bool {
-        self.may_be_poison() && self.is_excused(rule)
+    /// Whether the message is due only as an early repeat.
+    pub(crate) fn is_early(&self) -> bool {
+        let Some(since) = self.rule.excused_since else { return false };
+        let is_waiting = match self.end_of_delay() {
+            Some(due) => due > self.rule.now && self.past.repeats < POISON_REPLAYS,
+            None => self.past.replayed_at >= Some(since),
+        };
+        is_waiting && self.past.recoveries > 0 && self.past.excused < EARLY_REPEATS + self.skipped_retries
     }
 
-    /// The record after one more replay.
-    #[must_use]
-    pub fn after_replay(&self, rule: AttemptRule<'_>) -> Self {
-        let is_excused = self.is_excused(rule);
-        let evidence = u64::from(rule.others_succeed);
+    /// The record after this replay.
+    pub(crate) fn to_record(self) -> MessageAttempts {
+        let is_early = self.is_early();
+        let evidence = u64::from(self.rule.others_succeed && !is_early);
         // Before the last delay, an outage of one tenant looks the same as poison.
-        let most = POISON_REPLAYS - u64::from(self.used() < rule.delays.len() as u64);
-        Self {
-            recoveries: self.recoveries.saturating_add(1),
-            excused: self.excused + u64::from(is_excused),
-            repeats: match is_excused {
-                true => self.repeats.max(evidence),
-                false => self.repeats.saturating_add(evidence).min(most),
-            },
-            replayed_at: Some(rule.now),
+        let is_last = self.used().saturating_add(u64::from(!is_early)) > self.rule.delays.len() as u64;
+        MessageAttempts {
+            recoveries: self.past.recoveries.saturating_add(1),
+            excused: self.past.excused + u64::from(is_early),
+            repeats: self.past.repeats.saturating_add(evidence).min(POISON_REPLAYS - u64::from(!is_last)),
+            replayed_at: Some(self.rule.now),
         }
     }
 
+    /// A count of early repeats that exceeds the count of replays is not Redrive's, and must not add attempts.
     fn used(&self) -> u64 {
-        self.recoveries.saturating_sub(self.excused.min(MAX_EXCUSED))
+        self.past.recoveries.checked_sub(self.past.excused).unwrap_or(self.past.recoveries)
     }
 
-    /// After a user's replay a message waits for the first delay.
-    fn next_attempt(&self, rule: AttemptRule<'_>) -> Option<u64> {
-        let delay = rule.delays.get(usize::try_from(self.used().saturating_sub(1)).ok()?)?;
-        Some(self.replayed_at.map_or(0, |time| time.saturating_add(millis(*delay))))
-    }
-
-    fn may_be_poison(&self) -> bool {
-        self.repeats > 0 || self.recoveries > 1
-    }
-
-    fn is_excused(&self, rule: AttemptRule<'_>) -> bool {
-        let Some((replayed, since)) = self.replayed_at.zip(rule.excused_since) else { return false };
-        let expiry = replayed.saturating_add(SUSPECT_EXCUSE).max(self.next_attempt(rule).unwrap_or_default());
-        replayed >= since
-            && self.recoveries > 0
-            && self.excused < MAX_EXCUSED
-            && (rule.now < expiry || !self.may_be_poison())
+    /// `None` after the last attempt. After a user's replay a message waits for the first delay.
+    fn end_of_delay(&self) -> Option<u64> {
+        let delay = self.rule.delays.get(usize::try_from(self.used().saturating_sub(1)).ok()?)?;
+        Some(self.past.replayed_at.map_or(0, |time| time.saturating_add(millis(*delay))))
     }
 }

@@ -2,19 +2,20 @@
 //!
 //! Times are milliseconds since 1970.
 
+use std::collections::HashSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::super::cause::Cause;
 use super::super::failure::{self, Failure};
+use super::super::fingerprint::Fingerprint;
 use super::super::header_types::read_integer;
 use super::super::message::{HeaderValue, Message};
 use super::super::rewrite::header;
+pub use super::super::thresholds::MAX_AGE;
 use super::Criteria;
-use super::attempts::{AttemptRule, MessageAttempts};
+use super::attempts::{AttemptRule, MessageAttempts, NextAttempt};
 pub use super::attempts::{MessageSchedule, POISON_REPLAYS};
-
-/// Without an age in the selection, a message that failed longer ago gets no first replay.
-pub const MAX_AGE: Duration = Duration::from_secs(48 * 3_600);
 
 /// The rule of an automatic replay.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,65 +35,121 @@ pub struct RecoveryScope {
     pub includes_unknown_age: bool,
     /// Messages that exceeded the delivery limit. That suggests crashed consumers, unless the limit counts retries.
     pub includes_delivery_limit: bool,
-    /// Messages that have returned from a replay since this time, before their delay has passed.
+    /// Early repeats. A last attempt is repeated only if it was at this time or later.
     pub excused_since: Option<u64>,
     /// The other messages of a cause whose tests fail.
     pub searches_all: bool,
-    /// The successes of recent replays. They raise the size limit for searching a failing cause without a reported
-    /// error.
+    /// The successes just before the replay. They permit its first early repeats.
     pub recent_successes: u64,
 }
 
-impl RecoverySchedule {
-    /// The schedule of a message that `criteria` select.
-    #[must_use]
-    pub fn of(&self, message: &Message, criteria: &Criteria, now: u64) -> MessageSchedule {
-        let property = |name| message.properties.header(name);
-        let reason = Failure::of(message, &criteria.queues).reason;
-        let has_not_failed =
-            criteria.reasons.is_empty() && matches!(reason.as_deref(), Some("expired" | "maxlen"));
-        let replays = recoveries(message);
-        let is_dead = property("x-opt-redrive").and_then(HeaderValue::as_text) == Some("dead");
+/// What recovery knows about a pipeline's dead letters, beyond their headers.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct RecoveryContext {
+    /// The retries that the circuit breaker can skip.
+    pub(crate) skippable_retries: u64,
+    /// The undated messages that were in the DLQ before recovery watched it, if they are known. All others are new.
+    pub(crate) old_undated: Option<Arc<HashSet<Fingerprint>>>,
+}
+
+/// Why recovery does not replay a message any more.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum GiveUpReason {
+    NoAttemptLeft,
+    Poison,
+    TooOld,
+    UnknownAge,
+    DeliveryLimit,
+    NotSelected,
+    Unmovable,
+    Incompatible,
+}
+
+/// Applies the rule of an automatic replay to messages that its criteria select.
+#[derive(Clone, Copy)]
+pub(crate) struct MessageScheduler<'a> {
+    pub(crate) rule: &'a RecoverySchedule,
+    pub(crate) criteria: &'a Criteria,
+    pub(crate) context: &'a RecoveryContext,
+    pub(crate) now: u64,
+}
+
+impl MessageScheduler<'_> {
+    /// The schedule of a message, or why it is given up.
+    pub(crate) fn schedule(&self, message: &Message) -> Result<MessageSchedule, GiveUpReason> {
+        let criteria = self.criteria;
+        // A selection that lists reasons asks for them.
+        let reason = Failure::of(message, &criteria.queues).reason.filter(|_| criteria.reasons.is_empty());
+        let has_not_failed = matches!(reason.as_deref(), Some("expired" | "maxlen"));
+        let is_dead =
+            message.properties.header("x-opt-redrive").and_then(HeaderValue::as_text) == Some("dead");
         if has_not_failed || is_dead || criteria.leaves_superseded(message) {
-            return MessageSchedule::Excluded;
+            return Ok(MessageSchedule::Excluded);
         }
-        let schedule = attempts(message, criteria).schedule(self.rule(criteria, now));
-        if schedule == MessageSchedule::Quarantine {
-            return if self.has_quarantine { schedule } else { MessageSchedule::GivenUp };
+        let may_crash =
+            reason.as_deref() == Some("delivery_limit") && !criteria.recovery_scope.includes_delivery_limit;
+        match self.next_attempt(message).schedule() {
+            MessageSchedule::Quarantine if self.rule.has_quarantine => Ok(MessageSchedule::Quarantine),
+            MessageSchedule::Quarantine => Err(GiveUpReason::Poison),
+            MessageSchedule::GivenUp => Err(GiveUpReason::NoAttemptLeft),
+            _ if may_crash => Err(GiveUpReason::DeliveryLimit),
+            schedule => self.check_age(message).map(|()| schedule),
         }
-        let is_too_old = |failed: u64| (now / 1_000).saturating_sub(failed) > MAX_AGE.as_secs();
-        let RecoveryScope { includes_unknown_age, includes_delivery_limit, .. } = criteria.recovery_scope;
-        let may_be_too_old = || failure::time(message).map_or(!includes_unknown_age, is_too_old);
-        let may_crash = reason.as_deref() == Some("delivery_limit")
-            && criteria.reasons.is_empty()
-            && !includes_delivery_limit;
-        if may_crash || (replays == 0 && !criteria.selects_by_time() && may_be_too_old()) {
-            return MessageSchedule::GivenUp;
+    }
+
+    fn check_age(&self, message: &Message) -> Result<(), GiveUpReason> {
+        if recoveries(message) > 0 || self.criteria.selects_by_time() {
+            return Ok(());
         }
-        schedule
+        let is_new = |old: &HashSet<_>| is_undated(message) && !old.contains(&Fingerprint::of(message));
+        match failure::time(message) {
+            Some(failed) if (self.now / 1_000).saturating_sub(failed) <= MAX_AGE.as_secs() => Ok(()),
+            _ if self.context.old_undated.as_deref().is_some_and(is_new) => Ok(()),
+            Some(_) => Err(GiveUpReason::TooOld),
+            None if self.criteria.recovery_scope.includes_unknown_age => Ok(()),
+            None => Err(GiveUpReason::UnknownAge),
+        }
     }
 
     /// Counts a replay in the headers of the message.
-    pub(crate) fn record_replay_at(&self, message: &mut Message, criteria: &Criteria, now: u64) {
-        let next = attempts(message, criteria).after_replay(self.rule(criteria, now));
-        let same_cause = format!("{}/{}", Cause::of(message, &criteria.queues).id(), next.repeats);
+    pub(crate) fn record_replay(&self, message: &mut Message) {
+        let attempt = self.next_attempt(message);
+        let next = attempt.to_record();
+        let same_cause = format!("{}/{}", Cause::of(message, &self.criteria.queues).id(), next.repeats);
         let headers = message.properties.headers.get_or_insert_default();
         headers.insert(header::SAME_CAUSE.to_owned(), same_cause.as_str().into());
-        for (name, count) in [(header::RECOVERIES, next.recoveries), (header::EXCUSED, next.excused)] {
-            if count > 0 {
-                headers.insert(name.to_owned(), HeaderValue::I64(i64::try_from(count).unwrap_or(i64::MAX)));
-            }
+        let counts = [
+            (header::RECOVERIES, next.recoveries),
+            (header::EXCUSED, next.excused),
+            (header::SKIPPED_RETRIES, attempt.skipped_retries),
+        ];
+        for (name, count) in counts.into_iter().filter(|(_, count)| *count > 0) {
+            headers.insert(name.to_owned(), HeaderValue::I64(i64::try_from(count).unwrap_or(i64::MAX)));
         }
     }
 
-    pub(crate) fn is_suspect(&self, message: &Message, criteria: &Criteria, now: u64) -> bool {
-        attempts(message, criteria).is_suspect(self.rule(criteria, now))
+    pub(crate) fn next_attempt(&self, message: &Message) -> NextAttempt<'_> {
+        let past = attempts(message, self.criteria);
+        let retries = self.context.skippable_retries;
+        let skipped = match past.replayed_at {
+            _ if retries == 0 => None,
+            Some(_) => message.properties.header(header::SKIPPED_RETRIES).and_then(read_integer),
+            None => failure::attempts(message, &self.criteria.queues)
+                .map(|made| (retries + 1).saturating_sub(made)),
+        };
+        let rule = AttemptRule {
+            delays: &self.rule.delays,
+            excused_since: self.criteria.recovery_scope.excused_since,
+            others_succeed: self.rule.others_succeed,
+            now: self.now,
+        };
+        NextAttempt { past, skipped_retries: skipped.unwrap_or_default().min(retries), rule }
     }
+}
 
-    fn rule(&self, criteria: &Criteria, now: u64) -> AttemptRule<'_> {
-        let excused_since = criteria.recovery_scope.excused_since;
-        AttemptRule { delays: &self.delays, excused_since, others_succeed: self.others_succeed, now }
-    }
+/// Whether nothing in a message shows when it has failed.
+pub(crate) fn is_undated(message: &Message) -> bool {
+    recoveries(message) == 0 && failure::recorded_time(message).is_none()
 }
 
 /// How often recovery has replayed a message.

@@ -3,6 +3,7 @@
 pub(super) mod findings;
 mod worker_plan;
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -18,6 +19,7 @@ use crate::brokers::interface::{
 };
 use crate::replay::classifier::ReplayClassifier;
 use crate::replay::coverage::ReadCoverage;
+use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::plan::counts::SelectionCounter;
 use crate::replay::plan::messages::PlannedMessages;
@@ -31,7 +33,7 @@ use crate::replay::selection::{CompiledSelection, ExpressionError};
 use crate::replay::settings::RunSettings;
 
 /// The room for findings that are added to those of the preflight checks.
-const LATER_FINDINGS: usize = 6;
+const LATER_FINDINGS: usize = 7;
 
 /// A plan, with its fingerprints if it is exact.
 #[derive(Clone, Debug, PartialEq)]
@@ -49,6 +51,21 @@ pub(crate) struct CountedSelection {
 impl MessageVisitor for SelectionCounter {
     fn visit(&mut self, message: Message) {
         self.add(message);
+    }
+}
+
+/// Counts the selection, without the messages of other replays.
+struct PlanVisitor {
+    counter: SelectionCounter,
+    withheld: Arc<HashSet<Fingerprint>>,
+}
+
+impl MessageVisitor for PlanVisitor {
+    fn visit(&mut self, message: Message) {
+        match !self.withheld.is_empty() && self.withheld.contains(&Fingerprint::of(&message)) {
+            true => self.counter.add_withheld(),
+            false => self.counter.add(message),
+        }
     }
 }
 
@@ -92,8 +109,9 @@ async fn count_selection(
     run.criteria.queues = queue.with_routes(&run.criteria.queues).await?;
     let fence = RunFence::at(facts.ready.unwrap_or_default(), as_of);
     let counter = build_counter(&run, queue.max_header_size(), fence)?;
-    let CoveredScan { visitor, coverage, .. } = queue.scan(run.limits.scan, stop, counter).await?;
-    Ok(CountedSelection { counter: visitor, coverage })
+    let visitor = PlanVisitor { counter, withheld: run.withheld };
+    let CoveredScan { visitor, coverage, .. } = queue.scan(run.limits.scan, stop, visitor).await?;
+    Ok(CountedSelection { counter: visitor.counter, coverage })
 }
 
 /// Joins the broker's check and the result of the read, which is missing if the check forbids the run.
@@ -164,5 +182,6 @@ pub(crate) fn build_classifier(
     Ok(classifier
         .through(run.replay_exchange.clone())
         .with_compatibility(run.compatibility)
+        .with_recovery(run.recovery.clone())
         .with_edit(run.edit.clone()))
 }

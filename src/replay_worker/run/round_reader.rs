@@ -8,6 +8,7 @@ use crate::replay::adaptive::{AdaptivePace, GroupKey, PacedMessage};
 use crate::replay::cause::Cause;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
 use crate::replay::count::Count;
+use crate::replay::failure::Failure;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::header_types::read_integer;
 use crate::replay::message::Message;
@@ -25,10 +26,13 @@ pub(super) struct RoundReader {
     pub(super) poison: Vec<u64>,
     /// The messages that are known to have returned, in the queues that are read.
     pub(super) returned: Count,
+    /// Whether a message has returned without Redrive's headers.
+    pub(super) headers_dropped: bool,
     classifier: ReplayClassifier,
     checklist: Option<PlanChecklist>,
     fence: RunFence,
     counter: Option<ReturnCounter>,
+    is_replayed_queue: bool,
     /// The number of further messages of this queue that can belong to the plan.
     before_fence: u64,
     /// The number of further messages that may move.
@@ -50,6 +54,7 @@ impl RoundReader {
         Ok(Self {
             pace,
             poison: Vec::new(),
+            headers_dropped: false,
             returned: Count::Complete(0),
             classifier: task.classifier(frame_max)?,
             before_fence: if checklist.is_some() { u64::MAX } else { fence.count.saturating_sub(moved) },
@@ -57,12 +62,14 @@ impl RoundReader {
             checklist,
             fence,
             counter: None,
+            is_replayed_queue: true,
         })
     }
 
     /// Starts to read a queue. The replayed queue must come first.
     pub(super) fn begin_queue(&mut self, is_replayed: bool, counter: Option<ReturnCounter>) {
         self.counter = counter;
+        self.is_replayed_queue = is_replayed;
         self.before_fence *= u64::from(is_replayed);
     }
 
@@ -94,14 +101,13 @@ impl RoundReader {
     fn describe(&self, message: &Message) -> PacedMessage {
         let criteria = self.classifier.selection().criteria();
         let cause = Cause::of(message, &criteria.queues);
+        let scheduler = self.classifier.scheduler(self.fence.time);
         let group = GroupKey {
             cause: BuildHasherDefault::<DefaultHasher>::new().hash_one(&cause),
             is_reported: matches!(cause, Cause::Error { .. }),
             was_replayed: replays(message) > 0,
-            is_suspect: criteria
-                .recovery
-                .iter()
-                .any(|rule| rule.is_suspect(message, criteria, self.fence.time)),
+            is_suspect: replays(message) > 0
+                && scheduler.is_some_and(|one| one.next_attempt(message).is_early()),
         };
         let id = Fingerprint::of(message).0;
         let return_key = ReturnKey::of(message).0;
@@ -116,6 +122,10 @@ impl MessageVisitor for RoundReader {
         self.classifier.prepare(&mut message);
         let replayed_at = message.properties.header(header::AT).and_then(read_integer);
         if !is_planned && !has_returned && replayed_at.is_none() {
+            let queues = self.classifier.queues();
+            if self.is_replayed_queue && !Failure::of(&message, queues).is_foreign(queues) {
+                self.pace.add_other();
+            }
             return;
         }
         let mut paced = self.describe(&message);
@@ -130,7 +140,10 @@ impl MessageVisitor for RoundReader {
                 }
                 if over_limit { self.poison.push(paced.id) } else { self.pace.add_waiting(paced) }
             }
-            _ if has_returned => self.pace.add_return(paced),
+            _ if has_returned => {
+                self.headers_dropped |= replayed_at.is_none();
+                self.pace.add_return(paced);
+            }
             _ => {}
         }
     }

@@ -31,6 +31,7 @@ impl Worker {
             if let Some(end) = self.wait_between_rounds(delay).await {
                 return Ok(end);
             }
+            let target = self.task.sample_target().await;
             let read = match Box::pin(self.read_queues(pace, started, began)).await {
                 Err(ScanError::Cancelled) => return Ok(self.requested_end()),
                 Err(ScanError::Unsafe(why)) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(why))),
@@ -46,22 +47,13 @@ impl Worker {
                 continue;
             };
             incomplete_reads = 0;
-            let target = self.task.target_counts().await;
-            match pace.decide(target, &self.pace_limit(), began.elapsed()) {
+            let step = pace.next_step(target, &self.pace_limit(), began.elapsed());
+            self.show_findings(&pace);
+            match step {
                 AdaptiveStep::Wait(time) => delay = time,
                 AdaptiveStep::Move(round) => {
-                    let size = round.messages.len();
-                    let rate = round.per_second;
                     let before = self.progress.update(|progress| progress.replayed);
-                    tracing::info!(
-                        size,
-                        rate,
-                        round.is_test,
-                        moved = before,
-                        returned,
-                        ?target,
-                        "a round begins"
-                    );
+                    tracing::info!(moved = before, returned, ?target, "the replay continues");
                     match self.drive_round(started, &round).await? {
                         RunEnd::Finished(end) if is_end_of_round(&end) => reached = end,
                         end => return Ok(end),
@@ -71,14 +63,20 @@ impl Worker {
                 }
                 AdaptiveStep::End { left, unfinished } => {
                     tracing::info!(left, unfinished, returned, ?target, "the rounds end");
-                    let unfinished = (unfinished > 0).then_some(unfinished.cast_signed());
-                    self.progress.update(|progress| progress.unfinished = unfinished);
                     let outcome =
                         if left > 0 { self.outcome_with_failing_causes(&pace, returned) } else { reached };
                     return self.quarantine_poison(started, read.poison, outcome).await;
                 }
             }
         }
+    }
+
+    /// The progress has them after each read, because a replay can end at any time.
+    fn show_findings(&self, pace: &AdaptivePace) {
+        self.progress.update(|progress| {
+            progress.unfinished = Some(pace.unfinished().cast_signed()).filter(|count| *count > 0);
+            progress.harmful_rate = pace.harmful_rate().map(u32::cast_signed);
+        });
     }
 
     fn first_pace(&self) -> AdaptivePace {
@@ -89,7 +87,10 @@ impl Worker {
             recent_successes: criteria.recovery_scope.recent_successes,
             has_retries: self.task.plan.has_retries,
         };
-        AdaptivePace::new(settings, &self.pace_limit()).testing_every_cause(criteria.recovery.is_none())
+        AdaptivePace::new(settings, &self.pace_limit())
+            .testing_every_cause(criteria.recovery.is_none())
+            .with_failure_time(self.task.plan.run.failure_time)
+            .below(self.progress.update(|progress| progress.harmful_rate).map(i32::unsigned_abs))
     }
 
     fn pace_limit(&self) -> RunPace {
@@ -97,6 +98,7 @@ impl Worker {
     }
 
     async fn drive_round(&self, started: &StartedRun, round: &ReplayRound) -> Result<RunEnd, ScanError> {
+        tracing::info!(size = round.messages.len(), rate = round.per_second, round.is_test, "a round begins");
         let end = self.drive_engine(started, Some(round)).await?;
         // The engine counts only the messages of its round as selected.
         self.progress.update(|progress| progress.matched = progress.matched.max(self.task.plan.total()));
@@ -209,7 +211,10 @@ impl Worker {
             reader = self.until_grace_ends(scan).await?;
         }
         let returned = Some(reader.returned.at_least().cast_signed()).filter(|count| *count > 0);
-        self.progress.update(|progress| progress.returned = progress.returned.max(returned));
+        self.progress.update(|progress| {
+            progress.returned = progress.returned.max(returned);
+            progress.headers_dropped |= reader.headers_dropped;
+        });
         Ok(reader)
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::round::RoundClassifier;
 use crate::api::{ReplayPlan, ReplayProgress};
 use crate::brokers::interface::{BrokerError, ExitWatch, LockPolicy, OpenOptions, ScanError, Transfer};
-use crate::replay::adaptive::{ReplayRound, TargetCounts};
+use crate::replay::adaptive::{ReplayRound, TargetSample};
 use crate::replay::classifier::{PlanScope, ReplayClassifier};
 use crate::replay::engine::{EngineOptions, PendingTest, ReadExtent, Setup};
 use crate::replay::plan::messages::PlanChecklist;
@@ -135,16 +135,18 @@ impl ReplayTask {
     }
 
     /// The depth, and the backlog of the queues that moved messages reach first.
-    pub(super) async fn target_counts(&self) -> TargetCounts {
-        let mut target = TargetCounts { depth: self.target_depth().await, ..TargetCounts::default() };
+    pub(super) async fn sample_target(&self) -> TargetSample {
+        let mut target = TargetSample::default();
+        target.counts.depth = self.target_depth().await;
         for queue in &self.draining {
             if self.plan.retry_queues.contains(queue) {
                 continue;
             }
             let read = self.plan.broker.read_activity(&self.plan.run.vhost, queue).await;
             let activity = read.inspect_err(log_unknown_depth).unwrap_or_default();
-            target.ready += activity.ready;
-            target.delivered += activity.delivered;
+            target.held += activity.held;
+            target.counts.ready += activity.ready;
+            target.counts.delivered += activity.delivered;
         }
         target
     }
@@ -163,6 +165,10 @@ impl ReplayTask {
         self.returns.criteria.queues = facts.queues.clone();
         self.transfer = Some(transfer.clone());
         self.plan.has_retries |= !self.delay_queues().is_empty();
+        if self.plan.has_retries {
+            let delay = self.exits().map(|exits| exits.current().delay).unwrap_or_default();
+            self.plan.run.failure_time = self.plan.run.failure_time.with_delay(delay);
+        }
         Ok(transfer)
     }
 

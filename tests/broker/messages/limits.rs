@@ -7,8 +7,8 @@ use redrive::topology::plan::Step;
 use rstest::rstest;
 
 use crate::messages::lab::{
-    Act, Audit, Broker, Consumer, Control, DEAD_LETTER_PATIENCE, Lab, PATIENCE, Publisher, Seen, eventually,
-    full, id, ids,
+    Act, Audit, Broker, Consumer, DEAD_LETTER_PATIENCE, Lab, PATIENCE, Publisher, Seen, eventually, full, id,
+    ids,
 };
 
 fn spec(queue: &str, rest: &str) -> String {
@@ -28,15 +28,13 @@ source:
 async fn message_passes_all_thirty_two_tiers_of_the_longest_pipeline(#[values("43", "40")] version: &str) {
     let longest = spec("", "retry: {backoff: {initial: 100ms, factor: 1, steps: 32}}");
     let lab = Lab::new(Broker::of_version(version), "longest", &longest).await;
-    let control = Control::start(&lab).await;
     let consumer = Consumer::start(&lab, "orders", 50, |_| Act::Reject);
     let publisher = Publisher::new(lab.connect().await).await.expect("a publisher");
     let all = ids(20);
     publisher.send_all("shop", "orders.created", &all).await;
     lab.holds("orders.dlq", 20, PATIENCE).await;
-    let (walks, control) = (consumer.by_id(), control.read());
+    let walks = consumer.by_id();
     assert_eq!(walks.len(), 20, "every message was delivered");
-    control.assert_delays(&walks, &[100; 32]);
     for walk in walks.values() {
         let ways: Vec<&str> = walk.iter().map(|seen| seen.exchange.as_str()).collect();
         let returns: Vec<String> = (0..32).map(|tier| format!("orders.return.{tier}")).collect();

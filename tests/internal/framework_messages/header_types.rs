@@ -6,7 +6,9 @@ use super::*;
 use crate::replay::classifier::was_moved_by;
 use crate::replay::origin::{OriginWitness, origin};
 use crate::replay::rewrite::{header, replays};
-use crate::replay::selection::schedule::{MessageSchedule, RecoverySchedule, recoveries};
+use crate::replay::selection::schedule::{
+    MessageSchedule, MessageScheduler, RecoveryContext, RecoverySchedule, recoveries,
+};
 
 /// A rejected message with the headers of earlier replays, in the released types.
 fn replayed_before(marker: &str) -> Value {
@@ -57,7 +59,10 @@ fn both_forms_give_the_same_counts_origin_and_schedule(#[case] marker: &str) {
     // Its one automatic replay was excused, so that the first delay applies.
     let delays = vec![std::time::Duration::from_secs(60)];
     let recovery = RecoverySchedule { delays, others_succeed: false, has_quarantine: false };
-    let schedule = recovery.of(&returned, &Criteria::default(), FENCE.time);
+    let context = &RecoveryContext::default();
+    let scheduler =
+        MessageScheduler { rule: &recovery, criteria: &Criteria::default(), context, now: FENCE.time };
+    let schedule = scheduler.schedule(&returned).unwrap();
     assert_eq!(schedule, MessageSchedule::Later(FENCE.time + 60_000));
 }
 

@@ -38,6 +38,8 @@ pub(crate) struct TestReplay {
     run: RunSettings,
     pub(crate) plan: NewPlan,
     admitted: Timestamp,
+    /// `None` if moved messages are not retried.
+    pub(crate) retry_queues: Option<Vec<String>>,
     pub(crate) storage: Arc<ReplayStorage>,
 }
 
@@ -56,14 +58,17 @@ impl TestReplay {
         let name = RunName { namespace: "shop", name: &uid, uid: &uid };
         let settings =
             to_spec(&changes).to_direct_settings(name, DLQ, WORK_QUEUE, SettingNames::Fields).unwrap();
-        let run = RunSettings { vhost: vhost.to_owned(), ..settings };
+        Self::plan_run(broker, RunSettings { vhost: vhost.to_owned(), ..settings }).await
+    }
+
+    pub(crate) async fn plan_run(broker: Arc<dyn Broker>, run: RunSettings) -> Result<Self, ScanError> {
         let mut options = open_options(&run);
         options.lock_wait = Duration::from_secs(10);
-        let queue = broker.open(vhost, DLQ, options).await?;
+        let queue = broker.open(&run.vhost, &run.from, options).await?;
         let plan = make_plan(&*queue, &run, &CancellationToken::new()).await;
         queue.close().await;
         let storage = Arc::new(ReplayStorage::new(Directive::Go(run.initial_controls())));
-        Ok(Self { broker, run, plan: plan?, admitted: clock::now(), storage })
+        Ok(Self { broker, run, plan: plan?, admitted: clock::now(), retry_queues: None, storage })
     }
 
     /// Makes the workers look for returns in another queue too, as in a pipeline's quarantine.
@@ -102,14 +107,17 @@ impl TestReplay {
 
     /// `None` if the worker was killed.
     async fn work(&self, stop: &CancellationToken, last_step: u64) -> Option<Result<WorkerEnd, WorkerError>> {
+        // As in a Job, only the plan knows single messages.
+        let mut run = RunSettings { withheld: Arc::default(), ..self.run.clone() };
+        run.recovery.old_undated = None;
         let plan = WorkerPlan {
             broker: self.broker.clone(),
-            run: self.run.clone(),
+            run,
             shown: self.plan.shown.clone(),
             messages: self.plan.messages.clone(),
             broker_id: None,
-            retry_queues: Vec::new(),
-            has_retries: false,
+            retry_queues: self.retry_queues.clone().unwrap_or_default(),
+            has_retries: self.retry_queues.is_some(),
             may_drop_headers: true,
             admitted: self.admitted,
         };

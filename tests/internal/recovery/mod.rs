@@ -1,9 +1,10 @@
-//! The pure parts of recovery.
+//! Recovery without services.
 
 mod breaker;
 mod routing;
 mod schedule;
 mod simulation;
+mod thresholds;
 
 use serde_json::{Value, json};
 
@@ -11,7 +12,7 @@ use crate::api::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName, Time};
 use crate::internal_tests::lab::checked;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
 use crate::replay::message::{HeaderValue, Message};
-use crate::replay::recovery::count::RecoveryCount;
+use crate::replay::recovery::count::{DeadLetterCensus, RecoveryCount};
 use crate::replay::rewrite::Wire;
 use crate::replay::run::{MessageDecision, RunFence};
 use crate::replay::selection::CompiledSelection;
@@ -46,9 +47,9 @@ fn count<'a>(
     now: u64,
 ) -> RecoveryCount {
     let Replay(mut classifier, _) = Replay::new(spec, Some(false), now);
-    let mut count = RecoveryCount::default();
-    messages.into_iter().for_each(|message| count.add(message.clone(), &mut classifier, now));
-    count
+    let mut census = DeadLetterCensus::default();
+    messages.into_iter().for_each(|message| census.add(message.clone(), false, &mut classifier, now));
+    census.count
 }
 
 /// A replay's classifier and fence.

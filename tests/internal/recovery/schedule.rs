@@ -129,21 +129,32 @@ fn a_message_that_a_user_has_replayed_waits_for_the_first_delay() {
 }
 
 #[test]
-fn excused_return_is_due_immediately_and_costs_no_attempt_up_to_twenty_times() {
-    let (spec, (mut message, since)) = (pipeline(&json!({})), after(&["Timeout"], true));
-    assert!(Replay::excusing(&spec, since + 1, since + MINUTE).take(&message).is_none());
+fn early_repeat_costs_no_attempt_and_is_granted_once() {
+    let spec = pipeline(&json!({}));
+    let (mut message, since) = after(&["Timeout"], true);
     let mut now = since;
     while let Some((replayed, _)) = Replay::excusing(&spec, since, now + MINUTE).take(&message) {
         now += MINUTE;
         message = failed(replayed, "Timeout", now);
     }
-    assert_eq!(now, since + 20 * MINUTE);
+    assert_eq!(now, since + MINUTE);
     assert_eq!(count(&spec, [&message], now).next_due, Some(now + 5 * MINUTE));
 }
 
 #[test]
-fn excused_return_of_the_last_attempt_is_no_evidence_of_poison() {
+fn last_attempt_is_repeated_only_directly_after_its_replay() {
     let (message, time) = after(&["Timeout"; 6], true);
     let moved = Replay::excusing(&pipeline(&with_quarantine()), time, time + MINUTE).take(&message);
     assert_eq!(moved.map(|(_, is_quarantined)| is_quarantined), Some(false));
+    let later = Replay::excusing(&pipeline(&with_quarantine()), time + 1, time + MINUTE).take(&message);
+    assert_eq!(later.map(|(_, is_quarantined)| is_quarantined), Some(true));
+}
+
+#[test]
+fn twenty_excused_returns_of_a_released_version_cost_no_attempt() {
+    let (mut message, time) = after(&["Timeout"], true);
+    let headers = message.properties.headers.as_mut().unwrap();
+    headers.insert("x-redrive-recovery-count".to_owned(), HeaderValue::I64(21));
+    headers.insert("x-redrive-excused-count".to_owned(), HeaderValue::I64(20));
+    assert_eq!(count(&pipeline(&json!({})), [&message], time).next_due, Some(time + 5 * MINUTE));
 }

@@ -3,8 +3,7 @@
 use super::{NoteContext, Notes};
 use crate::api::{BreakerMode, Duration, Recovery, RetryMode};
 use crate::cli::units::span;
-use crate::replay::recovery::signs::MIN_RATE_LIMIT;
-use crate::replay::selection::schedule::{MAX_AGE, POISON_REPLAYS};
+use crate::replay::thresholds::{EARLY_REPEATS, MAX_AGE, POISON_REPLAYS, QUIET_RATE_LIMIT};
 use crate::topology::diff::has_paused_retries;
 use crate::topology::observed::Observed;
 use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
@@ -16,9 +15,9 @@ impl Notes<'_> {
         let Some(rule) = &spec.recovery else { return };
         let max_rate = spec.replay_policy.clone().unwrap_or_default().resolved().max_rate;
         let limit = match rule.pace.as_ref().and_then(|pace| pace.messages_per_second) {
-            None if max_rate.unsigned_abs() > MIN_RATE_LIMIT => {
+            None if max_rate.unsigned_abs() > QUIET_RATE_LIMIT => {
                 format!(
-                    "about twice the usual publish rate (between {MIN_RATE_LIMIT} and {max_rate} per second)"
+                    "twice the usual traffic or what consumers have handled at their peak (up to {max_rate} per second)"
                 )
             }
             rate => format!("{} per second", rate.unwrap_or(max_rate)),
@@ -26,10 +25,11 @@ impl Notes<'_> {
         let delays: Vec<String> = rule.delays().iter().map(|delay| span(delay.as_millis())).collect();
         let mut text = format!(
             "The operator tests each cause in {} with a few messages. While they succeed it speeds up, to at most \
-             {limit}. A message that fails again is replayed after {}, and is then given up. A failure that an outage \
-             or overload may explain costs no attempt.",
+             {limit}. A message that fails again is replayed after {}, and is then given up. With its early repeat at the end \
+             of an outage, recovery replays it at most {} times.",
             pipeline.dlq,
-            delays.join(", ")
+            delays.join(", "),
+            delays.len() as u64 + 1 + EARLY_REPEATS
         );
         if spec.mode() != RetryMode::Application && !pipeline.spec.dead_letter.quarantine.is_empty() {
             text += &format!(
@@ -38,7 +38,7 @@ impl Notes<'_> {
             );
         }
         if spec.has_external_dlq() && !rule.include_unknown_age {
-            text += " Messages without a time of failure or a timestamp need recovery.includeUnknownAge.";
+            text += " Existing messages without a time of failure or a timestamp need recovery.includeUnknownAge.";
         }
         self.info("recovery", text);
         self.longest_outage(rule);

@@ -6,8 +6,12 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::controller::consumer_verdicts::LastConsumerCheck;
 use crate::controller::dlq_replay::refusal;
 use crate::controller::recovery::breaker::prevents_draining;
+use crate::controller::recovery::count::CountedDeadLetters;
+use crate::controller::recovery::sampling::PipelineSample;
+use crate::controller::recovery::state::PipelineRecovery;
 use crate::replay::recovery::count::RecoveryCount;
 use crate::replay::recovery::traffic::{TrafficHistory, TrafficSample};
 
@@ -34,24 +38,35 @@ fn pipeline(patch: &Value) -> RetryPipeline {
     patched(object, patch)
 }
 
+/// The state while consumers succeed, after a count of nine messages.
+fn after_count(
+    pipeline: &RetryPipeline,
+    published_per_second: f64,
+    count: RecoveryCount,
+) -> PipelineRecovery {
+    let mut state = PipelineRecovery::new(pipeline, &[], NOW);
+    state.timing = RecoveryTiming::default();
+    let given_up = [(GiveUpReason::UnknownAge, count.given_up)].into();
+    let census = DeadLetterCensus { count, given_up, ..DeadLetterCensus::default() };
+    state.on_count(Ok(CountedDeadLetters { census, ..CountedDeadLetters::default() }), NOW - 10_000);
+    for (time, count) in [(NOW - 10_000, 0), (NOW, 50)] {
+        let counters =
+            TrafficSample { time, delivered: count, acknowledged: count, held: 0, dead_letters: 9 };
+        state.on_sample(Ok(Some(PipelineSample { counters, published_per_second, retrying: None })), time);
+    }
+    state
+}
+
+const SEVEN_DUE: RecoveryCount = RecoveryCount { depth: 9, due: 7, given_up: 2, next_due: None };
+
 /// The decision while consumers succeed and seven messages are due.
 fn decided(pipeline: &RetryPipeline, replays: &[DlqReplay]) -> (RecoveryStep, Option<RecoveryStatus>) {
-    let mut traffic = TrafficHistory::default();
-    let mut timing = RecoveryTiming::default();
-    for (time, count) in [(NOW - 10_000, 0), (NOW, 50)] {
-        traffic.add(TrafficSample { time, delivered: count, acknowledged: count, held: 0, dead_letters: 9 });
-    }
-    timing.observe(&traffic);
-    timing.on_count(RecoveryCount { depth: 9, due: 7, given_up: 2, next_due: None }, Duration::ZERO, NOW);
-    let replays: Vec<&DlqReplay> = replays.iter().collect();
-    decide(&RecoveryFacts {
+    after_count(pipeline, 0.0, SEVEN_DUE).next_step(
         pipeline,
-        replays: &replays,
-        timing: &timing,
-        usual: &UsualTraffic::default(),
-        failure: None,
-        now: NOW,
-    })
+        &Vec::from_iter(replays),
+        LastConsumerCheck::Pending,
+        NOW,
+    )
 }
 
 fn describe((step, status): (RecoveryStep, Option<RecoveryStatus>)) -> String {
@@ -159,7 +174,10 @@ fn automatic_replay_yields_only_to_a_replay_that_can_start(
 #[case::edit(json!({"to": {"edited": {"removeHeaders": ["a"]}}}), true)]
 #[case::unstarted(json!({"to": {"discard": {}}, "suspend": true}), false)]
 #[case::of_another_queue(json!({"to": {"discard": {}}, "from": {"parkingLot": {}}}), false)]
-fn recovery_waits_for_the_approval_of_a_discard_or_an_edit(#[case] spec: Value, #[case] waits: bool) {
+fn recovery_waits_for_the_approval_of_a_discard_or_an_edit_without_an_exact_plan(
+    #[case] spec: Value,
+    #[case] waits: bool,
+) {
     let (_, pipeline) = recovering(&admitted(), &json!({}));
     let phase = json!({"type": "Succeeded", "status": "Unknown", "reason": "AwaitingApproval", "message": "", "lastTransitionTime": TIME});
     let manual = of_user(&json!({"spec": spec, "status": {"conditions": [phase]}}));
@@ -172,30 +190,46 @@ fn recovery_waits_for_the_approval_of_a_discard_or_an_edit(#[case] spec: Value, 
 #[case::max_rate(json!({"replayPolicy": {"maxRate": 25}}), 25)]
 fn rate_limit_follows_the_traffic_within_the_configured_limits(#[case] spec: Value, #[case] expected: i32) {
     let pipeline = pipeline(&json!({"spec": spec}));
-    let mut usual = UsualTraffic::default();
-    (0..).zip([20.0, 900.0, 0.0]).for_each(|(minute, rate)| usual.add(rate, minute * 60_000));
-    let timing = &RecoveryTiming::default();
-    let facts =
-        RecoveryFacts { pipeline: &pipeline, replays: &[], timing, usual: &usual, failure: None, now: NOW };
-    let (RecoveryStep::Create(replay), status) = create(true, &facts, &RecoveryStatus::default()) else {
-        panic!("no replay")
-    };
+    let decision =
+        after_count(&pipeline, 20.0, SEVEN_DUE).next_step(&pipeline, &[], LastConsumerCheck::Pending, NOW);
+    let (RecoveryStep::Create(replay), Some(status)) = decision else { panic!("no replay") };
     assert_eq!((replay.spec.rate(), status.rate_limit), (Some(expected), Some(expected)));
+}
+
+#[rstest]
+#[case::default_limit(json!({}), json!({}), 3)]
+#[case::same_pace(json!({"messagesPerSecond": 50, "ramp": {"from": 5, "factor": 2, "every": "1s"}}), json!({"pace": 50}), 3)]
+#[case::lowered_pace(json!({"messagesPerSecond": 40}), json!({"pace": 50}), 3)]
+#[case::raised_pace(json!({"messagesPerSecond": 60}), json!({"pace": 50}), 60)]
+#[case::expired(json!({}), json!({"until": TIME}), 10)]
+fn overload_limits_replays_until_it_expires_or_the_pace_is_raised(
+    #[case] pace: Value,
+    #[case] change: Value,
+    #[case] expected: i32,
+) {
+    let overload: Value = patched(json!({"rate": 6, "limit": 3, "until": "2030-01-01T00:00:00Z"}), &change);
+    let status = json!({"state": "Idle", "reason": "", "message": "", "overload": overload});
+    let mut pipeline =
+        pipeline(&json!({"spec": {"recovery": {"pace": pace}}, "status": {"recovery": status}}));
+    let (RecoveryStep::Create(replay), status) = decided(&pipeline, &[]) else { panic!("no replay") };
+    pipeline.status.as_mut().unwrap().recovery = status;
+    assert_eq!(replay.spec.rate(), Some(expected));
+    assert!(replay.follows_rule(&pipeline) && replay.to_settings(&pipeline).is_ok());
 }
 
 #[test]
 fn slow_read_is_repeated_later_without_a_budget() {
     let mut traffic = TrafficHistory::default();
     let mut timing = RecoveryTiming::default();
-    timing.on_count(RecoveryCount::default(), Duration::from_secs(8), NOW);
-    for time in [NOW, NOW + 10_000] {
-        traffic.add(TrafficSample { time, dead_letters: 1, ..TrafficSample::default() });
+    timing.restart(true, NOW);
+    timing.on_count(SEVEN_DUE, Duration::from_secs(4), NOW);
+    for time in [NOW - 10_000, NOW] {
+        traffic.add(TrafficSample { time, dead_letters: 9, ..TrafficSample::default() });
     }
     timing.observe(&traffic);
-    for (has_budget, action) in [(false, RecoveryAction::Wait(NOW + 800_000)), (true, RecoveryAction::Count)]
-    {
+    for (has_budget, pause) in [(false, 200_000), (true, 10_000)] {
         timing.set_budget(has_budget);
-        assert_eq!(timing.decide(Duration::from_secs(300), NOW + 10_000), action);
+        assert_eq!(timing.decide(Duration::from_secs(300), NOW), RecoveryAction::Wait(NOW + pause));
     }
 }
 
@@ -233,38 +267,23 @@ fn breaker_is_kept_closed_only_by_a_lasting_block(
 
 #[rstest]
 #[case::current(9, NOW + 1, Some(0))]
-#[case::new_dead_letter(10, NOW + 1, None)]
+#[case::new_dead_letter(8, NOW + 1, None)]
 #[case::delay_has_passed(9, NOW, None)]
 fn due_is_absent_if_the_count_is_outdated(
-    #[case] dead_letters: u64,
+    #[case] depth: u64,
     #[case] next_due: u64,
     #[case] expected: Option<i64>,
 ) {
-    let mut traffic = TrafficHistory::default();
-    let mut timing = RecoveryTiming::default();
-    timing.on_count(
-        RecoveryCount { depth: 9, due: 0, given_up: 0, next_due: Some(next_due) },
-        Duration::ZERO,
-        NOW - 10_000,
-    );
-    for time in [NOW - 10_000, NOW] {
-        traffic.add(TrafficSample { time, dead_letters, ..TrafficSample::default() });
-    }
-    timing.observe(&traffic);
-    let facts = RecoveryFacts {
-        pipeline: &pipeline(&json!({})),
-        replays: &[],
-        timing: &timing,
-        usual: &UsualTraffic::default(),
-        failure: None,
-        now: NOW,
-    };
-    assert_eq!(decide(&facts).1.unwrap().due, expected);
+    let pipeline = pipeline(&json!({}));
+    let mut state =
+        after_count(&pipeline, 0.0, RecoveryCount { depth, due: 0, given_up: 0, next_due: Some(next_due) });
+    assert_eq!(state.next_step(&pipeline, &[], LastConsumerCheck::Pending, NOW).1.unwrap().due, expected);
 }
 
 #[test]
 fn a_copy_of_an_earlier_replay_is_not_announced_again() {
-    let (copy, pipeline) = recovering(&json!({}), &json!({"status": {"recovery": {"state": "Idle"}}}));
+    let (copy, pipeline) =
+        recovering(&json!({}), &json!({"status": {"recovery": {"state": "Idle", "validUntil": null}}}));
     assert!(refusal::recovery(&copy, &pipeline).is_some());
     assert_eq!(decided(&pipeline, &[copy]).1.as_ref(), pipeline.recovery_status());
 }

@@ -1,230 +1,236 @@
-//! Connects the real decisions to the models, as the operator and the replay worker do.
+//! Plays the API server and the controller of replays. All decisions, reads, plans and workers are the real ones.
 
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::service::{Item, Queues, Statistics};
-use super::{Consumer, DELAYS, HOUR, Mode, Scenario};
-use crate::replay::adaptive::{
-    AdaptivePace, AdaptiveSettings, AdaptiveStep, GroupKey, PacedMessage, ReplayRound, TargetCounts,
-};
-use crate::replay::recovery::count::RecoveryCount;
-use crate::replay::recovery::retry_breaker::{BreakerThresholds, RetryBreaker};
-use crate::replay::recovery::signs::UsualTraffic;
-use crate::replay::recovery::timing::{AttemptResult, RecoveryAction, RecoveryTiming};
-use crate::replay::recovery::traffic::{TrafficHistory, TrafficSample};
-use crate::replay::run::RunPace;
-use crate::replay::selection::attempts::{AttemptRule, MessageSchedule};
+use kube::ResourceExt;
+use serde_json::{from_value, json};
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
 
-/// The seconds for a plan and the start of a Job.
-const START_TIME: u64 = 4;
+use super::scenario::{DLQ, Event, WORK_QUEUE};
+use super::service::Service;
+use crate::api::{BreakerState, DlqReplay, RecoveryStatus, RetryPipeline, Time};
+use crate::brokers::interface::{Broker, OpenOptions};
+use crate::controller::consumer_verdicts::LastConsumerCheck;
+use crate::controller::recovery::count::count;
+use crate::controller::recovery::decision::RecoveryStep;
+use crate::controller::recovery::sampling::PipelineSampler;
+use crate::controller::recovery::state::PipelineRecovery;
+use crate::internal_tests::harness::{TestReplay, to_spec};
+use crate::replay::fingerprint::Fingerprint;
+use crate::replay_worker::clock::{self, epoch_millis};
 
-fn clock(second: u64) -> u64 {
-    (1_800_000_000 + second) * 1_000
-}
+/// The time for a plan and the start of a Job.
+const START_TIME: Duration = Duration::from_secs(3);
 
+/// What users have seen of one pipeline.
 #[derive(Default)]
-pub(super) struct Operator {
-    timing: RecoveryTiming,
-    traffic: TrafficHistory,
-    usual: UsualTraffic,
-    breaker: Option<RetryBreaker>,
-    worker: Option<Worker>,
-    last_rule: Option<AttemptRule<'static>>,
-    last_result: AttemptResult,
-    next_pass: u64,
+pub(super) struct OperatorLog {
+    /// Each status with its second.
+    pub statuses: Vec<(u64, RecoveryStatus)>,
     pub replays: u64,
     pub counts: u64,
-    pub openings: u64,
-    pub moved: u64,
-    pub good_given_up: u64,
+    /// How often a new process has found the status marked as out of date.
+    pub stale_statuses: u64,
+}
+
+pub(super) struct Operator {
+    service: Arc<Service>,
+    pipeline: RetryPipeline,
+    state: PipelineRecovery,
+    sampler: PipelineSampler,
+    last_replay: Option<DlqReplay>,
+    worker: Option<Arc<TestReplay>>,
+    discard: Option<DlqReplay>,
+    withheld: Arc<HashSet<Fingerprint>>,
+    fails_creation: bool,
+    log: OperatorLog,
 }
 
 impl Operator {
-    /// A new process knows only the last replay.
-    pub(super) fn restart(&mut self, now: u64) {
-        (self.timing, self.traffic, self.usual, self.breaker) = Default::default();
-        if let Some(rule) = self.last_rule {
-            self.timing.resume(rule.now, rule.excused_since, self.last_result, clock(now));
+    pub(super) fn new(service: Arc<Service>) -> Self {
+        let pipeline = service.scenario.to_pipeline();
+        Self {
+            state: PipelineRecovery::new(&pipeline, &[], epoch_millis()),
+            service,
+            pipeline,
+            sampler: PipelineSampler::default(),
+            last_replay: None,
+            worker: None,
+            discard: None,
+            withheld: Arc::default(),
+            fails_creation: false,
+            log: OperatorLog::default(),
         }
     }
 
-    pub(super) fn step(&mut self, queues: &mut Queues, scenario: &Scenario, now: u64) {
-        if let Some(worker) = &mut self.worker {
-            self.usual.skip_replay(Some(worker.moved), clock(now));
-            if let Some(result) = worker.step(queues, scenario, now) {
-                self.moved += worker.moved;
-                self.timing.on_replay_ended(result, clock(now));
-                (self.worker, self.last_result) = (None, result);
+    pub(super) async fn run(mut self) -> OperatorLog {
+        let scenario = self.service.scenario.clone();
+        let mut events = scenario.events.iter().peekable();
+        while self.service.second() < scenario.outage_end() + scenario.runs_on {
+            while let Some((_, event)) = events.next_if(|(time, _)| *time <= self.service.second()) {
+                self.handle(*event).await;
             }
+            let interval = self.pass().await;
+            sleep(interval).await;
+            assert!(!self.is_status_stale(), "{:?}", self.log.statuses.last());
         }
-        if now < self.next_pass {
+        self.log
+    }
+
+    fn is_status_stale(&self) -> bool {
+        self.pipeline.recovery_status().is_some_and(|status| status.staleness(clock::now()).is_some())
+    }
+
+    /// Returns the time until the next pass.
+    async fn pass(&mut self) -> Duration {
+        self.copy_progress();
+        let now = epoch_millis();
+        self.state.on_sample(self.sampler.sample(&self.pipeline, DLQ, &self.service.broker).await, now);
+        let replays = Vec::from_iter(self.last_replay.iter().chain(&self.discard));
+        self.state.notice_changes(&self.pipeline, &replays, now);
+        let (step, status) =
+            self.state.next_step(&self.pipeline, &replays, LastConsumerCheck::Done(None), now);
+        self.save(status.unwrap());
+        match step {
+            RecoveryStep::Count => {
+                self.count().await;
+                return Duration::from_secs(1);
+            }
+            RecoveryStep::Create(replay) => self.create(*replay).await,
+            RecoveryStep::Cancel(_) => {
+                self.last_replay.as_mut().unwrap().spec.cancel = true;
+                self.worker.as_ref().unwrap().cancel();
+            }
+            _ => {}
+        }
+        self.state.interval(&self.pipeline)
+    }
+
+    fn save(&mut self, status: RecoveryStatus) {
+        if self.pipeline.recovery_status() == Some(&status) {
             return;
         }
-        let shown = queues.statistics;
-        self.usual.add(shown.publish_rate, clock(now));
-        self.traffic
-            .add_with_retries(TrafficSample { time: clock(now), ..shown.counters }, Some(shown.retrying));
-        self.timing.observe(&self.traffic);
-        if scenario.has_breaker {
-            self.switch_retries(queues, scenario, now);
-        }
-        let is_busy = self.worker.is_some() || self.act(queues, scenario, now) || self.timing.is_urgent();
-        self.next_pass = now + if is_busy || scenario.has_breaker { 1 } else { 5 };
+        let is_open =
+            status.circuit_breaker.as_ref().is_some_and(|breaker| breaker.state == BreakerState::Open);
+        self.service.pauses_retries.store(is_open, Ordering::Relaxed);
+        println!(
+            "{} {}, due {:?}, breaker open: {is_open}",
+            self.service.second(),
+            status.reason,
+            status.due
+        );
+        self.log.statuses.push((self.service.second(), status.clone()));
+        self.pipeline.status.as_mut().unwrap().recovery = Some(status);
     }
 
-    fn switch_retries(&mut self, queues: &mut Queues, scenario: &Scenario, now: u64) {
-        let (close_after, attempts) =
-            (Duration::from_secs(scenario.close_after), scenario.retries.len() as u64 + 1);
-        let thresholds =
-            BreakerThresholds { failure_percent: 100, min_deliveries: 20, close_after, attempts };
-        let breaker = self.breaker.get_or_insert(RetryBreaker::new(clock(now)));
-        let moved = self.worker.as_ref().map(|worker| worker.moved);
-        breaker.set_failed_tests(self.timing.failed_tests(moved, clock(now)));
-        if queues.pauses_retries {
-            queues.pauses_retries = !breaker.closes(&self.traffic, &thresholds);
-        } else if breaker.opens(&self.traffic, &thresholds).is_some() {
-            (queues.pauses_retries, self.openings) = (true, self.openings + 1);
-        }
-    }
-
-    fn act(&mut self, queues: &Queues, scenario: &Scenario, now: u64) -> bool {
-        let excused_since = self.timing.excused_since();
-        let mut rule = AttemptRule { delays: &DELAYS, excused_since, others_succeed: false, now: clock(now) };
-        match self.timing.decide(DELAYS[0], rule.now) {
-            RecoveryAction::Count => self.count(queues, rule),
-            RecoveryAction::Replay { others_succeed } => {
-                rule.others_succeed = others_succeed && scenario.mode != Mode::Application;
-                let settings = AdaptiveSettings {
-                    others_succeed: rule.others_succeed,
-                    searches_all: self.timing.searches_all(rule.now),
-                    recent_successes: self.timing.recent_successes(),
-                    has_retries: scenario.mode.retries_replays(),
-                };
-                self.worker = Some(Worker::new(
-                    queues,
-                    rule,
-                    settings,
-                    self.usual.rate_limit(settings.has_retries),
-                    now,
-                ));
-                self.timing.on_replay_created(rule.now);
-                (self.replays, self.last_rule) = (self.replays + 1, Some(rule));
-            }
-            _ => return false,
-        }
-        true
-    }
-
-    fn count(&mut self, queues: &Queues, rule: AttemptRule<'_>) {
-        let mut count = RecoveryCount { depth: queues.dlq.len() as u64, ..RecoveryCount::default() };
-        for item in &queues.dlq {
-            let schedule = item.attempts.schedule(rule);
-            match schedule {
-                MessageSchedule::Due | MessageSchedule::Quarantine => count.due += 1,
-                MessageSchedule::Later(time) => {
-                    count.next_due = Some(count.next_due.unwrap_or(time).min(time))
-                }
-                _ => count.given_up += 1,
-            }
-            let is_given_up = matches!(schedule, MessageSchedule::Quarantine | MessageSchedule::GivenUp);
-            self.good_given_up += u64::from(is_given_up && !item.is_poison);
-        }
-        self.counts += 1;
-        self.timing.on_count(count, Duration::ZERO, rule.now);
-    }
-}
-
-struct Worker {
-    pace: AdaptivePace,
-    limit: RunPace,
-    rule: AttemptRule<'static>,
-    /// The number of messages at the head of the DLQ that the plan covers.
-    planned: usize,
-    began: u64,
-    next_read: u64,
-    /// The current round, the number of messages that it has moved, and its start time.
-    round: Option<(ReplayRound, usize, u64)>,
-    moved: u64,
-}
-
-impl Worker {
-    fn new(
-        queues: &Queues,
-        rule: AttemptRule<'static>,
-        settings: AdaptiveSettings,
-        rate: u32,
-        now: u64,
-    ) -> Self {
-        let limit = RunPace { per_second: rate, batch: 50, pause: Duration::ZERO, ramp: None, window: 500 };
-        let (pace, planned) = (AdaptivePace::new(settings, &limit), queues.dlq.len());
-        Self { pace, limit, rule, planned, began: now, next_read: now + START_TIME, round: None, moved: 0 }
-    }
-
-    fn step(&mut self, queues: &mut Queues, scenario: &Scenario, now: u64) -> Option<AttemptResult> {
-        let elapsed = Duration::from_secs(now - self.began);
-        if self.round.is_none() && now >= self.next_read {
-            let returned = self.read(queues, scenario, elapsed);
-            let retrying = if scenario.mode.retries_replays() { queues.statistics.retrying } else { 0 };
-            let Statistics { work, counters, .. } = queues.statistics;
-            let target = TargetCounts {
-                depth: Some(work + retrying),
-                ready: work - counters.held,
-                delivered: counters.delivered,
-            };
-            let step = self.pace.decide(target, &self.limit, elapsed);
-            match if now > self.began + HOUR { AdaptiveStep::End { left: 1, unfinished: 0 } } else { step } {
-                AdaptiveStep::Wait(time) => self.next_read = now + time.as_secs(),
-                AdaptiveStep::Move(round) => self.round = Some((round, 0, now)),
-                AdaptiveStep::End { left, unfinished } => {
-                    let is_poison =
-                        |item: &mut Item| item.attempts.schedule(self.rule) == MessageSchedule::Quarantine;
-                    queues.quarantine.extend(queues.dlq.extract_if(..self.planned, is_poison));
-                    let succeeded = self.moved.saturating_sub(returned + unfinished);
-                    return Some(AttemptResult { succeeded, returned, has_left_messages: left > 0 });
-                }
-            }
-        }
-        self.move_messages(queues, scenario, now);
-        None
-    }
-
-    fn read(&mut self, queues: &Queues, scenario: &Scenario, elapsed: Duration) -> u64 {
-        self.pace.begin_read(elapsed);
-        let (is_reported, mut returned) = (scenario.mode == Mode::ReportsErrors, 0);
-        for (position, Item { id, is_poison, attempts, .. }) in queues.dlq.iter().copied().enumerate() {
-            let (cause, is_suspect) = (u64::from(is_reported && is_poison), attempts.is_suspect(self.rule));
-            let group = GroupKey { cause, is_reported, was_replayed: attempts.recoveries > 0, is_suspect };
-            let message = PacedMessage { id, return_key: id, replays: attempts.recoveries, group };
-            if attempts.replayed_at > Some(self.rule.now) {
-                self.pace.add_return(message);
-                returned += 1;
-            } else if position < self.planned && attempts.schedule(self.rule) == MessageSchedule::Due {
-                self.pace.add_waiting(message);
-            }
-        }
-        returned
-    }
-
-    /// The engine checks the target once a second.
-    fn move_messages(&mut self, queues: &mut Queues, scenario: &Scenario, now: u64) {
-        let Some((round, sent, began)) = &mut self.round else { return };
-        assert!(round.per_second <= self.limit.per_second);
-        let max_depth = match scenario.consumer {
-            Consumer::Polls(_) | Consumer::StartsAfter(_) => (self.moved / 2).clamp(20, 500),
-            _ => round.max_target_depth,
+    async fn count(&mut self) {
+        let Some(mut request) = self.state.begin_count(epoch_millis()) else { return };
+        request.withheld = self.withheld.clone();
+        let read = async {
+            let dlq =
+                self.service.broker.open("", DLQ, OpenOptions::new("count", Default::default())).await?;
+            count(&self.pipeline, &*dlq, request, &CancellationToken::new()).await
         };
-        let count = if queues.ready() > max_depth { 0 } else { round.per_second as usize };
-        for id in round.messages.iter().skip(*sent).take(count) {
-            let mut item = queues.dlq.remove(queues.dlq.iter().position(|item| item.id == *id).unwrap());
-            (item.attempts, item.failures) = (item.attempts.after_replay(self.rule), 0);
-            item.attempts.replayed_at = Some(clock(now));
-            queues.publish(item);
-            (*sent, self.moved, self.planned) = (*sent + 1, self.moved + 1, self.planned - 1);
+        self.state.on_count(read.await, epoch_millis());
+        self.log.counts += 1;
+    }
+
+    async fn create(&mut self, mut replay: DlqReplay) {
+        if std::mem::take(&mut self.fails_creation) {
+            return self.state.on_failed_creation(&"timeout", false, epoch_millis());
         }
-        if *sent == round.messages.len() || (*sent > 0 && now > *began + round.time_limit.as_secs()) {
-            let gap =
-                self.pace.on_moved(*sent as u64, &self.limit, Duration::from_secs(now + 1 - self.began));
-            (self.round, self.next_read) = (None, now + 2 + gap.as_secs());
+        self.state.on_created(replay.name_any(), epoch_millis());
+        replay.metadata.uid = Some(self.log.replays.to_string());
+        let mut planned = self.plan(&replay).await;
+        planned.retry_queues = self.pipeline.retry_queues_of(&replay.spec);
+        let status =
+            json!({"plan": planned.plan.shown, "admission": {"by": "Recovery", "time": Time(clock::now())}});
+        replay.status = Some(from_value(status).unwrap());
+        let worker = self.worker.insert(Arc::new(planned)).clone();
+        tokio::task::spawn_local(async move {
+            sleep(START_TIME).await;
+            worker.finish().await
+        });
+        self.last_replay = Some(replay);
+        self.log.replays += 1;
+    }
+
+    /// Waits for a broker that is down.
+    async fn plan(&self, replay: &DlqReplay) -> TestReplay {
+        let mut run = replay.to_settings(&self.pipeline).unwrap();
+        run.withheld = self.withheld.clone();
+        run.recovery.old_undated = self.state.old_undated();
+        loop {
+            match TestReplay::plan_run(Arc::new(self.service.broker.clone()), run.clone()).await {
+                Err(error) if error.can_pass() => sleep(START_TIME).await,
+                planned => return planned.unwrap(),
+            }
         }
+    }
+
+    fn copy_progress(&mut self) {
+        let Some((worker, replay)) = self.worker.as_ref().zip(self.last_replay.as_mut()) else { return };
+        let status = replay.status.as_mut().unwrap();
+        let progress = status.progress.insert(worker.progress());
+        let Some(outcome) = &progress.outcome else { return };
+        println!(
+            "{} moved {}, harmful rate {:?}: {}",
+            self.service.second(),
+            progress.replayed,
+            progress.harmful_rate,
+            outcome.message
+        );
+        let summary = json!({
+            "result": outcome.result, "message": outcome.message, "finished": Time(clock::now()),
+            "matched": 0, "replayed": progress.replayed, "failed": 0, "skipped": 0, "duplicatesPossible": 0,
+        });
+        status.summary = Some(from_value(summary).unwrap());
+        self.worker = None;
+    }
+
+    async fn handle(&mut self, event: Event) {
+        let service = self.service.clone();
+        match event {
+            Event::Batch(count) => (0..count).for_each(|_| service.publish(false)),
+            Event::GoodDeadLetters(count) => (0..count).for_each(|_| service.add_dead_letter(false)),
+            Event::PoisonDeadLetters(count) => (0..count).for_each(|_| service.add_dead_letter(true)),
+            Event::OperatorStops(seconds) => {
+                sleep(Duration::from_secs(seconds)).await;
+                self.log.stale_statuses += u64::from(self.is_status_stale());
+                self.state =
+                    PipelineRecovery::new(&self.pipeline, &Vec::from_iter(&self.last_replay), epoch_millis());
+            }
+            Event::BrokerStops(seconds) => {
+                service.broker.set_down(true);
+                service.broker.reset_counters(WORK_QUEUE);
+                tokio::spawn(async move {
+                    sleep(Duration::from_secs(seconds)).await;
+                    service.broker.set_down(false);
+                });
+            }
+            Event::ApiError => self.fails_creation = true,
+            Event::DiscardRequested(count) => self.request_discard(count).await,
+            Event::DiscardCancelled => {
+                self.discard = None;
+                self.withheld = Arc::default();
+            }
+        }
+    }
+
+    async fn request_discard(&mut self, count: usize) {
+        let mut discard = DlqReplay::new("mine", to_spec(&json!({"pace": null})));
+        let plan = self.plan(&discard).await.plan;
+        discard.spec = to_spec(&json!({"to": {"discard": {}}}));
+        let phase = json!({
+            "type": "Succeeded", "status": "Unknown", "reason": "AwaitingApproval", "message": "",
+            "lastTransitionTime": Time(clock::now()),
+        });
+        discard.status = Some(from_value(json!({"plan": plan.shown, "conditions": [phase]})).unwrap());
+        self.withheld = Arc::new(plan.messages.unwrap().within(None).take(count).collect());
+        self.discard = Some(discard);
     }
 }

@@ -1,184 +1,242 @@
-//! Models of a dependency, and of a pipeline's queues and consumers. Time advances in seconds.
+//! One pipeline's queues, producer and consumer, with a ledger of what happens to each message.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
-use super::{Consumer, Mode, Scenario};
-use crate::replay::recovery::traffic::TrafficSample;
-use crate::replay::selection::attempts::MessageAttempts;
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, interval, sleep};
 
-const PREFETCH: usize = 20;
-const STATISTICS_INTERVAL: u64 = 5;
+use super::dependency::Dependency;
+use super::scenario::{Consumer, DLQ, Framework, HOUR, Scenario, WORK_QUEUE, retry_queue};
+use crate::brokers::interface::BrokerError;
+use crate::brokers::memory::{HeldMessage, MemoryBroker, MemoryConsumer};
+use crate::replay::message::{HeaderValue, Message, Outgoing};
+use crate::replay_worker::clock;
 
-pub(super) struct Random(pub u64);
-
-impl Random {
-    pub(super) fn below(&mut self, end: u64) -> u64 {
-        self.0 = BuildHasherDefault::<DefaultHasher>::new().hash_one(self.0);
-        self.0 % end
-    }
-}
-
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Item {
-    pub id: u64,
+#[derive(Clone, Debug, Default)]
+pub(super) struct LedgerEntry {
     pub is_poison: bool,
     pub published: u64,
-    pub failures: usize,
-    pub attempts: MessageAttempts,
-}
-
-#[derive(Default)]
-pub(super) struct Dependency {
-    calls: u64,
-    previous_calls: u64,
-    down_until: u64,
-    pub collapses: u64,
+    pub first_call: Option<u64>,
+    pub handled: Option<u64>,
     pub failed_calls: u64,
+    pub was_dead: bool,
+    /// When each replay has reached the consumer.
+    pub replays: Vec<u64>,
+    /// The retries since it was published or replayed.
+    retries: usize,
 }
 
-impl Dependency {
-    pub(super) fn begin_second(&mut self) {
-        self.previous_calls = std::mem::take(&mut self.calls);
-    }
+pub(super) struct Service {
+    pub scenario: Scenario,
+    pub broker: MemoryBroker,
+    pub ledger: Mutex<Vec<LedgerEntry>>,
+    pub pauses_retries: AtomicBool,
+    dependency: Arc<Mutex<Dependency>>,
+    seed: u64,
+    began: Instant,
+}
 
-    pub(super) fn call(&mut self, item: &Item, scenario: &Scenario, random: &mut Random, now: u64) -> bool {
-        self.calls += 1;
-        let is_down = scenario.is_down(now) && item.id % 100 < scenario.affected_percent;
-        if !is_down && self.calls.midpoint(self.previous_calls) > scenario.collapses_above {
-            self.collapses += u64::from(now >= self.down_until);
-            self.down_until = now + 5;
+pub(super) fn number_of(message: &Message) -> usize {
+    str::from_utf8(&message.body).unwrap().parse().unwrap()
+}
+
+impl Service {
+    /// Its tasks end with the runtime.
+    pub(super) fn start(scenario: &Scenario, dependency: Arc<Mutex<Dependency>>, seed: u64) -> Arc<Self> {
+        let service = Arc::new(Self {
+            scenario: scenario.clone(),
+            broker: MemoryBroker::default(),
+            ledger: Mutex::default(),
+            pauses_retries: AtomicBool::default(),
+            dependency,
+            seed,
+            began: Instant::now(),
+        });
+        for queue in service.queues() {
+            service.broker.declare(&queue, (queue == WORK_QUEUE).then_some(DLQ));
+            tokio::spawn(service.clone().report_statistics(Some(queue)));
         }
-        let fails = is_down
-            || now < self.down_until
-            || self.calls > scenario.capacity
-            || (now >= scenario.outage.end && random.below(100) < scenario.failure_percent);
-        self.failed_calls += u64::from(fails);
-        !fails && !item.is_poison
-    }
-}
-
-/// The statistics that the management API reports. Each figure is updated at its own offset.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Statistics {
-    pub counters: TrafficSample,
-    pub work: u64,
-    pub retrying: u64,
-    pub publish_rate: f64,
-}
-
-#[derive(Default)]
-pub(super) struct Queues {
-    work: VecDeque<Item>,
-    /// Unacknowledged messages by the time at which the consumer settles them, and whether each succeeds.
-    held: BTreeMap<(u64, u64), (Item, bool)>,
-    retrying: BTreeMap<(u64, u64), Item>,
-    pub dlq: Vec<Item>,
-    pub quarantine: Vec<Item>,
-    pub pauses_retries: bool,
-    counters: TrafficSample,
-    recent_publishes: u32,
-    last_empty: u64,
-    phases: [u64; 4],
-    pub statistics: Statistics,
-    pub handled: u64,
-    pub last_recovered: u64,
-    pub longest_live_wait: u64,
-    /// The maximum number of attempts that a good message has used.
-    pub most_attempts: u64,
-}
-
-impl Queues {
-    pub(super) fn new(random: &mut Random) -> Self {
-        Self { phases: [(); 4].map(|()| random.below(STATISTICS_INTERVAL)), ..Self::default() }
-    }
-
-    pub(super) fn publish(&mut self, item: Item) {
-        self.recent_publishes += 1;
-        self.work.push_back(item);
-    }
-
-    pub(super) fn ready(&self) -> u64 {
-        self.work.len() as u64
-    }
-
-    pub(super) fn total(&self) -> u64 {
-        (self.work.len() + self.held.len() + self.retrying.len() + self.dlq.len() + self.quarantine.len())
-            as u64
-    }
-
-    /// The deliveries of this second.
-    pub(super) fn deliver(&mut self, scenario: &Scenario, now: u64) -> Vec<Item> {
-        while let Some(entry) = self.retrying.first_entry().filter(|entry| entry.key().0 <= now) {
-            self.work.push_back(entry.remove());
-        }
-        if self.work.is_empty() {
-            self.last_empty = now;
-        }
-        let most = match scenario.consumer {
-            _ if scenario.failure_time > 0 && scenario.is_down(now) => {
-                PREFETCH.saturating_sub(self.held.len())
+        if scenario.framework == Framework::OwnDelayQueue {
+            for (number, delay) in scenario.retries.iter().enumerate() {
+                service.broker.set_delay(&retry_queue(number), Duration::from_secs(*delay));
             }
-            Consumer::Polls(interval) if !now.is_multiple_of(interval) => 0,
-            Consumer::StartsAfter(delay) if now < self.last_empty + delay => 0,
-            Consumer::Slow(per_second) => per_second,
-            _ => usize::MAX,
-        };
-        self.work.drain(..most.min(self.work.len())).collect()
-    }
-
-    pub(super) fn hold(&mut self, item: Item, succeeds: bool, scenario: &Scenario, now: u64) {
-        self.counters.delivered += 1;
-        if item.failures == 0 && item.attempts.recoveries == 0 && item.published > scenario.outage.end {
-            self.longest_live_wait = self.longest_live_wait.max(now - item.published);
         }
-        self.held.insert((now + if succeeds { 0 } else { scenario.failure_time }, item.id), (item, succeeds));
+        tokio::spawn(service.clone().report_statistics(None));
+        tokio::spawn(service.clone().produce());
+        tokio::spawn(service.clone().consume());
+        service
     }
 
-    pub(super) fn settle(&mut self, scenario: &Scenario, now: u64) {
-        while let Some(entry) = self.held.first_entry().filter(|entry| entry.key().0 <= now) {
-            let (item, succeeds) = entry.remove();
-            let is_replayed = item.attempts.recoveries > 0;
-            let skips_retries = self.pauses_retries || (is_replayed && !scenario.mode.retries_replays());
-            let failed = Item { failures: item.failures + 1, ..item };
-            let is_acknowledged = if succeeds {
-                self.handled += 1;
-                self.most_attempts = self.most_attempts.max(item.attempts.recoveries - item.attempts.excused);
-                if is_replayed && item.published < scenario.outage.end {
-                    self.last_recovered = now;
-                }
-                true
-            } else if let Some(delay) = scenario.retries.get(item.failures).filter(|_| !skips_retries) {
-                self.retrying.insert((now + delay, item.id), failed);
-                scenario.mode == Mode::Application
-            } else {
-                self.dlq.push(failed);
-                let is_last_attempt = is_replayed || item.failures == scenario.retries.len();
-                scenario.mode == Mode::ReportsErrors
-                    || (scenario.mode == Mode::ReportsLastAttempt && is_last_attempt)
+    pub(super) fn queues(&self) -> Vec<String> {
+        (0..self.scenario.retries.len())
+            .map(retry_queue)
+            .chain([WORK_QUEUE, DLQ].map(str::to_owned))
+            .collect()
+    }
+
+    pub(super) fn second(&self) -> u64 {
+        self.began.elapsed().as_secs()
+    }
+
+    /// A message has the same luck in each run with this seed, whenever it is called.
+    fn draw(&self, subject: impl Hash, below: u64) -> u64 {
+        BuildHasherDefault::<DefaultHasher>::new().hash_one((self.seed, subject)) % below
+    }
+
+    /// Updates the depth of a queue, or else the counters of the channels, each at its own offset.
+    async fn report_statistics(self: Arc<Self>, queue: Option<String>) {
+        sleep(Duration::from_millis(self.draw(&queue, 5_000))).await;
+        let mut published = 0;
+        loop {
+            let total = self.ledger.lock().unwrap().len();
+            match &queue {
+                Some(queue) => self.broker.report_depth(queue),
+                None => self.broker.report_counters(WORK_QUEUE, (total - published) as f64 / 5.0),
+            }
+            published = total;
+            sleep(Duration::from_secs(5)).await;
+        }
+    }
+
+    async fn produce(self: Arc<Self>) {
+        let Some(spacing) = (1_000 * HOUR).checked_div(self.scenario.per_hour) else { return };
+        sleep(Duration::from_millis(self.draw("producer", spacing))).await;
+        let mut ticks = interval(Duration::from_millis(spacing));
+        for count in 0_u64.. {
+            ticks.tick().await;
+            self.publish(self.draw(("poison", count), 100) < self.scenario.poison_percent);
+        }
+    }
+
+    pub(super) fn publish(&self, is_poison: bool) {
+        self.broker.publish(WORK_QUEUE, self.create(LedgerEntry { is_poison, ..LedgerEntry::default() }));
+    }
+
+    pub(super) fn add_dead_letter(&self, is_poison: bool) {
+        let message = self.create(LedgerEntry { is_poison, was_dead: true, ..LedgerEntry::default() });
+        if self.copies_to_dlq() {
+            return self.broker.publish(DLQ, self.with_error(message, is_poison));
+        }
+        let Message { exchange, properties, body, .. } = message;
+        self.broker.dead_letter(
+            WORK_QUEUE,
+            Outgoing { exchange, routing_key: WORK_QUEUE.to_owned(), properties, body },
+        );
+    }
+
+    fn create(&self, entry: LedgerEntry) -> Message {
+        let mut ledger = self.ledger.lock().unwrap();
+        let mut message = Message { body: ledger.len().to_string().into_bytes(), ..Message::default() };
+        message.properties.message_id = Some(format!("{}-{}", self.seed, ledger.len()));
+        ledger.push(LedgerEntry { published: self.second(), ..entry });
+        message
+    }
+
+    async fn consume(self: Arc<Self>) {
+        loop {
+            let result = self.consume_until_closed().await;
+            let pause = match self.scenario.consumer {
+                Consumer::Polls(interval) if result.is_ok() => interval,
+                _ => 1,
             };
-            self.counters.acknowledged += u64::from(is_acknowledged);
+            sleep(Duration::from_secs(pause)).await;
         }
-        self.update_statistics(now % STATISTICS_INTERVAL);
     }
 
-    fn update_statistics(&mut self, phase: u64) {
-        let (shown, [channel, work, retry, dlq]) = (&mut self.statistics, self.phases);
-        if phase == channel {
-            shown.counters.delivered = self.counters.delivered;
-            shown.counters.acknowledged = self.counters.acknowledged;
-            shown.publish_rate =
-                f64::from(std::mem::take(&mut self.recent_publishes)) / STATISTICS_INTERVAL as f64;
+    async fn consume_until_closed(self: &Arc<Self>) -> Result<(), BrokerError> {
+        let consumer = Arc::new(self.broker.open_consumer(WORK_QUEUE)?);
+        let prefetch = Arc::new(Semaphore::new(self.scenario.prefetch));
+        loop {
+            match self.scenario.consumer {
+                Consumer::Polls(_) if self.broker.count_ready(WORK_QUEUE) == 0 => return Ok(()),
+                Consumer::Slow(rate) => sleep(Duration::from_secs(1) / rate).await,
+                _ => {}
+            }
+            let permit = prefetch.clone().acquire_owned().await;
+            let held = consumer.receive().await?;
+            if self.call(number_of(&held.message)) {
+                consumer.acknowledge(&held)?;
+                continue;
+            }
+            let failure = self.clone().fail(consumer.clone(), held);
+            tokio::spawn(async move {
+                // After an error the broker delivers the message again.
+                let _ = failure.await;
+                drop(permit);
+            });
         }
-        if phase == work {
-            shown.counters.held = self.held.len() as u64;
-            shown.work = (self.work.len() + self.held.len()) as u64;
+    }
+
+    fn call(&self, number: usize) -> bool {
+        let scenario = &self.scenario;
+        let now = self.second();
+        let entry = &mut self.ledger.lock().unwrap()[number];
+        entry.first_call.get_or_insert(now);
+        if entry.was_dead && entry.retries == 0 {
+            entry.replays.push(now);
         }
-        if phase == retry {
-            shown.retrying = self.retrying.len() as u64;
+        let is_down = scenario.is_down(now) && self.draw(("tenant", number), 100) < scenario.affected_percent;
+        let is_unlucky = now >= scenario.outage.end
+            && self.draw((number, entry.failed_calls), 100) < scenario.failure_percent;
+        let time = self.began.elapsed().as_secs_f64();
+        let is_admitted =
+            !is_down && self.dependency.lock().unwrap().admit(scenario.capacity, !entry.was_dead, time);
+        let succeeds = is_admitted && !is_unlucky && !entry.is_poison;
+        entry.handled = entry.handled.or(succeeds.then_some(now));
+        entry.failed_calls += u64::from(!succeeds);
+        succeeds
+    }
+
+    async fn fail(
+        self: Arc<Self>,
+        consumer: Arc<MemoryConsumer>,
+        held: HeldMessage,
+    ) -> Result<(), BrokerError> {
+        sleep(Duration::from_secs(self.scenario.timeout)).await;
+        let entry = &mut self.ledger.lock().unwrap()[number_of(&held.message)];
+        let framework = self.scenario.framework;
+        let is_routed = matches!(framework, Framework::Rejects | Framework::ReportsErrors);
+        let delay = self.scenario.retries.get(entry.retries).filter(|_| !(is_routed && entry.was_dead));
+        let is_copied = match delay {
+            Some(_) => !is_routed && framework != Framework::Native,
+            None => self.copies_to_dlq(),
+        };
+        let delay = delay.filter(|_| !self.pauses_retries.load(Ordering::Relaxed));
+        let next_queue = delay.map_or(DLQ.to_owned(), |_| retry_queue(entry.retries));
+        if is_copied {
+            consumer.acknowledge(&held)?;
+            self.broker.publish(&next_queue, self.with_error(held.message, entry.is_poison));
+        } else {
+            consumer.reject(held, &next_queue)?;
         }
-        if phase == dlq {
-            shown.counters.dead_letters = self.dlq.len() as u64;
+        entry.retries = delay.map_or(0, |_| entry.retries + 1);
+        entry.was_dead |= delay.is_none();
+        if let Some(delay) = delay.copied() {
+            let broker = self.broker.clone();
+            tokio::spawn(async move {
+                sleep(Duration::from_secs(delay)).await;
+                broker.expire_oldest(&next_queue, WORK_QUEUE);
+            });
         }
+        Ok(())
+    }
+
+    fn copies_to_dlq(&self) -> bool {
+        !matches!(self.scenario.framework, Framework::Rejects | Framework::Native | Framework::Application)
+    }
+
+    fn with_error(&self, mut message: Message, is_poison: bool) -> Message {
+        let headers = message.properties.headers.get_or_insert_default();
+        if self.copies_to_dlq() {
+            headers.insert("x-error-type".to_owned(), if is_poison { "Invalid" } else { "Timeout" }.into());
+        }
+        if self.copies_to_dlq() && self.scenario.framework != Framework::Undated {
+            headers.insert("x-error-time".to_owned(), HeaderValue::Timestamp(clock::epoch_millis() / 1_000));
+        }
+        message.properties.headers.take_if(|_| self.scenario.framework == Framework::DropsHeaders);
+        message
     }
 }

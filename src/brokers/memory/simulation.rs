@@ -1,0 +1,81 @@
+//! What a simulation needs beyond the other tests: consumers with a prefetch, delay queues, and statistics that lag.
+
+use std::time::Duration;
+
+use super::MemoryBroker;
+use super::application::to_rejected;
+use super::state::{Connection, HeldMessage, MemoryQueue};
+use crate::brokers::interface::{BrokerError, ClientActivity};
+use crate::replay::message::{Message, Outgoing};
+
+impl MemoryBroker {
+    pub(crate) fn publish(&self, queue: &str, message: Message) {
+        let Message { properties, body, .. } = message;
+        let outgoing = Outgoing { exchange: String::new(), routing_key: queue.to_owned(), properties, body };
+        assert!(self.state.change(|state| state.publish(outgoing)), "there is no queue {queue}");
+    }
+
+    /// Lets replays find a queue among the routes of their target.
+    pub(crate) fn set_delay(&self, name: &str, delay: Duration) {
+        self.change_queue(name, |queue| queue.delay = Some(delay));
+    }
+
+    /// Moves the oldest message, as its TTL would.
+    pub(crate) fn expire_oldest(&self, from: &str, to: &str) {
+        let (_, oldest) = self.change_queue(from, |queue| queue.messages.pop_first()).expect("a message");
+        self.publish(to, oldest.message);
+    }
+
+    /// RabbitMQ's queues report their depths independently of the channels, which count the deliveries.
+    pub(crate) fn report_depth(&self, name: &str) {
+        self.change_queue(name, |queue| {
+            let ClientActivity { ready, held, .. } = queue.activity();
+            queue.statistics = Some(ClientActivity { ready, held, ..queue.statistics.unwrap_or_default() });
+        });
+    }
+
+    pub(crate) fn report_counters(&self, name: &str, published_per_second: f64) {
+        self.change_queue(name, |queue| {
+            let ClientActivity { ready, held, .. } = queue.statistics.unwrap_or_default();
+            queue.statistics = Some(ClientActivity { ready, held, published_per_second, ..queue.counters });
+        });
+    }
+
+    pub(crate) fn reset_counters(&self, name: &str) {
+        self.change_queue(name, |queue| queue.counters = ClientActivity::default());
+    }
+
+    pub(crate) fn open_consumer(&self, queue: &str) -> Result<MemoryConsumer, BrokerError> {
+        Ok(MemoryConsumer { connection: self.subscribe(queue)?, queue: queue.to_owned() })
+    }
+
+    fn change_queue<T>(&self, name: &str, change: impl FnOnce(&mut MemoryQueue) -> T) -> T {
+        self.state.change(|state| change(state.queue_mut(name).expect("a queue")))
+    }
+}
+
+pub(crate) struct MemoryConsumer {
+    connection: Connection,
+    queue: String,
+}
+
+impl MemoryConsumer {
+    /// Waits for a message. It must be the queue's only consumer.
+    pub(crate) async fn receive(&self) -> Result<HeldMessage, BrokerError> {
+        self.connection.wait_for(|state| state.queues[&self.queue].ready() > 0).await;
+        Ok(self.connection.deliver(&self.queue, 1)?.remove(0))
+    }
+
+    pub(crate) fn acknowledge(&self, held: &HeldMessage) -> Result<(), BrokerError> {
+        self.connection.change(|state| state.queue_mut(&self.queue).map(|queue| queue.acknowledge(held.id)))
+    }
+
+    /// Rejects a message, which the dead-letter routing leads to `next_queue`.
+    pub(crate) fn reject(&self, held: HeldMessage, next_queue: &str) -> Result<(), BrokerError> {
+        self.connection.change(|state| {
+            state.queue_mut(&self.queue)?.messages.remove(&held.id);
+            state.publish(to_rejected(&self.queue, held.message, next_queue.to_owned()));
+            Ok(())
+        })
+    }
+}

@@ -1,0 +1,396 @@
+//! Everything that the recovery of one pipeline remembers. Pure: the operator and the simulation both feed it.
+
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::ResourceExt;
+
+use super::breaker;
+use super::count::{CountRequest, CountedDeadLetters, OldUndated};
+use super::decision::{Blockage, RecoveryFacts, RecoveryStep, UNREADABLE, decide};
+use super::explanation::to_time;
+use super::sampling::PipelineSample;
+use crate::api::conditions::ReplayReason;
+use crate::api::{
+    DlqReplay, RecoveryOverload, RecoveryState, RecoveryStatus, RetryMode, RetryPipeline, Time, timestamp,
+};
+use crate::brokers::interface::{BrokerError, ScanError};
+use crate::controller::consumer_verdicts::LastConsumerCheck;
+use crate::replay::fingerprint::Fingerprint;
+use crate::replay::recovery::count::DeadLetterCensus;
+use crate::replay::recovery::retry_breaker::RetryBreaker;
+use crate::replay::recovery::timing::{AttemptResult, RecoveryTiming};
+use crate::replay::recovery::traffic::TrafficHistory;
+use crate::replay::recovery::usual_traffic::UsualTraffic;
+use crate::replay::run::{millis, to_epoch_millis};
+use crate::replay::thresholds::{HOLD_TIME, RATE_MEMORY, STATISTICS_INTERVAL, TEST_INTERVAL, TICK, WINDOW};
+
+/// What follows from one generation of a pipeline's spec.
+struct CheckedRule {
+    generation: Option<i64>,
+    problem: Option<String>,
+    retries: usize,
+    /// Whether consumers acknowledge each message that they retry.
+    acknowledges_retries: bool,
+}
+
+impl CheckedRule {
+    fn of(pipeline: &RetryPipeline) -> Self {
+        let checked = pipeline.to_pipeline();
+        let retries = checked.as_ref().map_or(0, |checked| checked.tiers.len());
+        let problems = checked.and_then(|checked| pipeline.spec.recovery_settings(&checked)).err();
+        Self {
+            generation: pipeline.metadata.generation,
+            problem: problems.map(|all| Vec::from_iter(all.iter().map(ToString::to_string)).join("; ")),
+            retries,
+            acknowledges_retries: pipeline.spec.mode() == RetryMode::Application,
+        }
+    }
+}
+
+/// The automatic replay whose end was not seen yet.
+struct OpenReplay {
+    name: String,
+    /// Whether recovery, and not a user, has cancelled it.
+    is_cancelled: bool,
+    is_plan_outdated: bool,
+}
+
+pub(crate) struct PipelineRecovery {
+    rule: CheckedRule,
+    traffic: TrafficHistory,
+    is_sampled: bool,
+    usual: UsualTraffic,
+    pub(super) timing: RecoveryTiming,
+    breaker: RetryBreaker,
+    census: DeadLetterCensus,
+    old_undated: Option<OldUndated>,
+    /// Whether a message has lost its count of replays since the last complete read.
+    headers_dropped: bool,
+    overload: Option<RecoveryOverload>,
+    is_result_unknown: bool,
+    /// The names of the users' replays that withhold messages.
+    withholding: BTreeSet<String>,
+    failure: Option<Blockage>,
+    /// Since when all samples have failed; `unread_since` is the same for counts.
+    unsampled_since: Option<u64>,
+    unread_since: Option<u64>,
+    replay: Option<OpenReplay>,
+}
+
+impl PipelineRecovery {
+    /// Continues from the status and the `replays` of an earlier process.
+    pub(crate) fn new(pipeline: &RetryPipeline, replays: &[&DlqReplay], now: u64) -> Self {
+        let status = pipeline.recovery_status().cloned().unwrap_or_default();
+        let mut recovery = Self {
+            rule: CheckedRule::of(pipeline),
+            traffic: TrafficHistory::default(),
+            is_sampled: false,
+            usual: UsualTraffic::default(),
+            timing: RecoveryTiming::default(),
+            breaker: RetryBreaker::new(now),
+            census: DeadLetterCensus::default(),
+            old_undated: None,
+            headers_dropped: false,
+            overload: status.overload,
+            is_result_unknown: false,
+            withholding: BTreeSet::new(),
+            failure: None,
+            unsampled_since: None,
+            unread_since: None,
+            replay: None,
+        };
+        let Some(created) = status.last_attempt.map(|time| to_epoch_millis(time.0)) else { return recovery };
+        let last = replays.iter().find(|replay| replay.metadata.name == status.replay);
+        if last.and_then(|last| last.spec.recovery.as_ref()).is_none_or(|rule| !rule.others_succeed) {
+            recovery.timing.assume_failing();
+        }
+        match last {
+            Some(last) if status.state == RecoveryState::Replaying => {
+                recovery.on_created(last.name_any(), created)
+            }
+            _ => {
+                recovery.timing.on_replay_created(created);
+                recovery
+                    .timing
+                    .on_replay_ended(last.and_then(|last| result_of(last)).unwrap_or_default(), created);
+            }
+        }
+        recovery
+    }
+
+    /// The time until the next sample.
+    pub(crate) fn interval(&self, pipeline: &RetryPipeline) -> Duration {
+        let is_busy =
+            self.replay.is_some() || self.timing.is_urgent() || pipeline.spec.breaker_mode().is_some();
+        if is_busy { TICK } else { STATISTICS_INTERVAL }
+    }
+
+    pub(super) fn open_replay(&self) -> Option<&str> {
+        self.replay.as_ref().map(|replay| replay.name.as_str())
+    }
+
+    /// The undated messages that a plan must not take for new ones.
+    pub(crate) fn old_undated(&self) -> Option<Arc<HashSet<Fingerprint>>> {
+        self.old_undated.as_ref().map(|old| old.messages.clone())
+    }
+
+    pub(crate) fn on_sample(&mut self, sample: Result<Option<PipelineSample>, BrokerError>, now: u64) {
+        self.failure.take_if(|failure| failure.until.is_none_or(|until| until <= now));
+        self.unsampled_since.take_if(|_| sample.is_ok());
+        self.is_sampled = matches!(sample, Ok(Some(_)));
+        match sample {
+            Ok(Some(sample)) => {
+                self.usual.add(sample.published_per_second, now);
+                if !self.rule.acknowledges_retries {
+                    self.usual.add_counters(sample.counters);
+                }
+                self.traffic.add_with_retries(sample.counters, sample.retrying);
+            }
+            Ok(None) => self.traffic = TrafficHistory::default(),
+            Err(error) if has_lasted(&mut self.unsampled_since, now) => {
+                self.fail("BrokerError", format!("it can't read the broker's counters: {error}"), None);
+            }
+            Err(error) => {
+                tracing::debug!(%error, "recovery can't read the broker's counters, and tries again")
+            }
+        }
+        self.timing.observe(&self.traffic);
+    }
+
+    /// `None` if the DLQ is known to be empty, and needs no read.
+    pub(crate) fn begin_count(&mut self, now: u64) -> Option<CountRequest> {
+        let request = CountRequest {
+            excused_since: self.timing.excused_since(),
+            old_undated: self.old_undated.clone(),
+            headers_dropped: self.headers_dropped,
+            withheld: Arc::default(),
+        };
+        let has_no_old = self.old_undated().is_some_and(|old| old.is_empty());
+        if has_no_old
+            && !self.headers_dropped
+            && self.traffic.last().is_some_and(|sample| sample.dead_letters == 0)
+        {
+            self.on_count(
+                Ok(CountedDeadLetters { excused_since: request.excused_since, ..Default::default() }),
+                now,
+            );
+            return None;
+        }
+        Some(request)
+    }
+
+    pub(crate) fn on_count(&mut self, result: Result<CountedDeadLetters, ScanError>, now: u64) {
+        self.unread_since.take_if(|_| result.is_ok());
+        match result {
+            // An outage has begun or ended during the read.
+            Ok(counted) if counted.excused_since != self.timing.excused_since() => self.timing.forget_count(),
+            Ok(CountedDeadLetters { census, took, old_undated, .. }) => {
+                let retries = if self.rule.acknowledges_retries { self.rule.retries as u64 } else { 0 };
+                self.timing.learn_acknowledgements(&census, retries);
+                self.timing.on_count(census.count, took, now);
+                self.is_result_unknown &= census.count.due > 0;
+                self.headers_dropped &= old_undated.is_none();
+                self.old_undated = old_undated.or(self.old_undated.take());
+                self.census = DeadLetterCensus { undated: Vec::new(), ..census };
+            }
+            Err(ScanError::Cancelled) => {}
+            // Such as a survey that holds the lock for some seconds.
+            Err(error) if error.can_pass() && !has_lasted(&mut self.unread_since, now) => {
+                tracing::debug!(%error, "recovery can't read the queue, and tries again");
+            }
+            Err(error) => self.fail(UNREADABLE, error.to_string(), Some(now + millis(TEST_INTERVAL))),
+        }
+    }
+
+    pub(crate) fn on_created(&mut self, name: String, now: u64) {
+        self.replay = Some(OpenReplay { name, is_cancelled: false, is_plan_outdated: false });
+        self.timing.on_replay_created(now / 1_000 * 1_000);
+    }
+
+    /// Only a refusal is likely to last.
+    pub(crate) fn on_failed_creation(&mut self, error: &dyn std::fmt::Display, is_forbidden: bool, now: u64) {
+        let advice = if is_forbidden { "; check its role" } else { "" };
+        let delay = if is_forbidden { TEST_INTERVAL } else { WINDOW };
+        let message = format!("the operator can't create a DlqReplay{advice}: {error}");
+        self.fail("ReplayFailed", message, Some(now + millis(delay)));
+    }
+
+    /// Notices edits of the pipeline, and replays that begin or cease to withhold messages. Returns whether that
+    /// outdates a running count.
+    pub(crate) fn notice_changes(
+        &mut self,
+        pipeline: &RetryPipeline,
+        replays: &[&DlqReplay],
+        now: u64,
+    ) -> bool {
+        let is_edited = self.rule.generation != pipeline.metadata.generation;
+        if is_edited {
+            self.rule = CheckedRule::of(pipeline);
+            self.old_undated.take_if(|old| old.queue != pipeline.spec.dead_letter_name());
+            self.stand_back(now);
+        }
+        let withholding = replays.iter().filter(|replay| replay.withholds_messages());
+        let before =
+            std::mem::replace(&mut self.withholding, withholding.map(|one| one.name_any()).collect());
+        if let Some(replay) = &mut self.replay {
+            replay.is_plan_outdated |= !self.withholding.is_subset(&before);
+        }
+        if before != self.withholding {
+            self.timing.forget_count();
+        }
+        is_edited || before != self.withholding
+    }
+
+    /// The next step, and the status to write before it.
+    pub(crate) fn next_step(
+        &mut self,
+        pipeline: &RetryPipeline,
+        replays: &[&DlqReplay],
+        consumers: LastConsumerCheck,
+        now: u64,
+    ) -> (RecoveryStep, Option<RecoveryStatus>) {
+        self.track_replay(pipeline, replays, now);
+        let open = replays.iter().filter(|replay| replay.summary().is_none() && !replay.spec.suspend);
+        let moved = open.filter_map(|replay| Some(replay.progress()?.replayed.unsigned_abs())).max();
+        self.usual.skip_replay(moved, now);
+        self.breaker.set_failed_tests(self.timing.failed_tests(moved, now));
+        let (step, mut status) = decide(&RecoveryFacts {
+            pipeline,
+            replays,
+            timing: &self.timing,
+            usual: &self.usual,
+            census: &self.census,
+            overload: self.overload.as_ref(),
+            invalid_rule: self.rule.problem.as_deref(),
+            is_result_unknown: self.is_result_unknown,
+            is_plan_outdated: self.replay.as_ref().is_some_and(|replay| replay.is_plan_outdated),
+            failure: self.failure.as_ref(),
+            now,
+        });
+        if let Some(status) = &mut status {
+            let is_blocked = breaker::prevents_draining(pipeline, status, replays);
+            let traffic = self.is_sampled.then_some(&self.traffic);
+            let time = Time(timestamp(now / 1_000).unwrap_or_default());
+            status.circuit_breaker = breaker::next(
+                pipeline,
+                &mut self.breaker,
+                traffic,
+                consumers,
+                self.rule.retries,
+                is_blocked,
+                time,
+            );
+            status.undated =
+                self.old_undated.as_ref().map(|old| old.status.clone()).or(status.undated.take());
+            status.valid_until = valid_until(status, now);
+        }
+        match (&step, &mut self.replay) {
+            (RecoveryStep::StandBack, _) => self.stand_back(now),
+            (RecoveryStep::Cancel(_), Some(replay)) => replay.is_cancelled = true,
+            _ => {}
+        }
+        (step, status)
+    }
+
+    /// Notices the start and the end of an automatic replay.
+    fn track_replay(&mut self, pipeline: &RetryPipeline, replays: &[&DlqReplay], now: u64) {
+        if let Some(running) =
+            replays.iter().find(|replay| replay.is_automatic() && replay.summary().is_none())
+        {
+            // A creation that has reported an error can still have succeeded.
+            if self.replay.is_none() {
+                self.on_created(running.name_any(), now);
+            }
+            return;
+        }
+        if let Some(open) = self.replay.take() {
+            let ended = replays.iter().copied().find(|replay| replay.name_any() == open.name);
+            self.on_ended(&open, ended, now);
+            if let Some(ended) = ended.filter(|ended| ended.follows_rule(pipeline)) {
+                self.remember_overload(pipeline, ended, now);
+            }
+        }
+        self.overload.take_if(|overload| {
+            let applies = pipeline.spec.recovery.as_ref().is_some_and(|rule| overload.applies_to(rule));
+            !applies || to_epoch_millis(overload.until.0) <= now
+        });
+    }
+
+    /// `ended` is `None` if a user has deleted the replay.
+    fn on_ended(&mut self, open: &OpenReplay, ended: Option<&DlqReplay>, now: u64) {
+        use ReplayReason::{ApprovalUnverifiable, Cancelled, Failed, PreflightFailed, Unroutable};
+        let result = ended.and_then(result_of).unwrap_or_default();
+        tracing::info!(replay = open.name, ?result, "an automatic replay has ended");
+        self.timing.on_replay_ended(result, now);
+        self.is_result_unknown = false;
+        self.headers_dropped |=
+            ended.and_then(DlqReplay::progress).is_some_and(|progress| progress.headers_dropped);
+        match ended.and_then(DlqReplay::summary).filter(|summary| summary.result != Cancelled) {
+            None => self.timing.restart(open.is_cancelled, now),
+            Some(summary)
+                if matches!(summary.result, Failed | PreflightFailed | Unroutable | ApprovalUnverifiable) =>
+            {
+                let message =
+                    format!("the replay {} ended as {}: {}", open.name, summary.result, summary.message);
+                self.fail("ReplayFailed", message, Some(now + millis(HOLD_TIME)));
+            }
+            Some(_) => {
+                self.is_result_unknown = ended.and_then(|replay| replay.progress()?.unfinished).is_some()
+            }
+        }
+    }
+
+    fn remember_overload(&mut self, pipeline: &RetryPipeline, ended: &DlqReplay, now: u64) {
+        let Some(rate) = ended.progress().and_then(|progress| progress.harmful_rate) else { return };
+        if let Some(limit) = self.usual.limit_below(rate.unsigned_abs())
+            && let Some(until) = to_time(now + millis(RATE_MEMORY))
+        {
+            let pace = pipeline.spec.recovery.as_ref().and_then(|rule| rule.rate());
+            self.overload = Some(RecoveryOverload { rate, limit: limit.cast_signed(), until, pace });
+        }
+    }
+
+    /// Records a failure. Without a time, the next pass retries.
+    fn fail(&mut self, reason: &'static str, message: String, until: Option<u64>) {
+        self.failure.get_or_insert(Blockage { reason, message, until });
+    }
+
+    fn stand_back(&mut self, now: u64) {
+        self.timing.restart(true, now);
+        self.failure = None;
+    }
+}
+
+/// A status with a next step is valid for a test interval after that step. It is renewed when half of that is left.
+fn valid_until(status: &RecoveryStatus, now: u64) -> Option<Time> {
+    let is_working = status.state == RecoveryState::Replaying || status.reason == "Checking";
+    let next_step = status
+        .next_attempt
+        .as_ref()
+        .map(|time| to_epoch_millis(time.0))
+        .or(is_working.then_some(now))?
+        .max(now);
+    let latest = to_time(next_step + millis(TEST_INTERVAL));
+    let earliest = to_time(next_step + millis(TEST_INTERVAL) / 2);
+    if (&earliest..=&latest).contains(&&status.valid_until) { status.valid_until.clone() } else { latest }
+}
+
+fn result_of(replay: &DlqReplay) -> Option<AttemptResult> {
+    let progress = replay.progress()?;
+    let planned = replay.plan()?.matching;
+    let returned = progress.returned.unwrap_or_default();
+    let succeeded = progress.replayed - returned - progress.unfinished.unwrap_or_default();
+    Some(AttemptResult {
+        // The last round of a cancelled replay has no result.
+        succeeded: if replay.spec.cancel { 0 } else { succeeded.max(0).unsigned_abs() },
+        returned: returned.unsigned_abs(),
+        has_left_messages: progress.moved() + progress.failed + progress.skipped < planned,
+    })
+}
+
+/// Records a failure, and returns whether failures have lasted long enough to be reported.
+fn has_lasted(since: &mut Option<u64>, now: u64) -> bool {
+    now.saturating_sub(*since.get_or_insert(now)) >= millis(TEST_INTERVAL)
+}

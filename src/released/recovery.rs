@@ -1,0 +1,87 @@
+//! The released functions of recovery. They know nothing of skipped retries, undated messages and held messages.
+
+use std::time::Duration;
+
+use crate::replay::adaptive::{AdaptivePace, AdaptiveStep, TargetCounts, TargetSample};
+use crate::replay::classifier::ReplayClassifier;
+use crate::replay::message::Message;
+use crate::replay::recovery::count::{DeadLetterCensus, RecoveryCount};
+use crate::replay::recovery::timing::{AttemptResult, RecoveryTiming};
+use crate::replay::recovery::usual_traffic::UsualTraffic;
+use crate::replay::run::RunPace;
+use crate::replay::selection::Criteria;
+use crate::replay::selection::attempts::{AttemptRule, MessageAttempts, MessageSchedule, NextAttempt};
+use crate::replay::selection::schedule::{MessageScheduler, RecoveryContext, RecoverySchedule};
+use crate::replay::thresholds::EARLY_REPEATS;
+
+/// The maximum number of excused returns of a message that has had all its retries.
+pub const MAX_EXCUSED: u64 = EARLY_REPEATS;
+
+#[doc(hidden)]
+impl MessageAttempts {
+    #[deprecated = "ignores the retries that the circuit breaker has skipped"]
+    pub fn schedule(&self, rule: AttemptRule<'_>) -> MessageSchedule {
+        NextAttempt { past: *self, skipped_retries: 0, rule }.schedule()
+    }
+
+    #[deprecated = "ignores the retries that the circuit breaker has skipped"]
+    pub fn is_suspect(&self, rule: AttemptRule<'_>) -> bool {
+        NextAttempt { past: *self, skipped_retries: 0, rule }.is_early()
+    }
+
+    #[deprecated = "ignores the retries that the circuit breaker has skipped"]
+    pub fn after_replay(&self, rule: AttemptRule<'_>) -> Self {
+        NextAttempt { past: *self, skipped_retries: 0, rule }.to_record()
+    }
+}
+
+#[doc(hidden)]
+impl RecoverySchedule {
+    #[deprecated = "does not know which undated messages are new"]
+    pub fn of(&self, message: &Message, criteria: &Criteria, now: u64) -> MessageSchedule {
+        let scheduler = MessageScheduler { rule: self, criteria, context: &RecoveryContext::default(), now };
+        scheduler.schedule(message).unwrap_or(MessageSchedule::GivenUp)
+    }
+
+    #[deprecated = "the classifier counts each replay"]
+    pub fn record_replay(&self, message: &mut Message, criteria: &Criteria) {
+        MessageScheduler { rule: self, criteria, context: &RecoveryContext::default(), now: 0 }
+            .record_replay(message);
+    }
+}
+
+#[doc(hidden)]
+impl RecoveryCount {
+    #[deprecated = "does not count the reasons for giving up"]
+    pub fn add(&mut self, message: Message, classifier: &mut ReplayClassifier, now: u64) {
+        let mut census = DeadLetterCensus { count: *self, ..DeadLetterCensus::default() };
+        census.add(message, false, classifier, now);
+        *self = census.count;
+    }
+}
+
+#[doc(hidden)]
+impl RecoveryTiming {
+    #[deprecated = "use `on_replay_created` and `on_replay_ended`"]
+    pub fn resume(&mut self, created: u64, _excused_since: Option<u64>, result: AttemptResult, _now: u64) {
+        self.on_replay_created(created);
+        self.on_replay_ended(result, created);
+    }
+}
+
+#[doc(hidden)]
+impl UsualTraffic {
+    #[deprecated = "the limit does not depend on retries"]
+    pub fn rate_limit(&self, _has_retries: bool) -> u32 {
+        self.default_limit()
+    }
+}
+
+#[doc(hidden)]
+impl AdaptivePace {
+    #[deprecated = "can't tell the messages that consumers hold from those in retry queues"]
+    pub fn decide(&mut self, target: TargetCounts, pace: &RunPace, now: Duration) -> AdaptiveStep {
+        let held = target.depth.unwrap_or_default().saturating_sub(target.ready);
+        self.next_step(TargetSample { counts: target, held }, pace, now)
+    }
+}

@@ -1,0 +1,16 @@
+//! The thresholds stay few, and the manual lists each.
+
+use regex::Regex;
+
+#[test]
+fn manual_lists_every_threshold_and_there_are_at_most_twenty() {
+    let names = |pattern: &str, text: &str| {
+        Vec::from_iter(Regex::new(pattern).unwrap().captures_iter(text).map(|found| found[1].to_owned()))
+    };
+    let in_code =
+        names(r"const (\w+): \w+ = (?:Duration::|\d)", include_str!("../../../src/replay/thresholds.rs"));
+    let in_manual =
+        names(r"(?m)^\| `([A-Z_]+)`", include_str!("../../../docs/reference/recovery-thresholds.md"));
+    assert_eq!(in_code, in_manual);
+    assert!((1..=20).contains(&in_code.len()), "{in_code:?}");
+}

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use super::super::thresholds::{MAX_TESTS, TEST_MESSAGES};
 use super::causes::{CauseRecords, MAX_REMEMBERED};
@@ -61,7 +62,9 @@ pub(super) struct WaitingMessage {
 
 /// In a random order each round has the same share of poison, so that only the rate can change its result.
 pub(super) fn shuffle(messages: &mut [WaitingMessage]) {
-    messages.sort_by_key(|message| message.return_key);
+    // With the order of their last replay, the messages that one overload has hit would stay together.
+    let hasher = BuildHasherDefault::<DefaultHasher>::new();
+    messages.sort_by_cached_key(|message| hasher.hash_one((message.return_key, message.replays)));
 }
 
 /// The state of a group, by its results so far.
@@ -117,7 +120,9 @@ impl MessageGroup {
     pub(super) fn permitted_repeats(&self, recent: u64) -> impl Iterator<Item = WaitingMessage> {
         let permitted = match self.state() {
             GroupState::Interrupted => 0,
+            GroupState::Failing if self.is_reported => 0,
             GroupState::Untested if self.due().next().is_some() => 0,
+            GroupState::Untested => TEST_MESSAGES * u64::from(recent > 0),
             _ => self.successes() * TEST_MESSAGES + recent.saturating_mul(TEST_MESSAGES).min(MAX_TESTS),
         };
         let mut early =
@@ -246,9 +251,9 @@ impl MessageGroups {
         self.all().all(|group| group.round.sent == 0 || group.waiting.is_empty())
     }
 
-    /// The groups without a success so far, of which some messages of the open round have not returned.
-    pub(super) fn unproven(&self) -> impl Iterator<Item = &MessageGroup> {
-        self.groups.iter().filter(|group| group.successes() == 0 && group.round.failed < group.round.sent)
+    /// Whether the open round may be the first success of a group.
+    pub(super) fn has_open_test(&self) -> bool {
+        self.all().any(|group| group.successes() == 0 && group.round.failed < group.round.sent)
     }
 
     /// The open round, without the groups that fail at any rate.

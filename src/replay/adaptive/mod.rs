@@ -244,14 +244,10 @@ impl AdaptivePace {
         self.settings.others_succeed && !self.settings.has_retries && self.failure_time.duration().is_zero()
     }
 
-    /// Whether the next round must wait until the messages of this one can no longer fail. Just after an outage, a cause
-    /// without a reported error moves whatever its test shows.
+    /// Whether the next round must wait until the messages of this one can no longer fail.
     fn needs_evidence(&self) -> bool {
-        let has_outage_ended = self.others_succeed() && self.settings.recent_successes > 0;
         let is_blind = matches!(self.failure_time, FailureTime::Stated(_)) && self.rate.is_new();
-        is_blind
-            || self.groups.is_last_round()
-            || self.groups.unproven().any(|group| group.is_reported || !has_outage_ended)
+        is_blind || self.groups.is_last_round() || self.groups.has_open_test()
     }
 
     /// Evaluates the open round, or returns how long to wait for its result.
@@ -270,10 +266,6 @@ impl AdaptivePace {
         result.failed = result.failed.max(round.failed.min(result.sent.saturating_sub(1)));
         let outstanding = self.groups.outstanding();
         let is_overload = self.rate.is_overload(result);
-        // After an overload the dependency gets a rest, in which live messages can use their retries.
-        if is_overload && waited < WINDOW {
-            return Some(WINDOW - waited);
-        }
         let is_behind = 2 * round.evidence.in_target(target.counts) > outstanding;
         let mut unfinished = Some(0);
         if outstanding > 0 && (needs_evidence || is_behind || is_overload) {

@@ -44,9 +44,10 @@ impl ConsumerHealth {
         }
         let first = traffic.before(WINDOW)?;
         let growth = last.dead_letters.saturating_sub(first.dead_letters);
-        let counts_deliveries = last.delivered > 0;
+        let has_deliveries =
+            last.delivered > first.delivered || (last.delivered > 0 && last.held < first.held);
         let may_have_successes = last.acknowledged - first.acknowledged > discount.per_dead_letter * growth;
-        if growth == 0 || may_have_successes || !counts_deliveries {
+        if growth == 0 || may_have_successes || !has_deliveries {
             return None;
         }
         self.failing_from = Some(self.failing_from.unwrap_or(u64::MAX).min(first.dead_letters));
@@ -62,9 +63,12 @@ impl ConsumerHealth {
 fn proven_successes(traffic: &TrafficHistory, discount: FalseAcknowledgements) -> Option<u64> {
     // A copy can appear in the depth one update before or after its acknowledgement.
     let margin = if discount.per_dead_letter > 0 { STATISTICS_INTERVAL } else { Duration::ZERO };
-    let acknowledged =
-        traffic.before(margin)?.acknowledged - traffic.before(margin + STATISTICS_INTERVAL)?.acknowledged;
-    let depth_before = traffic.before(margin + STATISTICS_INTERVAL + margin)?.dead_letters;
+    let end = traffic.before(margin)?;
+    // The broker sometimes skips an update.
+    let is_updated = traffic.before(margin + STATISTICS_INTERVAL)?.delivered < end.delivered;
+    let start = margin + if is_updated { STATISTICS_INTERVAL } else { WINDOW };
+    let acknowledged = end.acknowledged - traffic.before(start)?.acknowledged;
+    let depth_before = traffic.before(start + margin)?.dead_letters;
     let growth = traffic.last()?.dead_letters.saturating_sub(depth_before);
     acknowledged.checked_sub(discount.per_dead_letter * growth)?.checked_sub(discount.for_returns)
 }

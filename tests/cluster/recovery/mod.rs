@@ -3,6 +3,7 @@
 
 mod service;
 mod shared_dlq;
+mod withheld;
 
 use kube::ResourceExt;
 use kube::api::ListParams;

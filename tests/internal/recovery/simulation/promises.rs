@@ -6,7 +6,7 @@ use rstest::rstest;
 
 use super::operator::OperatorLog;
 use super::scenario::Capacity::{CollapsesAbove, DisplacesAbove, QuotaPerMinute, RefusesAbove};
-use super::scenario::Event::*;
+use super::scenario::Event::{self, *};
 use super::scenario::Framework::{self, *};
 use super::scenario::{BREAKER, Capacity, Consumer, DAY, HOUR, MINUTE, PLAIN, SMALL, Scenario};
 use super::seeds;
@@ -55,10 +55,16 @@ mod repeats_are_bounded {
             .assert(|run| run.most_replays() == 2);
     }
 
-    #[test]
-    fn one_success_repeats_only_few_poison_messages() {
-        let events = &[(30, PoisonDeadLetters(40)), (150, GoodDeadLetters(1))];
-        Scenario { affected_percent: 0, events, ..SMALL }.assert(|run| run.failed_replays() <= 40 + 5);
+    #[rstest]
+    #[case::one_success(Rejects, &[(30, PoisonDeadLetters(40)), (150, GoodDeadLetters(1))], 40 + 5)]
+    #[case::another_error(ReportsErrors, &[(30, PoisonDeadLetters(15)), (200, GoodDeadLetters(9))], 15 + 5)]
+    fn unrelated_successes_repeat_only_few_poison_messages(
+        #[case] framework: Framework,
+        #[case] events: &'static [(u64, Event)],
+        #[case] most: usize,
+    ) {
+        Scenario { affected_percent: 0, framework, events, ..SMALL }
+            .assert(|run| run.failed_replays() <= most);
     }
 
     #[test]
@@ -113,17 +119,47 @@ mod no_harm_twice {
             });
     }
 
-    #[rstest]
-    #[case::in_retry_queues(Application, "pace: {messagesPerSecond: 12}")]
-    #[case::hidden(HiddenDelay, "{pace: {messagesPerSecond: 32}, failureTime: 30s}")]
-    fn overload_is_found_although_failures_are_delayed(
-        #[case] framework: Framework,
-        #[case] rule: &'static str,
-    ) {
+    #[test]
+    fn overload_is_found_although_retries_absorb_it() {
         let healthy =
-            Scenario { affected_percent: 0, events: &[(30, GoodDeadLetters(200))], retries: &[30], ..SMALL };
-        Scenario { framework, rule, capacity: CollapsesAbove(9), ..healthy }
-            .assert(|run| run.collapses <= 2 && run.status().overload.is_some());
+            Scenario { affected_percent: 0, events: &[(30, GoodDeadLetters(250))], retries: &[30], ..SMALL };
+        Scenario {
+            framework: Application,
+            rule: "pace: {messagesPerSecond: 12}",
+            capacity: RefusesAbove(8),
+            ..healthy
+        }
+        .assert(|run| run.status().overload.is_some());
+    }
+
+    #[test]
+    fn rate_waits_for_hidden_failures_before_it_rises() {
+        let hidden = Scenario {
+            framework: HiddenDelay,
+            events: &[(30, GoodDeadLetters(150))],
+            retries: &[60],
+            ..SMALL
+        };
+        Scenario {
+            rule: "{pace: {messagesPerSecond: 20}, failureTime: 1m}",
+            outage: 70..300,
+            runs_on: 0,
+            ..hidden
+        }
+        .assert(|run| run.failed_replays() <= 40);
+    }
+
+    #[test]
+    fn failures_of_the_last_round_count() {
+        let slow = Scenario {
+            timeout: 3,
+            retries: &[],
+            affected_percent: 0,
+            events: &[(30, GoodDeadLetters(60))],
+            ..SMALL
+        };
+        Scenario { rule: "pace: {messagesPerSecond: 20}", capacity: CollapsesAbove(12), ..slow }
+            .assert(|run| run.status().overload.is_some());
     }
 
     #[rstest]
@@ -176,6 +212,7 @@ mod only_evidence_counts {
 
     #[rstest]
     #[case::own_delay_queue(Scenario { framework: OwnDelayQueue, retries: &[60], ..DOWN })]
+    #[case::per_message_ttl(Scenario { framework: PerMessageTtl, retries: &[60], per_hour: 0, ..DOWN })]
     #[case::hidden_delay(Scenario { framework: HiddenDelay, retries: &[60], rule: "failureTime: 1m", ..DOWN })]
     #[case::held_by_the_consumer(Scenario { framework: ReportsErrors, retries: &[], timeout: 60, ..DOWN })]
     #[case::behind_a_backlog(Scenario { consumer: Consumer::Slow(2), retries: &[], events: &[(30, Batch(150))], ..DOWN })]

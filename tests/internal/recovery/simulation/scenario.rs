@@ -33,6 +33,8 @@ pub(super) enum Framework {
     Application,
     /// It publishes to delay queues of its own, and then to the DLQ.
     OwnDelayQueue,
+    /// The same, but the queues have no TTL that shows the delay.
+    PerMessageTtl,
     /// The same, but neither routes nor counts show where the messages wait.
     HiddenDelay,
 }

@@ -59,9 +59,13 @@ impl Service {
             service.broker.declare(&queue, (queue == WORK_QUEUE).then_some(DLQ));
             tokio::spawn(service.clone().report_statistics(Some(queue)));
         }
-        if scenario.framework == Framework::OwnDelayQueue {
-            for (number, delay) in scenario.retries.iter().enumerate() {
-                service.broker.set_delay(&retry_queue(number), Duration::from_secs(*delay));
+        for (number, delay) in scenario.retries.iter().enumerate() {
+            match scenario.framework {
+                Framework::OwnDelayQueue => {
+                    service.broker.set_delay(&retry_queue(number), Duration::from_secs(*delay))
+                }
+                Framework::PerMessageTtl => service.broker.set_delay(&retry_queue(number), Duration::ZERO),
+                _ => {}
             }
         }
         tokio::spawn(service.clone().report_statistics(None));

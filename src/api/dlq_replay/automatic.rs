@@ -114,6 +114,8 @@ impl RetryPipeline {
         if self.spec.breaker_mode().is_some() {
             settings.recovery.skippable_retries = checked.tiers.len() as u64;
         }
+        settings.recovery.follows_overload =
+            self.recovery_status().is_some_and(|status| status.overload.is_some());
         let stored = self.recovery_status().and_then(|status| status.undated.as_ref());
         if stored.is_some_and(|stored| stored.digest == undated::digest(&checked.dlq, &HashSet::new())) {
             settings.recovery.old_undated = Some(Arc::default());

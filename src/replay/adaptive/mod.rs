@@ -89,6 +89,7 @@ pub struct AdaptivePace {
     settings: AdaptiveSettings,
     tests_every_cause: bool,
     failure_time: FailureTime,
+    follows_overload: bool,
     groups: MessageGroups,
     rate: AdaptiveRate,
     live_failures: LiveFailures,
@@ -113,6 +114,7 @@ impl AdaptivePace {
             settings,
             tests_every_cause: false,
             failure_time: FailureTime::default(),
+            follows_overload: false,
             groups: MessageGroups::default(),
             rate: AdaptiveRate::new(first_rate),
             live_failures: LiveFailures::default(),
@@ -129,6 +131,11 @@ impl AdaptivePace {
 
     pub(crate) fn with_failure_time(self, failure_time: FailureTime) -> Self {
         Self { failure_time, ..self }
+    }
+
+    /// Whether an earlier replay has overloaded the dependency.
+    pub(crate) fn after_overload(self, follows_overload: bool) -> Self {
+        Self { follows_overload, ..self }
     }
 
     /// Stays below the harmful rate that an earlier worker has found.
@@ -330,6 +337,12 @@ impl AdaptivePace {
             self.kind = first.kind;
             self.rate.forget_results();
         }
-        self.rate.next_round(RateLimit::new(pace.clone(), Duration::ZERO).per_second(now) as u32)
+        let mut limit = RateLimit::new(pace.clone(), Duration::ZERO).per_second(now) as u32;
+        // A lowered limit can be just at the dependency's capacity, and a failed early repeat waits for its delay.
+        if self.kind == AttemptKind::Early && (self.follows_overload || self.harmful_rate().is_some()) {
+            limit =
+                self.harmful_rate().map_or(limit, |harmful| limit.min(harmful / RATE_FACTOR)) / RATE_FACTOR;
+        }
+        self.rate.next_round(limit)
     }
 }

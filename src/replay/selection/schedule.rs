@@ -43,11 +43,13 @@ pub struct RecoveryScope {
     pub recent_successes: u64,
 }
 
-/// What recovery knows about a pipeline's dead letters, beyond their headers.
+/// What recovery knows about a pipeline, beyond its rule and the headers of its dead letters.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct RecoveryContext {
     /// The retries that the circuit breaker can skip.
     pub(crate) skippable_retries: u64,
+    /// Whether an earlier replay has overloaded the dependency.
+    pub(crate) follows_overload: bool,
     /// The undated messages that were in the DLQ before recovery watched it, if they are known. All others are new.
     pub(crate) old_undated: Option<Arc<HashSet<Fingerprint>>>,
 }

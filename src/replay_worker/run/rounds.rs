@@ -89,6 +89,7 @@ impl Worker {
         };
         AdaptivePace::new(settings, &self.pace_limit())
             .testing_every_cause(criteria.recovery.is_none())
+            .after_overload(self.task.plan.run.recovery.follows_overload)
             .with_failure_time(self.task.plan.run.failure_time)
             .below(self.progress.update(|progress| progress.harmful_rate).map(i32::unsigned_abs))
     }

@@ -276,13 +276,13 @@ mod breaker_is_never_worse {
             assert!(with.failed_calls() < without.failed_calls());
             assert!(with.unhandled() <= without.unhandled());
             assert!(with.recovery_time() <= without.recovery_time().saturating_add(10));
-            assert!(matches!(with.switches()[..], [30..=50, 75..=125]));
+            assert!(matches!(with.switches()[..], [30..=60, 75..=125]));
         }
     }
 
     #[test]
-    fn breaker_opens_early_in_a_plain_outage() {
-        Scenario { rule: BREAKER, runs_on: 0, ..PLAIN }.assert(|run| run.failed_calls() <= 1_400);
+    fn breaker_opens_within_two_updates_of_the_statistics() {
+        Scenario { rule: BREAKER, runs_on: 0, ..PLAIN }.assert(|run| matches!(run.switches()[..], [30..=41]));
     }
 
     #[test]

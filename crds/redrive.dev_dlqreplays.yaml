@@ -430,7 +430,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   excusedSince:
-                    description: An outage or an overload may explain the returns of the replays since this time. Their messages are due immediately, and use no attempt.
+                    description: Set if messages may use their early repeat, because others have just succeeded. A last attempt is repeated only if it was at this time or later.
                     format: date-time
                     maxLength: 64
                     type: string
@@ -441,7 +441,7 @@ spec:
                     description: Whether consumers succeeded with other messages when the replay was created. Only then does a failure suggest poison.
                     type: boolean
                   recentSuccesses:
-                    description: The successes of the last replays. The replay continues with up to so many messages without a reported error, even if their tests fail.
+                    description: The successes just before this replay. They permit its first early repeats.
                     format: int64
                     minimum: 1.0
                     type: integer
@@ -1325,6 +1325,13 @@ spec:
                     - count
                     - time
                     type: object
+                  harmfulRate:
+                    description: The rate at which an adaptive replay has made messages fail, in messages per second. It stays at half of that.
+                    format: int32
+                    type: integer
+                  headersDropped:
+                    description: Whether an adaptive replay has seen a message return without Redrive's headers, which count its replays.
+                    type: boolean
                   inFlight:
                     description: The maximum number of messages that may have been published without being settled.
                     format: int64
@@ -1458,7 +1465,7 @@ spec:
                     format: int64
                     type: integer
                   unfinished:
-                    description: Moved messages whose result an adaptive replay did not know at its end, by the depth of the target and its retry queues.
+                    description: Moved messages whose result an adaptive replay does not know, because they can still fail.
                     format: int64
                     type: integer
                   unmovable:

@@ -319,7 +319,7 @@ spec:
                         type: string
                     type: object
                   delays:
-                    description: 'The minimum time between the attempts for one message, 1 to 10 delays. The first attempt has no delay. An attempt whose failure an outage or an overload may explain is repeated earlier. Recovery gives up on a message that fails after the last delay. Default: 5m, 30m, 2h, 8h, 24h.'
+                    description: 'The minimum time between the attempts for one message, 1 to 10 delays. The first attempt has no delay. Each message can be repeated early once, when an outage or an overload ends. Recovery gives up on a message that fails after the last delay. Default: 5m, 30m, 2h, 8h, 24h.'
                     items:
                       format: duration
                       maxLength: 32
@@ -333,11 +333,21 @@ spec:
                     minItems: 1
                     type: array
                     x-kubernetes-list-type: atomic
+                  failureTime:
+                    description: 'How long a failing message takes to reach the dead-letter queue. A test waits that long before it counts as a success. Set it if the framework keeps failed messages outside the broker. Default: the delays of the retry queues.'
+                    format: duration
+                    maxLength: 32
+                    minLength: 2
+                    pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: 'a duration of zero has no meaning here: write 1ms or more'
+                      rule: self >= duration('1ms')
                   includeUnknownAge:
-                    description: Also replay messages without a time of failure or a timestamp, which may be of any age. Default false.
+                    description: Also replay messages without a time of failure or a timestamp, which were in the dead-letter queue before recovery watched it, and may be of any age. Default false.
                     type: boolean
                   pace:
-                    description: 'The upper limit of the adaptive pace, with the fields of a DlqReplay. Default: about twice the usual traffic of the work queue, at least 10 messages per second, and at most replayPolicy.maxRate.'
+                    description: 'The upper limit of the adaptive pace, with the fields of a DlqReplay. Default: twice the usual traffic of the work queue, or 10 messages per second without steady traffic. More if consumers were seen to handle more, but at most replayPolicy.maxRate.'
                     properties:
                       batch:
                         description: Messages between two pauses, 1 to 100000. Default 50.
@@ -1774,13 +1784,38 @@ spec:
                     description: Messages that recovery does not replay any more, in the dead-letter queue and in the quarantine queue replay-limit.
                     format: int64
                     type: integer
+                  givenUpBecause:
+                    description: The same messages by reason, each with its remedy.
+                    items:
+                      description: Messages that recovery has given up for one reason.
+                      properties:
+                        count:
+                          description: The number of messages.
+                          format: int64
+                          type: integer
+                        reason:
+                          description: NoAttemptLeft, Poison, TooOld, UnknownAge, DeliveryLimit, NotSelected, Unmovable or Incompatible.
+                          maxLength: 64
+                          type: string
+                        remedy:
+                          description: What a user can do.
+                          maxLength: 256
+                          type: string
+                      required:
+                      - count
+                      - reason
+                      - remedy
+                      type: object
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: atomic
                   lastAttempt:
                     description: When the operator last created a replay.
                     format: date-time
                     maxLength: 64
                     type: string
                   message:
-                    description: A human-readable explanation of the reason.
+                    description: What recovery does next, when, and why.
                     maxLength: 1024
                     type: string
                   nextAttempt:
@@ -1788,6 +1823,31 @@ spec:
                     format: date-time
                     maxLength: 64
                     type: string
+                  overload:
+                    description: The last overload that recovery has caused. It applies for seven days, or until recovery.pace.messagesPerSecond is added or raised.
+                    properties:
+                      limit:
+                        description: The highest rate of later replays.
+                        format: int32
+                        type: integer
+                      pace:
+                        description: The value of recovery.pace.messagesPerSecond at the time.
+                        format: int32
+                        type: integer
+                      rate:
+                        description: The rate, in messages per second.
+                        format: int32
+                        type: integer
+                      until:
+                        description: When recovery forgets the overload.
+                        format: date-time
+                        maxLength: 64
+                        type: string
+                    required:
+                    - limit
+                    - rate
+                    - until
+                    type: object
                   rateLimit:
                     description: The highest rate that this replay may reach, in messages per second.
                     format: int32
@@ -1801,12 +1861,32 @@ spec:
                     maxLength: 63
                     type: string
                   state:
-                    description: 'Idle: there are no messages to replay. Waiting: for the next test, or until messages are due. Replaying. Blocked: see the reason.'
+                    description: 'Idle: there are no messages to replay. Waiting: for the next test, until messages are due, or for a user. Replaying. Blocked: see the reason.'
                     enum:
                     - Idle
                     - Waiting
                     - Replaying
                     - Blocked
+                    type: string
+                  undated:
+                    description: The messages without a time of failure that were in the dead-letter queue before recovery watched it.
+                    properties:
+                      count:
+                        description: The number of different messages.
+                        format: int64
+                        type: integer
+                      digest:
+                        description: A hash of their fingerprints and of the queue's name.
+                        maxLength: 64
+                        type: string
+                    required:
+                    - count
+                    - digest
+                    type: object
+                  validUntil:
+                    description: 'After this time the status is out of date: a running operator would have updated it. Absent if recovery plans no next step.'
+                    format: date-time
+                    maxLength: 64
                     type: string
                 required:
                 - message

@@ -66,7 +66,7 @@ spec:
       expression: >-
         object.spec.?deadLetter.?name == oldObject.spec.?deadLetter.?name
         && object.spec.?deadLetter.?ownership == oldObject.spec.?deadLetter.?ownership
-    # Without messagesPerSecond the limit follows the traffic: it is at least 10, and may exceed any former value.
+    # Without messagesPerSecond the limit follows the traffic: it is 10 without any, and may exceed any former value.
     - name: keepsPace
       expression: >-
         (variables.rules[1].?pace.?messagesPerSecond.hasValue()

@@ -414,6 +414,11 @@ spec:
               recovery:
                 description: Marks an automatic replay, which moves only the messages that are due. Only the operator sets it.
                 properties:
+                  defaultLimit:
+                    description: The limit that follows from the pipeline's traffic, in messages per second. Without a ramp, the replay starts at no more than a quarter of it, however high its pace is.
+                    format: int32
+                    minimum: 1.0
+                    type: integer
                   delays:
                     description: The pipeline's recovery.delays.
                     items:

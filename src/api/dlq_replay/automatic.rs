@@ -108,9 +108,8 @@ impl RetryPipeline {
         settings: &mut RunSettings,
     ) {
         settings.failure_time = self.failure_time(replay, checked);
-        if replay.recovery.is_none() {
-            return;
-        }
+        let Some(observed) = &replay.recovery else { return };
+        settings.recovery.default_limit = observed.default_limit.map(i32::unsigned_abs);
         if self.spec.breaker_mode().is_some() {
             settings.recovery.skippable_retries = checked.tiers.len() as u64;
         }
@@ -151,11 +150,17 @@ impl RetryPipeline {
 }
 
 impl DlqReplay {
-    /// Whether this is a discard, set-aside or edit of dead letters that only awaits its approval. Recovery must not
-    /// replay those messages unchanged meanwhile.
+    /// Whether recovery must leave the planned messages, but may move others: a user has paused this replay, or it is a
+    /// discard, set-aside or edit that awaits approval. A paused discard keeps the whole queue.
     pub(crate) fn withholds_messages(&self) -> bool {
+        if self.is_automatic() || self.summary().is_some() {
+            return false;
+        }
+        if self.spec.suspend {
+            let has_released_queue = self.progress().is_some_and(|progress| progress.queue_released);
+            return has_released_queue && self.spec.operation() != ReplayOperation::Discard;
+        }
         self.phase() == Some(ReplayReason::AwaitingApproval)
-            && !self.spec.suspend
             && (self.spec.operation() != ReplayOperation::Replay || self.spec.edit().is_some())
             && self.spec.from() == (ReplayFrom::DeadLetter {})
     }

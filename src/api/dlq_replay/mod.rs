@@ -211,6 +211,11 @@ pub struct ReplayRecovery {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub recent_successes: Option<i64>,
+    /// The limit that follows from the pipeline's traffic, in messages per second. Without a ramp, the replay starts at
+    /// no more than a quarter of it, however high its pace is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1))]
+    pub default_limit: Option<i32>,
 }
 
 impl DlqReplay {

@@ -89,9 +89,9 @@ pub(super) async fn make_plan(
 /// Only an exact plan can leave out single messages.
 fn withheld_finding(is_exact: bool) -> Finding {
     let message = match is_exact {
-        true => "the plan leaves out the messages of replays that await approval",
+        true => "the plan leaves out the messages of replays that are paused or await approval",
         false => {
-            "the plan is too large to leave out the messages of a replay that awaits approval: approve or cancel that replay"
+            "the plan is too large to leave out the messages of a replay that is on hold: approve, resume or cancel that replay"
         }
     };
     let severity = if is_exact { Severity::Info } else { Severity::Error };

@@ -31,7 +31,7 @@ impl OldUndatedMessages {
     }
 }
 
-/// The planned messages of the pipeline's discards, set-asides and edits that await approval.
+/// The planned messages of the pipeline's replays that are paused or await approval.
 pub(crate) async fn withheld_messages(
     pipeline: &RetryPipeline,
     context: &Context,

@@ -25,7 +25,7 @@ pub(crate) struct CountRequest {
     pub(super) old_undated: Option<OldUndated>,
     /// Whether all undated messages count as old, because any of them may have been replayed.
     pub(super) headers_dropped: bool,
-    /// The messages of users' replays that await approval.
+    /// The messages of users' replays that are paused or await approval.
     pub(crate) withheld: Arc<HashSet<Fingerprint>>,
 }
 
@@ -38,7 +38,7 @@ pub(super) struct OldUndated {
 }
 
 impl OldUndated {
-    fn new(queue: &str, messages: HashSet<Fingerprint>) -> Self {
+    pub(super) fn new(queue: &str, messages: HashSet<Fingerprint>) -> Self {
         let status =
             UndatedMessages { count: messages.len() as i64, digest: undated::digest(queue, &messages) };
         Self { queue: queue.to_owned(), messages: Arc::new(messages), status }

@@ -165,17 +165,17 @@ fn needs_turn(replay: &DlqReplay, now: u64) -> bool {
     replay.admission().is_some() || (replay.plan().is_some() && !is_only_a_plan)
 }
 
-/// Whether a replay withholds messages, and its plan doesn't say which.
-fn withholds_any_message(replay: &DlqReplay) -> bool {
-    replay.withholds_messages() && replay.plan().is_none_or(|plan| plan.exact.is_none())
+/// Whether a user's replay needs the whole queue, or withholds messages and its plan doesn't say which.
+fn blocks_recovery(replay: &DlqReplay, now: u64) -> bool {
+    match replay.withholds_messages() {
+        true => replay.plan().is_none_or(|plan| plan.exact.is_none()),
+        false => needs_turn(replay, now),
+    }
 }
 
-/// A user's replay has priority from its start to its end, even if the user pauses it.
 fn by_user(facts: &RecoveryFacts<'_>) -> Option<Blockage> {
     let open = facts.replays.iter().filter(|replay| {
-        !replay.is_automatic()
-            && replay.summary().is_none()
-            && (needs_turn(replay, facts.now) || withholds_any_message(replay))
+        !replay.is_automatic() && replay.summary().is_none() && blocks_recovery(replay, facts.now)
     });
     let open =
         open.map(|replay| (replay.name_any(), &replay.spec.pipeline_ref.name, replay.withholds_messages()));
@@ -186,9 +186,11 @@ fn by_user(facts: &RecoveryFacts<'_>) -> Option<Blockage> {
         ),
         Some((name, _, true)) => (
             "ManualReplay",
-            format!("the replay {name} awaits approval, and may concern any message: approve or cancel it"),
+            format!(
+                "the replay {name} is on hold, and may concern any message: approve, resume or cancel it"
+            ),
         ),
-        Some((name, ..)) => ("ManualReplay", format!("the replay {name} runs, which has priority")),
+        Some((name, ..)) => ("ManualReplay", format!("the replay {name} has priority, until it ends")),
         None if facts.pipeline.spec.breaker_mode() == Some(BreakerMode::ForceOpen) => (
             "ForcedOpen",
             "the circuit breaker is forced open: change recovery.circuitBreaker.mode".to_owned(),
@@ -254,8 +256,9 @@ fn without_next_step(facts: &RecoveryFacts<'_>, last: &RecoveryStatus) -> Recove
     let withholding =
         facts.replays.iter().filter(|replay| facts.census.withheld > 0 && replay.withholds_messages());
     if let Some(name) = withholding.map(|replay| replay.name_any()).min() {
-        let message =
-            format!("recovery leaves the due messages to the replay {name}, until you approve or cancel it");
+        let message = format!(
+            "recovery leaves the due messages to the replay {name}, until you approve, resume or cancel it"
+        );
         return with_state(last, RecoveryState::Waiting, "ManualReplay", &message);
     }
     match last.given_up_because.first() {
@@ -285,16 +288,16 @@ fn create(
     let name = facts.pipeline.name_any();
     // In mode Application a consumer acknowledges each message that it retries.
     let others_succeed = others_succeed && pipeline.spec.mode() != RetryMode::Application;
+    let limit = i32::try_from(facts.usual.default_limit()).ok();
     let observed = ReplayRecovery {
         others_succeed,
         excused_since: facts.timing.excused_since().and_then(|since| timestamp(since / 1_000)).map(Time),
         searches_all: facts.timing.searches_all(facts.now),
         recent_successes: i64::try_from(facts.timing.recent_successes()).ok().filter(|count| *count > 0),
+        default_limit: limit,
         ..ReplayRecovery::default()
     };
-    let limit = facts.usual.default_limit();
-    let Some(spec) = pipeline.spec.replay_of_rule(&name, observed, limit.try_into().ok(), facts.overload)
-    else {
+    let Some(spec) = pipeline.spec.replay_of_rule(&name, observed, limit, facts.overload) else {
         return (RecoveryStep::Wait, last.clone());
     };
     let now = timestamp(facts.now / 1_000).unwrap_or(Timestamp::UNIX_EPOCH);

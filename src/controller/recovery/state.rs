@@ -29,6 +29,7 @@ use crate::replay::thresholds::{HOLD_TIME, RATE_MEMORY, STATISTICS_INTERVAL, TES
 /// What follows from one generation of a pipeline's spec.
 struct CheckedRule {
     generation: Option<i64>,
+    dlq: String,
     problem: Option<String>,
     retries: usize,
     /// Whether consumers acknowledge each message that they retry.
@@ -42,6 +43,7 @@ impl CheckedRule {
         let problems = checked.and_then(|checked| pipeline.spec.recovery_settings(&checked)).err();
         Self {
             generation: pipeline.metadata.generation,
+            dlq: pipeline.spec.dead_letter_name(),
             problem: problems.map(|all| Vec::from_iter(all.iter().map(ToString::to_string)).join("; ")),
             retries,
             acknowledges_retries: pipeline.spec.mode() == RetryMode::Application,
@@ -76,6 +78,8 @@ pub(crate) struct PipelineRecovery {
     /// Since when all samples have failed; `unread_since` is the same for counts.
     unsampled_since: Option<u64>,
     unread_since: Option<u64>,
+    /// The first read shows whether recovery can work at all, so even an empty DLQ gets it.
+    has_read: bool,
     replay: Option<OpenReplay>,
 }
 
@@ -99,6 +103,7 @@ impl PipelineRecovery {
             failure: None,
             unsampled_since: None,
             unread_since: None,
+            has_read: false,
             replay: None,
         };
         let Some(created) = status.last_attempt.map(|time| to_epoch_millis(time.0)) else { return recovery };
@@ -161,17 +166,17 @@ impl PipelineRecovery {
 
     /// `None` if the DLQ is known to be empty, and needs no read.
     pub(crate) fn begin_count(&mut self, now: u64) -> Option<CountRequest> {
+        let is_empty = self.traffic.last().is_some_and(|sample| sample.dead_letters == 0);
+        if is_empty && self.old_undated.is_none() {
+            self.old_undated = Some(OldUndated::new(&self.rule.dlq, HashSet::new()));
+        }
         let request = CountRequest {
             excused_since: self.timing.excused_since(),
             old_undated: self.old_undated.clone(),
             headers_dropped: self.headers_dropped,
             withheld: Arc::default(),
         };
-        let has_no_old = self.old_undated().is_some_and(|old| old.is_empty());
-        if has_no_old
-            && !self.headers_dropped
-            && self.traffic.last().is_some_and(|sample| sample.dead_letters == 0)
-        {
+        if is_empty && self.has_read && !self.headers_dropped {
             self.on_count(
                 Ok(CountedDeadLetters { excused_since: request.excused_since, ..Default::default() }),
                 now,
@@ -183,6 +188,7 @@ impl PipelineRecovery {
 
     pub(crate) fn on_count(&mut self, result: Result<CountedDeadLetters, ScanError>, now: u64) {
         self.unread_since.take_if(|_| result.is_ok());
+        self.has_read |= result.is_ok();
         match result {
             // An outage has begun or ended during the read.
             Ok(counted) if counted.excused_since != self.timing.excused_since() => self.timing.forget_count(),
@@ -196,6 +202,10 @@ impl PipelineRecovery {
                 self.census = DeadLetterCensus { undated: Vec::new(), ..census };
             }
             Err(ScanError::Cancelled) => {}
+            Err(ScanError::Broker(error)) if error.concerns_connection() && !self.has_read => {
+                let message = format!("{error}: check amqpUri and the credentials in the connection Secret");
+                self.fail(UNREADABLE, message, Some(now + millis(TEST_INTERVAL)));
+            }
             // Such as a survey that holds the lock for some seconds.
             Err(error) if error.can_pass() && !has_lasted(&mut self.unread_since, now) => {
                 tracing::debug!(%error, "recovery can't read the queue, and tries again");
@@ -228,7 +238,7 @@ impl PipelineRecovery {
         let is_edited = self.rule.generation != pipeline.metadata.generation;
         if is_edited {
             self.rule = CheckedRule::of(pipeline);
-            self.old_undated.take_if(|old| old.queue != pipeline.spec.dead_letter_name());
+            self.old_undated.take_if(|old| old.queue != self.rule.dlq);
             self.stand_back(now);
         }
         let withholding = replays.iter().filter(|replay| replay.withholds_messages());

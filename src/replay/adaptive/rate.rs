@@ -12,8 +12,15 @@ use super::tally::FailureTally;
 struct SuspectRate {
     per_second: u32,
     at_rate: FailureTally,
+    before: FailureTally,
     /// The later rounds at lower rates.
     below: FailureTally,
+}
+
+impl SuspectRate {
+    fn is_proven(&self) -> bool {
+        self.at_rate.is_significantly_above(self.before + self.below)
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -25,6 +32,8 @@ pub(super) struct RoundPace {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct AdaptiveRate {
     wanted: u32,
+    /// The first rate, or that of the last full round with the usual failures.
+    proven: u32,
     last: RoundPace,
     /// The rounds whose failures, such as poison, don't depend on the rate.
     usual: FailureTally,
@@ -36,15 +45,15 @@ pub(super) struct AdaptiveRate {
 
 impl AdaptiveRate {
     pub(super) fn new(per_second: u32) -> Self {
-        Self { wanted: per_second, ..Self::default() }
+        Self { wanted: per_second, proven: per_second, ..Self::default() }
     }
 
     /// A round at a new rate is short, so that it can do little harm.
     pub(super) fn next_round(&mut self, limit: u32) -> RoundPace {
         let too_high = self.suspect.map(|suspect| suspect.per_second).or(self.confirmed_harm);
         let per_second = self.wanted.min(limit).min(too_high.unwrap_or(u32::MAX) / RATE_FACTOR).max(1);
-        let proven = if per_second == self.last.per_second { self.last.length } else { TICK };
-        self.last = RoundPace { per_second, length: (proven * RATE_FACTOR).min(WINDOW) };
+        let tried = if per_second == self.last.per_second { self.last.length } else { TICK };
+        self.last = RoundPace { per_second, length: (tried * RATE_FACTOR).min(WINDOW) };
         self.last
     }
 
@@ -55,14 +64,12 @@ impl AdaptiveRate {
 
     /// The lowest rate that has made messages fail.
     pub(super) fn harmful(&self) -> Option<u32> {
-        let is_clear =
-            |suspect: &SuspectRate| suspect.at_rate.is_significantly_above(self.usual + suspect.below);
-        self.suspect.filter(is_clear).map(|suspect| suspect.per_second).or(self.confirmed_harm)
+        self.suspect.filter(SuspectRate::is_proven).map(|suspect| suspect.per_second).or(self.confirmed_harm)
     }
 
     /// Starts a new comparison, because the next messages have another share of poison.
     pub(super) fn forget_results(&mut self) {
-        *self = Self { last: self.last, confirmed_harm: self.harmful(), ..Self::new(self.wanted) };
+        *self = Self { last: self.last, confirmed_harm: self.harmful(), ..Self::new(self.proven) };
     }
 
     /// Whether the last round suggests an overload.
@@ -80,7 +87,12 @@ impl AdaptiveRate {
         }
         if self.is_overload(result) {
             let at_rate = std::mem::take(&mut self.doubtful) + result;
-            self.suspect = Some(SuspectRate { per_second: rate, at_rate, below: FailureTally::default() });
+            self.suspect = Some(SuspectRate {
+                per_second: rate,
+                at_rate,
+                before: self.usual,
+                below: FailureTally::default(),
+            });
             let handled = (f64::from(rate) * (1.0 - at_rate.share())) as u32;
             self.wanted = handled.min(rate / RATE_FACTOR.pow(2));
         } else if result.exceeds(self.usual) {
@@ -88,6 +100,9 @@ impl AdaptiveRate {
         } else {
             self.usual += std::mem::take(&mut self.doubtful) + result;
             self.wanted = rate.saturating_mul(RATE_FACTOR);
+            if result.sent >= u64::from(rate) * self.last.length.as_secs() {
+                self.proven = rate;
+            }
         }
     }
 
@@ -100,20 +115,20 @@ impl AdaptiveRate {
             return true;
         }
         suspect.below += result;
-        let SuspectRate { per_second, at_rate, below } = *suspect;
-        let has_improved = result.share() < self.usual.share().midpoint(at_rate.share());
-        if has_improved && at_rate.is_significantly_above(self.usual + below) {
-            if below.sent >= MAX_TESTS {
-                self.confirmed_harm = Some(per_second);
-                self.suspect = None;
-            }
-            return false;
+        let SuspectRate { per_second, at_rate, before, below } = *suspect;
+        let has_improved = result.share().min(below.share()) < at_rate.share() / 2.0;
+        if below.sent < MAX_TESTS {
+            return !has_improved;
         }
-        if below.sent >= MAX_TESTS {
-            self.usual = if has_improved { self.usual + below } else { at_rate + below };
+        if below.share() < before.share().midpoint(at_rate.share()) && suspect.is_proven() {
+            self.confirmed_harm = Some(per_second);
+            self.suspect = None;
+        } else if !has_improved {
+            self.usual = at_rate + below;
             self.suspect = None;
             self.wanted = per_second;
+            return true;
         }
-        true
+        false
     }
 }

@@ -48,6 +48,8 @@ pub struct RecoveryScope {
 pub(crate) struct RecoveryContext {
     /// The retries that the circuit breaker can skip.
     pub(crate) skippable_retries: u64,
+    /// The rate limit that follows from the traffic.
+    pub(crate) default_limit: Option<u32>,
     /// Whether an earlier replay has overloaded the dependency.
     pub(crate) follows_overload: bool,
     /// The undated messages that were in the DLQ before recovery watched it, if they are known. All others are new.

@@ -87,7 +87,11 @@ impl Worker {
             recent_successes: criteria.recovery_scope.recent_successes,
             has_retries: self.task.plan.has_retries,
         };
-        AdaptivePace::new(settings, &self.pace_limit())
+        // An overload from the first round on would look like the usual share of failures.
+        let mut first_limit = self.pace_limit();
+        first_limit.per_second =
+            first_limit.per_second.min(self.task.plan.run.recovery.default_limit.unwrap_or(u32::MAX));
+        AdaptivePace::new(settings, &first_limit)
             .testing_every_cause(criteria.recovery.is_none())
             .after_overload(self.task.plan.run.recovery.follows_overload)
             .with_failure_time(self.task.plan.run.failure_time)

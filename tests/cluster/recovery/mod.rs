@@ -154,7 +154,13 @@ async fn edits_and_manual_replays_override_recovery_without_losing_messages() {
     world.until_replay("mine", "has started", |replay| moved(replay) > 0).await;
     world.edit_replay("mine", json!({"suspend": true})).await;
     world.until_phase("mine", "Paused").await;
-    let blocked = world.until_recovery_is("ManualReplay").await;
+    // The paused replay withholds only its own messages.
+    wire.publish("", DLQ, numbered(300..301)).await;
+    let other = world.until_recovering().await;
+    assert_eq!(world.replays().get(&other).await.unwrap().status.unwrap().plan.unwrap().matching, 1);
+    world.edit_replay(&other, json!({"cancel": true})).await;
+    let blocked =
+        world.until_recovery("leaves the rest", |status| status.message.contains("to the replay mine")).await;
     operator.kill();
     operator = start();
     assert_eq!(world.get("orders").await.recovery_status(), Some(&blocked));
@@ -170,7 +176,7 @@ async fn edits_and_manual_replays_override_recovery_without_losing_messages() {
     world.until("orders", "has no status.recovery", |pipeline| pipeline.recovery_status().is_none()).await;
 
     consumer.close(200, "done".into()).await.unwrap();
-    wire.collect(&[DLQ, SOURCE], 300).await;
+    wire.collect(&[DLQ, SOURCE], 301).await;
     drop(operator);
     world.leave().await;
 }

@@ -14,6 +14,7 @@ async fn recovery_leaves_old_undated_messages_and_those_of_an_unapproved_discard
     world.create_ready("orders", json!({"replayPolicy": policy})).await;
     let wire = Wire::open(&world).await;
     wire.publish("", DLQ, numbered(0..2)).await;
+    world.until_messages(&[(DLQ, 2)]).await;
     world.edit("orders", json!({"recovery": {"delays": ["2s"]}})).await;
     let given_up = world.until_recovery_is("GivenUp").await;
     assert!(given_up.message.contains("2 given up as UnknownAge"), "{given_up:?}");

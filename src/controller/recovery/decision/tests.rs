@@ -6,6 +6,7 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::brokers::interface::BrokerError;
 use crate::controller::consumer_verdicts::LastConsumerCheck;
 use crate::controller::dlq_replay::refusal;
 use crate::controller::recovery::breaker::prevents_draining;
@@ -139,6 +140,22 @@ fn a_replay_of_a_user_has_priority_until_it_ends() {
     assert_eq!(decided(&pipeline, &[automatic, paused.clone()]).0, RecoveryStep::Cancel(NAME.to_owned()));
     assert_eq!(describe(decided(&pipeline, &[paused])), "StandBack: Blocked ManualReplay");
     assert_eq!(describe(decided(&pipeline, &[of_user(&ended())])), "Create: Replaying MessagesDue");
+}
+
+#[test]
+fn first_read_reports_its_error_immediately_and_an_empty_dlq_is_watched_anyway() {
+    let pipeline = pipeline(&json!({}));
+    let mut state = PipelineRecovery::new(&pipeline, &[], NOW);
+    let empty =
+        PipelineSample { counters: TrafficSample::default(), published_per_second: 0.0, retrying: None };
+    state.on_sample(Ok(Some(empty)), NOW);
+    assert!(state.begin_count(NOW).is_some());
+    let error =
+        BrokerError::Unreachable { address: "mq".to_owned(), why: "connection refused", source: None };
+    state.on_count(Err(error.into()), NOW);
+    let status = state.next_step(&pipeline, &[], LastConsumerCheck::Pending, NOW).1.unwrap();
+    assert_eq!(status.reason, UNREADABLE);
+    assert_eq!(status.undated.unwrap().count, 0);
 }
 
 #[test]

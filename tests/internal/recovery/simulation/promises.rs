@@ -110,13 +110,32 @@ mod no_harm_twice {
     ) {
         let events = &[(550, OperatorStops(10))];
         let rule = "pace: {messagesPerSecond: 10}";
-        Scenario { rule, capacity, events, per_hour: 3 * HOUR, retries: &[], repeats: (600, 1), ..SMALL }
-            .assert(|run| {
-                run.collapses <= 1
-                    && run.harmed() == 0
-                    && run.unhandled() == 0
-                    && run.status().overload.is_some()
-            });
+        Scenario {
+            rule,
+            capacity,
+            events,
+            per_hour: 3 * HOUR,
+            retries: &[],
+            outage: 30..90,
+            repeats: (600, 1),
+            ..SMALL
+        }
+        .assert(|run| {
+            run.collapses <= 1 && run.harmed() == 0 && run.unhandled() == 0 && run.status().overload.is_some()
+        });
+    }
+
+    #[test]
+    fn pace_far_above_the_capacity_harms_few_messages() {
+        Scenario {
+            rule: "pace: {messagesPerSecond: 50}",
+            capacity: RefusesAbove(5),
+            runs_on: 150,
+            ..BACKLOG
+        }
+        .assert(|run| {
+            run.failed_replays() <= 30 && run.unhandled() == 0 && run.status().rate_limit <= Some(4)
+        });
     }
 
     #[test]
@@ -155,7 +174,7 @@ mod no_harm_twice {
             timeout: 3,
             retries: &[],
             affected_percent: 0,
-            events: &[(30, GoodDeadLetters(60))],
+            events: &[(30, GoodDeadLetters(65))],
             ..SMALL
         };
         Scenario { rule: "pace: {messagesPerSecond: 20}", capacity: CollapsesAbove(12), ..slow }
@@ -206,7 +225,7 @@ mod only_evidence_counts {
         outage: 30..5 * MINUTE,
         per_hour: HOUR / 2,
         events: &[(30, GoodDeadLetters(40))],
-        runs_on: 8 * MINUTE,
+        runs_on: 11 * MINUTE,
         ..SMALL
     };
 

@@ -21,6 +21,11 @@ impl SuspectRate {
     fn is_proven(&self) -> bool {
         self.at_rate.is_significantly_above(self.before + self.below)
     }
+
+    /// A small replay ends before its failures are significant. They count if no message has failed at a lower rate.
+    fn is_harmful(&self) -> bool {
+        self.is_proven() || (self.before + self.below).failed == 0
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -64,7 +69,7 @@ impl AdaptiveRate {
 
     /// The lowest rate that has made messages fail.
     pub(super) fn harmful(&self) -> Option<u32> {
-        self.suspect.filter(SuspectRate::is_proven).map(|suspect| suspect.per_second).or(self.confirmed_harm)
+        self.suspect.filter(SuspectRate::is_harmful).map(|suspect| suspect.per_second).or(self.confirmed_harm)
     }
 
     /// Starts a new comparison, because the next messages have another share of poison.

@@ -125,6 +125,15 @@ mod no_harm_twice {
         });
     }
 
+    #[rstest]
+    #[case::in_the_last_round(4, 50)]
+    #[case::few_slower_messages(5, 70)]
+    fn slight_overload_by_a_small_replay_is_remembered(#[case] capacity: u32, #[case] outage_end: u64) {
+        let small = Scenario { per_hour: 2 * HOUR, retries: &[], outage: 30..outage_end, ..SMALL };
+        Scenario { capacity: RefusesAbove(capacity), ..small }
+            .assert(|run| run.status().overload.is_some() && run.unhandled() == 0);
+    }
+
     #[test]
     fn pace_far_above_the_capacity_harms_few_messages() {
         Scenario {

@@ -52,6 +52,8 @@ pub(crate) struct TransferFacts {
     /// Why an object forbids the start, with the remedy.
     pub(crate) refusal: Option<String>,
     pub(crate) full_queue: Option<FullQueueRisk>,
+    /// Whether duplicates can push out only their own originals, if the run skips no message.
+    pub(crate) is_safe_from_head: bool,
     /// Why the queue for the originals may lose them, with the remedy. Continues "the queue".
     pub(crate) originals_problem: Option<&'static str>,
     /// The queues that the target reaches now.
@@ -81,6 +83,9 @@ pub(crate) trait ExitWatch: Send + Sync {
 
     /// Adds a message that is about to move to the queue for messages that were replayed too often.
     fn add_over_limit(&self);
+
+    /// From now on, permits only as many messages as the replayed queue has room for.
+    fn reserve_duplicate_room(&self);
 
     /// Changes when a message is added that earlier permits don't cover.
     fn revision(&self) -> u64;

@@ -118,6 +118,8 @@ impl ExitWatch for MemoryTransfer {
 
     fn add_over_limit(&self) {}
 
+    fn reserve_duplicate_room(&self) {}
+
     fn revision(&self) -> u64 {
         0
     }

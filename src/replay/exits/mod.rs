@@ -6,6 +6,7 @@
 
 mod dead_letters;
 mod delay_queues;
+mod duplicates;
 mod monitor;
 mod outgoing;
 mod pace;
@@ -112,6 +113,8 @@ pub(crate) struct ExitQuery {
     pub(crate) originals_queue: Option<String>,
     /// Whether the application may delay failed messages in its own queues.
     pub(crate) has_own_retries: bool,
+    /// Whether the replayed queue needs room for a duplicate of each message in flight.
+    pub(crate) reserves_duplicate_room: bool,
     pub(crate) accepted: BTreeSet<ExitKind>,
     pub(crate) names: SettingNames,
 }
@@ -128,6 +131,7 @@ impl ExitQuery {
             limit_queue: None,
             originals_queue: None,
             has_own_retries: false,
+            reserves_duplicate_room: false,
             accepted: BTreeSet::new(),
             names: SettingNames::Fields,
         }
@@ -190,6 +194,11 @@ pub(crate) fn list_exits(vhost: &VhostState, query: &ExitQuery, messages: &Outgo
     let delays = listed.delay_queues.iter().filter_map(|name| vhost.queue(name)?.message_ttl());
     listed.delay = delays.fold(Duration::ZERO, Duration::saturating_add);
     listed.targets = reached.receivers.into_iter().filter(|name| vhost.queue(name).is_some()).collect();
+    if let Some(exit) = duplicates::duplicate_exit(vhost, query, &listed) {
+        listed.examined.insert(exit.queue.clone());
+        listed.examined.extend(listed.targets.iter().cloned());
+        listed.exits.push(exit);
+    }
     for exit in listed.exits.iter_mut().filter(|exit| query.accepted.contains(&exit.kind)) {
         if matches!(exit.effect, ExitEffect::Drops | ExitEffect::NeedsPace(_)) {
             exit.effect = ExitEffect::Accepted;

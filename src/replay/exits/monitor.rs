@@ -123,6 +123,11 @@ impl TargetMonitor {
         }
     }
 
+    pub(crate) fn reserve_duplicate_room(&mut self) {
+        self.query.reserves_duplicate_room = true;
+        self.list_again();
+    }
+
     pub(crate) fn replace_messages(&mut self, messages: OutgoingMessages) {
         self.messages = messages;
         self.is_outdated = true;
@@ -193,7 +198,10 @@ impl TargetMonitor {
             match &exit.effect {
                 ExitEffect::Keeps
                 | ExitEffect::NeedsPace(
-                    PaceRule::Room { .. } | PaceRule::DeadLetterRoom { .. } | PaceRule::ExpiringToDlq { .. },
+                    PaceRule::Room { .. }
+                    | PaceRule::DeadLetterRoom { .. }
+                    | PaceRule::DuplicateRoom { .. }
+                    | PaceRule::ExpiringToDlq { .. },
                 ) => {}
                 ExitEffect::Drops => drop(self.unverified.dropped.get_or_insert_with(|| exit.cause.clone())),
                 // No pace protects the last messages from a consumer that stops.
@@ -274,6 +282,8 @@ impl TargetMonitor {
 fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> String {
     let why = match rule {
         PaceRule::Room { .. } | PaceRule::DeadLetterRoom { .. } => why.to_owned(),
+        // Consumers make no room in the replayed queue.
+        PaceRule::DuplicateRoom { .. } => return format!("{why}: {}", exit.remedies()),
         PaceRule::Expiring { .. } | PaceRule::ExpiringToDlq { .. } | PaceRule::Temporary(_) => {
             format!("{}; {why}", exit.cause)
         }

@@ -34,6 +34,8 @@ pub(crate) enum PaceRule {
     /// The receiver has room for every message of the target. If it `is_replayed`, each moved message frees room for
     /// itself.
     DeadLetterRoom { target: String, receiver: String, limits: LengthLimits, is_replayed: bool },
+    /// The replayed queue has room for a duplicate of each message in flight.
+    DuplicateRoom { queue: String, limits: LengthLimits },
     /// Consumers take each message within half of its time to live.
     Expiring { queue: String, ttl: Duration },
     /// As `Expiring`, if the queue has consumers. Its expired messages are kept, but a backlog would turn other
@@ -88,6 +90,7 @@ impl PaceRule {
     pub(super) fn queues(&self) -> Vec<&str> {
         match self {
             Self::Room { queue, .. }
+            | Self::DuplicateRoom { queue, .. }
             | Self::Expiring { queue, .. }
             | Self::ExpiringToDlq { queue, .. }
             | Self::Temporary(queue) => vec![queue],
@@ -100,7 +103,11 @@ impl PaceRule {
         let (queue, limits) = match self {
             Self::Room { queue, limits, leaves_reserve: true } => (queue, limits),
             Self::DeadLetterRoom { receiver, limits, .. } => (receiver, limits),
-            Self::Room { .. } | Self::Expiring { .. } | Self::ExpiringToDlq { .. } | Self::Temporary(_) => {
+            Self::Room { .. }
+            | Self::DuplicateRoom { .. }
+            | Self::Expiring { .. }
+            | Self::ExpiringToDlq { .. }
+            | Self::Temporary(_) => {
                 return false;
             }
         };
@@ -121,6 +128,7 @@ impl PaceRule {
             Self::DeadLetterRoom { target, receiver, limits, is_replayed } => {
                 measured.dead_letter_room(target, receiver, *limits, *is_replayed)
             }
+            Self::DuplicateRoom { queue, limits } => measured.duplicate_room(queue, *limits),
             // Such a queue stores messages until a consumer starts.
             Self::Expiring { queue, ttl } if *ttl >= MIN_RETENTION && measured.is_unused(queue)? => {
                 Ok(u64::MAX)
@@ -242,6 +250,20 @@ impl PaceMeasurements<'_> {
             room = room.min(fitting(left(limit, known(&stored.bytes)? + known(&waiting.bytes)?)?, size));
         }
         if is_replayed { Ok(u64::MAX) } else { at_least_one(room, full) }
+    }
+
+    fn duplicate_room(&self, queue: &str, limits: LengthLimits) -> Result<u64, PaceHold> {
+        let size = limits.size_of(self.largest);
+        let stored = self.receiver_contents(queue, size, true)?;
+        let mut room = limits.messages.map_or(u64::MAX, |limit| limit.saturating_sub(stored.messages));
+        if let Some(limit) = limits.bytes {
+            room = room.min(fitting(limit.saturating_sub(known(&stored.bytes)?), size));
+        }
+        at_least_one(room, || {
+            format!(
+                "{queue:?} has filled up; if this replay is interrupted, messages that fail again can push out others"
+            )
+        })
     }
 
     fn consumers_succeed(&self, queue: &str) -> bool {

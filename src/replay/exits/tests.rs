@@ -479,3 +479,19 @@ fn refusal_of_an_exit_with_flags_names_no_field() {
     assert!(refusal.ends_with("use --accept-loss rejection"), "{refusal}");
     assert_names_no_field(&refusal);
 }
+
+#[rstest]
+#[case::by_route(Replay::ordinary(json!({})))]
+#[case::by_a_consumer(Replay::to(json!({})))]
+fn messages_in_flight_fit_into_a_dlq_that_drops_its_head(
+    #[case] replay: Replay,
+    #[values(json!({"x-max-length": 100}), json!({"x-max-length-bytes": 100_000}))] limit: Value,
+) {
+    let mut monitor = replay.queue("dead", limit).sized("dead", 90, 90_000).monitor();
+    monitor.reserve_duplicate_room();
+    let run = RunDepth { held: 90, ..RunDepth::default() };
+    let mut permit = |ready| monitor.permit(&depths(&[("dead", ready), ("work", 0)]), run, Duration::ZERO);
+
+    assert_eq!(permit(3), TargetPermit::Allows(7));
+    assert!(matches!(permit(10), TargetPermit::Wait(why) if why.contains("can push out others")));
+}

@@ -50,7 +50,9 @@ fn describe_pace(rule: &PaceRule, check: &str) -> (PreflightSeverity, &'static s
     match rule {
         PaceRule::Room { .. } if check == REFUSING_LIMIT_CHECK => (Info, "leaves room in it"),
         PaceRule::Room { .. } => (Warning, "waits before it is full"),
-        PaceRule::DeadLetterRoom { .. } => (Info, "moves only while it has room for them"),
+        PaceRule::DeadLetterRoom { .. } | PaceRule::DuplicateRoom { .. } => {
+            (Info, "moves only while it has room for them")
+        }
         PaceRule::Expiring { .. } | PaceRule::ExpiringToDlq { .. } | PaceRule::Temporary(_) => {
             (Warning, "moves only as fast as consumers take messages")
         }

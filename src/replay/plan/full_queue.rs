@@ -53,7 +53,6 @@ pub(crate) fn full_queue_risk(
     if !has_consumers && !has_route_back {
         return None;
     }
-    let can_grow = edits_messages && queue.max_bytes.is_some();
     let remedy = queue.with_overflow_remedy(&format!(
         "save the whole queue with redrive export{}, so that you can restore them, and then use {}",
         names.pipeline_advice(" --broker"),
@@ -63,5 +62,11 @@ pub(crate) fn full_queue_risk(
         "the queue {:?} {lack}; if this replay is interrupted, messages that fail again can push out others",
         queue.name
     );
-    Some(FullQueueRisk { message, remedy, is_safe_from_head: queue.requeues_in_place && !can_grow })
+    Some(FullQueueRisk { message, remedy, is_safe_from_head: is_safe_from_head(queue, edits_messages) })
+}
+
+/// Whether duplicates push out only their own originals, if those were at the head of the queue.
+pub(crate) fn is_safe_from_head(queue: &ReadFacts, edits_messages: bool) -> bool {
+    let can_grow = edits_messages && queue.max_bytes.is_some();
+    queue.requeues_in_place && !can_grow
 }

@@ -3,7 +3,7 @@
 use crate::api::conditions::cut;
 use crate::api::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE, Severity};
 use crate::brokers::interface::Transfer;
-use crate::replay::exits::ORIGINALS_CHECK;
+use crate::replay::exits::{ExitKind, ORIGINALS_CHECK};
 use crate::replay::plan::preflight::PreflightSeverity;
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::plan::findings::{check_originals, check_planned_originals};
@@ -26,8 +26,19 @@ pub(super) fn refuse_start(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option
 
 fn refuse_full_queue(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
     let risk = transfer.facts().full_queue.as_ref().filter(|_| plan.shown.matching > 0)?;
-    let finding = risk.to_finding(plan.shown.matching < plan.shown.in_queue, &plan.run.accepted_losses)?;
+    let finding = risk.to_finding(skips_messages(plan), &plan.run.accepted_losses)?;
     (finding.severity == PreflightSeverity::Error).then_some(finding.message)
+}
+
+/// Whether the run must leave room in its queue for the duplicates of an interruption.
+pub(super) fn needs_duplicate_room(plan: &WorkerPlan, transfer: &dyn Transfer) -> bool {
+    let is_safe = transfer.facts().is_safe_from_head && !skips_messages(plan);
+    !is_safe && !plan.run.accepted_losses.contains(&ExitKind::DlqOverflow)
+}
+
+/// The rounds of an adaptive replay take messages from anywhere in the queue.
+fn skips_messages(plan: &WorkerPlan) -> bool {
+    plan.shown.matching < plan.shown.in_queue || plan.run.is_adaptive
 }
 
 /// Why the originals may be lost. This also ends a run that has started.

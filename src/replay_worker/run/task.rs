@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::round::RoundClassifier;
+use super::start::needs_duplicate_room;
 use crate::api::{ReplayPlan, ReplayProgress};
 use crate::brokers::interface::{BrokerError, ExitWatch, LockPolicy, OpenOptions, ScanError, Transfer};
 use crate::replay::adaptive::{ReplayRound, TargetSample};
@@ -165,6 +166,9 @@ impl ReplayTask {
         run.replay_exchange.clone_from(&facts.replay_exchange);
         self.returns.criteria.queues = facts.queues.clone();
         self.transfer = Some(transfer.clone());
+        if let Some(exits) = transfer.exits().filter(|_| needs_duplicate_room(&self.plan, &*transfer)) {
+            exits.reserve_duplicate_room();
+        }
         self.plan.has_retries |= !self.delay_queues().is_empty();
         if self.plan.has_retries {
             let delay = self.exits().map(|exits| exits.current().delay).unwrap_or_default();

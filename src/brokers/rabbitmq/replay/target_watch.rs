@@ -202,6 +202,10 @@ impl ExitWatch for TargetWatch {
         self.monitor().add_over_limit();
     }
 
+    fn reserve_duplicate_room(&self) {
+        self.monitor().reserve_duplicate_room();
+    }
+
     fn revision(&self) -> u64 {
         self.monitor().revision()
     }

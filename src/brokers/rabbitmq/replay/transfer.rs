@@ -18,6 +18,7 @@ use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp, convert};
 use crate::replay::exits::{ORIGIN_FILLS_CHECK, OutgoingMessages, RunDepth};
 use crate::replay::message::Outgoing;
 use crate::replay::plan::failure_route::FailureDestination;
+use crate::replay::plan::full_queue::is_safe_from_head;
 use crate::replay::run::ReplayTarget;
 use crate::replay::settings::RunSettings;
 
@@ -66,6 +67,7 @@ impl AmqpTransfer {
         });
         let facts = TransferFacts {
             full_queue: check.full_queue_risk(has_route_back),
+            is_safe_from_head: is_safe_from_head(&read_facts, settings.edits_messages()),
             refusal: check
                 .refusal()
                 .or_else(|| check.routing_key_problem.clone().filter(|_| needs_routing_keys)),

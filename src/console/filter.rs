@@ -207,6 +207,7 @@ impl MessageFilter {
         let is_match = |(position, row): &(usize, &MessageRow)| {
             let age = row.time.map(|time| std::time::Duration::from_secs(now.saturating_sub(time)));
             has_content[*position]
+                && self.scan.is_none_or(|scan| index.arrivals.scan_of(*position) <= scan)
                 && (self.cause.is_empty() || row.has_cause(&self.cause))
                 && (self.id.is_empty() || row.id.as_deref().map(str::trim) == Some(self.id.trim()))
                 && (self.header.is_empty() || row.headers.iter().any(|header| **header == self.header))
@@ -383,6 +384,7 @@ mod tests {
                 variant: format!("{cause}-{}", letter.repeat(6)).into(),
                 has_whole_body: false,
                 id: id.map(Into::into),
+                key: None,
                 error: error.into(),
                 time: Some(time),
                 headers: [header.into()].into(),

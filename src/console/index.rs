@@ -1,6 +1,8 @@
 //! The messages of one scan, in bounded memory. It contains only the data that the queue's rules allow to be shown.
 
+mod arrivals;
 mod details;
+mod failure_times;
 mod records;
 mod search;
 
@@ -8,10 +10,13 @@ use std::cell::RefCell;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
+use self::arrivals::RowArrivals;
 pub(super) use self::details::MessageDetails;
 use self::details::SHOWN_BODY_BYTES;
+use self::failure_times::FailureTimes;
 use self::records::CompressedRecords;
 pub(super) use self::search::ContentQuery;
+use crate::actions::plan_listing::ListedMessage;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::replay::body_traits::{BodyStatistics, TraitCount};
 use crate::replay::cause::{Cause, CauseSummary, CauseVariant, cause_of_id};
@@ -43,6 +48,8 @@ pub(super) struct MessageRow {
     pub(super) cause: Arc<str>,
     pub(super) variant: Arc<str>,
     pub(super) id: Option<Box<str>>,
+    /// `None` if the key is hidden or missing.
+    pub(super) key: Option<Box<str>>,
     pub(super) routing_key: Arc<str>,
     /// The error type or the reason, and the error message after a colon.
     pub(super) error: Arc<str>,
@@ -83,11 +90,15 @@ pub(super) struct MessageIndex {
     pub(super) is_complete: bool,
     pub(super) redelivery_warning: Option<String>,
     pub(super) gaps: SearchGaps,
+    /// The gaps of a search for a key.
+    pub(super) key_gaps: SearchGaps,
     /// Whether every body is stored as an expression reads it, so that a trait's expression selects the same rows.
     pub(super) has_exact_bodies: bool,
     /// An additional memory limit for the index. It stops storing contents at five eighths of it and rows at seven
     /// eighths, which leaves room for the last message and the statistics.
     pub(super) max_bytes: usize,
+    pub(super) arrivals: RowArrivals,
+    pub(super) failure_times: FailureTimes,
     statistics: IndexStatistics,
     causes: HashMap<Arc<str>, Cause>,
     variants: HashMap<Arc<str>, CauseVariant>,
@@ -119,8 +130,11 @@ impl MessageIndex {
             is_complete: false,
             redelivery_warning: None,
             gaps: SearchGaps::default(),
+            key_gaps: SearchGaps::default(),
             has_exact_bodies: true,
             max_bytes: usize::MAX,
+            arrivals: RowArrivals::new(now.cast_signed()),
+            failure_times: FailureTimes::default(),
             causes: HashMap::new(),
             variants: HashMap::new(),
             recent_strings: HashSet::new(),
@@ -153,6 +167,10 @@ impl MessageIndex {
         counters.add(values);
         let variant = CauseVariant::read(&message, &cause, &self.queue.frameworks);
         let mut row = self.new_row(&message, fingerprint, &cause, &variant);
+        self.arrivals.add(fingerprint);
+        let is_recorded = self.queue.frameworks.recorded_time(&message).is_some();
+        self.failure_times.add(&row.cause, row.time, is_recorded);
+        self.failure_times.add(&row.variant, row.time, is_recorded);
         if self.content_bytes() < MAX_CONTENT_BYTES && self.bytes() < self.max_bytes / 8 * 5 {
             self.add_contents(message, &mut row, &cause, &variant);
         } else {
@@ -177,6 +195,7 @@ impl MessageIndex {
         self.statistics = IndexStatistics::Finished(self.summaries(), traits);
         self.queue.queues.routes = None;
         self.recent_strings = HashSet::new();
+        self.arrivals.finish();
         self.rows.shrink_to_fit();
         [&mut self.bodies, &mut self.fields, &mut self.details]
             .into_iter()
@@ -213,6 +232,7 @@ impl MessageIndex {
             cause: self.share(cause_id),
             variant: self.share(&variant.id),
             id: id.map(Into::into),
+            key: self.read_key(message),
             routing_key: self
                 .share(truncate(key.as_deref().unwrap_or(origin::arrival(message).1), MAX_HEADER_BYTES)),
             error: self.share(&error),
@@ -221,6 +241,30 @@ impl MessageIndex {
             has_unknown_queue: self.queue.failure_context().has_unknown_queue(message),
             has_whole_body: false,
             headers,
+        }
+    }
+
+    fn read_key(&mut self, message: &Message) -> Option<Box<str>> {
+        let location = self.queue.key.as_ref()?;
+        match location.read(message, self.queue.failure_context(), &self.queue.export_rules()) {
+            Ok(key) => {
+                self.row_bytes += key.len() + STRING_OVERHEAD;
+                Some(key.into())
+            }
+            Err(gaps) => {
+                self.key_gaps += gaps;
+                None
+            }
+        }
+    }
+
+    pub(super) fn to_listed(&self, row: &MessageRow) -> ListedMessage {
+        ListedMessage {
+            fingerprint: row.fingerprint,
+            key: self.queue.key.as_ref().and_then(|location| Some(location.label(row.key.as_ref()?))),
+            id: row.id.as_deref().map(str::to_owned),
+            error: row.error.to_string(),
+            time: row.time,
         }
     }
 
@@ -313,7 +357,11 @@ impl MessageIndex {
     }
 
     pub(super) fn bytes(&self) -> usize {
-        self.row_bytes + self.content_bytes() + self.rows.len() * search::MAX_KEPT_SEARCHES
+        self.row_bytes
+            + self.arrivals.bytes()
+            + self.failure_times.bytes()
+            + self.content_bytes()
+            + self.rows.len() * search::MAX_KEPT_SEARCHES
     }
 
     fn content_bytes(&self) -> usize {
@@ -349,6 +397,33 @@ mod tests {
         assert_eq!(index.search(&query("4711")), [false]);
         index.add(message(1, &[], ("x".repeat(300_000) + "4711").as_bytes()));
         assert_eq!(["4711", "4712"].map(|text| index.search(&query(text))), [[false, true], [true, false]]);
+    }
+
+    #[test]
+    fn key_is_found_exactly_even_in_a_row_without_contents() {
+        let mut index = MessageIndex::new(ReadableQueue { key: "/id".parse().ok(), ..any_queue() }, 0);
+        index.max_bytes = 64 << 10;
+        for number in 0..1_000 {
+            let body = format!(r#"{{"id": {number}, "link": "?id=1&page=2"}}"#);
+            index.add(message(number, &[], body.as_bytes()));
+        }
+        assert!(index.bytes() <= index.max_bytes && index.rows_without_contents() > 0);
+        let count = |text: &str| {
+            let query = ContentQuery { text: TextSearch::new(text).ok(), body_trait: None };
+            index.search(&query).into_iter().filter(|is_match| *is_match).count()
+        };
+        assert_eq!(count("id=1"), 1);
+        assert_eq!(count(&format!("id={}", index.rows.len() - 1)), 1);
+        assert!(count("page=2") > 1);
+    }
+
+    #[test]
+    fn hidden_key_is_not_kept() {
+        let queue = ReadableQueue { key: "/id".parse().ok(), allows_bodies: false, ..any_queue() };
+        let mut index = MessageIndex::new(queue, 0);
+        index.add(message(0, &[], br#"{"id": 7}"#));
+        assert_eq!(index.rows[0].key, None);
+        assert_eq!(index.key_gaps, SearchGaps { hidden_bodies: 1, ..SearchGaps::default() });
     }
 
     #[test]

@@ -1,16 +1,18 @@
 //! The web console: pages that the server renders, and forms that call `actions` as the user.
 //!
-//! It stores nothing, apart from the last scan of a few queues in memory. Without a cluster it can run replays itself.
+//! It stores nothing, apart from recent scans and uploads in memory. Without a cluster it can run replays itself.
 
 mod access;
 mod direct;
 mod edit_reads;
+mod edit_trial;
 mod error;
 mod filter;
 mod identity;
 mod index;
 mod login;
 mod pages;
+mod restores;
 mod scans;
 mod server;
 mod settings;
@@ -21,6 +23,7 @@ use std::io;
 use std::sync::Arc;
 
 use axum::Router;
+use axum::extract::DefaultBodyLimit;
 use axum::http::header::CONTENT_TYPE;
 use axum::routing::{get, post};
 use tokio::net::TcpListener;
@@ -30,6 +33,7 @@ use self::access::BrowserAccess;
 pub(crate) use self::direct::ConsoleReplays;
 use self::error::PageError;
 pub(crate) use self::login::{LoginSetupError, TeamLogin};
+use self::pages::restore;
 use self::pages::{cause, direct_replay, export, history, message, new_replay, overview, queue, replay};
 pub(crate) use self::settings::{TeamSettings, TeamSettingsError};
 use self::state::Console;
@@ -50,6 +54,7 @@ pub(crate) async fn serve(
         router(&console).merge(assets()).layer(axum::middleware::from_fn_with_state(access, access::check));
     let served = stop.run_until_cancelled(axum::serve(listener, router).into_future()).await;
     console.scans.finish().await;
+    console.monitor.finish().await;
     served.unwrap_or(Ok(()))
 }
 
@@ -67,6 +72,7 @@ pub(crate) async fn serve_team(
         login.protect(router(&console), assets()).route("/healthz", probe.clone()).route("/readyz", probe);
     server::serve(listener, router, &stop).await;
     console.scans.finish().await;
+    console.monitor.finish().await;
 }
 
 fn router(console: &Arc<Console>) -> Router {
@@ -89,6 +95,13 @@ fn router(console: &Arc<Console>) -> Router {
         .route(&format!("{queue}/export"), export)
         .route(&format!("{queue}/replay"), get(new_replay::show).post(new_replay::create))
         .route(&format!("{queue}/edit"), get(new_replay::show_with_edit))
+        .route(
+            &format!("{queue}/restore"),
+            get(restore::show).post(restore::upload).layer(DefaultBodyLimit::max(restore::MAX_REQUEST_BYTES)),
+        )
+        .route(&format!("{queue}/restore/{{id}}"), get(restore::confirm::show).post(restore::confirm::start))
+        .route(&format!("{queue}/restore/{{id}}/cancel"), post(restore::confirm::cancel))
+        .route(&format!("{queue}/restore/{{id}}/file"), get(restore::confirm::download))
         .route("/replays/{namespace}/{name}", get(replay::show))
         .route("/replays/{namespace}/{name}/{action}", post(replay::change))
         .route("/runs/{id}", get(direct_replay::show).post(direct_replay::change))

@@ -1,5 +1,6 @@
 //! One scan of a queue serves all its pages. It runs in the background, and pages show it while it grows.
 
+mod following;
 mod memory;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,18 +13,21 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use self::following::ScanTrigger;
 use self::memory::ScanUse;
 use super::index::MessageIndex;
 use super::team::{QueueAccess, ScanLimits};
 use crate::actions::cluster::Connected;
+use crate::actions::overview::pause_after;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::{credentials, list};
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
-use crate::brokers::interface::{MessageVisitor, QueueState};
+use crate::brokers::interface::MessageVisitor;
 use crate::replay::coverage::ReadCoverage;
 use crate::replay::framework::FrameworkTable;
+use crate::replay::key::KeyLocation;
 use crate::replay::message::Message;
 
 /// The maximum number of messages that a scan reads. It exceeds what an index holds, because a partial read can reorder
@@ -92,6 +96,7 @@ pub(super) enum QueueSource {
         queue: String,
         allows_unknown: bool,
         frameworks: FrameworkTable,
+        key: Option<KeyLocation>,
     },
 }
 
@@ -107,10 +112,11 @@ impl QueueSource {
     /// Fails while a replay without an adaptive pace reads the queue.
     pub(super) async fn open(&self) -> Result<(ReadableQueue, Arc<ReachedBroker>), String> {
         match self {
-            Self::Broker { broker, vhost, queue, allows_unknown, frameworks } => {
+            Self::Broker { broker, vhost, queue, allows_unknown, frameworks, key } => {
                 let mut queue = ReadableQueue::without_pipeline(vhost.clone(), queue.clone());
                 queue.reader.allows_unknown = *allows_unknown;
                 queue.frameworks = frameworks.clone();
+                queue.key.clone_from(key);
                 Ok((queue, broker.clone()))
             }
             Self::Pipeline { access: QueueAccess::Refused(why), .. } => Err(why.clone()),
@@ -134,7 +140,7 @@ impl QueueSource {
     }
 
     /// Whether both sources can share a scan. An edit of a pipeline can change what may be shown.
-    fn is_same(&self, other: &Self) -> bool {
+    pub(super) fn is_same(&self, other: &Self) -> bool {
         let version =
             |pipeline: &RetryPipeline| (pipeline.metadata.uid.clone(), pipeline.metadata.generation);
         match (self, other) {
@@ -188,7 +194,16 @@ pub(super) struct ScanProgress {
     pub(super) depths: BTreeMap<String, i64>,
     pub(super) change: Option<QueueChange>,
     pub(super) next: Option<NextScan>,
-    /// The scan that pages show until this one starts reading, which a replay can delay for hours.
+    /// The end of a sentence about the queue, if the console does not read it again by itself.
+    pub(super) why_not_followed: Option<&'static str>,
+    /// The earliest time at which the budget allows an automatic read.
+    pub(super) next_read: Option<Timestamp>,
+    /// The start of the read, or the last time at which the queue was seen unchanged.
+    pub(super) known_until: Timestamp,
+    /// Whether messages can arrive without a change of the depth.
+    hides_arrivals: bool,
+    /// The scan that pages show until this one starts reading, which a replay can delay for hours. An automatic read
+    /// keeps it until its end, if both fit into memory.
     previous: Option<Arc<QueueScan>>,
     is_outdated: bool,
     /// The team console does not repeat the scan before this time.
@@ -212,6 +227,13 @@ impl ScanProgress {
         self.not_before.filter(|time| now < *time)
     }
 
+    fn previous_bytes(&self) -> usize {
+        self.previous
+            .as_ref()
+            .and_then(|scan| Some(scan.progress().index.as_ref()?.bytes()))
+            .unwrap_or_default()
+    }
+
     fn is_idle(&self, now: Timestamp) -> bool {
         self.used.is_some_and(|used| now.duration_since(used) >= IDLE_AFTER)
     }
@@ -228,8 +250,7 @@ impl ScanProgress {
         (before != now).then_some(QueueChange::Depth { before, now })
     }
 
-    /// Whether to scan again. New messages trigger this only for an empty scan, so that a list does not change while
-    /// the user selects from it.
+    /// Whether the scan has no rows with which pages could keep working.
     fn needs_repeat(&self, now: Timestamp) -> bool {
         self.is_outdated
             || self.retry.is_some_and(|retry| retry <= now)
@@ -244,20 +265,27 @@ impl ScanProgress {
 pub(super) struct QueueScan {
     pub(super) started: Timestamp,
     source: QueueSource,
+    trigger: ScanTrigger,
     progress: Mutex<ScanProgress>,
 }
 
 impl QueueScan {
-    fn new(source: QueueSource, started: Timestamp, last: Option<&Arc<Self>>) -> Arc<Self> {
+    fn new(
+        source: QueueSource,
+        started: Timestamp,
+        last: Option<&Arc<Self>>,
+        trigger: ScanTrigger,
+    ) -> Arc<Self> {
         let has_rows =
             |scan: &Arc<Self>| scan.progress().index.as_ref().is_some_and(|index| !index.rows.is_empty());
         let previous = last.map(Self::shown).filter(has_rows);
         if let Some(previous) = &previous {
-            previous.progress().next = Some(NextScan::Waiting);
+            previous.progress().next = (trigger != ScanTrigger::DepthChange).then_some(NextScan::Waiting);
         }
         Arc::new(Self {
             started,
             source,
+            trigger,
             progress: Mutex::new(ScanProgress { previous, ..ScanProgress::default() }),
         })
     }
@@ -266,10 +294,35 @@ impl QueueScan {
         self.progress().previous.clone().unwrap_or_else(|| self.clone())
     }
 
+    /// Why the next scan starts now, if it does.
+    fn next_trigger(
+        self: &Arc<Self>,
+        is_requested: bool,
+        is_outdated: bool,
+        now: Timestamp,
+    ) -> Option<ScanTrigger> {
+        let is_automatic = self.trigger == ScanTrigger::DepthChange;
+        // Changes are recorded in the scan that pages show.
+        let is_outdated =
+            is_outdated || is_automatic && self.shown().progress().change == Some(QueueChange::EndedReplay);
+        let progress = self.progress();
+        if progress.result.is_none() || progress.postponed_until(now).is_some() {
+            None
+        } else if is_requested {
+            Some(ScanTrigger::Request)
+        } else if is_outdated || progress.is_outdated {
+            Some(ScanTrigger::Page)
+        } else if progress.needs_repeat(now) {
+            Some(if is_automatic { ScanTrigger::DepthChange } else { ScanTrigger::Page })
+        } else {
+            progress.needs_following(now).then_some(ScanTrigger::DepthChange)
+        }
+    }
+
     fn memory_use(self: &Arc<Self>, now: Timestamp) -> (ScanUse, usize) {
         let progress = self.progress();
         let usage = match (&progress.result, &progress.index) {
-            (None, Some(index)) => return (ScanUse::Reading, index.max_bytes),
+            (None, Some(index)) => return (ScanUse::Reading, index.max_bytes + progress.previous_bytes()),
             (None, None) => ScanUse::Waiting,
             _ if progress.is_idle(now) => ScanUse::Idle,
             _ => ScanUse::Shown,
@@ -308,6 +361,10 @@ impl QueueScan {
             let by_depth =
                 progress.depth_change().filter(|_| now.duration_since(scan.started) >= STATISTICS_DELAY);
             progress.change = QueueChange::by_replays(&replays, scan.started).or(by_depth);
+            let is_unchanged = progress.change.is_none() && progress.depth_change().is_none();
+            if is_unchanged && progress.result.is_some() && !progress.hides_arrivals {
+                progress.known_until = now;
+            }
         });
         let _ = tokio::time::timeout(CHECK_TIMEOUT, check).await;
     }
@@ -332,39 +389,54 @@ impl QueueScan {
     }
 
     /// Reads the queue. If reading has a side effect, it does so only if the user has requested it.
-    async fn read(self: &Arc<Self>, is_requested: bool, scans: &Scans) -> Result<(), String> {
+    async fn read(self: &Arc<Self>, scans: &Scans) -> Result<(), String> {
         let (mut queue, broker) =
             scans.stop.run_until_cancelled(self.source.open()).await.ok_or("the console has stopped")??;
         self.progress().broker = Some(broker.clone());
+        if self.trigger == ScanTrigger::DepthChange {
+            queue.reader.is_periodic = true;
+            // The reads of other queues wait meanwhile.
+            queue.lock_timeout = CHECK_INTERVAL.unsigned_abs();
+        }
         let open = queue.open_with_routes(&*broker.client(), "redrive console", &scans.stop).await;
         let open = open.map_err(|error| match self.source.pipeline() {
             Some(_) => broker.explain(error),
             None => broker.explain_scan(&error, false),
         })?;
-        let QueueState { consumers, ready, .. } = open.state().unwrap_or_default();
-        let side_effect = [
-            (consumers > Some(0), "has consumers, and a read delays their messages"),
-            (
-                ready > Some(SCAN_LIMIT),
-                "has too many messages to read all, and a partial read can reorder them",
-            ),
-        ];
-        let result =
-            if let Some((_, why)) = side_effect.into_iter().find(|(applies, _)| *applies && !is_requested) {
-                Err(format!("the queue {why}: choose Read again to read it anyway"))
-            } else {
-                self.progress().previous = None;
-                scans.admit(self, MessageIndex::new(queue, self.id().unsigned_abs()));
-                {
-                    let mut progress = self.progress();
-                    progress.in_queue = ready.unwrap_or_default();
-                    progress.is_unlocked = !open.has_lock();
-                }
-                let scan = open.scan(SCAN_LIMIT, &scans.stop, self.clone()).await;
-                scan.map(|scan| self.progress().coverage = scan.coverage).map_err(|error| error.to_string())
-            };
+        let state = open.state().unwrap_or_default();
+        if let Some(why) = self.trigger.refusal(state, open.has_lock()) {
+            open.close().await;
+            return Err(format!("the queue {why}: choose Read again to read it anyway"));
+        }
+        let began = std::time::Instant::now();
+        scans.admit(self, self.new_index(queue, state.ready.unwrap_or_default()));
+        {
+            let mut progress = self.progress();
+            progress.in_queue = state.ready.unwrap_or_default();
+            progress.is_unlocked = !open.has_lock();
+            progress.why_not_followed = ScanTrigger::DepthChange.refusal(state, open.has_lock());
+            progress.known_until = Timestamp::now();
+            progress.hides_arrivals = state.may_push_out || state.consumers > Some(0);
+        }
+        let scan = open.scan(SCAN_LIMIT, &scans.stop, self.clone()).await;
         open.close().await;
-        result
+        self.progress().next_read =
+            Some(Timestamp::now() + pause_after(began.elapsed(), CHECK_INTERVAL.unsigned_abs()));
+        scan.map(|scan| self.progress().coverage = scan.coverage).map_err(|error| error.to_string())
+    }
+
+    /// The index for `ready` messages. Drops the previous scan, unless an automatic read has memory for both.
+    fn new_index(&self, queue: ReadableQueue, ready: u64) -> MessageIndex {
+        let mut index = MessageIndex::new(queue, self.id().unsigned_abs());
+        let mut progress = self.progress();
+        if let Some(previous) = progress.previous.take().filter(|_| self.trigger == ScanTrigger::DepthChange)
+            && let Some(old) = &previous.progress().index
+        {
+            index.arrivals = old.arrivals.continued(old.rows.iter().map(|row| row.fingerprint), self.id());
+            let expected_bytes = old.bytes() as u64 * ready.max(old.read) / old.read.max(1);
+            progress.previous = (expected_bytes <= MAX_KEPT_BYTES as u64).then(|| previous.clone());
+        }
+        index
     }
 
     fn end(&self, result: Result<(), String>, limits: Option<ScanLimits>) {
@@ -378,6 +450,10 @@ impl QueueScan {
             let has_all_rows = index.rows.len() as u64 + index.of_other_queues >= index.read;
             index.is_complete = has_all_rows && progress.coverage.is_complete();
             index.finish();
+        }
+        progress.limit_following(Timestamp::now());
+        if let Some(previous) = progress.previous.take_if(|_| result.is_ok()) {
+            progress.depths.clone_from(&previous.progress().depths);
         }
         if let Some(previous) = &progress.previous {
             previous.progress().next = result.clone().err().map(NextScan::Failed);
@@ -399,7 +475,7 @@ pub(super) struct Scans {
     /// Most recently used first.
     recent: Mutex<Vec<Arc<QueueScan>>>,
     /// The local console reads one queue at a time.
-    turn: Semaphore,
+    pub(super) turn: Arc<Semaphore>,
     /// The permits for exports and edit previews. They are separate, so that a slow download delays no scan of another
     /// queue.
     pub(super) other_turns: Arc<Semaphore>,
@@ -416,7 +492,7 @@ impl Scans {
             if limits.is_some() { (TEAM_READS, TEAM_READS) } else { (1, Semaphore::MAX_PERMITS) };
         Self {
             recent: Mutex::default(),
-            turn: Semaphore::new(scans),
+            turn: Arc::new(Semaphore::new(scans)),
             other_turns: Arc::new(Semaphore::new(others)),
             limits,
             reads: TaskTracker::new(),
@@ -429,36 +505,34 @@ impl Scans {
         self.lock().iter().find(|scan| scan.source.is_same(source)).map(QueueScan::shown)
     }
 
-    /// The last scan of a queue. A new one starts if the user requests it, if a replay has ended since, if an empty
-    /// queue has received messages, or some time after a failure. A refused user gets a failed scan that is not shared.
+    /// The last scan of a queue. A new one starts if the user requests it, if a replay has ended since, if the
+    /// depth has changed, or some time after a failure. A refused user gets a failed scan that is not shared.
     pub(super) fn current(self: &Arc<Self>, source: &QueueSource, is_requested: bool) -> Arc<QueueScan> {
         if let Some(why) = source.access().refusal() {
-            let scan = QueueScan::new(source.clone(), Timestamp::now(), None);
+            let scan = QueueScan::new(source.clone(), Timestamp::now(), None, ScanTrigger::Page);
             scan.end(Err(why.to_owned()), None);
             return scan;
         }
         let mut recent = self.lock();
         let now = Timestamp::now();
-        let is_current = |scan: &Arc<QueueScan>| {
-            let progress = scan.progress();
+        let next_trigger = |scan: &Arc<QueueScan>| {
             // The team console runs for weeks, and a link in an alert must not show the scan of the previous incident.
-            let is_abandoned = self.limits.is_some() && progress.is_idle(now);
-            let is_due = progress.needs_repeat(now) || is_abandoned;
-            progress.result.is_none()
-                || progress.postponed_until(now).is_some()
-                || !(is_requested || is_due || source.was_replayed_since(scan.started))
+            let is_abandoned = self.limits.is_some() && scan.progress().is_idle(now);
+            scan.next_trigger(is_requested, is_abandoned || source.was_replayed_since(scan.started), now)
         };
         let last = recent
             .iter()
             .position(|scan| scan.source.is_same(source))
             .map(|position| recent.remove(position));
-        let scan = last.clone().filter(is_current).unwrap_or_else(|| {
-            let scan = QueueScan::new(source.clone(), now, last.as_ref());
+        let trigger = last.as_ref().and_then(next_trigger);
+        let scan = last.clone().filter(|_| trigger.is_none()).unwrap_or_else(|| {
+            let first = if is_requested { ScanTrigger::Request } else { ScanTrigger::Page };
+            let scan = QueueScan::new(source.clone(), now, last.as_ref(), trigger.unwrap_or(first));
             let running = scan.clone();
             let scans = self.clone();
             self.reads.spawn(async move {
                 let _turn = scans.turn.acquire().await;
-                running.end(running.read(is_requested, &scans).await, scans.limits);
+                running.end(running.read(&scans).await, scans.limits);
             });
             scan
         });
@@ -468,6 +542,22 @@ impl Scans {
         let first_excess = recent.len().min(MAX_SCANS);
         recent.extract_if(first_excess.., |scan| scan.progress().result.is_some()).for_each(drop);
         scan.shown()
+    }
+
+    /// The queues without a pipeline that have rows, most recently used first.
+    pub(super) fn opened_queues(&self) -> Vec<QueueSource> {
+        let has_index = |scan: &&Arc<QueueScan>| {
+            scan.source.pipeline().is_none() && scan.shown().progress().index.is_some()
+        };
+        self.lock().iter().filter(has_index).map(|scan| scan.source.clone()).collect()
+    }
+
+    /// As [`Self::current`], after a check for changes.
+    pub(super) async fn follow(self: &Arc<Self>, source: &QueueSource) -> Arc<QueueScan> {
+        if let Some(last) = self.last(source) {
+            last.check_for_changes(source.clone()).await;
+        }
+        self.current(source, false)
     }
 
     /// Makes the next page read the queue again.
@@ -481,10 +571,11 @@ impl Scans {
     fn admit(&self, scan: &Arc<QueueScan>, mut index: MessageIndex) {
         let recent = self.lock();
         let now = Timestamp::now();
+        let kept_bytes = scan.progress().previous_bytes();
         if let Some(limits) = self.limits {
             let others: Vec<_> = recent.iter().filter(|other| !Arc::ptr_eq(other, scan)).collect();
             let (limit, dropped) = memory::allot(
-                limits.bytes,
+                limits.bytes.saturating_sub(kept_bytes),
                 &Vec::from_iter(others.iter().map(|other| other.memory_use(now))),
             );
             index.max_bytes = limit;
@@ -496,7 +587,7 @@ impl Scans {
                     progress.is_outdated = true;
                 }
             }
-        } else {
+        } else if kept_bytes == 0 {
             Self::free_memory(&recent);
         }
         scan.progress().index = Some(index);
@@ -554,19 +645,25 @@ mod tests {
             queue,
             allows_unknown: false,
             frameworks: Default::default(),
+            key: None,
         };
-        let mut first = QueueScan::new(source.clone(), Timestamp::UNIX_EPOCH, None);
+        let mut first = QueueScan::new(source.clone(), Timestamp::UNIX_EPOCH, None, ScanTrigger::Page);
         first.progress().index = Some(index);
         first.visit(Message::default());
         first.end(Ok(()), None);
         let mut last = first.clone();
         for why in ["a replay is reading", "the broker is down"] {
-            last = QueueScan::new(source.clone(), Timestamp::UNIX_EPOCH, Some(&last));
+            last = QueueScan::new(source.clone(), Timestamp::UNIX_EPOCH, Some(&last), ScanTrigger::Page);
             assert!(first.progress().is_pending());
             last.end(Err(why.to_owned()), None);
             assert!(Arc::ptr_eq(&last.shown(), &first));
             assert_eq!(first.progress().next, Some(NextScan::Failed(why.to_owned())));
         }
+        let automatic = QueueScan::new(source, Timestamp::UNIX_EPOCH, Some(&last), ScanTrigger::DepthChange);
+        automatic.new_index(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), 2);
+        assert!(Arc::ptr_eq(&automatic.shown(), &first) && !first.progress().is_pending());
+        automatic.new_index(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), SCAN_LIMIT);
+        assert!(Arc::ptr_eq(&automatic.shown(), &automatic), "two large scans don't fit");
     }
 
     #[rstest]

@@ -12,19 +12,22 @@ use super::direct::ConsoleReplays;
 use super::edit_reads::EditReads;
 use super::error::PageError;
 use super::filter::{MessageFilter, ShownSelection};
+use super::restores::ConsoleRestores;
 use super::scans::{QueueSource, Scans};
 use super::settings::{ApprovalNames, TeamSettings};
 use super::team::{MessageData, QueueAccess, TeamCluster, TeamUser};
 use crate::actions::cluster::Connected;
 use crate::actions::error::ActionError;
 use crate::actions::list::{self, Listable};
+use crate::actions::overview::OverviewMonitor;
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::{OidcAccount, ReplayFrom, RetryPipeline};
 use crate::replay::framework::FrameworkTable;
+use crate::replay::key::KeyLocation;
 use crate::replay::trace_link::TraceUrl;
 
 pub(super) const READ_ONLY: &str =
-    "To replay or discard messages, start the console with --broker and --allow-writes.";
+    "To replay, discard or restore messages, start the console with --broker and --allow-writes.";
 const PATH_SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
 
 /// What the console shows.
@@ -45,6 +48,7 @@ pub(crate) enum ConsoleSource {
         broker: Arc<ReachedBroker>,
         allows_unknown: bool,
         frameworks: FrameworkTable,
+        key: Option<KeyLocation>,
         trace_url: Option<TraceUrl>,
         /// `None` for a read-only console.
         replays: Option<ConsoleReplays>,
@@ -62,7 +66,9 @@ impl ConsoleSource {
 pub(super) struct Console {
     pub(super) source: ConsoleSource,
     pub(super) scans: Arc<Scans>,
+    pub(super) monitor: OverviewMonitor,
     pub(super) edit_reads: EditReads,
+    pub(super) restores: ConsoleRestores,
     /// The name under which the API server knows the user of a local console.
     pub(super) user: OnceCell<String>,
 }
@@ -81,10 +87,19 @@ pub(super) struct ShownQueue {
 impl Console {
     pub(super) fn new(source: ConsoleSource, stop: CancellationToken) -> Self {
         let limits = if let ConsoleSource::Team(team) = &source { Some(team.limits) } else { None };
+        let scans = Arc::new(Scans::new(stop.clone(), limits));
+        let monitor = match limits {
+            Some(limits) => {
+                OverviewMonitor::new(stop, limits.interval.unsigned_abs()).with_read_turns(scans.turn.clone())
+            }
+            None => OverviewMonitor::new(stop, std::time::Duration::ZERO),
+        };
         Self {
             source,
-            scans: Arc::new(Scans::new(stop, limits)),
+            scans,
+            monitor,
             edit_reads: EditReads::default(),
+            restores: ConsoleRestores::default(),
             user: OnceCell::new(),
         }
     }
@@ -163,7 +178,7 @@ impl Console {
         }
     }
 
-    /// The messages of a filter in the last scan. Refused if the filter comes from the page of another scan.
+    /// The messages of a filter in the last scan. Refused if it is unknown which of them the page has shown.
     pub(super) fn selection(
         &self,
         source: &QueueSource,
@@ -172,10 +187,10 @@ impl Console {
         if filter.scan.is_some() || filter.has_text() {
             source.access().require_messages()?;
         }
-        let scan = self.scans.last(source).filter(|scan| filter.scan.is_none_or(|id| id == scan.id()));
+        let scan = self.scans.last(source);
         let progress = scan.as_ref().map(|scan| scan.progress()).filter(|progress| progress.result.is_some());
         let index = progress.as_ref().and_then(|progress| progress.index.as_ref());
-        if filter.scan.is_some() && index.is_none() {
+        if filter.scan.is_some_and(|scan| !index.is_some_and(|index| index.arrivals.covers(scan))) {
             let why = "the console no longer has the messages that the page showed: go back, and reload it";
             return Err(ActionError::Conflict(why.to_owned()).into());
         }
@@ -204,17 +219,19 @@ impl Console {
         name: String,
         filter: &MessageFilter,
     ) -> Result<ShownQueue, PageError> {
-        let source = if let ConsoleSource::Broker { broker, allows_unknown, frameworks, .. } = &self.source {
-            QueueSource::Broker {
-                broker: broker.clone(),
-                vhost: scope.clone(),
-                queue: name.clone(),
-                allows_unknown: *allows_unknown,
-                frameworks: frameworks.clone(),
-            }
-        } else {
-            self.pipeline_queue(&scope, &name, filter.queue()?).await?
-        };
+        let source =
+            if let ConsoleSource::Broker { broker, allows_unknown, frameworks, key, .. } = &self.source {
+                QueueSource::Broker {
+                    broker: broker.clone(),
+                    vhost: scope.clone(),
+                    queue: name.clone(),
+                    allows_unknown: *allows_unknown,
+                    frameworks: frameworks.clone(),
+                    key: key.clone(),
+                }
+            } else {
+                self.pipeline_queue(&scope, &name, filter.queue()?).await?
+            };
         source.access().require_visible(&MessageData::read_by_filter(filter))?;
         let trace_url = match &self.source {
             ConsoleSource::Broker { trace_url, .. } => trace_url.clone(),

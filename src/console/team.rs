@@ -1,6 +1,7 @@
 //! The cluster of the team console. Its own account only impersonates users and reads the listed Secrets.
 
 mod grant;
+mod overview;
 mod user;
 mod visibility;
 

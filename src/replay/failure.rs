@@ -159,7 +159,7 @@ impl FrameworkTable {
     }
 
     /// When a message failed, if the broker or its consumer has recorded that.
-    pub(super) fn recorded_time(&self, message: &Message) -> Option<u64> {
+    pub(crate) fn recorded_time(&self, message: &Message) -> Option<u64> {
         self.failure_times(message).chain(death::last_time(message)).max()
     }
 

@@ -1,7 +1,11 @@
 //! The console in Chromium, on a real cluster and broker. `tests/console/scenarios.mjs` has what the users do.
 
+mod example;
 mod keycloak;
+mod live;
 mod notes;
+mod on_call;
+mod restore;
 mod rights;
 mod triage;
 

@@ -19,10 +19,14 @@ const REPLAYS = `/replays/${namespace}`;
 const FOREIGN = ["bill-id", "bill-body", "unknown-id", "unknown-body"];
 const BODIES = ["order-body", "inner-body", ...FOREIGN];
 const MESSAGES = ["order-id", "inner-error", ...BODIES];
+const LIVE = "<small>live</small>";
 const RULES = {
   viewers: { resources: ["retrypipelines", "dlqreplays"], verbs: ["get", "list"] },
   inspectors: { resources: ["retrypipelines"], verbs: ["inspect"], resourceNames: ["orders"] },
+  accountants: { resources: ["retrypipelines"], verbs: ["inspect"], resourceNames: ["bills"] },
   readers: { resources: ["retrypipelines"], verbs: ["inspect", "read-bodies"] },
+  owners: { apiGroups: [""], resources: ["secrets"], verbs: ["get"] },
+  restorers: { resources: ["retrypipelines"], verbs: ["restore"] },
   operators: { resources: ["dlqreplays"], verbs: ["create", "patch", "approve"] },
 };
 // Other tests bind roles in the same cluster.
@@ -80,11 +84,19 @@ function user(login, ...roles) {
   const headers = { origin: CONSOLE, "content-type": "application/x-www-form-urlencoded" };
   const post = async (path, form, ...expected) =>
     assertPage(await visitor.send(CONSOLE + path, { method: "POST", headers, body: `${new URLSearchParams(form)}` }), ...expected);
-  return { get, post, until: (...request) => eventually(() => get(...request)) };
+  const upload = async (path, text, ...expected) => {
+    const body = `--end\r\ncontent-disposition: form-data; name="file"\r\n\r\n${text}\r\n--end--\r\n`;
+    const multipart = { ...headers, "content-type": "multipart/form-data; boundary=end" };
+    const response = await visitor.send(CONSOLE + path, { method: "POST", headers: multipart, body });
+    assertPage(response, ...expected);
+    return response.headers.location;
+  };
+  return { get, post, upload, until: (...request) => eventually(() => get(...request)) };
 }
 
 const reader = user("zoë-李", "viewers", "readers", "operators");
 const inspector = user("ivan", "viewers", "inspectors", "operators");
+const restorer = user("rita", "viewers", "readers", "operators", "restorers");
 const viewer = user("vera", "viewers");
 const outsider = user("otto", "others");
 
@@ -114,6 +126,7 @@ async function secondSecretMustBeListed() {
 async function onlyPermittedQueuesAreRead() {
   await restart({ allowLocalBrokers: false });
   await reader.until(ORDERS, "a loopback address", ["redrive-requester"]);
+  await reader.until("/", "a loopback address", [LIVE]);
   await reader.get(`${PIPELINES}/unlisted`, "may not use the Secret other");
   await reader.until(`${PIPELINES}/refused`, "is not Ready (");
   await reader.post(`${PIPELINES}/refused/export`, {}, 403);
@@ -137,6 +150,9 @@ async function cachedScansKeepRightsApart() {
     await outsider.get(link, "otto@example.com cannot get", MESSAGES);
   }
   await inspector.get(`${ORDERS}?text=order-body`, "No message matches");
+  await reader.get(`${ORDERS}?text=card=order-body`, "order-id");
+  await reader.get(`${ORDERS}?text=card=bill-body`, "No message matches");
+  await inspector.get(`${ORDERS}?text=card=order-body`, "The key card is hidden", ["order-id"]);
   await inspector.get(`${ORDERS}?body=missing(/card)`, 403);
   await viewer.get(`${ORDERS}/replay?scan=${scanOf(page)}`, 403);
   await viewer.post(ORDERS, {}, 403);
@@ -146,6 +162,20 @@ async function cachedScansKeepRightsApart() {
   assert.equal(scanOf(await reader.get(ORDERS, "Read again from")), scanOf(page));
   await logged({ user: "zoë-李@example.com", pipeline: "orders", view: "message", bodies: true });
   return links;
+}
+
+/** The owner fills the cache first. The queue payroll.dead has no pipeline, and may be another tenant's. */
+async function overviewKeepsRightsApart() {
+  const owner = user("olga", "viewers", "readers", "owners");
+  const liveRows = (page) => page.split(LIVE).length - 1;
+  await owner.until("/", "payroll.dead", MESSAGES);
+  await eventually(async () => assert.equal(liveRows(await owner.get("/", 200)), 3));
+  assert.equal(liveRows(await reader.get("/", "get on the connection Secrets", ["payroll", ...MESSAGES])), 2);
+  assert.equal(liveRows(await inspector.get("/", "redrive-inspector", ["payroll", ...MESSAGES])), 1);
+  await viewer.get("/", "redrive-inspector", [LIVE, "payroll", "<svg", ...MESSAGES]);
+  await outsider.get("/", "You can see no pipeline", [LIVE, "payroll", "orders"]);
+  kubectl(["delete", "rolebinding", "owners"]);
+  await owner.until("/", "get on the connection Secrets", ["payroll"]);
 }
 
 async function exportsHaveTheRightsOfPages() {
@@ -158,8 +188,21 @@ async function exportsHaveTheRightsOfPages() {
   assertPage({ url: "the log", text: log.join("\n") }, "messages are read", MESSAGES);
 }
 
+/** The pipeline bills has the preset OnCall. */
+async function presetShowsBodiesAndHeadersOnlyToReaders() {
+  const bills = `${PIPELINES}/bills`;
+  const accountant = user("alma", "viewers", "accountants", "operators");
+  await reader.until(`${bills}?text=bill-token`, "bill-body");
+  await reader.post(`${bills}/export`, {}, "bill-token", ["order-token", "unknown-token"]);
+  await accountant.until(bills, "4 messages read", ["bill-token", "bill-body"]);
+  await accountant.get(`${bills}?text=bill-token`, "No message matches");
+  await accountant.post(`${bills}/export`, {}, "bill-id", ["bill-token", "bill-body"]);
+  await accountant.post(`${bills}/replay`, request("i", { select: '{"headers":{"token":"guess"}}' }), "read-bodies");
+}
+
 async function plansRevealNothingHidden() {
   await inspector.post(`${ORDERS}/replay`, request("a", PATCH), "read-bodies");
+  await inspector.post(`${ORDERS}/replay`, request("a", { ...PATCH, step: "preview" }), 403, BODIES);
   await inspector.post(`${ORDERS}/replay`, request("b", { select: '{"expression":"size(body) > 1"}' }), "read-bodies");
   await reader.post(`${ORDERS}/replay`, request("c", { select: '{"firstDeathQueues":["bills.queue"]}' }), "another pipeline");
   await reader.post(`${ORDERS}/replay`, request("e", { select: '{"expression":"size(body) > 1"}' }), "another pipeline");
@@ -173,8 +216,12 @@ async function plansRevealNothingHidden() {
 
 async function approvalIsOffWithoutNames() {
   await reader.get(`${ORDERS}/replay`, "console.approvals.names");
+  await restorer.get(`${ORDERS}/restore`, "console.approvals.names");
   await reader.post(`${ORDERS}/replay`, request("early"), 303);
   const page = await inspector.until(`${REPLAYS}/early`, "no user can approve", ["redrive approve"]);
+  await reader.until(`${REPLAYS}/early`, "card=order-body");
+  await inspector.get(`${REPLAYS}/early`, "The key card is hidden", BODIES);
+  await viewer.get(`${REPLAYS}/early`, "The messages are not listed", BODIES);
   await inspector.post(`${REPLAYS}/early/approve`, approvalOf(page), "Approval in the team console is off");
   await reader.post(`${REPLAYS}/early/cancel`, {}, 303);
 }
@@ -218,11 +265,40 @@ async function editIsApprovedByAnotherUser() {
   await outsider.get("/history.json", "[]", ["example.com"]);
 }
 
+async function restoreNeedsItsVerbAndAnotherUser(file) {
+  const form = `${ORDERS}/restore`;
+  await reader.upload(form, file, "redrive-restorer");
+  await restorer.get(form, "Another user must approve");
+  await restorer.get(`${PIPELINES}/unlisted/restore`, "counts as an edit");
+  await restorer.upload(`${PIPELINES}/bills/restore`, file, "another or an unknown work queue");
+  const page = await restorer.upload(form, file, 303);
+  await restorer.post(page, {}, "another user must approve");
+  const bystander = user("bea", "viewers", "readers");
+  await bystander.get(page, "redrive-approver");
+  await inspector.get(page, "read-bodies", BODIES);
+  for (const refused of [bystander, inspector, viewer]) {
+    await refused.get(`${page}/file`, 403, BODIES);
+    for (const path of [page, `${page}/cancel`]) await refused.post(path, {}, 403);
+  }
+  await reader.post(page.replace("/orders/", "/bills/"), {}, 404);
+  assert.equal(await reader.get(`${page}/file`, 200), file);
+  await reader.get(page, "Approve: restore 1 message");
+  await Promise.all([reader.post(page, {}, 303), reader.post(page, {}, 303)]);
+  await logged({ user: "rita@example.com", approver: "zoë-李@example.com", phase: "completed", restored: 1 });
+  await reader.post(`${ORDERS}/export`, {}, "rita@example.com, approved by zoë-李@example.com");
+
+  const late = await restorer.upload(form, file, 303);
+  kubectl(["delete", "rolebinding", "restorers"]);
+  await reader.until(late, "redrive-restorer");
+  await reader.post(late, {}, 403);
+}
+
 async function revokedRightEndsAccessToCaches() {
   await reader.until(ORDERS, "inner-body");
   await reader.get(`${REPLAYS}/fix`, "order-body");
   kubectl(["delete", "rolebinding", "readers"]);
   await reader.until(ORDERS, "the verb inspect", MESSAGES);
+  await reader.get("/", ORDERS, [LIVE]);
   await reader.get(`${REPLAYS}/fix`, "the verb inspect", BODIES);
   await reader.post(`${ORDERS}/export`, {}, 403);
 }
@@ -233,11 +309,15 @@ try {
   await secondSecretMustBeListed();
   await onlyPermittedQueuesAreRead();
   const links = await cachedScansKeepRightsApart();
+  await overviewKeepsRightsApart();
   await exportsHaveTheRightsOfPages();
+  await presetShowsBodiesAndHeadersOnlyToReaders();
   await plansRevealNothingHidden();
   await approvalIsOffWithoutNames();
   await linksSurviveRestartAndRescan(links);
+  const file = await reader.post(`${ORDERS}/export?text=inner-body`, {}, 200);
   await editIsApprovedByAnotherUser();
+  await restoreNeedsItsVerbAndAnotherUser(file);
   await revokedRightEndsAccessToCaches();
 } finally {
   child?.kill("SIGKILL");

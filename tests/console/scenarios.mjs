@@ -6,9 +6,13 @@ import { createServer, get } from "node:http";
 
 import { browser, button, check, incidents, link, open, see } from "./browser.mjs";
 import { causes } from "./causes.mjs";
+import { example } from "./example.mjs";
 import { keycloak } from "./keycloak.mjs";
+import { live } from "./live.mjs";
 import { notes } from "./notes.mjs";
+import { onCall, refusals } from "./on-call.mjs";
 import { team } from "./team.mjs";
+import { restore } from "./restore.mjs";
 import { triage } from "./triage.mjs";
 
 const MARKUP = `"'><img src=x onerror=alert(1)>`;
@@ -184,19 +188,22 @@ async function arrivals(address, publishAddress, credentials) {
   await arrive("acme", 7);
   await link(page, /^orders$/).click();
   await see(page, "7 messages read");
+  await page.getByLabel("Text").fill("acme");
+  await button(page, "Search").click();
+  await page.waitForURL(/text=acme/);
+  const addressOf = async (name) => new URL(await link(page, name).getAttribute("href"), address).href;
+  const outdatedExport = await addressOf(/^Export$/);
+  const outdatedForm = await addressOf("Replay 7 messages…");
   await page.locator("#messages .check input").nth(1).check();
   await arrive("globex", 25);
   await arrive("acme", 1);
-  await see(page, "26 more");
+  await see(page, "33 messages read");
   const checked = await page.$$eval("#messages .check input", (boxes) => boxes.flatMap((box, index) => (box.checked ? [index] : [])));
   assert.deepEqual(checked, [1]);
-  await page.getByLabel("Text").fill("acme");
-  await button(page, "Search").click();
-  await see(page, "the queue has 33 messages, 26 more than at the last read");
-  await check(page, "outdated");
-  assert.equal((await download(page, "Export")).trim().split("\n").length, 7);
-  await link(page, "Replay 7 messages…").click();
-  const outdatedForm = page.url();
+  await see(page, "1 to 8 of 8");
+  await check(page, "followed");
+  assert.equal((await (await page.request.get(outdatedExport)).text()).trim().split("\n").length, 7);
+  await page.goto(outdatedForm);
   await page.getByLabel("5 test messages first").check();
   await makePlan(page);
   for (const text of ["7 of 33 messages", "Exact: no other message is moved", "unless it is started"]) await see(page, text);
@@ -351,7 +358,7 @@ async function outage(address) {
 
 const [scenario, ...addresses] = process.argv.slice(2);
 try {
-  await { arrivals, causes, direct, incident, keycloak, markup, notes, operations, outage, team, triage }[scenario](...addresses);
+  await { arrivals, causes, direct, example, incident, keycloak, live, markup, notes, onCall, operations, outage, refusals, restore, team, triage }[scenario](...addresses);
   assert.deepEqual(incidents, []);
 } catch (error) {
   const pages = browser.contexts().flatMap((context) => context.pages());

@@ -132,6 +132,10 @@ pub(crate) struct QueueState {
     pub(crate) retention: Option<i64>,
     /// A stream has no count, and its readers hide no messages from each other.
     pub(crate) is_stream: bool,
+    /// Whether reads every few seconds would use up a delivery limit.
+    pub(crate) has_limited_reads: bool,
+    /// Whether a new message may push out an old one, which leaves the depth the same.
+    pub(crate) may_push_out: bool,
 }
 
 /// What a replay without a pipeline must know about the other queues.

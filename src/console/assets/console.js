@@ -16,7 +16,9 @@ const checked = new Map();
 function keyed(live) {
   const counts = new Map();
   return new Map([...live.querySelectorAll(FOCUSABLE)].map((element) => {
-    const name = [element.getAttribute("value"), element.getAttribute("href"), element.textContent].join();
+    // The scan in a link and the count in its text change with each read.
+    const address = element.getAttribute("href")?.replaceAll(/\b(?:scan|at)=[^&]*/g, "");
+    const name = [element.getAttribute("value") ?? element.getAttribute("data-key"), address ?? element.textContent].join();
     counts.set(name, (counts.get(name) ?? 0) + 1);
     return [`${name} ${counts.get(name)}`, element];
   }));
@@ -41,6 +43,17 @@ function replace(live, fresh) {
   }
 }
 
+/**
+ * Whether an update would take a checked row off the page. Disabled buttons still need their update.
+ * @param {Element} live
+ * @param {Element} fresh
+ */
+function losesCheckedRow(live, fresh) {
+  const remaining = keyed(fresh);
+  const isLost = [...keyed(live)].some(([key, element]) => element.matches(".check :checked") && !remaining.has(key));
+  return isLost && !live.querySelector("button[value=Replay]:disabled");
+}
+
 async function update() {
   const response = await fetch(location.href);
   if (response.status === 401) {
@@ -53,7 +66,7 @@ async function update() {
     const fresh = page.getElementById(live.id);
     const selection = getSelection();
     const isInUse = live.matches(":active") || (!selection?.isCollapsed && live.contains(selection?.anchorNode ?? null));
-    if (fresh && fresh.innerHTML !== received.get(live.id) && !isInUse) replace(live, fresh);
+    if (fresh && fresh.innerHTML !== received.get(live.id) && !isInUse && !losesCheckedRow(live, fresh)) replace(live, fresh);
     // An element that was in use needs another update.
     if (fresh && isInUse) page.body.dataset.refresh = "1";
   }

@@ -3,18 +3,21 @@
 use axum::extract::{Path, Query, State};
 use maud::{Markup, html};
 
+use super::activity::mark;
 use super::cause_groups::{CauseOrder, MessageGroup};
+use super::charts::ChartPeriod;
 use super::layout::PageLayout;
 use super::lists::{self, cause_path, pattern};
 use super::message_list::{self, message_path};
 use super::notes::ShownNotes;
-use super::parts::{ago, chart, chart_start, counted, date, facts, figure, now, number};
+use super::parts::{ago, counted, date, facts, figure, now, number};
 use super::search::QueueSearch;
 use super::{ConsoleState, PageResult, header_values, message, stack_trace};
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::index::{MessageIndex, MessageRow};
 use crate::replay::body_traits::TraitCount;
+use crate::replay::cause::activity::CauseActivity;
 use crate::replay::cause::{Cause, cause_of_id};
 
 pub(in crate::console) async fn show(
@@ -42,17 +45,18 @@ pub(in crate::console) async fn show(
         }
         _ => (counted(groups.len(), "cause"), String::new(), groups),
     };
+    let activity = progress.activity(&Vec::from_iter(id.split(',')), search.now);
     let content = html! {
         div #cause .stack data-live {
             div {
-                div.heading { h1 { (title) } (search.state(&progress)) }
+                div.heading { div.title { h1 { (title) } @if !rows.is_empty() { (mark(activity, search.now)) } } (search.state(&progress)) }
                 p.error.lead { (pattern(&text)) }
             }
             @if let Some(index) = index { (restriction(&search, index, rows.len())) }
             (notes.cause_section())
             @if let Some(index) = index.filter(|_| !rows.is_empty()) {
                 div { (search.actions(&progress)) }
-                (failures(index, &rows))
+                (failures(index, &rows, activity, progress.read_until()))
                 @if !parts.is_empty() { section.card #causes {
                     h2 { @if id.contains(',') { "Causes" } @else { "Variants" } }
                     (lists::causes(&search, &progress, index, parts, order, &notes))
@@ -70,7 +74,7 @@ pub(in crate::console) async fn show(
             } @else if search.queue.source.access().refusal().is_some() || progress.result.is_some() { (surveyed(&search, &notes)) }
         }
         (search.form())
-        div #results data-live {
+        div #results .later data-live {
             @if !rows.is_empty() { (message_list::messages(&search, &progress, &format!("{}/causes/{id}", search.queue.path), &rows)) }
         }
     };
@@ -112,20 +116,25 @@ fn restriction(search: &QueueSearch, index: &MessageIndex, count: usize) -> Mark
 }
 
 /// The figures and the chart of the failures. `rows` must not be empty.
-fn failures(index: &MessageIndex, rows: &[(usize, &MessageRow)]) -> Markup {
+fn failures(
+    index: &MessageIndex,
+    rows: &[(usize, &MessageRow)],
+    activity: CauseActivity,
+    read_until: u64,
+) -> Markup {
     let times = || rows.iter().filter_map(|(_, row)| row.time);
     html! {
         div.figures {
             (figure("Messages", number(rows.len())))
             (figure("Share of the queue", format!("{} %", rows.len() * 100 / index.rows.len())))
             (figure("Earliest failure", ago(times().min())))
-            (figure("Last failure", ago(times().max())))
+            (figure("Last failure seen", ago(times().max())))
         }
-        @if let Some(start) = chart_start(times(), now()) {
-            section.card.large {
+        @if let Some(period) = ChartPeriod::new(times(), read_until, now()) {
+            section.card.large.failing[activity.is_failing()] {
                 div.heading { h2 { "Failures" } span.muted { "Each message counts at its most recent failure" } }
-                (chart(times(), start))
-                div.heading.muted { span { (date(Some(start))) } span { "now" } }
+                (period.failures(times()))
+                div.heading.muted { span { (date(Some(period.start))) } (period.legend()) span { "now" } }
             }
         }
     }

@@ -18,24 +18,25 @@ const PROBLEMS: [(PipelineCondition, &str, &str); 5] = [
     (PipelineCondition::AtLeastOnce, "False", "plain"),
 ];
 
-/// Shows the live `depths` from the broker, and falls back to the status for the other queues.
+/// Shows the live `depths` from the broker, or else the depths in the status, but never a mix of both.
 pub(super) fn queues(pipeline: &RetryPipeline, path: &str, depths: &BTreeMap<String, i64>) -> Markup {
     let all = pipeline.status.as_ref().map_or(&[][..], |status| &status.queues);
+    let counted = pipeline.status.as_ref().and_then(|status| status.dead_letters_counted.as_ref());
     let links = links(pipeline, path);
     let stage = |title: &str, roles: &[QueueRole]| {
         let queues: Vec<&QueueDepth> = all.iter().filter(|queue| roles.contains(&queue.role)).collect();
         html! { @if !queues.is_empty() { li.stage { h3 { (title) } ul { @for queue in queues {
-            @let depth = depths.get(&queue.name).copied().unwrap_or(queue.total());
+            @let depth = if depths.is_empty() { Some(queue.total()) } else { depths.get(&queue.name).copied() };
             @let link = links.get(&queue.name);
-            li.queue.alarm[depth > 0 && link.is_some()] {
+            li.queue.alarm[depth > Some(0) && link.is_some() && queue.role != QueueRole::ParkingLot] {
                 @if let Some(address) = link { a href=(address) { (queue.name) } } @else { span { (queue.name) } }
-                b { (number(depth)) }
+                b { (depth.map_or_else(|| "–".to_owned(), number)) }
             }
         } } } } }
     };
     html! {
         @if !all.is_empty() { section.card {
-            div.heading { h2 { "Queues" } span.muted { @if depths.is_empty() { "Messages, from the status" } @else { "Messages, live" } } }
+            div.heading { h2 { "Queues" } span.muted { @if depths.is_empty() { "Counted by the operator" @if let Some(time) = counted { ", dead letters " (ago(Some(seconds(time)))) } } @else { "Messages, live" } } }
             ol.diagram {
                 (stage("Work queue", &[QueueRole::Source]))
                 (stage("Retry queues, which return messages", &[QueueRole::Retry]))

@@ -38,10 +38,13 @@ pub(super) fn section(search: &QueueSearch, index: &MessageIndex, rows: &[(usize
 }
 
 fn table(search: &QueueSearch, spread: &HeaderSpread) -> Markup {
+    // The version that started a fault comes first.
+    let mut values = Vec::from_iter(&spread.values);
+    values.sort_by_key(|value| (value.first_failure.is_none(), value.first_failure));
     html! { table {
-        thead { tr { th.name { (spread.name) } th.number { "Messages" } th { "Earliest failure" } } }
+        thead { tr { th.name { (spread.name) } th.number { "Messages" } th aria-sort="ascending" { "Earliest failure" } } }
         tbody {
-            @for value in &spread.values { tr {
+            @for value in values { tr {
                 @let label = if value.value.trim().is_empty() { "(blank)" } else { &value.value };
                 @let filter = MessageFilter { header: format!("{}={}", spread.name, value.value), ..search.filter.clone() };
                 // A filter has only one header. Replacing it would show different messages from those counted here.

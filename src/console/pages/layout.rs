@@ -20,6 +20,8 @@ pub(super) enum PageRefresh {
     Never = 0,
     /// A change is imminent. Browsers without JavaScript reload the page.
     Fast = 1,
+    /// The page follows an incident.
+    Live = 2,
     Normal = 5,
     /// The page lists resources of the whole cluster.
     Slow = 15,

@@ -2,14 +2,17 @@
 
 use maud::{Markup, html};
 
+use super::activity::mark;
 use super::cause_groups::{CauseOrder, MessageGroup};
+use super::charts::ChartPeriod;
 use super::notes::ShownNotes;
-use super::parts::{ago, chart, chart_start, counted, link_button, now, number, seconds};
+use super::parts::{ago, counted, link_button, now, number, seconds};
 use super::search::QueueSearch;
 use crate::api::CauseCount;
 use crate::console::filter::MessageFilter;
 use crate::console::index::MessageIndex;
 use crate::console::scans::ScanProgress;
+use crate::replay::cause::activity::CauseActivity;
 use crate::replay::message::truncate;
 
 const PAGE_SIZE: usize = 20;
@@ -52,7 +55,7 @@ pub(super) fn causes(
     order.sort(&mut groups, index);
     let total = groups.iter().map(|group| group.rows.len()).sum::<usize>();
     let summaries = index.summaries();
-    let since = chart_start(groups.iter().flat_map(MessageGroup::times), now());
+    let period = ChartPeriod::new(groups.iter().flat_map(MessageGroup::times), progress.read_until(), now());
     let start = search.filter.cause_start.filter(|start| *start < groups.len()).unwrap_or_default();
     let end = groups.len().min(start + PAGE_SIZE);
     let address = |sort: &str, cause_start| {
@@ -70,24 +73,26 @@ pub(super) fn causes(
             @for (other, sort, label) in CauseOrder::ALL {
                 @if other == order { b aria-current="true" { (label) } } @else { a href=(address(sort, None)) { (label) } }
             }
+            @if let Some(period) = period { span.wide.last { (period.legend()) } }
         } }
         table {
             thead { tr {
-                th.number { "Messages" } th { "Cause" } th.wide { "Failures" @if since.is_some() { ", from " (ago(since)) } }
-                th.wide { "Earliest" } th.wide { "Last" } th.wide { span.hidden { "Actions" } }
+                th.number { "Messages" } th { "Cause" } th.wide { "Failures" @if let Some(period) = period { ", from " (ago(Some(period.start))) } }
+                th.wide { "Earliest" } th.wide { "Last seen" } th.wide { span.hidden { "Actions" } }
             } }
             tbody { @for group in &groups[start..end] { tr {
                 @let filter = group_filter(search, group);
+                @let activity = progress.activity(&group.ids, search.now);
                 @let summary = summaries.iter().find(|summary| summary.id == filter.cause);
                 td.number { b { (number(group.rows.len())) } small { (group.rows.len() * 100 / total) " %" } }
                 td.main {
-                    a.row href=(cause_path(search, &filter)) { (group.name()) }
+                    a.row href=(cause_path(search, &filter)) { (group.name()) } " " (mark(activity, search.now))
                     span.error { (pattern(truncate(&group.description(index), MAX_ERROR))) }
                     @for shared in summary.iter().flat_map(|summary| &summary.shared_values) { span.tag { (shared.name) " = " (shared.value) } }
                     @if group.ids.len() > 1 { span.tag { (group.ids.len()) " similar causes" } } @else { (subgroups(search, index, group)) }
                     (notes.excerpts(&group.ids))
                 }
-                td.wide { @if let Some(since) = since { (chart(group.times(), since)) } }
+                td.wide.failing[activity.is_failing()] { @if let Some(period) = period { (period.failures(group.times())) } }
                 td.wide { (ago(group.times().min())) }
                 td.wide { (ago(group.times().max())) }
                 td.wide { (replay_button(search, &filter, progress)) }
@@ -158,7 +163,7 @@ pub(super) fn surveyed_causes(search: &QueueSearch, causes: &[CauseCount], notes
                 @let filter = MessageFilter { cause: cause.id.clone(), ..search.filter.cleared() };
                 tr {
                     td.number { b { (number(cause.count)) } }
-                    td.main { (cause.summary) small { (cause.id) } (notes.excerpts(&[&cause.id])) }
+                    td.main { (cause.summary) " " (mark(CauseActivity::Unknown, search.now)) small { (cause.id) } (notes.excerpts(&[&cause.id])) }
                     td.wide { (ago(cause.since.as_ref().map(seconds))) }
                     td { (link_button("small", "Replay…", search.may_replay.map(|()| search.address("/replay", &filter)))) (notes.form_button(&cause.id)) }
                 }

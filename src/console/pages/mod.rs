@@ -1,8 +1,10 @@
 //! One module for each page. maud escapes every value; no page builds HTML from strings.
 
+mod activity;
 mod body;
 pub(super) mod cause;
 mod cause_groups;
+mod charts;
 mod diagram;
 pub(super) mod direct_replay;
 mod edit;
@@ -13,16 +15,21 @@ mod layout;
 mod lists;
 pub(super) mod message;
 pub(super) mod message_list;
+mod missing_settings;
 pub(super) mod new_replay;
 pub(super) mod note_form;
 mod notes;
+mod opened_queues;
 pub(super) mod overview;
+mod overview_rows;
 mod parts;
+mod planned_messages;
 pub(super) mod queue;
 mod recovery;
 pub(super) mod replay;
 mod replay_sections;
 mod rest;
+pub(super) mod restore;
 mod search;
 mod stack_trace;
 

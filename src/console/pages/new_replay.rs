@@ -10,8 +10,9 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::edit::EditFields;
+use super::edit::{EditFields, EditReview, MAX_CANDIDATES};
 use super::layout::PageLayout;
+use super::missing_settings::policy_refusal;
 use super::parts::{NO_REQUESTER, capitalized, command, counted, facts};
 use super::replay_sections::selection;
 use super::search::from_flag;
@@ -20,12 +21,12 @@ use crate::actions::create::{self, generated_name};
 use crate::actions::error::ActionError;
 use crate::actions::rights::is_permitted;
 use crate::api::{
-    DlqReplay, DlqReplaySpec, EffectiveReplayPolicy, ReplayPolicy, ReplayTo, Selection, TargetKind,
-    TargetQueue,
+    DlqReplay, DlqReplaySpec, EffectiveReplayPolicy, ReplayEdit, ReplayPolicy, ReplayTo, Selection,
+    TargetKind, TargetQueue,
 };
+use crate::console::edit_trial::ScannedBodies;
 use crate::console::error::PageError;
 use crate::console::filter::{MessageFilter, ShownSelection};
-use crate::console::index::MessageDetails;
 use crate::console::state::{Console, ShownQueue};
 use crate::console::team::MessageData;
 
@@ -57,6 +58,8 @@ pub(in crate::console) struct ReplayForm {
     without_consumers: bool,
     #[serde(flatten)]
     edit: EditFields,
+    #[serde(skip)]
+    preview: Markup,
 }
 
 impl ReplayForm {
@@ -107,7 +110,7 @@ async fn show_new_form(
         select: json!(select).to_string(),
         shown: count,
         rate: policy(&queue).map_or(DEFAULT_RATE, |policy| policy.resolved().max_rate.min(DEFAULT_RATE)),
-        edit: if is_edit { EditFields::new(only_message(console, &queue, &select)) } else { tested },
+        edit: if is_edit { edit_fields(console, &queue, filter, &select) } else { tested },
         ..ReplayForm::default()
     };
     render(console, &queue, filter, &form, example, None).await
@@ -148,9 +151,10 @@ async fn render(
         .address(&format!("{}/replay", queue.path));
     let content = html! {
         h1 { (title) }
-        @if let Some(refusal) = policy_refusal(queue, filter, kind, is_edit) { (refusal) } @else { form.card.form method="post" action=(address) {
+        @if let Some(refusal) = policy_refusal(console, queue, filter, kind, is_edit) { (refusal) } @else { form.card.form method="post" action=(address) {
             @if let Some(problem) = problem { p.notice.bad role="alert" { (capitalized(&problem)) } }
             @if kind == TargetKind::Discard && !is_direct && !keeps_originals { p.notice.bad { b { "A discard deletes messages permanently." } " To keep a copy, export them first." } }
+            @if kind == TargetKind::WorkQueue && !is_edit { (super::activity::form_warning(console, &queue.source, &select)) }
             input type="hidden" name="name" value=(form.name);
             input type="hidden" name="select" value=(form.select);
             @if let Some(count) = form.shown { input type="hidden" name="shown" value=(count); }
@@ -163,9 +167,9 @@ async fn render(
                 ("First message", example.map(|error| html! { span.error { (error) } })),
                 ("From", Some(html! { @if !is_direct { @if filter.from.is_empty() { "the dead-letter queue" } @else { (filter.from) } " of " } (queue.name) })),
                 ("To", Some(html! { (destination) })),
-                ("Approval", limits.as_ref().and_then(|limits| approval(console, limits, kind))),
+                ("Approval", policy.as_ref().and_then(|policy| approval(console, policy, kind, is_edit))),
             ]))
-            (form.edit.render(policy.as_ref(), queue.source.access(), form.shown == Some(1)))
+            (form.edit.render(policy.as_ref(), queue.source.access(), select.fingerprints.len() == 1, &form.preview))
             (fields(form, kind, limits.as_ref()))
             div.actions {
                 button.button.primary disabled[!may_create] { "Make the plan" }
@@ -186,37 +190,22 @@ fn policy(queue: &ShownQueue) -> Option<ReplayPolicy> {
     Some(queue.source.pipeline()?.spec.replay_policy.clone().unwrap_or_default())
 }
 
-/// A notice with the settings that the pipeline lacks for this form. `None` if it lacks none.
-fn policy_refusal(
+fn edit_fields(
+    console: &Console,
     queue: &ShownQueue,
     filter: &MessageFilter,
-    kind: TargetKind,
-    is_edit: bool,
-) -> Option<Markup> {
-    let policy = policy(queue)?;
-    let targets = policy.resolved().allowed_targets;
-    let lacks_edit = is_edit && !policy.allow_edit;
-    let lacks_queue = is_edit && filter.from == "parking-lot" && policy.originals_queue.is_none();
-    (lacks_edit || lacks_queue || !targets.contains(&kind)).then(|| html! { section.card.form {
-        p { b { "The pipeline " (queue.name) " does not allow this." } " Its owner can add these settings to the spec of the RetryPipeline:" }
-        @if lacks_queue {
-            pre { "replayPolicy:\n  allowEdit: true\n  originalsQueue: QUEUE" }
-            p.muted { "To edit messages of the parking lot, another existing queue has to keep the originals." }
-        } @else if lacks_edit {
-            pre { "replayPolicy:\n  allowEdit: true\n  allowBody: true   # only to edit bodies\ndeadLetter:\n  parkingLot: true  # keeps the originals" }
-            p.muted { "Instead of a parking lot, " code { "replayPolicy.originalsQueue" } " can name an existing queue. An External dead-letter queue needs that." }
-        } @else {
-            pre { "replayPolicy:\n  allowedTargets: " (format!("{:?}", [targets, vec![kind]].concat())) }
-        }
-    } })
-}
-
-fn only_message(console: &Console, queue: &ShownQueue, select: &Selection) -> Option<MessageDetails> {
-    let [fingerprint] = select.fingerprints.as_slice() else { return None };
-    let scan = console.scans.last(&queue.source)?;
-    let progress = scan.progress();
-    let index = progress.index.as_ref()?;
-    index.details(index.position(fingerprint.parse().ok()?)?)
+    select: &Selection,
+) -> EditFields {
+    let scan = console.scans.last(&queue.source);
+    let mut candidates = Vec::from_iter(select.fingerprints.iter().take(MAX_CANDIDATES).cloned());
+    if candidates.is_empty()
+        && let Some(scan) = &scan
+        && let Some(index) = &scan.progress().index
+    {
+        let rows = filter.rows(index, Timestamp::now()).unwrap_or_default();
+        candidates.extend(rows.iter().take(MAX_CANDIDATES).map(|(_, row)| row.fingerprint.to_string()));
+    }
+    EditFields::new(&candidates, &ScannedBodies::new(scan))
 }
 
 /// The selection for the form. A replay that continues a test also gets that test's edit.
@@ -251,9 +240,11 @@ fn target(console: &Console, filter: &MessageFilter, queue: &str) -> Result<Opti
     }
 }
 
-fn approval(console: &Console, policy: &EffectiveReplayPolicy, kind: TargetKind) -> Option<Markup> {
-    let rule = match policy.messages_without_approval {
-        _ if kind == TargetKind::Discard => Some(html! { "always, by another user" }),
+fn approval(console: &Console, policy: &ReplayPolicy, kind: TargetKind, is_edit: bool) -> Option<Markup> {
+    let rule = match policy.resolved().messages_without_approval {
+        _ if kind == TargetKind::Discard || (is_edit && policy.edits_need_approval()) => {
+            Some(html! { "always, by another user" })
+        }
         Some(free @ 1..) => Some(html! { "by another user, above " (counted(free, "message")) " a day" }),
         Some(_) => Some(html! { "by another user" }),
         None => policy.require_approval.then(|| html! { "by another user" }),
@@ -325,22 +316,45 @@ pub(in crate::console) async fn create(
     State(console): ConsoleState,
     Path((namespace, pipeline)): Path<(String, String)>,
     Query(filter): Query<MessageFilter>,
-    Form(form): Form<ReplayForm>,
+    Form(mut form): Form<ReplayForm>,
+) -> PageResult {
+    if !form.edit.is_present() {
+        return make_plan(&console, namespace, pipeline, filter, form, None).await;
+    }
+    let queue = console.queue(namespace.clone(), pipeline.clone(), &filter).await?;
+    let select = form.selection()?;
+    match form.edit.review(&console.scans, &queue.source, &select).await? {
+        EditReview::Accepted { edit, fingerprints } => {
+            if let Some(fingerprints) = fingerprints {
+                form.shown = Some(fingerprints.len());
+                form.select = json!(Selection { fingerprints, ..select }).to_string();
+            }
+            make_plan(&console, namespace, pipeline, filter, form, edit).await
+        }
+        EditReview::Preview(preview) => {
+            render(&console, &queue, &filter, &ReplayForm { preview, ..form }, None, None).await
+        }
+        EditReview::Invalid(problem) => {
+            let page = render(&console, &queue, &filter, &form, None, Some(problem)).await?;
+            Ok((StatusCode::BAD_REQUEST, page).into_response())
+        }
+    }
+}
+
+async fn make_plan(
+    console: &Console,
+    namespace: String,
+    pipeline: String,
+    filter: MessageFilter,
+    form: ReplayForm,
+    edit: Option<ReplayEdit>,
 ) -> PageResult {
     let has_cluster = console.has_cluster();
-    let edit = match form.edit.to_edit() {
-        Ok(edit) => edit,
-        Err(problem) => {
-            let queue = console.queue(namespace, pipeline, &filter).await?;
-            let page = render(&console, &queue, &filter, &form, None, Some(problem)).await?;
-            return Ok((StatusCode::BAD_REQUEST, page).into_response());
-        }
-    };
     let select = Selection { limit: form.is_test.then_some(TEST_MESSAGES), ..form.selection()? };
     let mut spec: DlqReplaySpec = serde_json::from_value(json!({
         "pipelineRef": {"name": pipeline},
         "from": (has_cluster && !filter.from.is_empty()).then_some(filter.queue()?),
-        "to": target(&console, &filter, &form.target_queue)?,
+        "to": target(console, &filter, &form.target_queue)?,
         "select": (select != Selection::default()).then_some(select),
         "pace": {"messagesPerSecond": form.rate},
         "guard": form.without_consumers.then(|| json!({"requireConsumers": false})),
@@ -363,7 +377,7 @@ pub(in crate::console) async fn create(
     }
     let cluster = console.cluster_for(&namespace, &pipeline)?;
     console.cluster_for(&namespace, &form.name)?;
-    check_team_request(&console, &namespace, &wanted.spec).await?;
+    check_team_request(console, &namespace, &wanted.spec).await?;
     let created = match create::create(&cluster, wanted.clone(), false).await {
         Err(ActionError::Conflict(_)) => {
             let existing = cluster.api::<DlqReplay>().get(&wanted.name_any()).await?;

@@ -1,106 +1,133 @@
-//! All pipelines, the worst first, and the replays that have not ended. Without a cluster: the queues of the broker.
+//! The first screen: all dead-letter queues, the growing ones first, and the replays that have not ended.
 
-use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::State;
 use kube::ResourceExt;
 use maud::{Markup, html};
 
 use super::layout::{PageLayout, PageRefresh};
-use super::parts::{ago, command, figure, number, operation_badge, readiness, replay_phase, seconds};
+use super::overview_rows::{self, ShownDlq};
+use super::parts::{command, figure, number, operation_badge, replay_phase};
 use super::replay_sections::expected;
-use super::{ConsoleState, PageResult, direct_replay, recovery, replay};
-use crate::actions::error::ActionError;
+use super::{ConsoleState, PageResult, direct_replay, opened_queues, replay};
 use crate::actions::overview::{
-    dead_letter_queue, dead_letters, is_awaiting_approval, own_share, retain_open, shared_queue,
-    sort_worst_first,
+    ClusterQuery, DeadLetterOverview, LiveAccess, UserConnector, is_awaiting_approval,
 };
-use crate::actions::port_forward::ReachedBroker;
 use crate::api::{DlqReplay, RetryPipeline};
+use crate::console::error::PageError;
 use crate::console::state::{Console, ConsoleSource};
 use crate::console::team::TeamUser;
 
+/// How long the page waits for brokers. The next update shows later answers.
+const BROKER_WAIT: Duration = Duration::from_secs(1);
+
 pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult {
-    if let ConsoleSource::Broker { broker, .. } = &console.source {
-        return queues(&console, broker).await;
-    }
-    let (mut pipelines, mut replays) =
-        tokio::try_join!(console.list::<RetryPipeline>(), console.list::<DlqReplay>())?;
-    sort_worst_first(&mut pipelines);
-    retain_open(&mut replays);
+    let overview = Box::pin(read_overview(&console)).await?;
+    let opened = opened_queues::follow(&console, &overview).await;
+    let rows = ShownDlq::list(&console, &overview, &opened);
     let content = html! {
         div #overview .stack data-live {
             h1 { "Dead letters" }
-            // Hidden from a user who sees no pipelines, because zeros would suggest that there are no dead letters.
-            @if console.team().is_none() || !pipelines.is_empty() { div.figures {
-                (figure("Dead letters", number(total(&pipelines))))
-                (figure("Pipelines", number(pipelines.len())))
-                (figure("Not ready", number(pipelines.iter().filter(|pipeline| !pipeline.is_ready()).count())))
-                (figure("Awaiting approval", number(replays.iter().filter(|replay| is_awaiting_approval(replay)).count())))
+            // Without rows, zeros would suggest that there are no dead letters.
+            @if !rows.is_empty() { (figures(&console, &overview, &rows)) }
+            @if !overview.replays.is_empty() { (open_replays(&overview.replays)) }
+            @if rows.is_empty() { (empty_list(&console, &overview)) } @else { (overview_rows::section(&rows, overview.now)) }
+            @if !overview.omissions.is_empty() { section.omissions {
+                h2.label { "Not in this list" }
+                @for sentence in &overview.omissions { p.muted { (sentence) } }
+                @if console.has_cluster() { p.muted { "You see only the pipelines that your roles allow. Their pages show parking lots and quarantines." } }
             } }
-            @if !replays.is_empty() { (open_replays(&replays)) }
-            @if let Some(user) = TeamUser::current().ok().filter(|_| pipelines.is_empty()) {
-                section.card.empty {
-                    h2 { "You can see no pipeline" }
-                    p { "One of your groups (" (user.groups.join(", ")) ") needs the role redrive-viewer or redrive-inspector in the namespace of a pipeline." }
-                    p.muted { "If it has that role, an administrator has to list the namespace in the chart value console.namespaces." }
-                }
-            } @else if pipelines.is_empty() {
-                section.card.empty {
-                    h2 { "No pipelines yet" }
-                    p { "You can see no RetryPipeline. Describe the queues that you already have, without changing them:" }
-                    (command("redrive import --external --vhost VHOST --broker http://USER@HOST:15672"))
-                }
-            } @else { (pipeline_table(&console, &pipelines)) }
+            @if !console.has_cluster() { (direct_replay::list(&console)) (other_queues(&console, &overview)) }
         }
     };
-    let refresh = if pipelines.len() > 100 { PageRefresh::Slow } else { PageRefresh::Normal };
-    Ok(PageLayout { title: "Dead letters", has_history: true, refresh, ..PageLayout::default() }
+    // Each update lists all pipelines.
+    let refresh = match overview.pipelines.len() {
+        0..=100 if overview.queues.len() <= 500 => PageRefresh::Live,
+        0..=500 => PageRefresh::Normal,
+        _ => PageRefresh::Slow,
+    };
+    Ok(PageLayout { title: "Dead letters", has_history: console.has_cluster(), refresh, parents: &[] }
         .render(&content))
 }
 
-/// The number of dead letters of all pipelines. A shared queue counts once.
-fn total(pipelines: &[RetryPipeline]) -> i64 {
-    let depths = pipelines.iter().filter_map(|pipeline| {
-        let status = pipeline.status.as_ref()?;
-        let queue = dead_letter_queue(pipeline)?;
-        let reference =
-            || (pipeline.namespace(), status.effective.as_ref().map(|effective| &effective.broker));
-        Some((
-            (status.broker_id.as_ref().ok_or_else(reference), pipeline.spec.vhost(), &queue.name),
-            queue.total(),
-        ))
-    });
-    depths.collect::<BTreeMap<_, _>>().values().sum()
+async fn read_overview(console: &Console) -> Result<DeadLetterOverview, PageError> {
+    let monitor = &console.monitor;
+    match &console.source {
+        ConsoleSource::Broker { broker, .. } => Ok(monitor.of_broker(broker, None, BROKER_WAIT).await),
+        ConsoleSource::Team(team) => {
+            Ok(team.overview(monitor, console.list().await?, console.list().await?, BROKER_WAIT).await?)
+        }
+        ConsoleSource::Cluster { cluster, is_one_namespace, .. } => {
+            let access =
+                |_: &RetryPipeline| if *is_one_namespace { LiveAccess::Vhost } else { LiveAccess::Broker };
+            let query = ClusterQuery {
+                pipelines: console.list().await?,
+                replays: console.list().await?,
+                connector: Arc::new(UserConnector(cluster.client.clone())),
+                access: &access,
+            };
+            let mut overview = monitor.of_cluster(query, BROKER_WAIT).await;
+            if *is_one_namespace {
+                overview
+                    .omissions
+                    .push(format!("Pipelines are listed only for the namespace {}.", cluster.namespace));
+            }
+            Ok(overview)
+        }
+    }
 }
 
-fn pipeline_table(console: &Console, pipelines: &[RetryPipeline]) -> Markup {
-    html! {
-        section.card { h2 { "Pipelines" } table {
-            thead { tr {
-                th { "Pipeline" } th.number { "Dead letters" } th.wide { "Oldest" } th.wide { "Top cause" } th.wide { "Team" } th { "State" }
-            } }
-            tbody { @for pipeline in pipelines {
-                @let namespace = pipeline.namespace().unwrap_or_default();
-                @let survey = pipeline.status.as_ref().and_then(|status| status.dead_letters.as_ref());
-                @let count = dead_letters(pipeline);
-                tr {
-                    td { a.row href=(console.queue_path(&namespace, &pipeline.name_any())) { (pipeline.name_any()) } small { (namespace) } }
-                    td.number.alarm[count > Some(0)] {
-                        (count.map_or_else(|| "–".to_owned(), number))
-                        @if let Some(queue) = shared_queue(pipeline) {
-                            small title=(queue.name) { @if own_share(pipeline).is_some() { "of " (number(queue.total())) " " } "shared" }
-                        }
-                    }
-                    td.wide { (ago(survey.and_then(|survey| survey.oldest.as_ref()).map(seconds))) }
-                    td.wide { (survey.and_then(|survey| survey.top_cause.as_deref()).unwrap_or("–")) }
-                    td.wide { (pipeline.spec.owner.as_ref().and_then(|owner| owner.team.as_deref()).unwrap_or("–")) }
-                    td { (readiness(pipeline)) (recovery::badges(pipeline)) }
-                }
-            } }
-        } }
-    }
+fn figures(console: &Console, overview: &DeadLetterOverview, rows: &[ShownDlq<'_>]) -> Markup {
+    let failing = rows.iter().filter(|row| row.is_failing()).count();
+    let unknown = rows.iter().filter(|row| row.has_unknown_growth()).count();
+    let not_ready = overview.pipelines.iter().filter(|row| !row.pipeline.is_ready()).count();
+    let awaiting = overview.replays.iter().filter(|replay| is_awaiting_approval(replay)).count();
+    html! { div.figures {
+        (figure("Failing now", html! {
+            span.alarm[failing > 0] { @if unknown == rows.len() { "–" } @else { (number(failing)) } } " "
+            small { "of " (number(rows.len())) @if unknown > 0 { ", " (number(unknown)) " unknown" } }
+        }))
+        (figure("Dead letters", html! { (number(overview.total())) " " small { @if overview.is_live() { "live" } @else { "with older counts" } } }))
+        @if console.has_cluster() { (figure("Not ready", number(not_ready))) (figure("Awaiting approval", number(awaiting))) }
+    } }
+}
+
+fn empty_list(console: &Console, overview: &DeadLetterOverview) -> Markup {
+    html! { section.card.empty {
+        @if let Ok(user) = TeamUser::current() {
+            h2 { "You can see no pipeline" }
+            p { "One of your groups (" (user.groups.join(", ")) ") needs the role redrive-viewer or redrive-inspector in the namespace of a pipeline." }
+            p.muted { "If it has that role, an administrator has to list the namespace in the chart value console.namespaces." }
+        } @else if console.has_cluster() {
+            h2 { "No pipelines yet" }
+            p { "You can see no RetryPipeline. Describe the queues that you already have, without changing them:" }
+            (command("redrive import --external --vhost VHOST --broker http://USER@HOST:15672"))
+        } @else if !overview.unlisted.is_empty() {
+            h2 { "The dead-letter queues are not known yet" }
+        } @else if overview.queues.is_empty() {
+            p { "The broker user sees no queue. Give it read permission in a vhost." }
+        } @else {
+            p { "No queue dead-letters to another. If your application keeps failed messages in a queue, open it below." }
+        }
+    } }
+}
+
+/// The queues of a broker that are not known to keep dead letters.
+fn other_queues(console: &Console, overview: &DeadLetterOverview) -> Markup {
+    let rows = Vec::from_iter(overview.queues.iter().filter(|row| !row.queue.routes.role.keeps_messages()));
+    html! { @if !rows.is_empty() { section.card { h2 { "Other queues" } table {
+        thead { tr { th { "Queue" } th { "Vhost" } th.number { "Messages" } } }
+        tbody { @for row in rows { tr {
+            td { a.row href=(console.queue_path(&row.queue.vhost, &row.queue.name)) { (row.queue.name) } }
+            td { (row.queue.vhost) }
+            td.number {
+                (row.queue.messages.map_or_else(|| "–".to_owned(), number))
+                @if !row.age.is_live() { small { (row.age.describe(overview.now)) } }
+            }
+        } } }
+    } } } }
 }
 
 pub(super) fn open_replays(replays: &[DlqReplay]) -> Markup {
@@ -121,47 +148,5 @@ pub(super) fn open_replays(replays: &[DlqReplay]) -> Markup {
                 }
             } }
         } }
-    }
-}
-
-async fn queues(console: &Console, broker: &ReachedBroker) -> PageResult {
-    let listed = broker.client().list_queues().await;
-    let mut queues = listed.map_err(|error| ActionError::Unavailable(error.to_string()))?;
-    queues.sort_by_key(|queue| Reverse(queue.messages));
-    let content = html! {
-        h1 { "Queues" }
-        p.muted { "Open a dead-letter queue to see why its messages have failed. They stay in the queue." }
-        div #replays data-live { (direct_replay::list(console)) }
-        section.card #queues data-live {
-            @if queues.is_empty() { p.empty { "The broker user sees no queue. Give it read permission in a vhost." } } @else { table {
-                thead { tr { th { "Queue" } th { "Vhost" } th.number { "Messages" } } }
-                tbody { @for queue in &queues { tr {
-                    td { a.row href=(console.queue_path(&queue.vhost, &queue.name)) { (queue.name) } }
-                    td { (queue.vhost) }
-                    td.number { (queue.messages.map_or_else(|| "–".to_owned(), number)) }
-                } } }
-            } }
-        }
-    };
-    Ok(PageLayout { title: "Queues", refresh: PageRefresh::Slow, ..PageLayout::default() }.render(&content))
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn total_includes_held_messages_and_counts_a_shared_queue_once() -> serde_json::Result<()> {
-        let pipeline = |broker: &str, messages: Option<i64>| {
-            serde_json::from_value(json!({
-                "metadata": {},
-                "spec": {"broker": {"secretRef": {"name": "rabbit"}}, "source": {"queue": {"name": "orders"}}},
-                "status": {"brokerId": broker, "queues": [{"role": "DeadLetter", "name": "dlq", "ready": 1, "messages": messages}]},
-            }))
-        };
-        assert_eq!(total(&[pipeline("a", Some(49))?, pipeline("a", Some(49))?, pipeline("b", None)?]), 50);
-        Ok(())
     }
 }

@@ -3,14 +3,12 @@
 use jiff::Timestamp;
 use maud::{Markup, html};
 
+use crate::actions::plan_listing::ListedMessage;
 use crate::api::conditions::{PipelineCondition, ReplayReason};
 use crate::api::field_phrase::FieldPhrase;
 use crate::api::{Condition, DlqReplay, ReplayOperation, RetryPipeline, Time};
 
 pub(super) const NO_REQUESTER: &str = "To replay you need the role redrive-requester in this namespace.";
-
-/// The number of bars in a chart.
-const BARS: usize = 40;
 
 /// The current time, in seconds since 1970.
 pub(super) fn now() -> u64 {
@@ -87,12 +85,7 @@ pub(super) fn capitalized(text: &str) -> String {
 
 /// Replaces the field names in a status message with wording for the console.
 pub(super) fn plain_text(message: &str) -> String {
-    FieldPhrase::reword_message(message, |phrase| match phrase {
-        FieldPhrase::Suspended => "paused on request",
-        FieldPhrase::Cancelled => "cancelled on request",
-        FieldPhrase::PlanShows => "the plan shows",
-        FieldPhrase::SuspendOrReadPlan => "or pause it",
-    })
+    FieldPhrase::reword_message(message)
 }
 
 pub(super) fn operation_badge(operation: ReplayOperation) -> Markup {
@@ -139,38 +132,6 @@ pub(super) fn external_link(label: &str, address: &str) -> Markup {
     html! { @if is_web { a href=(address) rel="noreferrer" { (label) } } @else { (label) ": " (address) } }
 }
 
-/// The start time of a chart. It omits up to a tenth of the times if they would compress the rest into a few bars.
-pub(super) fn chart_start(times: impl Iterator<Item = u64>, now: u64) -> Option<u64> {
-    let mut times: Vec<u64> = times.collect();
-    times.sort_unstable();
-    let outliers = if times.len() > 2 { times.len().div_ceil(10) } else { 0 };
-    let span = now.saturating_sub(*times.get(outliers)?).max(60).saturating_mul(4);
-    times.into_iter().find(|time| now.saturating_sub(*time) <= span)
-}
-
-/// A bar chart of the failure times from `start` until now.
-pub(super) fn chart(times: impl Iterator<Item = u64>, start: u64) -> Markup {
-    let mut counts = [0_u64; BARS];
-    let span = now().saturating_sub(start).max(1);
-    let (earlier, times): (Vec<u64>, Vec<u64>) = times.partition(|time| *time < start);
-    for time in times {
-        let bar = time.saturating_sub(start).min(span) * BARS as u64 / span;
-        counts[usize::try_from(bar).unwrap_or(BARS).min(BARS - 1)] += 1;
-    }
-    let most = counts.into_iter().max().unwrap_or_default().max(1);
-    html! {
-        svg.chart viewBox={ "0 0 " (4 * BARS) " 41" } preserveAspectRatio="none" role="img"
-            aria-label={ "Failures since " (date(Some(start))) ", at most " (most) " in one bar" } {
-            rect.axis y="40" width=(4 * BARS) height="1" {}
-            @for (bar, count) in counts.into_iter().enumerate().filter(|(_, count)| *count > 0) {
-                @let height = (count * 40 / most).max(3);
-                rect x=(4 * bar) y=(40 - height) width="3" height=(height) {}
-            }
-        }
-        @if !earlier.is_empty() { small { (number(earlier.len())) " earlier, not shown" } }
-    }
-}
-
 /// Terms and their values. A row without a value is left out.
 pub(super) fn facts<'a>(rows: impl IntoIterator<Item = (&'a str, Option<Markup>)>) -> Markup {
     html! { dl.facts { @for (term, value) in rows { @if let Some(value) = value { dt { (term) } dd { (value) } } } } }
@@ -179,6 +140,18 @@ pub(super) fn facts<'a>(rows: impl IntoIterator<Item = (&'a str, Option<Markup>)
 /// A number with its label.
 pub(super) fn figure(label: &str, value: impl maud::Render) -> Markup {
     html! { div.figure { span.label { (label) } span.value { (value) } } }
+}
+
+pub(super) fn message_name(message: &ListedMessage) -> String {
+    message.name().map_or_else(|| message.fingerprint.to_string(), str::to_owned)
+}
+
+/// The link to a message. Below a key, it adds the id, because several messages can have the same key.
+pub(super) fn message_link(message: &ListedMessage, address: &str) -> Markup {
+    html! {
+        a.row href=(address) { (message_name(message)) }
+        @if let Some(id) = message.key.as_ref().and(message.id.as_ref()) { small { (id) } }
+    }
 }
 
 #[cfg(test)]
@@ -199,17 +172,5 @@ mod tests {
                 .into_iter()
                 .any(is_link)
         );
-    }
-
-    #[test]
-    fn chart_starts_after_an_outlier_and_keeps_evenly_spread_times() {
-        assert_eq!(chart_start([0, 9_000, 9_100, 9_900].into_iter(), 10_000), Some(9_000));
-        assert_eq!(chart_start(0..10_000, 10_000), Some(0));
-        assert!(chart([0, 9_000].into_iter(), 9_000).0.contains("1 earlier"));
-    }
-
-    #[test]
-    fn chart_accepts_extreme_timestamps() {
-        assert_eq!(chart([0, u64::MAX].into_iter(), 0).0.matches("<rect x").count(), 2);
     }
 }

@@ -11,7 +11,7 @@ use super::layout::PageLayout;
 use super::notes::ShownNotes;
 use super::parts::{ago, external_link, readiness, seconds};
 use super::search::QueueSearch;
-use super::{ConsoleState, PageResult, diagram, lists, message_list, overview, recovery};
+use super::{ConsoleState, PageResult, diagram, lists, message_list, overview, recovery, restore};
 use crate::actions::list;
 use crate::actions::overview::retain_open;
 use crate::api::DlqReplay;
@@ -34,24 +34,26 @@ pub(in crate::console) async fn show(
     let content = html! {
         div #state .stack data-live {
             div {
-                div.title { h1 { (queue.name) } @if let Some(pipeline) = pipeline { (readiness(pipeline)) } }
+                div.title { h1 { (queue.name) } @if let Some(pipeline) = pipeline { (readiness(pipeline)) span.narrow { (recovery::badges(pipeline)) } } }
                 p.meta {
                     span { @if pipeline.is_some() { "Namespace " } @else { "Vhost " } (queue.scope) }
                     @if let Some(pipeline) = pipeline { span { "Vhost " (pipeline.spec.vhost()) } }
                     @if let Some(team) = owner.and_then(|owner| owner.team.as_ref()) { span { "Team " (team) } }
                     @if let Some(contact) = owner.and_then(|owner| owner.contact.as_ref()) { span { (contact) } }
                     @if let Some(runbook) = owner.and_then(|owner| owner.runbook.as_ref()) { span { (external_link("Runbook", runbook)) } }
+                    (restore::link(&search))
                 }
             }
-            @if let Some(pipeline) = pipeline {
-                (diagram::problems(pipeline))
-                (diagram::queues(pipeline, &queue.path, &progress.depths))
-                (recovery::section(pipeline))
-            }
+            @if let Some(pipeline) = pipeline { (diagram::problems(pipeline)) }
             (replays)
         }
+        div #queues .stack.later data-live { @if let Some(pipeline) = pipeline {
+            (diagram::queues(pipeline, &queue.path, &progress.depths))
+            (recovery::section(pipeline))
+        } }
         (search.form())
-        div #results .stack data-live { (results(&search, &progress, order, &notes)) }
+        (results(&search, &progress, order, &notes))
+        div #jobs .later data-live { (super::missing_settings::forbidden_jobs(&console, queue)) }
     };
     let refresh = QueueSearch::refresh(&progress);
     Ok(PageLayout { title: &queue.name, has_history: console.has_cluster(), refresh, parents: &[] }
@@ -81,7 +83,7 @@ fn results(
     let survey =
         status.and_then(|status| status.dead_letters.as_ref()).filter(|survey| !survey.causes.is_empty());
     html! {
-        section.card #causes {
+        section.card #causes data-live {
             div.heading { h2 { "Causes" @if let Some((index, _)) = &rows { " in " (index.queue.name) } } (search.state(progress)) }
             @match &rows {
                 Some((_, Err(why))) => { p.notice.bad { b { "The search is invalid: " } (why) } }
@@ -107,8 +109,10 @@ fn results(
                 }
             }
         }
-        (notes.pipeline_section(progress.index.as_ref()))
-        @if let Some((_, Ok(rows))) = &rows { @if !rows.is_empty() { (message_list::messages(search, progress, &search.queue.path, rows)) } }
+        div #results .stack.later data-live {
+            (notes.pipeline_section(progress.index.as_ref()))
+            @if let Some((_, Ok(rows))) = &rows { @if !rows.is_empty() { (message_list::messages(search, progress, &search.queue.path, rows)) } }
+        }
     }
 }
 

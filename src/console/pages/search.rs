@@ -6,11 +6,13 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use maud::{Markup, html};
 
+use super::activity::SelectedActivity;
 use super::layout::PageRefresh;
 use super::parts::{NO_REQUESTER, ago, command, counted, link_button, number, plain_text};
 use super::replay::path_of;
 use crate::actions::readable_queue::ASK_FOR_BODIES;
 use crate::actions::rights::is_permitted;
+use crate::api::MessageKey;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::index::MessageIndex;
@@ -22,7 +24,6 @@ use crate::replay::setting_names::SettingNames;
 use crate::topology::names::shell_word;
 use crate::topology::routes::roles::RouteRole;
 
-const NO_PARKING_LOT: &str = "To set messages aside, the pipeline needs deadLetter.parkingLot: true.";
 const STILL_READING: &str = "Wait until the queue is read.";
 const AGES: [&str; 5] = ["15m", "1h", "6h", "1d", "7d"];
 const MAX_ROUTING_KEYS: usize = 5;
@@ -66,10 +67,7 @@ impl QueueSearch {
         filter: MessageFilter,
     ) -> Result<Self, PageError> {
         let queue = console.queue(scope, name, &filter).await?;
-        if let Some(last) = console.scans.last(&queue.source) {
-            last.check_for_changes(queue.source.clone()).await;
-        }
-        let scan = console.scans.current(&queue.source, false);
+        let scan = console.scans.follow(&queue.source).await;
         let fingerprint = filter.fingerprint.parse().ok();
         let list = if filter.has_text() { "search" } else { "list" };
         queue.source.access().log_read(if fingerprint.is_some() { "message" } else { list }, fingerprint);
@@ -91,7 +89,11 @@ impl QueueSearch {
     }
 
     pub(super) fn refresh(progress: &ScanProgress) -> PageRefresh {
-        if progress.is_pending() { PageRefresh::Fast } else { PageRefresh::Normal }
+        match progress.change {
+            _ if progress.is_pending() => PageRefresh::Fast,
+            Some(QueueChange::Depth { .. }) if progress.why_not_followed.is_none() => PageRefresh::Live,
+            _ => PageRefresh::Normal,
+        }
     }
 
     /// The address of a page below the queue's.
@@ -139,17 +141,10 @@ impl QueueSearch {
         progress: &ScanProgress,
     ) -> Result<String, &'static str> {
         self.may_replay?;
-        let dead_letter =
-            self.queue.source.pipeline().and_then(|pipeline| pipeline.spec.dead_letter.as_ref());
-        if action == MessageAction::SET_ASIDE
-            && !dead_letter.is_some_and(|dead_letter| dead_letter.parking_lot)
-        {
-            return Err(NO_PARKING_LOT);
-        }
         self.action(action.page, &MessageFilter { to: action.to.to_owned(), ..filter.clone() }, progress)
     }
 
-    /// A warning if the queue has changed since the scan, or can't be read again.
+    /// A warning if the console can't follow a change of the queue.
     pub(super) fn change(&self, progress: &ScanProgress) -> Markup {
         html! { @if let Some(next) = progress.next.as_ref().filter(|_| progress.index.is_some()) {
             p.notice.warn {
@@ -157,17 +152,30 @@ impl QueueSearch {
                 "it shows the last read (" (self.age()) "), and some of its messages may have left the queue."
                 @if let NextScan::Failed(why) = next { " The queue can't be read now: " (plain_text(why)) }
             }
-        } @else if let Some(change) = progress.change.as_ref().filter(|_| progress.result == Some(Ok(()))) {
+        } @else if let Some(change) = progress.change.as_ref().filter(|_| progress.result == Some(Ok(())) && self.followed_change(progress).is_none()) {
             p.notice.warn { b { "This page may be out of date: " } @match change {
                 QueueChange::OpenReplay(name) => { a href=(path_of(&self.queue.scope, name)) { (name) } " has been running since the last read." }
                 QueueChange::EndedReplay => { "a replay has ended since the last read." }
                 QueueChange::Depth { before, now } => {
                     "the queue has " (counted(now, "message")) ", " (number(now.abs_diff(*before)))
                     @if now > before { " more" } @else { " fewer" } " than at the last read."
+                    @if let Some(why) = progress.why_not_followed { " Choose Read again. The console does not follow this queue, because it " (why) "." }
                 }
                 QueueChange::Unknown => { "the broker does not report the current number of messages." }
             } }
         } }
+    }
+
+    /// The change of the depth that the next automatic read will show.
+    fn followed_change(&self, progress: &ScanProgress) -> Option<Markup> {
+        let Some(QueueChange::Depth { before, now }) = progress.change else { return None };
+        let wait = progress.next_read?.duration_since(self.now).as_secs();
+        (progress.why_not_followed.is_none() && progress.next.is_none()).then(|| {
+            html! {
+                ", " (number(now.abs_diff(before))) @if now > before { " more" } @else { " fewer" } " since"
+                @if wait > 0 { ". Next read in " (wait) " s" }
+            }
+        })
     }
 
     fn age(&self) -> Markup {
@@ -188,7 +196,7 @@ impl QueueSearch {
                         span { "Reading: " (number(read)) " of " (number(progress.in_queue)) }
                         progress value=(read) max=(progress.in_queue.max(1)) aria-label="Messages read" {}
                     }
-                    Some(Ok(())) => { span { (counted(read, "message")) " read " (self.age()) } }
+                    Some(Ok(())) => { span { (counted(read, "message")) " read " (self.age()) (self.followed_change(progress).unwrap_or_default()) } }
                     Some(Err(_)) => {}
                 }
                 @if let Some(time) = progress.postponed_until(self.now) {
@@ -199,7 +207,7 @@ impl QueueSearch {
             @if let Some(Err(why)) = &progress.result { p.notice.warn { b { "The messages can't be read: " } (why) } }
             @if progress.result == Some(Ok(())) {
                 @if listed + others < read {
-                    p.notice.warn { "This page and its search cover the oldest " (number(listed + others)) " of " (number(progress.in_queue.max(read))) " messages. The command redrive replay can select the others." }
+                    p.notice.warn { "This page and its search cover the first " (number(listed + others)) " of " (number(progress.in_queue.max(read))) " messages, in queue order. The command redrive replay can select the others." }
                 }
                 @for gap in progress.coverage.gaps() { p.notice.warn { b { "Incomplete: " } (gap.describe(SettingNames::Form)) "." } }
             }
@@ -216,13 +224,21 @@ impl QueueSearch {
     /// The parts of messages to which the filter could not be applied.
     fn search_gaps(&self, index: &MessageIndex) -> Markup {
         let mut gaps = Vec::new();
-        if self.filter.has_text() || !self.filter.body.is_empty() {
+        let text = self.filter.text_search().ok().flatten();
+        let is_by_key = text.as_ref().is_some_and(|text| index.queue.wanted_key(text).is_some());
+        if is_by_key {
+            if let Some(why) = index.queue.why_key_is_hidden() {
+                return html! { p.notice.warn { b { "Not searched. " } (why) } };
+            }
+            gaps.extend(index.key_gaps.describe());
+        }
+        if self.filter.has_text() && !is_by_key || !self.filter.body.is_empty() {
             let hidden_headers = if self.filter.has_text() { index.gaps.hidden_headers } else { 0 };
             let hidden_bodies = if index.queue.lacks_body_right { 0 } else { index.gaps.hidden_bodies };
             gaps.extend(index.queue.lacks_body_right.then(|| format!("the bodies ({ASK_FOR_BODIES})")));
             gaps.extend(SearchGaps { hidden_bodies, hidden_headers, ..index.gaps }.describe());
             gaps.extend(Some(index.rows_without_contents()).filter(|count| *count > 0).map(|count| {
-                format!("the body, properties and stack trace of the newest {} (beyond the console's memory: use redrive export --search)", counted(count, "message"))
+                format!("the body, properties and stack trace of the last {} in queue order (beyond the console's memory: use redrive export --search)", counted(count, "message"))
             }));
         }
         if self.filter.has_age() {
@@ -235,7 +251,25 @@ impl QueueSearch {
                 }),
             );
         }
-        html! { @if !gaps.is_empty() { p.notice.plain { b { "Not searched: " } (gaps.join("; ")) "." } } }
+        let advice = text.and_then(|text| index.queue.key_advice(&text));
+        let advice = advice.filter(|_| self.filter.rows(index, self.now).is_ok_and(|rows| rows.is_empty()));
+        html! {
+            @if !gaps.is_empty() { p.notice.plain { b { "Not searched: " } (gaps.join("; ")) "." } }
+            @if let Some(advice) = advice { p.notice.plain { (advice) } }
+        }
+    }
+
+    fn placeholder(&self) -> String {
+        let key = match &self.queue.source {
+            QueueSource::Pipeline { pipeline, .. } => {
+                pipeline.spec.message_key.as_ref().map(MessageKey::to_location)
+            }
+            QueueSource::Broker { key, .. } => key.clone(),
+        };
+        match key {
+            Some(key) => format!("{} or any text", key.label("…")),
+            None => "in body, properties, headers or error".to_owned(),
+        }
     }
 
     pub(super) fn form(&self) -> Markup {
@@ -250,11 +284,11 @@ impl QueueSearch {
             }
         };
         html! {
-            form.search role="search" {
+            form.search.later[!filter.is_filtered()] role="search" {
                 @for (name, value) in [("from", &filter.from), ("cause", &filter.cause), ("sort", &filter.sort), ("order", &filter.order)] {
                     @if !value.is_empty() { input type="hidden" name=(name) value=(value); }
                 }
-                label.grow { "Text" input #search type="search" name="text" value=(filter.text) placeholder="in body, properties, headers or error"; }
+                label.grow { "Text" input #search type="search" name="text" value=(filter.text) placeholder=(self.placeholder()); }
                 label.word { input type="checkbox" name="whole" value="true" checked[filter.whole]; "Whole word" }
                 label { "Header" input name="header" value=(filter.header) placeholder="name=value"; }
                 label { "Message id" input name="id" value=(filter.id); }
@@ -266,6 +300,21 @@ impl QueueSearch {
                 }
             }
         }
+    }
+
+    /// The main button if some of the shown causes still fail, and others have ended.
+    fn replay_of_ended(&self, progress: &ScanProgress, activity: &SelectedActivity<'_>) -> Option<Markup> {
+        if activity.failing == 0 || activity.ended_ids.is_empty() || !self.filter.cause.is_empty() {
+            return None;
+        }
+        let filter = MessageFilter { cause: activity.ended_ids.join(","), ..self.filter.clone() };
+        let count = filter.selection(progress.index.as_ref(), self.now).ok()?.count?;
+        let label = format!("Replay {} of ended causes…", counted(count, "message"));
+        Some(link_button(
+            "primary replay",
+            &label,
+            self.action_address(MessageAction::REPLAY, &filter, progress),
+        ))
     }
 
     /// The buttons for the messages of the filter, with their commands.
@@ -282,9 +331,14 @@ impl QueueSearch {
         let address = |action| is_selectable.and(self.action_address(action, &self.filter, progress));
         let rules = progress.index.as_ref().map(|index| &index.queue);
         let export = is_selectable.and(self.action("/export", &self.filter, progress));
+        let rows =
+            progress.index.iter().flat_map(|index| self.filter.rows(index, self.now).unwrap_or_default());
+        let activity = SelectedActivity::new(progress, rows.map(|(_, row)| row), self.now);
         html! {
+            @if !progress.is_pending() { div.replay-warnings { (activity.warning()) } }
             div.actions.all-matching {
-                (link_button("primary replay", &label, address(MessageAction::REPLAY)))
+                (self.replay_of_ended(progress, &activity).unwrap_or_default())
+                (link_button(if activity.failing > 0 { "replay" } else { "primary replay" }, &label, address(MessageAction::REPLAY)))
                 @for action in self.offered_actions(progress).skip(1) { (link_button("", &format!("{}…", action.label), address(action))) }
                 @if rules.is_some() { @match export {
                     Ok(address) if self.is_team => { form method="post" action=(address) { button.button { "Export" } } }

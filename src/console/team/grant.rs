@@ -37,6 +37,7 @@ pub(in crate::console) struct ReadScope {
     queue: String,
     is_shared: bool,
     with_bodies: bool,
+    with_all_headers: bool,
 }
 
 pub(in crate::console) struct ReadGrant {
@@ -140,6 +141,29 @@ fn require_listed_secret(team: &TeamCluster, namespace: &str, secret: &str) -> R
     ))
 }
 
+/// The Secret with which the console may reach the broker of a pipeline.
+pub(super) fn usable_secret(team: &TeamCluster, pipeline: &RetryPipeline) -> Result<String, String> {
+    let Broker::SecretRef(secret) = pipeline.spec.broker_for_replays() else {
+        return Err("the team console does not use the default user of a RabbitmqCluster: set \
+                    replayPolicy.secretRef, and list that Secret in the chart value console.secrets"
+            .to_owned());
+    };
+    require_listed_secret(team, &pipeline.namespace().unwrap_or_default(), &secret.name)?;
+    // A spec can name any queue. Only the operator checks grants and ownership.
+    pipeline.why_unusable().map_or(Ok(secret.name), Err)
+}
+
+/// Reads a usable Secret as the console.
+pub(super) async fn read_secret(
+    team: &TeamCluster,
+    namespace: &str,
+    secret: &str,
+) -> Result<credentials::BrokerEndpoint, ActionError> {
+    let own = Connected { client: team.own_client.clone(), namespace: namespace.to_owned() };
+    let check = |second: &str| require_listed_secret(team, namespace, second).map_err(ActionError::Forbidden);
+    credentials::from_checked_secret(&own, secret, check).await
+}
+
 impl ReadGrant {
     fn new(
         team: &Arc<TeamCluster>,
@@ -149,33 +173,22 @@ impl ReadGrant {
         may_read_bodies: bool,
     ) -> Result<Self, String> {
         let namespace = pipeline.namespace().unwrap_or_default();
-        let Broker::SecretRef(secret) = pipeline.spec.broker_for_replays() else {
-            return Err("the team console does not use the default user of a RabbitmqCluster: set \
-                        replayPolicy.secretRef, and list that Secret in the chart value console.secrets"
-                .to_owned());
-        };
-        let secret = secret.name;
-        require_listed_secret(team, &namespace, &secret)?;
-        // A spec can name any queue. Only the operator checks grants and ownership.
-        if let Some(why) = pipeline.why_unusable() {
-            return Err(why);
-        }
+        let secret = usable_secret(team, pipeline)?;
         let checked = pipeline.to_pipeline().map_err(|_| "the pipeline's spec is invalid")?;
-        let allows_bodies = pipeline.spec.replay_policy.as_ref().is_some_and(|policy| policy.allow_body);
+        let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
+        let allows_all_headers = policy.shown_headers().is_none();
         let scope = ReadScope {
             pipeline_uid: pipeline.uid(),
             generation: pipeline.metadata.generation,
             queue: from.queue(&checked, &pipeline.dead_letter_queues())?,
             is_shared: checked.shares_dlq,
-            with_bodies: allows_bodies && may_read_bodies,
+            with_bodies: policy.allow_body && may_read_bodies,
+            with_all_headers: allows_all_headers && may_read_bodies,
         };
         let visibility = Visibility {
-            headers: pipeline.spec.replay_policy.clone().unwrap_or_default().shown_headers(),
-            bodies: match (allows_bodies, may_read_bodies) {
-                (true, true) => BodyVisibility::Shown,
-                (true, false) => BodyVisibility::HiddenFromUser,
-                (false, _) => BodyVisibility::HiddenByPipeline,
-            },
+            headers: policy.named_headers(),
+            other_headers: BodyVisibility::new(allows_all_headers, may_read_bodies),
+            bodies: BodyVisibility::new(policy.allow_body, may_read_bodies),
             is_shared: scope.is_shared,
         };
         Ok(Self {
@@ -194,14 +207,10 @@ impl ReadGrant {
         &self,
         queue: ReadableQueue,
     ) -> Result<(ReadableQueue, ReachedBroker), ActionError> {
-        let own = Connected { client: self.team.own_client.clone(), namespace: self.namespace.clone() };
-        let check = |second: &str| {
-            require_listed_secret(&self.team, &self.namespace, second).map_err(ActionError::Forbidden)
-        };
-        let mut broker =
-            ReachedBroker::direct(credentials::from_checked_secret(&own, &self.secret, check).await?);
+        let mut broker = ReachedBroker::direct(read_secret(&self.team, &self.namespace, &self.secret).await?);
         broker.guard = self.team.guard.clone();
         let queue = ReadableQueue {
+            headers: (!self.scope.with_all_headers).then(|| self.visibility.headers.clone()),
             allows_bodies: self.scope.with_bodies,
             lacks_body_right: self.visibility.bodies == BodyVisibility::HiddenFromUser,
             is_isolated: true,

@@ -19,7 +19,7 @@ use super::queue_settings::{LiftingUserPolicy, SHOVEL_REMEDY};
 const MIN_DELIVERY_LIMIT: i64 = 1_000;
 
 /// A limit that no message reaches, even in a loop of redeliveries in its work queue.
-const UNREACHABLE_DELIVERY_LIMIT: i64 = 1_000_000_000;
+pub(crate) const UNREACHABLE_DELIVERY_LIMIT: i64 = 1_000_000_000;
 
 /// The finding that [`DeliveryLimit::lifting_policy`] resolves.
 pub(crate) const DELIVERY_LIMIT_CHECK: &str = "OriginDeliveryLimit";

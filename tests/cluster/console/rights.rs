@@ -14,9 +14,15 @@ use crate::support::world::{SECRET, World};
 async fn each_request_to_the_team_console_has_only_the_current_rights_of_its_user() {
     let mut world = World::for_replays("console-rights").await;
     let route = json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": DLQ});
-    for (queue, arguments) in
-        [(DLQ, &json!({})), ("originals", &json!({})), (SOURCE, &route), ("bills.queue", &route)]
-    {
+    let foreign = json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "payroll.dead"});
+    for (queue, arguments) in [
+        (DLQ, &json!({})),
+        ("originals", &json!({})),
+        (SOURCE, &route),
+        ("bills.queue", &route),
+        ("payroll", &foreign),
+        ("payroll.dead", &json!({})),
+    ] {
         world
             .broker
             .put(&["queues", &world.vhost, queue], json!({"durable": true, "arguments": arguments}))
@@ -26,6 +32,7 @@ async fn each_request_to_the_team_console_has_only_the_current_rights_of_its_use
     for (name, queue) in [("order", SOURCE), ("bill", "bills.queue"), ("unknown", "")] {
         let mut headers = FieldTable::default();
         headers.insert("NServiceBus.FailedQ".into(), AMQPValue::LongString(queue.into()));
+        headers.insert("token".into(), AMQPValue::LongString(format!("{name}-token").into()));
         let properties =
             BasicProperties::default().with_headers(headers).with_message_id(format!("{name}-id").into());
         let body = json!({"card": format!("{name}-body")}).to_string();
@@ -37,14 +44,18 @@ async fn each_request_to_the_team_console_has_only_the_current_rights_of_its_use
     wire.publish_with_body("", DLQ, vec![properties], envelope.to_string().as_bytes()).await;
     world.start();
     for name in ["orders", "bills"] {
-        let spec = json!({
+        let mut spec = json!({
             "source": {"ownership": "External", "queue": {"type": "classic"}, "exchange": null, "bindings": null},
             "retry": null, "deadLetter": {"ownership": "External", "queueType": "classic", "name": DLQ},
+            "messageKey": {"body": "/card"},
             "replayPolicy": {
                 "allowBody": true, "allowEdit": true, "originalsQueue": "originals",
                 "requireApproval": true, "messagesWithoutApproval": 0,
             },
         });
+        if name == "bills" {
+            spec["replayPolicy"] = json!({"preset": "OnCall"});
+        }
         world.create_ready(name, spec).await;
     }
     world.create(world.manifest("refused", json!({"deadLetter": {"name": DLQ}}))).await;
@@ -55,6 +66,6 @@ async fn each_request_to_the_team_console_has_only_the_current_rights_of_its_use
     command.args([env!("CARGO_BIN_EXE_redrive"), &world.namespace, SECRET]);
     let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    world.until_messages(&[(DLQ, 3), (SOURCE, 1)]).await;
+    world.until_messages(&[(DLQ, 4), (SOURCE, 1)]).await;
     world.leave().await;
 }

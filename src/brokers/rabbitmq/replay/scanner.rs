@@ -27,6 +27,7 @@ use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::facts::{QueueFacts, QueueKind};
 use crate::replay::settings::RunSettings;
 use crate::topology::observed::BrokerFacts;
+use crate::topology::read_safety::UNREACHABLE_DELIVERY_LIMIT;
 use crate::topology::read_safety::{ReadFacts, ReaderOptions};
 
 /// The consumer timeout that a scan requests, if the broker supports that.
@@ -169,6 +170,14 @@ impl DeadLetterQueue for Scanner {
             consumers: queue.consumers,
             retention: queue.message_ttl,
             is_stream: queue.kind == QueueKind::Stream,
+            has_limited_reads: self
+                .read_facts
+                .delivery_limit
+                .as_ref()
+                .is_some_and(|limit| limit.deliveries < UNREACHABLE_DELIVERY_LIMIT),
+            may_push_out: !queue.rejects
+                && (queue.max_length_bytes.is_some()
+                    || queue.max_length.is_some_and(|limit| queue.ready >= Some(limit.unsigned_abs()))),
         })
     }
 

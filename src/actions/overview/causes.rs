@@ -1,0 +1,249 @@
+//! The causes of a pipeline's dead letters, from a read of its DLQ or from the operator's survey.
+//!
+//! No user has asked for these reads, and a script may repeat them without end. So their rules are stricter than those
+//! of `redrive inspect`.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::{SignedDuration, Timestamp};
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use super::cache::{AnswerCache, CachedAnswer, OverviewAttempt};
+use super::rows::{CauseLine, CauseList, DataAge};
+use super::watched_broker::{REQUEST_PAUSE, SETTINGS_AGE};
+use crate::actions::port_forward::ReachedBroker;
+use crate::api::{DeadLetterSurvey, RetryPipeline, timestamp};
+use crate::brokers::interface::{CoveredScan, DeadLetterQueue, OpenOptions, ScanError};
+use crate::replay::cause::activity::{CauseActivity, CauseEvidence};
+use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay_worker::clock::now;
+use crate::replay_worker::survey::{SurveyCounter, count_causes};
+use crate::topology::read_safety::ReaderOptions;
+
+pub(crate) const MAX_CAUSES: usize = 10;
+const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
+/// An unchanged depth can hide messages that have replaced others.
+const MAX_READ_AGE: SignedDuration = SignedDuration::from_mins(5);
+
+/// Why the causes of a pipeline are not current.
+#[derive(Clone, Debug, thiserror::Error)]
+pub(super) enum CauseReadError {
+    #[error("the queue is read only on request, unless deadLetter.survey is true")]
+    NotSurveyed,
+    #[error("the pipeline is not Ready")]
+    NotReady,
+    #[error("a replay needs the queue")]
+    Replay,
+    #[error("only the first {0} pipelines with dead letters are read")]
+    TooMany(usize),
+    #[error("the read has not ended yet")]
+    Pending,
+    #[error("the broker has not opened the queue in time")]
+    Timeout,
+    #[error("the queue has consumers, whose messages a read would delay")]
+    Consumers,
+    #[error("repeated reads would use up the queue's delivery limit")]
+    DeliveryLimit,
+    #[error("the broker has not reported the size of the queue")]
+    UnknownSize,
+    #[error(transparent)]
+    Scan(Box<ScanError>),
+}
+
+impl From<ScanError> for CauseReadError {
+    fn from(error: ScanError) -> Self {
+        Self::Scan(Box::new(error))
+    }
+}
+
+impl CauseReadError {
+    fn can_pass(&self) -> bool {
+        match self {
+            Self::Scan(error) => error.can_pass(),
+            other => !matches!(other, Self::Consumers | Self::DeliveryLimit),
+        }
+    }
+}
+
+/// One successful read.
+pub(super) struct CauseRead {
+    pub(super) time: Timestamp,
+    /// Includes the messages of other work queues.
+    pub(super) depth: u64,
+    messages: u64,
+    is_complete: bool,
+    oldest: Option<Timestamp>,
+    causes: Vec<(CauseLine, CauseEvidence)>,
+}
+
+impl CauseRead {
+    fn new(scan: &CoveredScan<SurveyCounter>, time: Timestamp) -> Self {
+        let SurveyCounter { statistics, messages, .. } = &scan.visitor;
+        let is_complete = scan.coverage.is_complete();
+        let mut causes = Vec::from_iter(statistics.all_causes().into_iter().map(|summary| {
+            let is_complete = is_complete && statistics.has_failure_times(std::slice::from_ref(&summary.id));
+            let evidence =
+                CauseEvidence { times: summary.times, count: summary.count, is_complete, read: time };
+            let line = to_line(&summary.id, summary.cause.summary(), summary.count, *messages);
+            (CauseLine { activity: CauseActivity::of(&evidence, time), ..line }, evidence)
+        }));
+        // The largest cause is always kept.
+        if let Some(others) = causes.get_mut(1..) {
+            others.sort_by_key(|(line, _)| urgency(line));
+        }
+        causes.truncate(MAX_CAUSES);
+        causes.shrink_to_fit();
+        let oldest = statistics.histogram().oldest.and_then(timestamp);
+        Self { time, depth: scan.counts.read, messages: *messages, is_complete, oldest, causes }
+    }
+
+    /// `unchanged_until` is the time of the last count, if the queue has not changed since the read.
+    pub(super) fn to_list(&self, unchanged_until: Option<Timestamp>, now: Timestamp) -> CauseList {
+        let read = unchanged_until.map_or(self.time, |time| time.clamp(self.time, self.time + MAX_READ_AGE));
+        let mut causes = Vec::from_iter(self.causes.iter().map(|(line, evidence)| CauseLine {
+            activity: CauseActivity::of(&CauseEvidence { read, ..*evidence }, now),
+            ..line.clone()
+        }));
+        causes.sort_by_key(urgency);
+        let age =
+            if unchanged_until.is_some() { DataAge::of_answer(read, now) } else { DataAge::Earlier(read) };
+        CauseList { age, messages: self.messages, is_complete: self.is_complete, oldest: self.oldest, causes }
+    }
+}
+
+pub(crate) fn urgency(line: &CauseLine) -> Reverse<(bool, bool, u64)> {
+    Reverse((line.activity == CauseActivity::New, line.activity.is_failing(), line.count))
+}
+
+pub(crate) fn to_line(id: &str, summary: &str, count: u64, messages: u64) -> CauseLine {
+    let percent = count.saturating_mul(100) / messages.max(1);
+    CauseLine {
+        id: id.to_owned(),
+        summary: summary.to_owned(),
+        count,
+        percent,
+        activity: CauseActivity::Unknown,
+    }
+}
+
+/// A survey is too rare to show whether a cause still fails.
+pub(super) fn list_of_survey(survey: &DeadLetterSurvey) -> Option<CauseList> {
+    let messages = survey.messages?.unsigned_abs();
+    let causes =
+        survey.causes.iter().map(|one| to_line(&one.id, &one.summary, one.count.unsigned_abs(), messages));
+    Some(CauseList {
+        age: DataAge::Earlier(survey.surveyed.0),
+        messages,
+        is_complete: survey.incomplete.is_none(),
+        oldest: survey.oldest.as_ref().map(|time| time.0),
+        causes: causes.collect(),
+    })
+}
+
+struct CauseReadOutcome {
+    /// A failure keeps the read before it.
+    last: Option<Arc<CauseRead>>,
+    error: Option<CauseReadError>,
+    /// How long it has waited for the reads of other queues.
+    waited: Duration,
+}
+
+/// The UID and the generation of a pipeline.
+type PipelineVersion = (Option<String>, Option<i64>);
+
+fn version_of(pipeline: &RetryPipeline) -> PipelineVersion {
+    (pipeline.metadata.uid.clone(), pipeline.metadata.generation)
+}
+
+pub(super) struct CauseReader {
+    outcomes: AnswerCache<PipelineVersion, CauseReadOutcome>,
+    pub(super) turns: Arc<Semaphore>,
+    /// Dropping a read can reorder its queue, so the process waits for them.
+    pub(super) reads: TaskTracker,
+    stop: CancellationToken,
+}
+
+impl CauseReader {
+    pub(super) fn new(stop: CancellationToken, min_pause: Duration) -> Self {
+        let mut outcomes = AnswerCache::new(min_pause.max(REQUEST_PAUSE));
+        outcomes.idle_time = |outcome: &CauseReadOutcome| outcome.waited;
+        Self { outcomes, turns: Arc::new(Semaphore::new(1)), reads: TaskTracker::new(), stop }
+    }
+
+    pub(super) fn last(&self, pipeline: &RetryPipeline) -> Option<Arc<CauseRead>> {
+        self.outcomes.peek(&version_of(pipeline))?.value.last.clone()
+    }
+
+    /// Starts a read, unless the last one began after `changed`. Returns the result of the last one.
+    pub(super) fn refresh(
+        &self,
+        pipeline: &Arc<RetryPipeline>,
+        broker: &Arc<ReachedBroker>,
+        changed: Timestamp,
+        attempt: &OverviewAttempt,
+    ) -> Result<(), CauseReadError> {
+        let is_outdated = |outcome: &CachedAnswer<CauseReadOutcome>| match &outcome.value {
+            CauseReadOutcome { error: Some(error), .. } => {
+                error.can_pass() || outcome.is_older_than(SETTINGS_AGE)
+            }
+            CauseReadOutcome { last, .. } => last.as_ref().is_none_or(|read| {
+                let max_age = if read.is_complete { MAX_READ_AGE } else { SETTINGS_AGE };
+                read.time < changed || outcome.is_older_than(max_age)
+            }),
+        };
+        let last = self.last(pipeline);
+        let read = read_queue(pipeline.clone(), broker.clone(), self.stop.clone());
+        let turns = self.turns.clone();
+        let request = self.reads.track_future(async move {
+            let began = Instant::now();
+            let _turn = turns.acquire().await;
+            let waited = began.elapsed();
+            match read.await {
+                Ok(read) => CauseReadOutcome { last: Some(Arc::new(read)), error: None, waited },
+                Err(error) => CauseReadOutcome { last, error: Some(error), waited },
+            }
+        });
+        let outcome = self.outcomes.get(version_of(pipeline), attempt, is_outdated, request);
+        outcome.ok_or(CauseReadError::Pending)?.value.error.clone().map_or(Ok(()), Err)
+    }
+}
+
+/// Requires the queue's lock, and never waits for it.
+async fn read_queue(
+    pipeline: Arc<RetryPipeline>,
+    broker: Arc<ReachedBroker>,
+    stop: CancellationToken,
+) -> Result<CauseRead, CauseReadError> {
+    let client = broker.client();
+    let name = pipeline.spec.dead_letter_name();
+    let reader = ReaderOptions { is_periodic: true, ..pipeline.spec.reader_options() };
+    let open = client.open(pipeline.spec.vhost(), &name, OpenOptions::new("redrive status", reader));
+    let open = stop.run_until_cancelled(timeout(OPEN_TIMEOUT, open)).await.ok_or(ScanError::Cancelled)?;
+    let dlq = open.map_err(|_| CauseReadError::Timeout)?.map_err(ScanError::from)?;
+    let result = scan(&*dlq, &pipeline, &stop).await;
+    dlq.close().await;
+    result
+}
+
+async fn scan(
+    dlq: &dyn DeadLetterQueue,
+    pipeline: &RetryPipeline,
+    stop: &CancellationToken,
+) -> Result<CauseRead, CauseReadError> {
+    if dlq.state().is_some_and(|state| state.consumers != Some(0)) {
+        return Err(CauseReadError::Consumers);
+    }
+    if dlq.state().is_some_and(|state| state.has_limited_reads) {
+        return Err(CauseReadError::DeliveryLimit);
+    }
+    let bytes = dlq.size().await.map_err(ScanError::from)?.ok_or(CauseReadError::UnknownSize)?;
+    let queues = PipelineQueues::of(&pipeline.to_pipeline().map_err(|_| CauseReadError::NotReady)?);
+    let time = now();
+    let scan = count_causes(dlq, Some(bytes), &queues, pipeline.spec.frameworks(), stop).await?;
+    Ok(CauseRead::new(&scan, time))
+}

@@ -1,0 +1,214 @@
+//! The rows of an overview. Pure.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use jiff::{SignedDuration, Timestamp};
+use kube::ResourceExt;
+use serde::ser::SerializeMap;
+use serde::{Serialize, Serializer};
+
+use crate::api::{DlqReplay, RetryPipeline};
+use crate::brokers::interface::{BrokerError, DiscoveredQueue};
+use crate::replay::cause::activity::{CauseActivity, describe_age};
+use crate::replay::depth_trend::DepthTrend;
+use crate::topology::routes::notes::list_names;
+
+/// For how long an answer of the broker counts as live.
+const LIVE_FOR: SignedDuration = SignedDuration::from_secs(10);
+/// The maximum number of reasons that are listed for one kind of omission.
+const MAX_REASONS: usize = 3;
+
+/// When a number was last known to be true.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum DataAge {
+    Live(Timestamp),
+    Earlier(Timestamp),
+    Unknown,
+}
+
+impl DataAge {
+    pub(crate) fn of_answer(time: Timestamp, now: Timestamp) -> Self {
+        if now.duration_since(time) <= LIVE_FOR { Self::Live(time) } else { Self::Earlier(time) }
+    }
+
+    pub(crate) fn is_live(self) -> bool {
+        matches!(self, Self::Live(_))
+    }
+
+    pub(crate) fn time(self) -> Option<Timestamp> {
+        match self {
+            Self::Live(time) | Self::Earlier(time) => Some(time),
+            Self::Unknown => None,
+        }
+    }
+
+    pub(crate) fn describe(self, now: Timestamp) -> String {
+        match self {
+            Self::Live(_) => "live".to_owned(),
+            Self::Earlier(time) => describe_age(time, now),
+            Self::Unknown => "unknown".to_owned(),
+        }
+    }
+}
+
+impl Serialize for DataAge {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut map = serializer.serialize_map(Some(2))?;
+        map.serialize_entry("asOf", &self.time())?;
+        map.serialize_entry("live", &self.is_live())?;
+        map.end()
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct DeadLetterOverview {
+    pub(crate) now: Timestamp,
+    pub(crate) pipelines: Vec<PipelineRow>,
+    /// With a cluster, the DLQs without a pipeline. Otherwise all queues.
+    pub(crate) queues: Vec<QueueOverviewRow>,
+    /// The open replays.
+    pub(crate) replays: Vec<DlqReplay>,
+    /// Sentences that name what the lists leave out, including `unlisted`.
+    pub(crate) omissions: Vec<String>,
+    pub(crate) unlisted: Vec<UnlistedVhost>,
+    /// Without a cluster: the number of vhosts, including the unlisted ones.
+    pub(crate) vhosts: usize,
+}
+
+/// A vhost whose queues are missing or old.
+pub(crate) struct UnlistedVhost {
+    /// `None` if the vhosts themselves can't be listed.
+    pub(crate) vhost: Option<String>,
+    /// `None` while the broker has not answered.
+    pub(crate) error: Option<BrokerError>,
+}
+
+pub(crate) struct PipelineRow {
+    pub(crate) pipeline: Arc<RetryPipeline>,
+    pub(crate) dead_letters: Option<i64>,
+    /// The depth of a DLQ that other work queues use too.
+    pub(crate) shared_total: Option<i64>,
+    /// Whether `dead_letters` excludes the messages of those queues.
+    pub(crate) is_own_share: bool,
+    /// The age of the counts and of the trend.
+    pub(crate) age: DataAge,
+    pub(crate) trend: DepthTrend,
+    pub(crate) causes: Option<CauseList>,
+    /// Why the causes are missing or old.
+    pub(crate) why_not_read: Option<String>,
+}
+
+/// The causes from one read. Their age can differ from that of their pipeline's count.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct CauseList {
+    #[serde(flatten)]
+    pub(crate) age: DataAge,
+    /// The base of the percentages.
+    pub(crate) messages: u64,
+    #[serde(rename = "complete")]
+    pub(crate) is_complete: bool,
+    pub(crate) oldest: Option<Timestamp>,
+    /// New causes first, then those that still fail, then the largest.
+    #[serde(rename = "items")]
+    pub(crate) causes: Vec<CauseLine>,
+}
+
+impl CauseList {
+    /// The summary and the share of one of its causes.
+    pub(crate) fn label(&self, cause: &CauseLine) -> String {
+        let base = if self.is_complete { "" } else { " of those read" };
+        format!("{} ({}%{base})", cause.summary, cause.percent)
+    }
+
+    /// The messages that the first `shown` causes leave out.
+    pub(crate) fn messages_beyond(&self, shown: usize) -> u64 {
+        self.causes.iter().take(shown).fold(self.messages, |rest, cause| rest.saturating_sub(cause.count))
+    }
+}
+
+/// Like a pipeline's status, it contains no error text.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct CauseLine {
+    pub(crate) id: String,
+    pub(crate) summary: String,
+    pub(crate) count: u64,
+    pub(crate) percent: u64,
+    pub(crate) activity: CauseActivity,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct QueueOverviewRow {
+    #[serde(flatten)]
+    pub(crate) queue: DiscoveredQueue,
+    /// The value for `--broker`, without credentials.
+    pub(crate) broker: String,
+    #[serde(flatten)]
+    pub(crate) age: DataAge,
+    #[serde(flatten)]
+    pub(crate) trend: DepthTrend,
+}
+
+impl DeadLetterOverview {
+    /// The dead letters of all rows. A shared queue counts once.
+    pub(crate) fn total(&self) -> i64 {
+        let depths = self.pipelines.iter().filter_map(|row| {
+            let spec = &row.pipeline.spec;
+            let status = row.pipeline.status.as_ref()?;
+            let reference =
+                || (row.pipeline.namespace(), status.effective.as_ref().map(|effective| &effective.broker));
+            let queue =
+                (status.broker_id.as_ref().ok_or_else(reference), spec.vhost(), spec.dead_letter_name());
+            Some((queue, row.shared_total.or(row.dead_letters)?))
+        });
+        let others = self.queues.iter().filter(|row| row.queue.routes.role.keeps_messages());
+        BTreeMap::from_iter(depths).into_values().chain(others.filter_map(|row| row.queue.messages)).sum()
+    }
+
+    pub(crate) fn is_live(&self) -> bool {
+        self.pipelines.iter().all(|row| row.age.is_live()) && self.queues.iter().all(|row| row.age.is_live())
+    }
+
+    /// Sorts the queues, and names the unlisted vhosts.
+    pub(super) fn finish(mut self) -> Self {
+        self.queues.sort_by_key(|QueueOverviewRow { queue, trend, .. }| {
+            let is_other = !queue.routes.role.keeps_messages();
+            (is_other, Reverse(trend.growth.per_minute()), queue.messages == Some(0), Reverse(queue.messages))
+        });
+        let mut reasons = OmissionReasons::default();
+        for UnlistedVhost { vhost, error } in &self.unlisted {
+            let why = error.as_ref().map_or_else(|| NO_ANSWER.to_owned(), ToString::to_string);
+            match vhost {
+                Some(vhost) => reasons.add(vhost.clone(), why),
+                None => self.omissions.push(format!("The vhosts of a broker are not listed: {why}.")),
+            }
+        }
+        self.omissions.extend(reasons.to_sentences("No current list of queues in the vhost"));
+        self
+    }
+}
+
+pub(super) const NO_ANSWER: &str = "the broker has not answered yet";
+
+/// Names, grouped by the reason for which something of theirs is left out.
+#[derive(Default)]
+pub(crate) struct OmissionReasons(BTreeMap<String, Vec<String>>);
+
+impl OmissionReasons {
+    pub(crate) fn add(&mut self, name: String, why: String) {
+        self.0.entry(why).or_default().push(name);
+    }
+
+    pub(crate) fn to_sentences(&self, beginning: &str) -> Vec<String> {
+        let sentence =
+            |(why, names): (&String, &Vec<String>)| format!("{beginning} {}: {why}.", list_names(names));
+        let mut sentences = Vec::from_iter(self.0.iter().take(MAX_REASONS).map(sentence));
+        let rest = list_names(self.0.values().skip(MAX_REASONS).flatten());
+        if !rest.is_empty() {
+            sentences.push(format!("{beginning} {rest}, for other reasons."));
+        }
+        sentences
+    }
+}

@@ -1,0 +1,178 @@
+//! The list of dead-letter queues on the first screen. A queue's count and its causes each show their own age.
+
+use std::cmp::Reverse;
+
+use jiff::Timestamp;
+use kube::ResourceExt;
+use maud::{Markup, html};
+
+use super::activity::mark;
+use super::charts::depth_trend;
+use super::opened_queues::OpenedCauses;
+use super::parts::{badge, command, counted, number, plain_text, readiness};
+use super::recovery;
+use crate::actions::overview::{CauseList, DataAge, DeadLetterOverview, PipelineRow, QueueOverviewRow};
+use crate::console::state::Console;
+use crate::replay::cause::activity::describe_age;
+use crate::replay::depth_trend::{DepthTrend, QueueGrowth};
+use crate::topology::names::shell_word;
+use crate::topology::routes::notes::list_names;
+
+/// The number of causes in a row, unless more than these still fail.
+const SHOWN_CAUSES: usize = 3;
+
+/// A dead-letter queue, with or without a pipeline.
+pub(super) struct ShownDlq<'a> {
+    title: Markup,
+    path: String,
+    is_ready: bool,
+    messages: Option<i64>,
+    /// How the count relates to a shared queue.
+    share: Option<String>,
+    age: DataAge,
+    trend: &'a DepthTrend,
+    causes: Option<&'a CauseList>,
+    /// The next step, or why the causes are missing or old.
+    advice: Markup,
+}
+
+impl<'a> ShownDlq<'a> {
+    /// The worst first.
+    pub(super) fn list(
+        console: &Console,
+        overview: &'a DeadLetterOverview,
+        opened: &'a OpenedCauses,
+    ) -> Vec<Self> {
+        let pipelines = overview.pipelines.iter().map(|row| Self::of_pipeline(console, row));
+        let queues = overview.queues.iter().filter(|row| row.queue.routes.role.keeps_messages());
+        let mut rows =
+            Vec::from_iter(pipelines.chain(queues.map(|row| Self::of_queue(console, row, opened))));
+        rows.sort_by_key(|row| {
+            Reverse((row.trend.growth.per_minute(), row.is_failing(), !row.is_ready, row.messages))
+        });
+        rows
+    }
+
+    fn of_pipeline(console: &Console, row: &'a PipelineRow) -> Self {
+        let pipeline = &*row.pipeline;
+        let namespace = pipeline.namespace().unwrap_or_default();
+        let path = console.queue_path(&namespace, &pipeline.name_any());
+        let team = pipeline.spec.owner.as_ref().and_then(|owner| owner.team.as_deref());
+        let share = |total| {
+            if row.is_own_share { format!("of {} shared", number(total)) } else { "shared".to_owned() }
+        };
+        Self {
+            title: html! {
+                a.row href=(path) { (pipeline.name_any()) }
+                span.muted { (namespace) @if let Some(team) = team { " · " (team) } }
+                // A green Ready would look like the verdict on the messages.
+                @if !pipeline.is_ready() || pipeline.spec.suspend { (readiness(pipeline)) }
+                (recovery::badges(pipeline))
+            },
+            path,
+            is_ready: pipeline.is_ready(),
+            messages: row.dead_letters,
+            share: row.shared_total.map(share),
+            age: row.age,
+            trend: &row.trend,
+            causes: row.causes.as_ref(),
+            advice: why_not_read(row.why_not_read.as_deref()),
+        }
+    }
+
+    fn of_queue(console: &Console, row: &'a QueueOverviewRow, opened: &'a OpenedCauses) -> Self {
+        let queue = &row.queue;
+        let path = console.queue_path(&queue.vhost, &queue.name);
+        let causes = opened.get(&(queue.vhost.clone(), queue.name.clone()));
+        let advice = html! {
+            @if console.has_cluster() { (next_step(row)) }
+            @else if causes.is_none() && queue.messages > Some(0) { a href=(path) { "Read its causes" } }
+        };
+        let work_queues = &queue.routes.work_queues;
+        Self {
+            title: html! {
+                @if console.has_cluster() { b { (queue.name) } } @else { a.row href=(path) { (queue.name) } }
+                span.muted { "vhost " (queue.vhost) @if !work_queues.is_empty() { " · from " (list_names(work_queues)) } }
+                @if console.has_cluster() { (badge("plain", "No pipeline")) }
+            },
+            path,
+            is_ready: true,
+            messages: queue.messages,
+            share: None,
+            age: row.age,
+            trend: &row.trend,
+            causes,
+            advice,
+        }
+    }
+
+    pub(super) fn is_failing(&self) -> bool {
+        self.trend.growth.is_growing()
+            || self.causes.is_some_and(|list| list.causes.iter().any(|cause| cause.activity.is_failing()))
+    }
+
+    pub(super) fn has_unknown_growth(&self) -> bool {
+        self.trend.growth == QueueGrowth::Unknown && !self.is_failing()
+    }
+
+    fn render(&self, now: Timestamp) -> Markup {
+        html! { li.dlq.failing[self.is_failing()] {
+            div.title { (self.title) }
+            div.trend { (depth_trend(&self.trend.depths)) }
+            div.rate.number.alarm[self.trend.growth.is_growing()] {
+                @if self.trend.growth == QueueGrowth::Unknown { "rate " } (self.trend.growth)
+            }
+            div.count.number {
+                b { (self.messages.map_or_else(|| "–".to_owned(), number)) }
+                @if let Some(share) = &self.share { small { (share) } }
+                small { @if self.age == DataAge::Unknown { "age " } (self.age.describe(now)) }
+            }
+            div.causes { @if let Some(list) = self.causes { (causes(list, &self.path, now)) } (self.advice) }
+        } }
+    }
+}
+
+pub(super) fn section(rows: &[ShownDlq<'_>], now: Timestamp) -> Markup {
+    html! { section.card.dlqs {
+        div.dlq-head.label {
+            h2.label { "Queues, growing first" }
+            span { "Last 10 min " span.legend { "not seen" } }
+            span.number { "Growth" }
+            span.number { "Dead letters" }
+        }
+        ul { @for row in rows { (row.render(now)) } }
+    } }
+}
+
+fn causes(list: &CauseList, path: &str, now: Timestamp) -> Markup {
+    let failing = list.causes.iter().filter(|cause| cause.activity.is_failing()).count();
+    // The largest of the other causes follows those that still fail.
+    let shown = SHOWN_CAUSES.max(failing + 1);
+    let others = list.messages_beyond(shown);
+    html! {
+        ul { @for cause in list.causes.iter().take(shown) { li {
+            a href={ (path) "/causes/" (cause.id) } { (cause.summary) }
+            span.number { (number(cause.count)) " " small { (cause.percent) " %" } }
+            span { (mark(cause.activity, now)) }
+        } } }
+        small {
+            "Causes of " @if !list.is_complete { "only " } (counted(list.messages, "message")) ", " (list.age.describe(now))
+            @if others > 0 { " · " (number(others)) " with other causes" }
+            @if let Some(oldest) = list.oldest { " · oldest " (describe_age(oldest, now)) }
+        }
+    }
+}
+
+fn why_not_read(why: Option<&str>) -> Markup {
+    html! { @if let Some(why) = why { small { "Not read now: " (plain_text(why)) "." } } }
+}
+
+/// Only a pipeline's rules say who may read the messages of a queue.
+fn next_step(row: &QueueOverviewRow) -> Markup {
+    let place = format!("--broker {} --vhost={}", shell_word(&row.broker), shell_word(&row.queue.vhost));
+    html! { details {
+        summary data-key={ (place) " " (row.queue.name) } { "Next step: see its causes, or give it a pipeline" }
+        (command(&format!("redrive inspect {place} --queue={} --username USER", shell_word(&row.queue.name))))
+        (command(&format!("redrive import --external {place} --username USER")))
+    } }
+}

@@ -47,6 +47,7 @@ mod replay_worker;
 mod restore;
 mod rules;
 mod schema;
+mod short_help;
 mod signals;
 mod stack;
 mod status;
@@ -289,6 +290,7 @@ fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Arguments, cla
     let arguments = verb_first(arguments.into_iter().collect());
     let is_plugin = arguments.first().is_some_and(|name| is_plugin(name));
     let command = if is_plugin { as_plugin(Arguments::command()) } else { Arguments::command() };
+    let command = short_help::with_short_help(command);
     command.try_get_matches_from(arguments).and_then(|matches| Arguments::from_arg_matches(&matches))
 }
 

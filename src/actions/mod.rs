@@ -14,14 +14,18 @@ pub(crate) mod edit_examples;
 pub(crate) mod error;
 pub(crate) mod explanation;
 pub(crate) mod export;
+pub(crate) mod input_file;
 pub(crate) mod inspect;
 pub(crate) mod list;
 pub(crate) mod missing;
 pub(crate) mod notes;
 pub(crate) mod overview;
+pub(crate) mod plan_listing;
 pub(crate) mod port_forward;
 pub(crate) mod readable_queue;
+pub(crate) mod recovery_label;
 pub(crate) mod replay_result;
+pub(crate) mod restore;
 pub(crate) mod rights;
 
 /// Names the field manager of a user's change. Flux removes the fields of managers whose name begins with `kubectl`.

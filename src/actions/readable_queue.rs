@@ -1,5 +1,6 @@
 //! A queue of dead letters that a user reads, and what may be shown of its messages.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
@@ -9,16 +10,17 @@ use tokio_util::sync::CancellationToken;
 use super::cluster::Connected;
 use super::error::ActionError;
 use crate::api::conditions::ReplayReason;
-use crate::api::field_phrase::FieldPhrase;
-use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
+use crate::api::{DlqReplay, MessageKey, MissingSettings, PolicyNeed, ReplayFrom, RetryPipeline};
 use crate::brokers::interface::{
     Broker, BrokerError, DeadLetterQueue, LockPolicy, OpenOptions, QueueLock, ScanError,
 };
 use crate::replay::export::ExportRules;
 use crate::replay::failure::{Failure, FailureContext};
 use crate::replay::framework::FrameworkTable;
+use crate::replay::key::{KeyLocation, WantedKey};
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::search::{SearchGaps, SearchMatch, SearchableText, TextSearch};
 use crate::replay::trace_link::TraceUrl;
 use crate::topology::read_safety::ReaderOptions;
 
@@ -47,8 +49,10 @@ pub(crate) enum ReadableQueueError {
 pub(crate) struct ReadableQueue {
     pub(crate) vhost: String,
     pub(crate) name: String,
+    pub(crate) pipeline: Option<Arc<RetryPipeline>>,
     pub(crate) queues: PipelineQueues,
     pub(crate) frameworks: FrameworkTable,
+    pub(crate) key: Option<KeyLocation>,
     /// The headers that may be shown in addition to the failure headers, or `None` for all. Audit records permit fewer.
     pub(crate) headers: Option<Vec<String>>,
     pub(crate) allows_bodies: bool,
@@ -70,8 +74,10 @@ impl ReadableQueue {
         Self {
             vhost,
             name,
+            pipeline: None,
             queues: PipelineQueues::default(),
             frameworks: FrameworkTable::default(),
+            key: None,
             headers: None,
             allows_bodies: true,
             lacks_body_right: false,
@@ -110,8 +116,7 @@ impl ReadableQueue {
             let replay = replay.name_any();
             let pipeline = pipeline.name_any();
             return Err(ActionError::Conflict(format!(
-                "the replay {replay} is reading the dead letters of {pipeline}: wait until it has ended, {}",
-                FieldPhrase::SuspendOrReadPlan
+                "the replay {replay} is reading the dead letters of {pipeline}: wait until it has ended, or pause it"
             ))
             .into());
         }
@@ -119,9 +124,11 @@ impl ReadableQueue {
         Ok(Self {
             vhost: pipeline.spec.vhost().to_owned(),
             name,
+            pipeline: Some(Arc::new(pipeline.clone())),
             queues: PipelineQueues::of(&checked),
             frameworks: pipeline.spec.frameworks(),
-            headers: Some(policy.shown_headers()),
+            key: pipeline.spec.message_key.as_ref().map(MessageKey::to_location),
+            headers: policy.shown_headers(),
             allows_bodies: policy.allow_body,
             lacks_body_right: false,
             is_isolated: false,
@@ -151,8 +158,62 @@ impl ReadableQueue {
         if self.lacks_body_right { ASK_FOR_BODIES } else { setting }
     }
 
+    pub(crate) fn missing_settings(&self, needs: &[PolicyNeed]) -> Option<MissingSettings> {
+        self.pipeline.as_ref()?.missing_settings(needs)
+    }
+
     pub(crate) fn export_rules(&self) -> ExportRules {
         ExportRules { headers: self.headers.clone(), with_bodies: self.allows_bodies }
+    }
+
+    /// The key of a message as `NAME=VALUE`, unless it is hidden or missing.
+    pub(crate) fn key_label(&self, message: &Message) -> Option<String> {
+        let location = self.key.as_ref()?;
+        let key = location.read(message, self.failure_context(), &self.export_rules()).ok()?;
+        Some(location.label(&key))
+    }
+
+    /// A sentence with the remedy, if the queue has a key that this user may not see.
+    pub(crate) fn why_key_is_hidden(&self) -> Option<String> {
+        let location =
+            self.key.as_ref().filter(|key| !key.is_visible(&self.export_rules(), &self.frameworks))?;
+        let remedy = match location {
+            KeyLocation::Body(_) => self.body_remedy("set replayPolicy.allowBody"),
+            KeyLocation::Header(_) => "list it in replayPolicy.visibleHeaders",
+        };
+        Some(format!("The key {} is hidden: {remedy}.", location.name()))
+    }
+
+    /// `None` for a search that does not name the queue's key.
+    pub(crate) fn wanted_key<'a>(&self, search: &'a TextSearch) -> Option<WantedKey<'a>> {
+        self.key.as_ref()?.parse_search(search.text())
+    }
+
+    /// A sentence for a search without matches that looks like one for a key, but is one for text.
+    pub(crate) fn key_advice(&self, search: &TextSearch) -> Option<String> {
+        if !search.text().contains('=') || self.wanted_key(search).is_some() {
+            return None;
+        }
+        let advice = match &self.key {
+            Some(location) => format!("To compare the key, search for {}", location.label("VALUE")),
+            None => "To compare a field, name it in spec.messageKey, or without a pipeline in --message-key"
+                .to_owned(),
+        };
+        Some(format!("This was a search for text. {advice}."))
+    }
+
+    /// The match in the permitted parts of a message, or else the parts that were not searched.
+    pub(crate) fn search(&self, search: &TextSearch, message: &Message) -> Result<SearchMatch, SearchGaps> {
+        let rules = self.export_rules();
+        if let Some(location) = &self.key
+            && let Some(wanted) = self.wanted_key(search)
+        {
+            let key = location.read(message, self.failure_context(), &rules)?;
+            let found = wanted.matches(&key).then(|| SearchMatch::new(&location.name(), &key, 0..key.len()));
+            return found.ok_or_else(SearchGaps::default);
+        }
+        let text = SearchableText::of(message, self.failure_context(), &rules, usize::MAX);
+        search.find(&text).ok_or(text.gaps)
     }
 
     /// Connects, and waits for the lock. The broker shows the connection as `command`.

@@ -1,33 +1,36 @@
-//! Phrases that name a resource's field in a message. The console shows no fields, and words them differently.
+//! Phrases of status messages that describe a field. They don't name the field, because users of the commands and the
+//! console never see it.
 
 use std::fmt;
 
-/// A stored format: a condition's reason doesn't show whether its message has one of these phrases.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum FieldPhrase {
     Suspended,
     Cancelled,
     PlanShows,
-    SuspendOrReadPlan,
 }
 
 impl FieldPhrase {
-    const ALL: [Self; 4] = [Self::Suspended, Self::Cancelled, Self::PlanShows, Self::SuspendOrReadPlan];
+    /// The wording that released versions have stored.
+    const RELEASED: [(&str, Self); 3] = [
+        ("spec.suspend is true", Self::Suspended),
+        ("spec.cancel is true", Self::Cancelled),
+        ("status.plan shows", Self::PlanShows),
+    ];
 
     fn as_str(self) -> &'static str {
         match self {
-            Self::Suspended => "spec.suspend is true",
-            Self::Cancelled => "spec.cancel is true",
-            Self::PlanShows => "status.plan shows",
-            Self::SuspendOrReadPlan => "suspend it, or read its status.plan",
+            Self::Suspended => "paused on request",
+            Self::Cancelled => "cancelled on request",
+            Self::PlanShows => "the plan shows",
         }
     }
 
-    /// Replaces each phrase in a message with the caller's wording.
-    pub(crate) fn reword_message<T: AsRef<str>>(message: &str, wording: impl Fn(Self) -> T) -> String {
+    /// Replaces the phrases of released versions in a stored message.
+    pub(crate) fn reword_message(message: &str) -> String {
         let mut message = message.to_owned();
-        for phrase in Self::ALL {
-            message = message.replace(phrase.as_str(), wording(phrase).as_ref());
+        for (released, phrase) in Self::RELEASED {
+            message = message.replace(released, phrase.as_str());
         }
         message
     }
@@ -41,29 +44,15 @@ impl fmt::Display for FieldPhrase {
 
 #[cfg(test)]
 mod tests {
+    use rstest::rstest;
+
     use super::*;
 
-    fn with_names(message: &str) -> String {
-        FieldPhrase::reword_message(message, |phrase| format!("{phrase:?}"))
-    }
-
-    #[test]
-    fn phrases_are_read_back_from_a_message() {
-        for phrase in FieldPhrase::ALL {
-            assert_eq!(with_names(&format!("a, {phrase}: b")), format!("a, {phrase:?}: b"));
-        }
-    }
-
-    #[test]
-    fn phrases_of_released_versions_are_read() {
-        assert_eq!(
-            with_names("spec.suspend is true: no messages are moved"),
-            "Suspended: no messages are moved"
-        );
-        assert_eq!(with_names("spec.cancel is true"), "Cancelled");
-        assert_eq!(
-            with_names("status.plan shows what the replay would do"),
-            "PlanShows what the replay would do"
-        );
+    #[rstest]
+    #[case("spec.suspend is true: no messages are moved", "paused on request: no messages are moved")]
+    #[case("spec.cancel is true", "cancelled on request")]
+    #[case("status.plan shows what the replay would do", "the plan shows what the replay would do")]
+    fn phrases_of_released_versions_are_reworded(#[case] stored: &str, #[case] shown: &str) {
+        assert_eq!(FieldPhrase::reword_message(stored), shown);
     }
 }

@@ -1,7 +1,9 @@
 //! `redrive check`: checks the installation, or the consumers of a pipeline's work queue.
 
+mod console;
 mod consumers;
 mod installation;
+mod on_call;
 mod part;
 mod worker;
 
@@ -16,14 +18,15 @@ use crate::brokers::interface::BrokerError;
 
 const AFTER_HELP: &str = "\
 With a pipeline the command checks that it is Ready, that its dead letters can be
-read, and the settings of its consumers. It lists what it can't see.
+read, and the settings of its consumers. It lists what it can't see, and the
+jobs that on-call can't do, with one patch that allows them.
 
 Without a pipeline it checks the installation: CRDs, admission policies, your
-rights, the operator, its audit stream, that the pipelines in the namespace are
-Ready, and their brokers. It connects to brokers from this machine, with the
-Secrets that you may read, and forwards the ports of a broker that only pods can
-reach. If you may create Jobs in the operator's namespace, it starts a replay
-worker's pod there, which reads no queue, and deletes it again.
+rights, the operator, its audit stream, the team console, that the pipelines in
+the namespace are Ready, and their brokers. It connects to brokers from this
+machine, with the Secrets that you may read, and forwards the ports of a broker
+that only pods can reach. If you may create Jobs in the operator's namespace, it
+starts a replay worker's pod there, which reads no queue, and deletes it again.
 
 Exit codes:
   0  no problem was found
@@ -78,7 +81,7 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandErro
     };
     let pipeline = get_pipeline(&cluster, name).await?;
     let broker = arguments.broker.reach(&cluster, &pipeline).await?;
-    let report = consumers::check(&broker, &pipeline).await;
+    let report = consumers::check(&broker, &pipeline, &arguments.cluster).await;
     let report = report.map_err(|error| ConsumerCheckError {
         source: Box::new(error),
         forwarding_note: broker.forwarding_note(),

@@ -5,7 +5,7 @@ use super::escape::clean;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::Management;
+use crate::brokers::rabbitmq::{Management, WhoAmI};
 use crate::topology::model::Policy;
 use crate::topology::queue_settings::{LiftingUserPolicy, SHOVEL_REMEDY};
 use crate::topology::read_safety::{DELIVERY_LIMIT_CHECK, DeliveryLimit, read_refusals};
@@ -18,6 +18,8 @@ const METHOD_NOT_ALLOWED: u16 = 405;
 pub(super) enum DeliveryLimitError {
     #[error(transparent)]
     Confirm(#[from] ConfirmError),
+    #[error("{danger} Your broker user may not lift that limit.\n{}", clean(.remedy))]
+    NotPermitted { danger: String, remedy: String },
     #[error("{source}\n{}", clean(.remedy))]
     WritePolicy { source: Box<BrokerError>, remedy: String },
 }
@@ -46,17 +48,25 @@ pub(super) async fn offer_to_lift(
     let Some(limit) = facts.delivery_limit.filter(|_| is_only_obstacle) else { return Ok(()) };
     let Some(policy) = &limit.lifting_policy else { return Ok(()) };
     let [name, policy_name] = [&queue.name, &policy.name].map(|name| clean(name));
-    let question = format!(
-        "{name} drops a message after {} deliveries, and each read counts as one.\n\
-         Lift the limit of this queue permanently, with the new policy {policy_name}?",
-        limit.deliveries
-    );
+    let danger =
+        format!("{name} drops a message after {} deliveries, and each read counts as one.", limit.deliveries);
+    if !has_flag && management.whoami().await.is_ok_and(|user| !may_lift(&user, &limit)) {
+        return Err(DeliveryLimitError::NotPermitted { danger, remedy: describe_remedy(&limit, false) });
+    }
+    let question =
+        format!("{danger}\nLift the limit of this queue permanently, with the new policy {policy_name}?");
     if !has_flag && !confirm(&question)? {
         return Ok(());
     }
     let kind = write_policy(&management, &queue.vhost, policy, &limit).await?;
     eprintln!("The {kind} {policy_name} lifts the delivery limit of {name}. Keep it permanently.");
     Ok(())
+}
+
+/// Whether the user's tags permit one of the writes of [`write_policy`].
+fn may_lift(user: &WhoAmI, limit: &DeliveryLimit) -> bool {
+    let has_user_policy = limit.lifting_user_policy.as_ref().is_some_and(|policy| policy.displaced.is_none());
+    user.tags.contains("administrator") || (user.may_write_policies() && has_user_policy)
 }
 
 /// Writes `policy` as an operator policy, or else the user policy, and returns the kind that it has written. It displaces

@@ -1,6 +1,7 @@
 //! `redrive inspect`: shows why the messages in a dead-letter queue have failed, without removing any.
 
 mod commands;
+mod recovery;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -18,6 +19,7 @@ use super::replay::{Ending, failed};
 use super::{CommandError, CommandOutcome};
 use crate::actions::inspect::{self, InspectReport, InspectRequest};
 use crate::actions::readable_queue::ReadableQueue;
+use crate::api::PolicyNeed;
 use crate::replay::cause::cause_of_id;
 use crate::replay::search::{TextSearch, TextSearchError};
 use crate::replay::trace_link::TraceUrl;
@@ -65,22 +67,22 @@ pub(super) struct InspectArguments {
     #[command(flatten)]
     queue: QueueAccess,
 
-    /// With --queue: show the values of this header for each cause, with counts and first times. Repeat the flag
-    /// for several.
-    #[arg(long = "show-header", value_name = "NAME", conflicts_with = "pipeline")]
+    /// Show the values of this header for each cause, with counts and first times. Repeat the flag
+    /// for several. A pipeline must allow the header.
+    #[arg(long = "show-header", value_name = "NAME")]
     headers: Vec<String>,
 
-    /// With --queue: link to traces, such as 'https://jaeger.example.com/trace/{traceId}'. A pipeline has
+    /// Link to traces, such as 'https://jaeger.example.com/trace/{traceId}'. Default: the pipeline's
     /// replayPolicy.traceUrl.
-    #[arg(long, value_name = "TEMPLATE", conflicts_with = "pipeline")]
+    #[arg(long, value_name = "TEMPLATE")]
     #[allow(rustdoc::bare_urls)]
     trace_url: Option<TraceUrl>,
 
-    /// Maximum number of messages to read, oldest first.
+    /// Maximum number of messages to read, in queue order.
     #[arg(long, value_name = "MESSAGES", default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     scan_limit: u64,
 
-    /// Number of sample messages to show, oldest first. Default: 5, and none in the short output for a terminal.
+    /// Number of sample messages to show, in queue order. Default: 5, and none in the short output for a terminal.
     /// With --search: 100, and 5 in the short output.
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(u32).range(0..=1_000))]
     samples: Option<u32>,
@@ -90,7 +92,7 @@ pub(super) struct InspectArguments {
     message_id: Option<String>,
 
     /// List the messages that contain this text, in any case: in the body, a property, a header or the error, as far
-    /// as the pipeline permits.
+    /// as the pipeline permits. With the name of the message key, orderId=4711 matches exactly that key.
     #[arg(long, value_name = "TEXT", value_parser = |text: &str| TextSearch::new(text).map(|_| text.to_owned()))]
     search: Option<String>,
 
@@ -125,10 +127,9 @@ pub(super) struct InspectArguments {
 #[derive(Debug, thiserror::Error)]
 pub(super) enum InspectError {
     #[error(
-        "--show-bodies: the pipeline's replayPolicy.allowBody is false: set the field to true, or read the queue \
-         as your own broker user, with --broker and --queue instead of the pipeline"
+        "the pipeline hides {hidden}. To read the queue as your own broker user instead, use --broker and --queue.\n{remedy}"
     )]
-    BodiesNotAllowed,
+    Hidden { hidden: &'static str, remedy: String },
     #[error(transparent)]
     InvalidSearch(#[from] TextSearchError),
     #[error("replayPolicy.traceUrl: {0}")]
@@ -146,10 +147,7 @@ pub(super) fn run(arguments: &InspectArguments) -> Ending {
 }
 
 async fn inspect(arguments: &InspectArguments) -> Result<Ending, CommandError> {
-    let check = |queue: &mut ReadableQueue| match arguments.show_bodies && !queue.allows_bodies {
-        true => Err(InspectError::BodiesNotAllowed.into()),
-        false => Ok(()),
-    };
+    let check = |queue: &mut ReadableQueue| Ok(arguments.require_shown(queue)?);
     let chosen = arguments.queue.choose(&arguments.broker, &arguments.cluster, check).await?;
     let is_short =
         arguments.output == OutputFormat::Text && !arguments.details && std::io::stdout().is_terminal();
@@ -161,6 +159,12 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, CommandError> {
     }
     if report.is_unlocked {
         eprintln!("{UNLOCKED}");
+    }
+    if let Some(note) = &report.key_note {
+        eprintln!("note: {}", clean(note));
+    }
+    if report.search.is_some() && report.shown() == 0 {
+        chosen.suggest_settings(&[PolicyNeed::Bodies, PolicyNeed::AllHeaders], &arguments.cluster);
     }
     arguments.require_match(&report)?;
     let commands = arguments.to_commands(&chosen, &report);
@@ -178,6 +182,18 @@ fn describe(report: &mut InspectReport, commands: &InspectCommands, is_short: bo
 }
 
 impl InspectArguments {
+    /// Fails if the pipeline hides what `--show-bodies` or `--show-header` asks for.
+    fn require_shown(&self, queue: &ReadableQueue) -> Result<(), InspectError> {
+        let mut needs = vec![PolicyNeed::Headers(self.headers.clone())];
+        needs.extend(self.show_bodies.then_some(PolicyNeed::Bodies));
+        let Some(missing) = queue.missing_settings(&needs) else { return Ok(()) };
+        let hidden = match self.show_bodies && !queue.allows_bodies {
+            true => "bodies, because replayPolicy.allowBody is false",
+            false => "headers that replayPolicy.visibleHeaders doesn't list",
+        };
+        Err(InspectError::Hidden { hidden, remedy: self.cluster.with_kubectl_flags(missing) })
+    }
+
     fn to_request(&self, chosen: &ChosenQueue, is_short: bool) -> Result<InspectRequest, InspectError> {
         let default_samples = match (self.search.is_some(), is_short) {
             (true, false) => DEFAULT_MATCHES,
@@ -195,7 +211,7 @@ impl InspectArguments {
             search: search.map(|search| search.with_whole_word(self.whole_word)),
             cause: self.cause.clone(),
             headers: self.headers.clone(),
-            trace_url: of_pipeline.map_err(InspectError::InvalidTraceUrl)?.or(self.trace_url.clone()),
+            trace_url: self.trace_url.clone().or(of_pipeline.map_err(InspectError::InvalidTraceUrl)?),
         })
     }
 
@@ -232,7 +248,11 @@ impl InspectArguments {
             ("--search", self.search.clone()),
             ("--scan-limit", scan_limit),
         ];
+        let recovery_note = chosen.pipeline.as_ref().and_then(|pipeline| {
+            recovery::recovery_note(pipeline, &chosen.queue.name, jiff::Timestamp::now())
+        });
         InspectCommands {
+            recovery_note,
             client: self.queue.client_command(&chosen.queue, &self.cluster),
             replay: self.queue.replay_command(&chosen.queue, &self.broker, &self.cluster),
             filters: filters.into_iter().filter_map(|(flag, value)| Some((flag, value?))).collect(),

@@ -9,6 +9,7 @@ mod fingerprints;
 mod flags;
 pub(super) mod follow;
 mod interactive;
+pub(super) mod listing;
 mod manifest;
 mod search;
 pub(super) mod selection;
@@ -35,7 +36,7 @@ use super::cluster::Cluster;
 use super::output::OutputFormat;
 use super::{CommandError, CommandOutcome, fail, print, print_problem};
 use crate::actions;
-use crate::api::{DlqReplay, DlqReplaySpec, Duration, ReplayPlan};
+use crate::api::{DlqReplay, DlqReplaySpec, Duration, InvalidRun, ReplayPlan};
 
 const AFTER_HELP: &str = "\
 On a terminal, the command shows the plan, asks, and follows the replay. In a
@@ -104,7 +105,7 @@ pub(super) struct ReplayArguments {
     #[arg(long, conflicts_with = "wait")]
     watch: bool,
 
-    /// Like --watch, but return when the replay needs approval.
+    /// Show the plan and the progress without asking, until the replay has ended or needs approval.
     #[arg(long)]
     wait: bool,
 
@@ -369,7 +370,11 @@ async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Endi
     if arguments.output == OutputFormat::Text
         && let Some(error) = actions::create::why_invalid(&cluster, &manifest).await
     {
-        return Ok(refused(&format!("InvalidSpec: {error}")));
+        let why = match error {
+            InvalidRun::Forbidden { .. } => arguments.cluster.with_kubectl_flags(error),
+            _ => error.to_string(),
+        };
+        return Ok(refused(&format!("InvalidSpec: {why}")));
     }
     if arguments.is_interactive() {
         return interactive::run(arguments, &cluster, manifest).await;

@@ -56,7 +56,15 @@ async fn operators(cluster: &Cluster) -> Result<Vec<Operator>, CommandError> {
 
 /// The operators that the chart has installed; for a user who may not list all, those of the user's namespace.
 pub(super) async fn deployments(cluster: &Connected) -> Result<Vec<Deployment>, ClusterError> {
-    let labelled = ListParams::default().labels(SELECTOR);
+    labelled_deployments(cluster, SELECTOR).await
+}
+
+/// Lists all namespaces, or the user's namespace if that is forbidden.
+pub(super) async fn labelled_deployments(
+    cluster: &Connected,
+    selector: &str,
+) -> Result<Vec<Deployment>, ClusterError> {
+    let labelled = ListParams::default().labels(selector);
     let mut found = Api::<Deployment>::all(cluster.client.clone()).list(&labelled).await;
     if matches!(&found, Err(kube::Error::Api(status)) if status.code == 403)
         && let Ok(own) = cluster.api::<Deployment>().list(&labelled).await

@@ -11,7 +11,7 @@ use super::ControllerError;
 pub(super) async fn id(client: &Client) -> Result<String, ControllerError> {
     let namespaces: Api<Namespace> = Api::all(client.clone());
     let system = namespaces.get("kube-system").await.map_err(|source| ControllerError::Kubernetes {
-        what: "the namespace kube-system (or give --cluster-id)",
+        what: "the namespace kube-system (or set the chart value clusterId, without Helm --cluster-id)",
         source,
     })?;
     Ok(system.uid().unwrap_or_default())

@@ -187,6 +187,27 @@ async fn installation_check_names_a_closed_port_and_the_secret_key_to_fix() {
 }
 
 #[tokio::test]
+async fn team_console_without_a_ready_pod_is_a_problem() {
+    let world = World::new("check-console").await;
+    let labels = json!({"app.kubernetes.io/name": "redrive-console"});
+    let pod =
+        json!({"metadata": {"labels": labels}, "spec": {"containers": [{"name": "c", "image": "none"}]}});
+    let console = json!({
+        "metadata": {"name": "redrive-console", "labels": labels},
+        "spec": {"replicas": 0, "selector": {"matchLabels": labels}, "template": pod},
+    });
+    let deployments = Api::<Deployment>::namespaced(world.client.clone(), &world.namespace);
+    deployments.create(&PostParams::default(), &serde_json::from_value(console).unwrap()).await.unwrap();
+    let parts = checked_parts(&world).await;
+    deployments.delete("redrive-console", &kube::api::DeleteParams::default()).await.unwrap();
+    let is_reported = parts.iter().any(|(part, (state, text))| {
+        part == "team console" && state == "Problem" && text.starts_with(&world.namespace)
+    });
+    assert!(is_reported, "{parts:#?}");
+    world.leave().await;
+}
+
+#[tokio::test]
 async fn audit_stream_unreachable_from_the_cli_is_reported_as_not_checked() {
     let world = World::new("check-audit").await;
     let labels = json!({"app.kubernetes.io/name": "redrive", "app.kubernetes.io/component": "controller"});

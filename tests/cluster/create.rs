@@ -19,7 +19,7 @@ pub(crate) fn example(world: &World, name: &str) -> Value {
     object
 }
 
-/// A pipeline's row in `kubectl get`, without the age and the columns of `-o wide`.
+/// A pipeline's row in `kubectl get -o wide`, up to the age.
 async fn printed(world: &World, name: &str) -> String {
     let path = format!("/apis/redrive.dev/v1alpha1/namespaces/{}/retrypipelines", world.namespace);
     let mut request = kube::api::Request::new(path).get(name, &Default::default()).unwrap();

@@ -135,7 +135,7 @@ async fn listener_follows_changes_of_the_events_secret() {
     scene.hears("orders").await;
     // There is no listener while the Secret is missing.
     scene.owner.delete_secret("events").await;
-    scene.is_deaf("orders", "setting --events-secret").await;
+    scene.is_deaf("orders", "brokerEvents.secrets (without Helm: --events-secret)").await;
     scene.listens(&other, 0).await;
     write_secret(&scene, &scene.listener).await;
     scene.hears("orders").await;

@@ -59,7 +59,7 @@ async fn the_selected_pipelines_are_replayed_one_after_the_other() {
     let (code, text) = finish(spawn(&world, &["-l", "team=nobody", "--yes"])).await;
     assert!(code == 1 && text.contains("no pipeline matches"), "{text}");
     let (code, text) = finish(spawn(&world, &["--all", "--dry-run"])).await;
-    assert!(code == 0 && text.contains("/mail 4 published by a client ready\n"), "{text}");
+    assert!(code == 0 && text.contains("/mail 4 no error recorded ready\n"), "{text}");
     assert_eq!(replays(&world).await, []);
 
     let (code, text) = finish(spawn(&world, &["-l", "team=payments", "--yes", "--parallel", "1"])).await;
@@ -98,7 +98,7 @@ async fn an_interruption_deletes_the_replays_that_wait_for_approval() {
 }
 
 /// Runs `redrive` on a pseudo-terminal, and types the answer.
-async fn on_terminal(world: &World, words: &str, answer: &str) -> (i32, String) {
+pub(crate) async fn on_terminal(world: &World, words: &str, answer: &str) -> (i32, String) {
     let script = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
     let mut command = std::process::Command::new("python3");
     command

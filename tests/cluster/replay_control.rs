@@ -42,7 +42,7 @@ async fn cancelled_replay_releases_its_messages_and_is_recorded() {
     let world = slow("ro-cancel", json!({}), 50).await;
     world.edit_replay("r", json!({"cancel": true})).await;
     let replay = world.until_phase("r", "Cancelled").await;
-    let counts = format!("spec.cancel is true; {} of 50 planned messages were moved;", moved(&replay));
+    let counts = format!("cancelled on request; {} of 50 planned messages were moved;", moved(&replay));
     assert!(text_of(&replay, "Succeeded").starts_with(&counts), "{replay:?}");
     all_there(&world, &replay, 50).await;
     let record =
@@ -186,7 +186,7 @@ async fn an_invalid_edit_pauses_a_replay_until_it_is_corrected() {
     world.edit_replay("r", json!({"suspend": true})).await;
     world
         .until_replay("r", "is suspended", |replay| {
-            text_of(replay, "Succeeded").contains("spec.suspend is true")
+            text_of(replay, "Succeeded").contains("paused on request")
         })
         .await;
     settled(&world, 100).await;

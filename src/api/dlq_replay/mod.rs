@@ -6,6 +6,7 @@ mod automatic;
 mod counts;
 mod edit;
 mod plan;
+mod policy_needs;
 mod run;
 mod status;
 mod stayed;
@@ -44,20 +45,20 @@ use super::{Duration, Guard, Pace, ReplayOperation, TargetKind, Time, is_false, 
     doc = "One audited, throttled, loss-free replay of dead letters. It runs once.",
     validation = rules::OBJECT_NAME,
     printcolumn(name = "Phase", type_ = "string", json_path = r#".status.conditions[?(@.type=="Succeeded")].reason"#, description = "The phase of the replay"),
-    printcolumn(name = "Pipeline", type_ = "string", json_path = ".spec.pipelineRef.name"),
-    printcolumn(name = "Replayed", type_ = "integer", json_path = ".status.progress.replayed", description = "Messages replayed, set aside or deleted"),
-    printcolumn(name = "Matched", type_ = "integer", json_path = ".status.progress.matched", description = "Messages selected so far"),
-    printcolumn(name = "Failed", type_ = "integer", json_path = ".status.progress.failed", description = "Selected messages that stayed"),
-    printcolumn(name = "ETA", type_ = "string", json_path = ".status.progress.eta", description = "Time left at the present rate"),
-    printcolumn(name = "Requested-By", type_ = "string", json_path = ".spec.requestedBy"),
-    printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     printcolumn(name = "Operation", type_ = "string", json_path = ".status.plan.operation", description = "Replay, SetAside or Discard"),
-    printcolumn(name = "Failed-Again", type_ = "integer", json_path = ".status.progress.returned", description = "Replayed messages that are dead letters again"),
+    printcolumn(name = "Selected", type_ = "integer", json_path = ".status.plan.matching", description = "Messages that the plan selects, before any limit"),
+    printcolumn(name = "Moved", type_ = "integer", json_path = ".status.progress.replayed", description = "Messages replayed, set aside or deleted"),
+    printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
+    printcolumn(name = "Pipeline", type_ = "string", json_path = ".spec.pipelineRef.name", priority = 1),
+    printcolumn(name = "Stayed", type_ = "integer", json_path = ".status.summary.stayed", priority = 1, description = "Selected messages that were still in the queue at the end"),
+    printcolumn(name = "Failed-Again", type_ = "integer", json_path = ".status.progress.returned", priority = 1, description = "Replayed messages that are dead letters again"),
+    printcolumn(name = "ETA", type_ = "string", json_path = ".status.progress.eta", priority = 1, description = "Time left at the present rate"),
+    printcolumn(name = "Requested-By", type_ = "string", json_path = ".spec.requestedBy", priority = 1),
     printcolumn(name = "Approved-By", type_ = "string", json_path = ".spec.approval.approvedBy", priority = 1),
     printcolumn(name = "Rate", type_ = "string", json_path = ".status.progress.rate", priority = 1, description = "Messages per second"),
     printcolumn(name = "Justification", type_ = "string", json_path = ".spec.justification", priority = 1),
     printcolumn(name = "Plan-Age", type_ = "date", json_path = ".status.plan.made", priority = 1),
-    printcolumn(name = "Dry-Run", type_ = "boolean", json_path = ".spec.dryRun")
+    printcolumn(name = "Dry-Run", type_ = "boolean", json_path = ".spec.dryRun", priority = 1)
 )]
 #[serde(rename_all = "camelCase")]
 #[schemars(

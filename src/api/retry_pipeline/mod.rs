@@ -3,6 +3,9 @@
 mod dead_letter;
 mod drift;
 mod framework_headers;
+mod message_key;
+mod missing_settings;
+mod preset;
 mod recovery;
 mod replay_policy;
 mod retry;
@@ -14,6 +17,9 @@ mod topology;
 pub use dead_letter::*;
 pub use drift::*;
 pub use framework_headers::*;
+pub use message_key::*;
+pub(crate) use missing_settings::{MissingSettings, PolicyNeed};
+pub use preset::ReplayPreset;
 pub use recovery::*;
 pub use replay_policy::*;
 pub use retry::*;
@@ -46,8 +52,8 @@ use crate::topology::read_safety::ReaderOptions;
     validation = rules::OBJECT_NAME,
     printcolumn(name = "Ready", type_ = "string", json_path = r#".status.conditions[?(@.type=="Ready")].status"#, description = "Whether the topology is complete and matches the spec"),
     printcolumn(name = "Reason", type_ = "string", json_path = r#".status.conditions[?(@.type=="Ready")].reason"#, description = "The reason of the condition Ready"),
-    printcolumn(name = "Mode", type_ = "string", json_path = ".status.effective.mode", description = "How failed messages are retried"),
-    printcolumn(name = "Steps", type_ = "integer", json_path = ".status.effective.steps", description = "Retries before a message goes to the dead-letter queue"),
+    printcolumn(name = "Mode", type_ = "string", json_path = ".status.effective.mode", priority = 1, description = "How failed messages are retried"),
+    printcolumn(name = "Steps", type_ = "integer", json_path = ".status.effective.steps", priority = 1, description = "Retries before a message goes to the dead-letter queue"),
     printcolumn(name = "DLQ", type_ = "integer", json_path = r#".status.queues[?(@.role=="DeadLetter")].messages"#, description = "Messages in the dead-letter queue, including unacknowledged ones"),
     printcolumn(name = "Drifted", type_ = "string", json_path = r#".status.conditions[?(@.type=="Drifted")].status"#, description = "Whether the broker differs from the pipeline"),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
@@ -92,6 +98,11 @@ pub struct RetryPipelineSpec {
     /// of the dead letters sees them. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub framework_headers: Option<FrameworkHeaders>,
+
+    /// The value by which your team knows a message, such as {body: /orderId}. Lists and small plans show it, and a
+    /// search for orderId=4711 matches it exactly. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message_key: Option<MessageKey>,
 
     /// Where Redrive stores limits and retention times. Default: in a policy with priority 10.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -12,7 +12,7 @@ use kube::api::{ListParams, PostParams};
 use kube::{Api, ResourceExt as _};
 
 use super::consumers::not_ready;
-use super::part::{CheckedPart, PartState};
+use super::part::{CheckedPart, PartState, ready_pods};
 use crate::actions::cluster::Connected;
 use crate::actions::error::{ActionError, chain, explain};
 use crate::actions::port_forward::ReachedBroker;
@@ -63,14 +63,15 @@ enum BrokerCheckError {
 }
 
 pub(super) async fn check(cluster: &Connected, access: &BrokerAccess) -> Vec<CheckedPart> {
-    let (crds, policies, rights, operators, pipelines) = futures::join!(
+    let (crds, policies, rights, operators, consoles, pipelines) = futures::join!(
         crds(cluster),
         admission_policies(cluster),
         rights(cluster),
         operators(cluster),
+        super::console::check(cluster),
         pipelines(cluster, access)
     );
-    [crds, policies, rights].into_iter().chain(operators).chain(pipelines).collect()
+    [crds, policies, rights].into_iter().chain(operators).chain(consoles).chain(pipelines).collect()
 }
 
 async fn crds(cluster: &Connected) -> CheckedPart {
@@ -143,28 +144,13 @@ async fn operators(cluster: &Connected) -> Vec<CheckedPart> {
         Ok(found) => {
             let mut parts = Vec::new();
             for deployment in &found {
-                parts.push(operator(deployment));
+                parts.push(CheckedPart::of("operator", ready_pods(deployment, version::SELECTOR)));
                 parts.push(audit_stream(cluster, deployment).await);
                 parts.push(super::worker::check(cluster, deployment).await);
             }
             parts
         }
     }
-}
-
-fn operator(deployment: &Deployment) -> CheckedPart {
-    let namespace = deployment.namespace().unwrap_or_default();
-    let name = deployment.name_any();
-    let ready = deployment.status.as_ref().and_then(|status| status.ready_replicas).unwrap_or(0);
-    let wanted = deployment.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(1);
-    let message = format!("{namespace}/{name}: {ready} of {wanted} pods are ready");
-    CheckedPart::of(
-        "operator",
-        match ready {
-            0 => Err(format!("{message}: kubectl -n {namespace} describe pods -l {}", version::SELECTOR)),
-            _ => Ok(message),
-        },
-    )
 }
 
 async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPart {
@@ -243,6 +229,7 @@ async fn pipelines(cluster: &Connected, access: &BrokerAccess) -> Vec<CheckedPar
         .map(|pipeline| ((format!("{:?}", pipeline.spec.broker), pipeline.spec.vhost().to_owned()), pipeline))
         .collect();
     let mut parts = readiness(&pipelines, &cluster.namespace);
+    parts.extend(super::on_call::check(&pipelines));
     for pipeline in distinct.values().take(MAX_BROKERS) {
         let part = format!("broker of {}", pipeline.name_any());
         parts.push(broker(cluster, access, pipeline, &part).await);

@@ -2,6 +2,8 @@
 
 use std::fmt::Display;
 
+use k8s_openapi::api::apps::v1::Deployment;
+use kube::ResourceExt as _;
 use serde::Serialize;
 
 use super::write_finding;
@@ -23,6 +25,8 @@ pub(super) enum PartState {
     Problem,
     /// The part is optional, or the caller may not read it.
     NotChecked,
+    /// The part works, with a limit that may be deliberate.
+    Note,
 }
 
 impl CheckedPart {
@@ -38,6 +42,28 @@ impl CheckedPart {
     }
 }
 
+/// No pod of a Deployment is ready.
+#[derive(Debug, thiserror::Error)]
+#[error("{counts}: kubectl -n {namespace} describe pods -l {selector}")]
+pub(super) struct NoReadyPod {
+    counts: String,
+    namespace: String,
+    selector: &'static str,
+}
+
+/// Describes how many pods of the Deployment are ready.
+pub(super) fn ready_pods(deployment: &Deployment, selector: &'static str) -> Result<String, NoReadyPod> {
+    let namespace = deployment.namespace().unwrap_or_default();
+    let name = deployment.name_any();
+    let ready = deployment.status.as_ref().and_then(|status| status.ready_replicas).unwrap_or(0);
+    let wanted = deployment.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(1);
+    let counts = format!("{namespace}/{name}: {ready} of {wanted} pods are ready");
+    match ready {
+        0 => Err(NoReadyPod { counts, namespace, selector }),
+        _ => Ok(counts),
+    }
+}
+
 pub(super) fn text(parts: &[CheckedPart]) -> String {
     let mut out = String::new();
     for CheckedPart { part, state, message } in parts {
@@ -45,6 +71,7 @@ pub(super) fn text(parts: &[CheckedPart]) -> String {
             PartState::Works => "ok",
             PartState::Problem => "problem",
             PartState::NotChecked => "-",
+            PartState::Note => "note",
         };
         write_finding(&mut out, &format!("{state:<8} "), &clean(&format!("{part}: {message}")));
     }

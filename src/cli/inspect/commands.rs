@@ -23,6 +23,8 @@ pub(super) struct InspectCommands {
     /// The only variant in the report. The id of its cause would select more messages.
     pub(super) variant: Option<String>,
     pub(super) has_pipeline: bool,
+    /// Set if the queue has recovery, which can make a replay unnecessary.
+    pub(super) recovery_note: Option<String>,
     /// The target for messages whose work queue is unknown. `without_queue` counts them by cause id.
     pub(super) work_queue: Option<String>,
     pub(super) without_queue: HashMap<String, u64>,

@@ -36,7 +36,10 @@ fn output_with_coverage(
     coverage: ReadCoverage,
 ) -> (String, Value) {
     let queue = ReadableQueue::without_pipeline("/".to_owned(), "dead".to_owned());
-    let queue = ReadableQueue { headers: Some(vec!["version".to_owned()]), allows_bodies, ..queue };
+    let spec = json!({"broker": {"secretRef": {"name": "rabbit"}}, "source": {"queue": {"name": "orders"}}});
+    let pipeline =
+        Some(crate::api::RetryPipeline::new("orders", serde_json::from_value(spec).unwrap()).into());
+    let queue = ReadableQueue { headers: Some(vec!["version".to_owned()]), pipeline, allows_bodies, ..queue };
     let request = InspectRequest {
         samples: search.map_or(0, |_| 5),
         search: search.map(|text| TextSearch::new(text).unwrap()),
@@ -52,6 +55,7 @@ fn output_with_coverage(
         is_whole_word: false,
         variant: None,
         has_pipeline: true,
+        recovery_note: None,
         work_queue: None,
         without_queue: HashMap::new(),
         unroutable: HashMap::new(),

@@ -56,7 +56,7 @@ pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_shor
         buckets(&mut out, &format!("{by}{}", if *at_least { " (at least)" } else { "" }), values);
     }
     if !report.oldest.is_empty() {
-        out.push_str("\nThe oldest messages\n");
+        out.push_str("\nThe first messages in queue order\n");
     }
     for (position, message) in (1..).zip(&report.oldest) {
         sample(&mut out, position, message);
@@ -89,7 +89,7 @@ fn totals(report: &InspectReport) -> String {
     out
 }
 
-/// Advice on how to reveal hidden headers, hidden bodies and unreported errors.
+/// Advice on recovery, and on how to reveal hidden headers, hidden bodies and unreported errors.
 fn advice(report: &InspectReport, commands: &InspectCommands, is_short: bool) -> String {
     let mut out = String::new();
     if !report.hidden_headers.is_empty() {
@@ -115,6 +115,9 @@ fn advice(report: &InspectReport, commands: &InspectCommands, is_short: bool) ->
         out += "Consumers can report why a message has failed. To print the code:\n";
         out += &commands.client.to_block();
     }
+    if let Some(note) = &commands.recovery_note {
+        paragraph(&mut out, "", note);
+    }
     if out.is_empty() { out } else { format!("\n{out}") }
 }
 
@@ -138,7 +141,11 @@ fn next_step(largest: &CauseReport, commands: &InspectCommands) -> String {
     }
     let part = if largest.traits.is_empty() { "" } else { " (a part: add --expression)" };
     let command = commands.replay_cause(largest, ids, None).to_block();
-    format!("\n--details shows more. Once you have fixed the first {noun}, replay it{part}:\n{command}")
+    let step = match commands.recovery_note {
+        Some(_) => format!("If recovery leaves the first {noun}, fix and replay it"),
+        None => format!("Once you have fixed the first {noun}, replay it"),
+    };
+    format!("\n--details shows more. {step}{part}:\n{command}")
 }
 
 fn matches(report: &InspectReport, commands: &InspectCommands, is_short: bool) -> String {
@@ -150,6 +157,7 @@ fn matches(report: &InspectReport, commands: &InspectCommands, is_short: bool) -
             continue;
         };
         let columns = [
+            message.key.clone(),
             Some(message.fingerprint.clone()),
             message.work_queue_unknown.then(|| "work queue unknown".to_owned()),
             message.since.map(|time| time.to_string()),
@@ -197,12 +205,13 @@ fn sample(out: &mut String, position: u64, message: &MessageSample) {
     let mut row = |name: &str, text: &str| {
         let _ = writeln!(out, "       {name:<12} {text}");
     };
+    message.key.iter().for_each(|key| row("key", key));
     row("fingerprint", &message.fingerprint);
     message.matched.iter().for_each(|one| row("match", &format!("{}: {}", one.field, one.excerpt)));
     if let Some(origin) = &message.origin {
         row("from", &format!("{:?} with key {:?}", origin.exchange, origin.routing_key));
     }
-    let reason = message.reason.as_deref().unwrap_or("published here by a client");
+    let reason = message.reason.as_deref().unwrap_or("sent here by the application");
     let first = message.first_queue.as_ref().map(|queue| format!(", first in {queue}")).unwrap_or_default();
     let since = message.since.map(|since| format!(", at {since} or later")).unwrap_or_default();
     row("dead letter", &format!("{reason}{first}{since}"));

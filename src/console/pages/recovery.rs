@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use maud::{Markup, html};
 
 use super::parts::{ago, badge, date, figure, number, plain_text, seconds, words};
+use crate::actions::recovery_label::recovery_label;
 use crate::api::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
 
 /// The recovery badges for the overview. Empty without a recovery rule.
@@ -15,17 +16,17 @@ pub(super) fn badges(pipeline: &RetryPipeline) -> Markup {
 }
 
 fn state(status: &RecoveryStatus) -> Markup {
-    match status.state {
-        _ if status.staleness(Timestamp::now()).is_some() => badge("bad", "Recovery out of date"),
-        RecoveryState::Waiting if status.reason == "GivenUp" => badge("warn", "Messages given up"),
-        RecoveryState::Waiting if status.reason == "Unknown" => badge("warn", "Test result unknown"),
-        RecoveryState::Idle if status.given_up > Some(0) => badge("warn", "Messages given up"),
-        RecoveryState::Idle => badge("plain", "Recovery idle"),
-        RecoveryState::Waiting if status.reason == "Outage" => badge("warn", "Outage"),
-        RecoveryState::Waiting => badge("plain", "Recovery waiting"),
-        RecoveryState::Replaying => badge("busy", "Recovering"),
-        RecoveryState::Blocked => badge("bad", "Recovery blocked"),
-    }
+    let tone = match status.state {
+        _ if status.staleness(Timestamp::now()).is_some() => "bad",
+        RecoveryState::Waiting if matches!(status.reason.as_str(), "GivenUp" | "Unknown" | "Outage") => {
+            "warn"
+        }
+        RecoveryState::Idle if status.given_up > Some(0) => "warn",
+        RecoveryState::Idle | RecoveryState::Waiting => "plain",
+        RecoveryState::Replaying => "busy",
+        RecoveryState::Blocked => "bad",
+    };
+    badge(tone, recovery_label(status))
 }
 
 pub(super) fn section(pipeline: &RetryPipeline) -> Markup {

@@ -17,7 +17,7 @@ pub(crate) enum Detection {
 }
 
 /// The reason for polling if the operator has no credentials for a broker's events.
-const NOT_READ: &str = "the operator has no credentials for this broker's events, and never uses a pipeline's Secret for them: name a Secret in its setting --events-secret, or refer to a RabbitmqCluster";
+const NOT_READ: &str = "the operator has no credentials for this broker's events, and never uses a pipeline's Secret for them: name a Secret in the chart value brokerEvents.secrets (without Helm: --events-secret), or refer to a RabbitmqCluster";
 
 /// All brokers that have vhost workers, by the address of their management API.
 #[derive(Debug, Default)]

@@ -8,7 +8,7 @@ use super::facts::ReplayFacts;
 use super::finished_replays::MAY_HAVE_RUN;
 use super::history;
 use crate::api::conditions::{ReplayCondition, ReplayReason};
-use crate::api::{AdmittedBy, DlqReplay, ReplayPlan, ReplayTo, RetryPipeline, Time};
+use crate::api::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline, Time};
 
 /// Whether a replay is approved.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -82,11 +82,14 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
     }
     let needed = replay.message_limit().map_or(plan.matching, |limit| limit.min(plan.matching));
     let missing = |why: &str| ApprovalState::Missing(format!("{why}: {}", how_to_approve(replay, plan)));
-    if matches!(replay.spec.to(), ReplayTo::Discard {}) {
-        return missing(&format!(
-            "this discard would delete {}, which always requires an approval",
-            counted(needed)
-        ));
+    if replay.spec.always_needs_approval(pipeline.spec.replay_policy.as_ref()) {
+        let messages = counted(needed);
+        return missing(&match replay.spec.edit() {
+            Some(_) => format!(
+                "this replay would edit {messages}, which requires an approval with the preset OnCall"
+            ),
+            None => format!("this discard would delete {messages}, which always requires an approval"),
+        });
     }
     if let Some(finding) = replay.finding(MAY_HAVE_RUN) {
         return missing(finding);
@@ -111,7 +114,7 @@ fn budget(pipeline: &RetryPipeline) -> Option<i64> {
 pub(super) fn explain_unverifiable(replay: &DlqReplay, pipeline: &RetryPipeline, why: &str) -> String {
     let always_needs_policies = replay.is_automatic()
         || replay.spec.approval.is_some()
-        || matches!(replay.spec.to(), ReplayTo::Discard {});
+        || replay.spec.always_needs_approval(pipeline.spec.replay_policy.as_ref());
     match replay.finding(MAY_HAVE_RUN).filter(|_| !always_needs_policies) {
         Some(finding) if budget(pipeline).is_none() => format!("{finding}, which the operator can't verify"),
         Some(finding) => format!("{finding}; {why}"),
@@ -145,7 +148,7 @@ fn over_budget(replay: &DlqReplay, needed: i64, left: i64, budget: i64) -> Strin
 
 fn how_to_approve(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     format!(
-        "another user has to check status.plan and run `redrive approve {} -n {}`, which approves the plan {}",
+        "another user has to review the plan and run `redrive approve {} -n {}`, which approves the plan {}",
         replay.name_any(),
         replay.namespace().unwrap_or_default(),
         plan.hash

@@ -56,11 +56,12 @@ pub(super) fn policy(
 ) -> Option<ReplayRefusal> {
     let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
     if policy.audit == Some(AuditLevel::Required) && !has_stream {
-        let text = "the pipeline requires an audit stream, and the operator has none: start the operator \
-                    with --audit-vhost and --audit-secret, or set replayPolicy.audit to BestEffort";
+        let text = "the pipeline requires an audit stream, and the operator has none: set the chart value \
+                    replays.audit (without Helm: --audit-vhost and --audit-secret), or set \
+                    replayPolicy.audit to BestEffort";
         return Some((ReplayReason::PreflightFailed, text.to_owned()));
     }
-    Some((ReplayReason::InvalidSpec, replay.to_settings(pipeline).err()?.to_string()))
+    Some((ReplayReason::InvalidSpec, replay.to_settings(pipeline).err()?.to_condition_message()))
 }
 
 /// The refusal for a plan with findings of severity `Error`.

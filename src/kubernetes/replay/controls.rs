@@ -5,7 +5,7 @@ use kube::ResourceExt;
 use crate::api::annotations::TEST_NOW;
 use crate::api::conditions::{PipelineCondition, PipelineReason, ReplayReason};
 use crate::api::field_phrase::FieldPhrase;
-use crate::api::{AuditLevel, Broker, DlqReplay, DlqReplaySpec, ReplayPolicy, ReplayTo, RetryPipeline};
+use crate::api::{AuditLevel, Broker, DlqReplay, DlqReplaySpec, ReplayPolicy, RetryPipeline};
 use crate::replay::run::{ReplayControls, RunGuard, RunPace};
 use crate::replay_worker::store::{Directive, RequestedEnd};
 
@@ -136,8 +136,8 @@ fn forbidden(replay: &DlqReplay, pipeline: &RetryPipeline, has_stream: bool) -> 
     if admission.is_some_and(|admission| !admission.uses_budget()) {
         return None;
     }
-    if matches!(to, ReplayTo::Discard {}) {
-        return Some("the replay deletes messages, which requires an approval");
+    if replay.spec.always_needs_approval(pipeline.spec.replay_policy.as_ref()) {
+        return Some("the replay edits or deletes messages, which requires an approval");
     }
     let free = policy.messages_without_approval?;
     let most = admission.and_then(|admission| admission.max_messages).unwrap_or(i64::MAX);
@@ -189,6 +189,15 @@ mod tests {
         match directive(replay, pipeline, false) {
             Directive::End(requested_end) => requested_end.reason,
             other => panic!("{other:?}"),
+        }
+    }
+
+    #[test]
+    fn edit_runs_under_the_preset_only_with_an_approval() {
+        for by in ["Approval", "NotRequired", "Budget"] {
+            let edit = replay(json!({"to": {"edited": {"removeHeaders": ["a"]}}}), admitted(by, 1));
+            let refusal = forbidden(&edit, &pipeline(json!({"preset": "OnCall"})), false);
+            assert_eq!(refusal.is_none(), by == "Approval");
         }
     }
 
@@ -314,7 +323,7 @@ mod tests {
         let mut suspended = invalid;
         suspended["suspend"] = json!(true);
         let held = controls(&replay(suspended, json!({})), &pipeline(json!({})));
-        assert_eq!(held.pause.as_deref(), Some("spec.suspend is true"), "nothing disables that");
+        assert_eq!(held.pause.as_deref(), Some("paused on request"), "nothing disables that");
     }
 
     /// A replacement worker starts with the settings from `in_force`.

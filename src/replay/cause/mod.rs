@@ -1,5 +1,6 @@
 //! Causes: groups of dead letters that have failed for the same reason.
 
+pub(crate) mod activity;
 mod chain;
 mod dependency;
 mod earlier;
@@ -108,7 +109,7 @@ impl Cause {
     pub fn summary(&self) -> &str {
         match self {
             Self::Error { error_type, .. } => error_type.as_deref().unwrap_or(UNTYPED_ERROR),
-            Self::Unreported { reason, .. } => reason.as_deref().unwrap_or("published by a client"),
+            Self::Unreported { reason, .. } => reason.as_deref().unwrap_or("no error recorded"),
         }
     }
 }

@@ -210,7 +210,7 @@ impl GuardStateMachine {
     }
 
     fn repeat_test(&mut self, now: Duration) {
-        let why = "the test with a few messages (canary) was interrupted, and is repeated".to_owned();
+        let why = "the test with a few messages was interrupted, and is repeated".to_owned();
         self.state = GuardState::Waiting { until: now, why };
     }
 

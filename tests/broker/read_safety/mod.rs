@@ -63,17 +63,41 @@ async fn prompt_lifts_the_default_limit_only_after_yes_and_keeps_the_policy(
         default_dlq(&v).await;
         let inner = command(version, &v.name, "inspect", "dlq");
         for (answer, expected) in [("n\n", "--lift-delivery-limit"), ("y\n", "1 message, 1 read")] {
-            let mut terminal = Command::new("python3");
-            terminal
-                .args(["-c", "import pty, sys; pty.spawn(sys.argv[1:])"])
-                .arg(inner.get_program())
-                .args(inner.get_args());
-            terminal.env("REDRIVE_BROKER_PASSWORD", &version.endpoint().credentials.password);
-            let out = Ended::from(feed(&mut terminal, answer)).out;
+            let out = answer_on_terminal(&inner, version, answer);
             assert!(out.contains("[y/N]") && out.contains(expected), "{out}");
         }
         let definition = &v.raw_queue("dlq", "").await["effective_policy_definition"];
         assert_eq!(*definition, json!({"delivery-limit": -1, "message-ttl": 3_600_000}));
+    })
+    .await;
+}
+
+fn answer_on_terminal(inner: &Command, version: Version, answer: &str) -> String {
+    let mut terminal = Command::new("python3");
+    terminal
+        .args(["-c", "import pty, sys; pty.spawn(sys.argv[1:])"])
+        .arg(inner.get_program())
+        .args(inner.get_args());
+    terminal.env("REDRIVE_BROKER_PASSWORD", &version.endpoint().credentials.password);
+    Ended::from(feed(&mut terminal, answer)).out
+}
+
+#[rstest]
+#[case("monitoring", false)]
+#[case("policymaker", true)]
+#[tokio::test(flavor = "multi_thread")]
+async fn prompt_asks_only_a_user_who_may_lift_the_limit(#[case] tag: &str, #[case] is_asked: bool) {
+    in_vhost(V43, &format!("ask-{tag}"), async |v| {
+        let user = &v.name;
+        let account = json!({"password": V43.endpoint().credentials.password, "tags": tag});
+        v.raw("PUT", &format!("/users/{user}"), Some(account)).await;
+        let all = json!({"configure": ".*", "write": ".*", "read": ".*"});
+        v.raw("PUT", &format!("/permissions/{}/{user}", v.name), Some(all)).await;
+        default_dlq(&v).await;
+        let out = answer_on_terminal(&command_as(user, V43, &v.name, "inspect", "dlq"), V43, "y\n");
+        v.raw("DELETE", &format!("/users/{user}"), None).await;
+        assert_eq!(out.contains("[y/N]"), is_asked, "{out}");
+        assert!(out.contains(if is_asked { "1 message, 1 read" } else { "An administrator can" }), "{out}");
     })
     .await;
 }

@@ -6,11 +6,13 @@ use kube::{
     Api, Resource,
     api::{Patch, PatchParams, PostParams},
 };
+use redrive::api::conditions::PipelineReason;
 use redrive::api::{DlqReplay, DlqReplayStatus, RetryPipeline, RetryPipelineStatus};
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 
 use crate::admission::{base, cluster::Cluster};
+use crate::support::kubectl;
 
 const NOW: &str = "2026-11-29T22:00:00Z";
 
@@ -70,7 +72,7 @@ fn replay_status() -> DlqReplayStatus {
         "conditions": conditions("Succeeded", "Completed"),
         "plan": {
             "hash": "abc", "made": NOW, "inSource": 9, "matching": 7, "routes": ["orders.queue"],
-            "routeCount": 1, "collidingIds": 0, "expectedDuration": "0s",
+            "operation": "Replay", "routeCount": 1, "collidingIds": 0, "expectedDuration": "0s",
             "histogram": {
                 "reasons": [{"value": "rejected", "count": 7}],
                 "headers": [{"name": "x-tenant-id", "values": [{"value": "42", "count": 7}]}],
@@ -119,19 +121,41 @@ async fn a_status_is_stored_as_it_was_written() {
     cluster.leave().await;
     assert_eq!(pipeline.status, Some(pipeline_status()));
     assert_eq!(replay.status, Some(replay_status()));
-    assert_eq!(
-        printed,
-        [
-            "orders True Reconciled Broker 2 7",
-            "orders-after-fix Completed orders 7 7 0 0s requester@example.com"
-        ]
-    );
+    assert_eq!(printed, ["orders True Reconciled Broker 2 7", "orders-after-fix Completed Replay 7 7"]);
 }
 
-/// The rows of `kubectl get`, without the age and the columns of `-o wide`.
+#[tokio::test]
+async fn kubectl_get_fits_100_columns_with_long_names_and_reasons() {
+    /// For a name such as that of an automatic replay, `payments-recovery-20261226-210704`.
+    const NAME_COLUMNS: usize = 33;
+    const AGE_COLUMNS: usize = "23h59m".len();
+    let cluster = Cluster::connect("columns").await;
+    let reason = PipelineReason::ALL.iter().map(|reason| reason.as_str()).max_by_key(|name| name.len());
+    let mut pipeline = json!(pipeline_status());
+    pipeline["conditions"] = conditions("Ready", reason.unwrap());
+    pipeline["conditions"][0]["status"] = json!("Unknown");
+    pipeline["queues"][0]["messages"] = json!(1_000_000);
+    let mut replay = json!(replay_status());
+    replay["conditions"] = conditions("Succeeded", "CompletedWithFailures");
+    replay["plan"]["matching"] = json!(1_000_000);
+    replay["progress"]["replayed"] = json!(1_000_000);
+    stored::<RetryPipeline>(&cluster, "pipeline", &pipeline).await;
+    stored::<DlqReplay>(&cluster, "replay", &replay).await;
+    let tables =
+        ["retrypipelines", "dlqreplays"].map(|kind| kubectl::say(&["get", kind, "-n", &cluster.namespace]));
+    cluster.leave().await;
+    for table in tables {
+        let lines: Vec<&str> = table.lines().collect();
+        let before_age = lines[0].strip_suffix("AGE").unwrap().len();
+        let name = lines[1].split(' ').next().unwrap();
+        assert!(before_age - name.len() + NAME_COLUMNS + AGE_COLUMNS <= 100, "{table}");
+    }
+}
+
+/// The first cells of the rows of `kubectl get -o wide`.
 async fn printed(cluster: &Cluster) -> Vec<String> {
     let mut rows = Vec::new();
-    for (plural, columns) in [("retrypipelines", 6), ("dlqreplays", 8)] {
+    for (plural, columns) in [("retrypipelines", 6), ("dlqreplays", 5)] {
         let path = format!("/apis/redrive.dev/v1alpha1/namespaces/{}/{plural}", cluster.namespace);
         let request = Request::get(path)
             .header("Accept", "application/json;as=Table;v=v1;g=meta.k8s.io")

@@ -37,7 +37,7 @@ async fn suggested_lines_apply_to_surveys_exports_and_replays_of_a_pipeline() {
     let namespace = world.namespace.as_str();
     let wire = Wire::open(&world).await;
     wire.publish("", DLQ, vec![dead_letter()]).await;
-    until_top_cause(&world, "published by a client (100%)").await;
+    until_top_cause(&world, "no error recorded (100%)").await;
 
     let report: Value = inspect(&world, &["-o", "json"], &[]).await.1.parse().unwrap();
     let patch = json!({"spec": {"frameworkHeaders": report["suggestedFrameworkHeaders"]}}).to_string();

@@ -170,7 +170,7 @@ fn a_message_whose_origin_excludes_the_work_queue_stays_even_without_other_known
 fn delayed_message_has_the_same_cause_id_without_a_pipeline_and_keeps_its_delivery_key() {
     let cause =
         Cause::of(&message(&delayed()), &PipelineQueues { routes: routes(), ..PipelineQueues::default() });
-    assert_eq!(cause.summary(), "published by a client");
+    assert_eq!(cause.summary(), "no error recorded");
     assert_eq!(
         moved(shared(), &json!({"select": {"causes": [cause.id()]}}), &delayed()).routing_key,
         "order"

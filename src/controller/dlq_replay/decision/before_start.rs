@@ -157,7 +157,7 @@ pub(super) fn await_plan<'a>(facts: &'a ReplayFacts, pipeline: &RetryPipeline) -
             true => {
                 "an earlier version of Redrive made this plan, which does not name the messages to delete"
             }
-            false => "spec.pace or spec.guard changed after the plan was made",
+            false => "the pace or the replay guard changed after the plan was made",
         };
         return end((
             ReplayReason::ApprovalMismatch,

@@ -69,7 +69,7 @@ pub(super) fn await_edit_after_kills(facts: &ReplayFacts) -> Decision {
     step_if(Some(killed) != replay.metadata.generation, ReplayStep::Resume)?;
     let is_overdue =
         replay.admission().is_some_and(|start| facts.since(&start.time) >= replay.spec.time_limit());
-    let text = "spec.deadline has passed: create a new replay for the remaining messages";
+    let text = "the deadline has passed: create a new replay for the remaining messages";
     end_if(is_overdue.then_some((ReplayReason::DeadlineExceeded, text)))?;
     Break(ReplayStep::Idle(Some(PAUSED_RECHECK)))
 }
@@ -128,7 +128,7 @@ fn progress(replay: &DlqReplay) -> ReplayConditionUpdate {
         None => ReplayConditionUpdate::starting(),
         Some(ProgressState::Running) => moving(ReplayReason::Running, message.unwrap_or(running)),
         Some(ProgressState::Canary) => {
-            moving(ReplayReason::Canary, "a few test messages (canary) show whether messages still fail")
+            moving(ReplayReason::Canary, "a few test messages show whether messages still fail")
         }
         Some(ProgressState::Paused) => ReplayConditionUpdate::paused(
             message.unwrap_or_default().to_owned() + &next_test.unwrap_or_default(),

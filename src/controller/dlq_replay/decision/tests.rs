@@ -286,7 +286,7 @@ fn takeover_asks_for_policies_only_if_the_pipeline_uses_approvals(
 
 #[rstest]
 #[case(json!({}), "Admit NotRequired None")]
-#[case(json!({"spec": {"dryRun": true}}), "End Completed: status.plan shows")]
+#[case(json!({"spec": {"dryRun": true}}), "End Completed: the plan shows")]
 #[case(with_finding("Warning", "Other", 60), "Admit")]
 #[case(with_finding("Error", "Other", 60), "End PreflightFailed: the finding")]
 #[case(with_finding("Warning", "Other", 0), "End Completed: nothing had to move")]
@@ -337,6 +337,14 @@ fn plan_expires_only_if_it_is_not_started(
 }
 
 #[rstest]
+#[case(json!({"workQueue": {}}), "Admit")]
+#[case(json!({"edited": {"removeHeaders": ["a"]}}), "Wait AwaitingApproval: would edit")]
+#[case(json!({"discard": {}}), "Wait AwaitingApproval: would delete")]
+fn preset_requires_an_approval_only_for_edits_and_discards(#[case] to: Value, #[case] expected: &str) {
+    assert_step(&planned(&json!({"spec": {"to": to}}), &policy(json!({"preset": "OnCall"}))), expected);
+}
+
+#[rstest]
 #[case(json!({}), "Plan")]
 #[case(approval("p1"), "End ApprovalMismatch: does not name the messages")]
 fn discard_never_starts_with_the_plan_of_a_released_version(#[case] mut spec: Value, #[case] expected: &str) {
@@ -384,7 +392,7 @@ fn the_budget_counts_earlier_replays(#[case] record: Value, #[case] expected: &s
 #[rstest]
 #[case(condition("Approved", "True", "Approved", 24 * HOUR), "Admit Approval Some(10)")]
 #[case(condition("Approved", "True", "Approved", 24 * HOUR + 1), "End ApprovalExpired")]
-#[case(json!({"plan": {"settingsHash": "other"}}), "End ApprovalMismatch: spec.pace or spec.guard changed")]
+#[case(json!({"plan": {"settingsHash": "other"}}), "End ApprovalMismatch: the pace or the replay guard changed")]
 fn approval_is_enforced_even_if_none_is_required(#[case] status: Value, #[case] expected: &str) {
     assert_step(&planned(&json!({"spec": approval("p1"), "status": status}), &json!({})), expected);
 }

@@ -13,6 +13,9 @@ use crate::brokers::rabbitmq::Endpoint;
 use crate::kubernetes::connection_secret::{ConnectionSecret, ConnectionSecretError, read_endpoint};
 use crate::kubernetes::rabbitmq_cluster::{Clusters, resource_of};
 
+/// For code that only passes an endpoint on.
+pub(crate) type BrokerEndpoint = Endpoint;
+
 /// The endpoint of one of a pipeline's brokers. For a RabbitmqCluster it has the credentials of the default user.
 pub(crate) async fn of_broker(
     cluster: &Connected,

@@ -14,6 +14,7 @@ pub(crate) use self::report::{CountsBy, InspectReport};
 use self::sample::MatchedField;
 pub(crate) use self::sample::MessageSample;
 use super::readable_queue::ReadableQueue;
+use crate::api::timestamp;
 use crate::brokers::interface::{Broker, MessageVisitor, ScanError};
 use crate::replay::cause::{Cause, CauseVariant, cause_of_id};
 use crate::replay::coverage::ReadCoverage;
@@ -21,7 +22,7 @@ use crate::replay::export::ExportRules;
 use crate::replay::failure::Failure;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
-use crate::replay::search::{SearchGaps, SearchMatch, SearchableText, TextSearch};
+use crate::replay::search::{SearchGaps, SearchMatch, TextSearch};
 use crate::replay::statistics::MessageStatistics;
 use crate::replay::trace_link::TraceUrl;
 use crate::replay::{death, framework};
@@ -84,11 +85,19 @@ pub(crate) struct InspectionCounter {
 impl InspectionCounter {
     pub(crate) fn new(readable: &ReadableQueue, mut request: InspectRequest, now: u64) -> Self {
         request.headers = readable.headers.clone().unwrap_or(request.headers);
+        let policy = readable.pipeline.as_ref().and_then(|pipeline| pipeline.spec.replay_policy.as_ref());
+        let policy_with_all_headers = policy.filter(|_| readable.headers.is_none());
+        if let Some(policy) = policy_with_all_headers {
+            request.headers.extend(policy.named_headers());
+            request.headers.sort();
+            request.headers.dedup();
+        }
         request.with_bodies &= readable.allows_bodies;
         Self {
             statistics: MessageStatistics::for_queue(readable.failure_context(), &request.headers, now)
                 .with_variants(),
-            details: CauseDetails::new(&request.headers, request.trace_url.clone(), &readable.frameworks),
+            details: CauseDetails::new(&request.headers, request.trace_url.clone(), &readable.frameworks)
+                .with_all_headers(policy_with_all_headers.is_some()),
             request,
             rules: readable.export_rules(),
             queue: readable.clone(),
@@ -103,14 +112,22 @@ impl InspectionCounter {
     }
 
     pub(crate) fn into_report(self, coverage: ReadCoverage) -> InspectReport {
+        let key_note = self.key_note();
         let mut report = self.report.with_counts(&self.statistics);
         report.messages = report.messages.map(|_| report.read + coverage.missed());
         report.not_read = coverage.gaps().iter().map(ToString::to_string).collect();
         report.coverage = coverage;
+        report.key_note = key_note;
         report.routes = self.queue.queues.queue_routes();
         report.route_notes =
             report.routes.notes(&report.queue).into_iter().map(|note| note.message).collect();
         report.causes.iter_mut().chain(&mut report.rows).for_each(|cause| self.details.add_to_report(cause));
+        report.time = timestamp(self.now / 1_000).unwrap_or_default();
+        let is_filtered = self.request.search.is_some() || self.request.message_id.is_some();
+        let has_counted_all = report.coverage.is_complete() && report.later == 0 && !is_filtered;
+        for cause in report.causes.iter_mut().chain(&mut report.rows) {
+            cause.set_activity(has_counted_all && self.statistics.has_failure_times(&cause.ids), report.time);
+        }
         report.hidden_headers = self.details.hidden_headers();
         report.suggested_framework_headers = self.details.suggestion.row().clone();
         if self.request.search.is_some() {
@@ -122,9 +139,25 @@ impl InspectionCounter {
         report
     }
 
+    fn key_note(&self) -> Option<String> {
+        if let Some(search) = self.request.search.as_ref().filter(|_| self.report.shown() == 0) {
+            return self.queue.key_advice(search);
+        }
+        let location = self.queue.key.as_ref()?;
+        let samples = &self.report.oldest;
+        if samples.is_empty() || samples.iter().any(|sample| sample.key.is_some()) {
+            return None;
+        }
+        let missing = format!("No listed message has a readable key at {location}.");
+        Some(self.queue.why_key_is_hidden().unwrap_or(missing))
+    }
+
     fn add_sample(&mut self, message: &Message, fingerprint: Fingerprint, matched: Option<SearchMatch>) {
         let InspectRequest { headers, with_bodies, .. } = &self.request;
+        let unnamed = self.details.unnamed_headers(message).map(|(name, _)| name);
+        let headers = &Vec::from_iter(headers.iter().chain(unnamed).cloned());
         self.report.oldest.push(MessageSample {
+            key: self.queue.key_label(message),
             trace_url: self.details.trace_link(message),
             matched: matched.map(|one| MatchedField {
                 field: one.field,
@@ -147,8 +180,8 @@ impl InspectionCounter {
                 && is_own(Failure::read(message, context));
             self.details.add(id, values.time(), message, with_body);
             let counts = &mut self.report.without_return_queue;
-            // Restricted headers imply a pipeline, whose replays need no explicit target.
-            if self.rules.headers.is_none()
+            // The replays of a pipeline need no explicit target.
+            if self.queue.pipeline.is_none()
                 && (counts.len() < MAX_CAUSES_WITHOUT_QUEUE || counts.contains_key(id))
                 && context.return_queue(message).is_none()
             {
@@ -189,16 +222,14 @@ impl MessageVisitor for InspectionCounter {
             self.report.without_match += 1;
             return;
         }
-        let mut matched = None;
-        if let Some(search) = search {
-            let text = SearchableText::of(&message, context, &self.rules, usize::MAX);
-            matched = search.find(&text);
-            if matched.is_none() {
+        let matched = match search.as_ref().map(|search| self.queue.search(search, &message)).transpose() {
+            Ok(matched) => matched,
+            Err(gaps) => {
                 self.report.without_match += 1;
-                self.search_gaps += text.gaps;
+                self.search_gaps += gaps;
                 return;
             }
-        }
+        };
         self.report.work_queue_unknown += u64::from(context.has_unknown_queue(&message));
         if let Some(fingerprint) = sample_fingerprint {
             self.add_sample(&message, fingerprint, matched);

@@ -76,6 +76,16 @@ impl ReachedBroker {
         self.client.get_or_init(|| RabbitMq::client(self.endpoint.clone(), self.guard.clone())).clone()
     }
 
+    #[cfg(test)]
+    pub(crate) fn with_client(self, client: Arc<dyn Broker>) -> Self {
+        Self { client: client.into(), ..self }
+    }
+
+    /// Whether a port was forwarded, and has failed since.
+    pub(crate) fn has_lost_forwarding(&self) -> bool {
+        !self.forwarders.is_empty() && self.failure.borrow().is_some()
+    }
+
     /// For commands that concern RabbitMQ's topology.
     pub(crate) fn management(&self) -> Result<Management, BrokerError> {
         Management::new(&self.endpoint, self.guard.clone())

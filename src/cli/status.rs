@@ -1,38 +1,53 @@
 //! `redrive status`: lists where dead letters are, the worst first, and names the next step.
 
 mod pipelines;
+mod pipelines_text;
 mod queues;
+mod text;
+mod watch;
 
 use std::io::IsTerminal as _;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::Value;
+use tokio_util::sync::CancellationToken;
 
 use super::broker_access::BrokerAccess;
 use super::cluster::{Cluster, ClusterError};
 use super::output::OutputFormat;
-use super::replay::text::{clean, lines, number};
+use super::replay::text::{clean, lines};
+use super::signals::stop_on_signals;
 use super::table::table;
 use super::{CommandError, CommandOutcome, fail};
 use crate::actions::error::ActionError;
+use crate::actions::overview::OverviewMonitor;
 use crate::brokers::interface::BrokerError;
 
 const AFTER_HELP: &str = "\
-With --broker or REDRIVE_BROKER_URI the command lists the dead-letter queues of
-that broker, the largest first. It recognises them by routes and names, and
-reads no message. Counts can be a few seconds old.
+The command lists pipelines with their causes, dead-letter queues without a
+pipeline, and open replays. Growing queues come first. It covers all namespaces
+that you may read, or --namespace. Numbers are live if you may read a pipeline's
+Secret. Otherwise they are the operator's, with their age.
 
-Otherwise it lists pipelines and open replays: those of all namespaces that you
-may read, or those of --namespace.
+With --broker or REDRIVE_BROKER_URI it lists the dead-letter queues of that
+broker. It recognises them by routes and names, and reads no message.
 
 Exit codes:
-  0  the list is complete
+  0  the list is printed
   1  an error
-  2  some vhosts could not be read
+  2  with --broker: some vhosts could not be read
 
 Examples:
   redrive status --broker amqp://ann@localhost/shop
-  redrive status -n shop";
+  redrive status -n shop --watch";
 
 /// The maximum number of table rows on a terminal.
 const MAX_ROWS: usize = 15;
+/// How long a single list waits for the brokers before it shows the operator's numbers.
+const CLUSTER_WAIT: Duration = Duration::from_secs(8);
+/// The same without a cluster, where no other numbers exist. Each request has a shorter timeout.
+const BROKER_WAIT: Duration = Duration::from_secs(120);
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -41,9 +56,13 @@ pub(super) struct StatusArguments {
     #[arg(long, value_name = "VHOST")]
     vhost: Option<String>,
 
-    /// Show all rows on a terminal. With --broker, list the other queues too.
+    /// Show all rows and more causes. With --broker, list the other queues too.
     #[arg(long)]
     all: bool,
+
+    /// Update the list every two seconds, until Ctrl-C.
+    #[arg(short, long)]
+    watch: bool,
 
     /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
@@ -71,6 +90,10 @@ pub(super) enum StatusCommandError {
     ListResources(#[source] ActionError),
     #[error("the broker user sees no vhost: give it read permission in one")]
     NoVhost,
+    #[error("the API server or the broker does not answer")]
+    NoAnswer,
+    #[error("interrupted")]
+    Interrupted,
     #[error("{}", clean(&format!("{source}{suggestion}")))]
     ListQueues { source: Box<BrokerError>, suggestion: String },
 }
@@ -79,10 +102,47 @@ pub(super) fn run(arguments: &StatusArguments) -> CommandOutcome {
     super::block_on(show(arguments)).unwrap_or_else(fail)
 }
 
+/// One list, in all output formats.
+struct StatusScreen {
+    value: Value,
+    text: String,
+    /// They make the exit code 2.
+    warnings: Vec<String>,
+}
+
+impl StatusScreen {
+    fn warning_lines(&self) -> String {
+        self.warnings.iter().map(|warning| format!("warning: {}\n", clean(warning))).collect()
+    }
+
+    fn escaped_value(&self) -> Value {
+        escape_strings(&self.value)
+    }
+}
+
+/// JSON doesn't escape every character that a terminal interprets.
+fn escape_strings(value: &Value) -> Value {
+    match value {
+        Value::String(text) => clean(text).into(),
+        Value::Array(items) => items.iter().map(escape_strings).collect(),
+        Value::Object(fields) => {
+            fields.iter().map(|(name, value)| (name.clone(), escape_strings(value))).collect()
+        }
+        other => other.clone(),
+    }
+}
+
 async fn show(arguments: &StatusArguments) -> Result<CommandOutcome, CommandError> {
     let access = arguments.broker.clone().or_environment();
-    match arguments.cluster.flags().first() {
-        None if access.is_given() => queues::show(arguments, &access).await,
+    let stop = CancellationToken::new();
+    let monitor = OverviewMonitor::new(stop.clone(), Duration::ZERO);
+    let outcome = match arguments.cluster.flags().first() {
+        None if access.is_given() => {
+            let broker = Arc::new(access.connect().await?);
+            let vhost = arguments.vhost.clone().or_else(|| access.vhost());
+            let read = async |wait| queues::read(arguments, &broker, vhost.as_deref(), &monitor, wait).await;
+            print(arguments, read, BROKER_WAIT, &stop).await
+        }
         Some((flag, _)) if arguments.broker.is_given() => {
             Err(StatusCommandError::ClusterFlagWithBroker(flag).into())
         }
@@ -90,26 +150,51 @@ async fn show(arguments: &StatusArguments) -> Result<CommandOutcome, CommandErro
         _ => {
             // Refuses broker flags that are given without --broker.
             arguments.broker.endpoint()?;
-            Ok(pipelines::show(arguments).await?)
+            let cluster = arguments.cluster.connect().await.map_err(StatusCommandError::Cluster)?;
+            let read = async |wait| pipelines::read(arguments, &cluster, &monitor, wait).await;
+            print(arguments, read, CLUSTER_WAIT, &stop).await
         }
+    };
+    stop.cancel();
+    monitor.finish().await;
+    outcome
+}
+
+async fn print(
+    arguments: &StatusArguments,
+    read: impl AsyncFn(Duration) -> Result<StatusScreen, StatusCommandError>,
+    wait: Duration,
+    stop: &CancellationToken,
+) -> Result<CommandOutcome, CommandError> {
+    stop_on_signals(stop.clone())?;
+    if arguments.watch {
+        let watched = stop.run_until_cancelled(watch::watch(arguments.output, read)).await;
+        return watched.unwrap_or(Ok(CommandOutcome::Nothing));
     }
+    let screen = stop.run_until_cancelled(read(wait)).await.ok_or(StatusCommandError::Interrupted)??;
+    let outcome = arguments.output.print(&screen.escaped_value(), &screen.text);
+    eprint!("{}", screen.warning_lines());
+    Ok(if screen.warnings.is_empty() { outcome } else { outcome.max(CommandOutcome::Changes) })
 }
 
 impl StatusArguments {
-    /// A table with a count in its third column.
-    fn table<const N: usize>(
-        &self,
-        head: [&str; N],
-        rows: impl ExactSizeIterator<Item = [String; N]>,
-    ) -> String {
-        let limit = if !self.all && std::io::stdout().is_terminal() { MAX_ROWS } else { usize::MAX };
-        let hidden = rows.len().saturating_sub(limit);
-        let rows = rows.take(limit).map(|row| row.map(|cell| clean(&cell)));
-        let text = table(&[head.map(str::to_owned)].into_iter().chain(rows).collect::<Vec<_>>(), 2..3);
-        if hidden == 0 { text } else { format!("{text}and {hidden} more: add --all\n") }
+    fn max_rows(&self) -> usize {
+        if self.all || !std::io::stdout().is_terminal() {
+            return usize::MAX;
+        }
+        // A watched screen can't be scrolled, so the pipelines must leave room for their causes.
+        let height = usize::from(console::Term::stdout().size().0);
+        if self.watch && !self.broker.is_given() { (height / 5).clamp(3, MAX_ROWS) } else { MAX_ROWS }
     }
-}
 
-fn count(messages: Option<i64>) -> String {
-    messages.map_or_else(|| "unknown".to_owned(), number)
+    /// A table with a count in its third column. Empty without rows.
+    fn table<const N: usize>(&self, head: [&str; N], mut rows: impl Iterator<Item = [String; N]>) -> String {
+        let mut shown = vec![head.map(str::to_owned)];
+        shown.extend(rows.by_ref().take(self.max_rows()).map(|row| row.map(|cell| clean(&cell))));
+        match rows.count() {
+            _ if shown.len() == 1 => String::new(),
+            0 => table(&shown, 2..3),
+            hidden => format!("{}and {hidden} more: add --all\n", table(&shown, 2..3)),
+        }
+    }
 }

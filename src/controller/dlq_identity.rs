@@ -5,7 +5,6 @@ use std::sync::Arc;
 use kube::runtime::reflector::Store;
 
 use super::GuardedPipeline;
-use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, RetryPipeline};
 
 /// A dead-letter queue on a broker.
@@ -43,12 +42,9 @@ impl<'a> DlqIdentity<'a> {
 
 /// Whether a replay of one of these pipelines reads its queue, or is about to.
 pub(super) fn needs_queue(replay: &DlqReplay, users: &[Arc<RetryPipeline>]) -> bool {
-    let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
-    let is_waiting = matches!(replay.phase(), Some(ReplayReason::AwaitingApproval | ReplayReason::Scheduled))
-        || (replay.spec.suspend && progress.is_none_or(|progress| progress.queue_released));
     let is_of = |pipeline: &Arc<RetryPipeline>| {
         pipeline.metadata.namespace == replay.metadata.namespace
             && pipeline.metadata.name.as_ref() == Some(&replay.spec.pipeline_ref.name)
     };
-    replay.summary().is_none() && !is_waiting && users.iter().any(is_of)
+    replay.needs_queue() && users.iter().any(is_of)
 }

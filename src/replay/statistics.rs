@@ -130,6 +130,16 @@ impl MessageStatistics {
         self.causes.groups(&self.attributes)
     }
 
+    /// All counted causes, the largest first.
+    pub(crate) fn all_causes(&self) -> Vec<CauseSummary> {
+        self.causes.largest(usize::MAX, &[]).0
+    }
+
+    /// Whether every message of these causes records when it failed.
+    pub(crate) fn has_failure_times(&self, cause_ids: &[String]) -> bool {
+        cause_ids.iter().all(|id| self.causes.has_failure_times(id))
+    }
+
     /// The largest variants of a cause; empty unless it has several.
     pub(crate) fn variants(&self, cause_id: &str) -> Vec<VariantSummary> {
         self.causes.variants(cause_id)

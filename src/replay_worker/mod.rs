@@ -6,6 +6,7 @@
 //! | `run` | takes that plan and a [`store::ReplayStore`], follows the store's controls, and ends with an outcome |
 //! | [`transfer`] | moves the messages |
 //! | `report` | words the progress and the outcome, and accounts for every planned message |
+//! | [`survey`] | counts the causes of a queue, without a replay |
 //! | [`audit`] | writes a record for each message |
 //!
 //! A run that has ended never starts again. A worker that is stopped leaves nothing unacknowledged, and the next one
@@ -17,6 +18,7 @@ pub(crate) mod plan;
 mod report;
 mod run;
 pub(crate) mod store;
+pub(crate) mod survey;
 pub(crate) mod transfer;
 
 pub(crate) use self::plan::WorkerPlan;

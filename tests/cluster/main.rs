@@ -47,6 +47,7 @@ mod leftovers;
 mod listening;
 #[path = "../support/manifests.rs"]
 mod manifests;
+mod message_keys;
 mod metrics;
 mod migrations;
 mod migrations_kill;
@@ -58,6 +59,7 @@ mod outages;
 mod own;
 mod platforms;
 
+mod preset;
 mod read_safety;
 mod recovery;
 mod refused;
@@ -90,6 +92,7 @@ mod seeded;
 mod shared;
 mod size;
 mod soak;
+mod status_command;
 mod stop;
 mod stranded;
 mod support;

@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use crate::api::timestamp;
 use crate::replay::body_traits::TraitCount;
+use crate::replay::cause::activity::{CauseActivity, CauseEvidence};
 use crate::replay::cause::{Cause, CauseExample, CauseGroup, CauseSummary, SharedValue, VariantSummary};
 use crate::replay::header_spread::HeaderSpread;
 
@@ -35,6 +36,7 @@ pub(crate) struct CauseReport {
     pub(crate) first_failure: Option<Timestamp>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) last_failure: Option<Timestamp>,
+    pub(crate) activity: CauseActivity,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) min_attempts: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -131,6 +133,13 @@ impl CauseReport {
                 Self { routing_key: Some(routing_key), message_type, ..report }
             }
         }
+    }
+
+    pub(super) fn set_activity(&mut self, is_complete: bool, read: Timestamp) {
+        let seconds = |time: Timestamp| time.as_second().unsigned_abs();
+        let times = self.first_failure.map(seconds).zip(self.last_failure.map(seconds));
+        self.activity =
+            CauseActivity::of(&CauseEvidence { times, count: self.count, is_complete, read }, read);
     }
 
     pub(super) fn strings_mut(&mut self) -> impl Iterator<Item = &mut String> {

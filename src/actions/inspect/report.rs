@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use jiff::Timestamp;
 use serde::{Serialize, Serializer};
 
 use super::causes::CauseReport;
@@ -23,6 +24,9 @@ pub(crate) struct InspectReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) messages: Option<u64>,
     pub(crate) read: u64,
+    /// When the read began.
+    #[serde(skip)]
+    pub(crate) time: Timestamp,
     #[serde(serialize_with = "serialize_coverage")]
     pub(crate) coverage: ReadCoverage,
     /// The gaps of the coverage, each with its remedy.
@@ -48,6 +52,9 @@ pub(crate) struct InspectReport {
     pub(crate) work_queue_unknown: u64,
     #[serde(skip)]
     pub(crate) redelivery_warning: Option<String>,
+    /// Why no key is shown or compared.
+    #[serde(skip)]
+    pub(crate) key_note: Option<String>,
     /// The largest causes, in descending order.
     pub(crate) causes: Vec<CauseReport>,
     /// The causes, with similar ones merged into one row. JSON includes only the merged rows.
@@ -66,6 +73,7 @@ pub(crate) struct InspectReport {
     pub(crate) causes_at_least: bool,
     pub(crate) counts: Vec<CountsBy>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
+    /// The first messages in queue order, under their released name.
     pub(crate) oldest: Vec<MessageSample>,
     /// Whether the queue was read without its lock, because the user may not take it.
     #[serde(skip)]

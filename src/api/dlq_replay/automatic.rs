@@ -150,6 +150,14 @@ impl RetryPipeline {
 }
 
 impl DlqReplay {
+    /// Whether it reads its queue, or is about to.
+    pub(crate) fn needs_queue(&self) -> bool {
+        let is_waiting =
+            matches!(self.phase(), Some(ReplayReason::AwaitingApproval | ReplayReason::Scheduled))
+                || (self.spec.suspend && self.progress().is_none_or(|progress| progress.queue_released));
+        self.summary().is_none() && !is_waiting
+    }
+
     /// Whether recovery must leave the planned messages, but may move others: a user has paused this replay, or it is a
     /// discard, set-aside or edit that awaits approval. A paused discard keeps the whole queue.
     pub(crate) fn withholds_messages(&self) -> bool {

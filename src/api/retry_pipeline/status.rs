@@ -92,6 +92,10 @@ pub struct RetryPipelineStatus {
     #[schemars(length(max = 128), extend("x-kubernetes-list-type" = "atomic"))]
     pub queues: Vec<QueueDepth>,
 
+    /// When the operator first saw the dead-letter queue's count in queues. An equal count is not recorded again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dead_letters_counted: Option<Time>,
+
     /// The causes of the dead letters, from the last survey. Absent if the queue is empty or is not surveyed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dead_letters: Option<DeadLetterSurvey>,
@@ -144,6 +148,12 @@ pub struct RetryPipelineStatus {
     /// The progress of the deletion of this resource.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cleanup: Option<Cleanup>,
+}
+
+impl RetryPipelineStatus {
+    pub(crate) fn dead_letter_queue(&self) -> Option<&QueueDepth> {
+        self.queues.iter().find(|queue| queue.role == QueueRole::DeadLetter)
+    }
 }
 
 /// An exchange with bindings to a queue of the pipeline that the spec does not list.

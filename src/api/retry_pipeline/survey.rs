@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::super::{Bucket, CauseCount, Duration, Time, schema};
+use super::{InventoryState, ObjectKind, RetryPipeline};
 
 /// The causes of the dead letters, from the operator's last read of the queue.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -51,4 +52,27 @@ pub struct DeadLetterSurvey {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 11), extend("x-kubernetes-list-type" = "atomic"))]
     pub error_types: Vec<Bucket>,
+}
+
+impl RetryPipeline {
+    /// Whether its DLQ may be read without a user's request. By default only a queue that Redrive has created is.
+    pub(crate) fn is_surveyed(&self) -> bool {
+        let is_declared = || {
+            let dlq = self.spec.dead_letter_name();
+            let mut entries = self.status.iter().flat_map(|status| &status.inventory);
+            entries.any(|entry| {
+                entry.kind == ObjectKind::Queue
+                    && entry.state == InventoryState::Created
+                    && entry.names.contains(&dlq)
+            })
+        };
+        self.spec.dead_letter.as_ref().and_then(|dlq| dlq.survey).unwrap_or_else(is_declared)
+    }
+
+    /// The time of the last replay, by a user or by recovery.
+    pub(crate) fn last_replay_time(&self) -> Option<&Time> {
+        let last_replay = self.status.as_ref().and_then(|status| status.replays.last());
+        let last_attempt = self.recovery_status().and_then(|status| status.last_attempt.as_ref());
+        last_replay.map(|replay| &replay.finished).max(last_attempt)
+    }
 }

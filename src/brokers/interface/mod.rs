@@ -19,8 +19,9 @@ mod scan_error;
 mod session;
 mod transfer;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -66,6 +67,19 @@ pub(crate) trait Broker: QueueObserver {
 
     /// The queues of a vhost, with their roles and routes.
     fn discover<'a>(&'a self, vhost: &'a str) -> BoxFuture<'a, Result<Vec<DiscoveredQueue>, BrokerError>>;
+
+    /// The depth of each queue of a vhost whose depth is known. Much cheaper than [`Self::discover`].
+    fn count_queues<'a>(
+        &'a self,
+        vhost: &'a str,
+    ) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>>;
+
+    /// The depths of a queue in the last ten minutes, the oldest first. Empty if the broker keeps none.
+    fn depth_history<'a>(
+        &'a self,
+        vhost: &'a str,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<EarlierDepth>, BrokerError>>;
 
     fn has_queue<'a>(&'a self, vhost: &'a str, queue: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>>;
 
@@ -190,8 +204,14 @@ pub struct ListedQueue {
     pub messages: Option<i64>,
 }
 
+/// A sample of a queue's depth. It has an age and no time, because the broker's clock can differ.
+pub(crate) struct EarlierDepth {
+    pub(crate) age: Duration,
+    pub(crate) depth: u64,
+}
+
 /// A queue and its role.
-#[derive(Debug, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct DiscoveredQueue {
     pub(crate) vhost: String,
@@ -199,6 +219,9 @@ pub(crate) struct DiscoveredQueue {
     /// `None` if the queue is unavailable.
     pub(crate) messages: Option<i64>,
     pub(crate) is_dead_letter_queue: bool,
+    /// Whether the broker shows that an operator's pipeline uses it, in any namespace or cluster.
+    #[serde(skip)]
+    pub(crate) has_pipeline: bool,
     #[serde(flatten)]
     pub(crate) routes: QueueRoutes,
 }

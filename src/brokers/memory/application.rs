@@ -86,6 +86,11 @@ impl MemoryBroker {
         self.state.0.borrow().queues[name].counters.delivered
     }
 
+    /// Adds a consumer that takes no message, until the result is dropped.
+    pub(crate) fn add_idle_consumer(&self, name: &str) -> impl Send + use<> {
+        self.subscribe(name).expect("a queue")
+    }
+
     /// Holds the first ready message until the result is dropped.
     pub(crate) fn hold_one(&self, name: &str) -> impl Send + use<> {
         let connection = self.connect().expect("the broker is up");

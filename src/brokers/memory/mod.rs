@@ -10,6 +10,7 @@ mod simulation;
 mod state;
 mod writer;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,8 +24,8 @@ pub(crate) use self::state::HeldMessage;
 use self::state::{Connection, SharedState};
 use self::writer::{MemoryLock, MemoryWriter};
 use super::interface::{
-    Broker, BrokerError, ClientActivity, DeadLetterQueue, DiscoveredQueue, ListedQueue, OpenOptions,
-    QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
+    Broker, BrokerError, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth, ListedQueue,
+    OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
 };
 use crate::replay::settings::RunSettings;
 use crate::topology::routes::roles::{QueueRoutes, RouteRole};
@@ -86,12 +87,29 @@ impl Broker for MemoryBroker {
                         name: name.clone(),
                         messages: Some(state.queues[name].depth().cast_signed()),
                         is_dead_letter_queue: !work_queues.is_empty(),
+                        has_pipeline: false,
                         routes: QueueRoutes { role, work_queues, ..QueueRoutes::default() },
                     }
                 };
                 Ok(state.queues.keys().map(discover).collect())
             })
         })
+    }
+
+    fn count_queues<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>> {
+        Box::pin(async move {
+            self.connect()?.read(|state| {
+                Ok(state.queues.iter().map(|(name, queue)| (name.clone(), queue.depth())).collect())
+            })
+        })
+    }
+
+    fn depth_history<'a>(
+        &'a self,
+        _: &'a str,
+        _: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<EarlierDepth>, BrokerError>> {
+        Box::pin(async move { self.connect().map(|_| Vec::new()) })
     }
 
     fn has_queue<'a>(&'a self, _: &'a str, queue: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {

@@ -1,5 +1,6 @@
 //! RabbitMQ behind the interface of all brokers.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use futures::future::BoxFuture;
@@ -10,8 +11,8 @@ use super::replay::{self, AmqpTransfer, ReplayedQueue, WriterLock};
 use super::{Endpoint, Management, amqp};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::{
-    Broker, BrokerError, ClientActivity, DeadLetterQueue, DiscoveredQueue, ListedQueue, OpenOptions,
-    QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
+    Broker, BrokerError, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth, ListedQueue,
+    OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
 };
 use crate::replay::settings::RunSettings;
 use crate::topology::names::is_replay_lock;
@@ -70,6 +71,21 @@ impl Broker for RabbitMq {
 
     fn discover<'a>(&'a self, vhost: &'a str) -> BoxFuture<'a, Result<Vec<DiscoveredQueue>, BrokerError>> {
         Box::pin(async move { self.management()?.discover(vhost).await })
+    }
+
+    fn count_queues<'a>(
+        &'a self,
+        vhost: &'a str,
+    ) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>> {
+        Box::pin(async move { self.management()?.count_queues(vhost).await })
+    }
+
+    fn depth_history<'a>(
+        &'a self,
+        vhost: &'a str,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<EarlierDepth>, BrokerError>> {
+        Box::pin(async move { self.management()?.depth_history(vhost, queue).await })
     }
 
     fn has_queue<'a>(&'a self, vhost: &'a str, queue: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {

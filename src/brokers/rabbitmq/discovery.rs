@@ -7,6 +7,7 @@ use futures::{StreamExt, stream};
 use super::Management;
 use super::management::IN_FLIGHT;
 use super::reading::CONSUMER_TAG_PREFIX;
+use super::replay::has_pipeline;
 use crate::brokers::interface::{BrokerError, DiscoveredQueue};
 use crate::topology::effective::PolicyIndex;
 use crate::topology::names::is_replay_lock;
@@ -18,14 +19,19 @@ impl Management {
     pub(super) async fn discover(&self, vhost: &str) -> Result<Vec<DiscoveredQueue>, BrokerError> {
         let observed = self.snapshot(vhost).await?;
         let clients = self.queue_clients(vhost, &observed).await;
-        let roles = VhostRoles::new(&observed, &PolicyIndex::of(&observed), &clients);
+        let policies = PolicyIndex::of(&observed);
+        let roles = VhostRoles::new(&observed, &policies, &clients);
         let queues = observed.queues.iter().filter(|(name, _)| !is_replay_lock(name));
-        let discovered = queues.map(|(name, queue)| DiscoveredQueue {
-            vhost: vhost.to_owned(),
-            name: name.clone(),
-            messages: queue.totals.messages,
-            is_dead_letter_queue: roles.role(name) == RouteRole::DeadLetter,
-            routes: roles.of(name),
+        let discovered = queues.map(|(name, queue)| {
+            let routes = roles.of(name);
+            DiscoveredQueue {
+                vhost: vhost.to_owned(),
+                name: name.clone(),
+                messages: queue.totals.messages,
+                is_dead_letter_queue: roles.role(name) == RouteRole::DeadLetter,
+                has_pipeline: has_pipeline(&observed, &policies, name, &routes.work_queues),
+                routes,
+            }
         });
         Ok(discovered.collect())
     }

@@ -1,4 +1,6 @@
-//! The queues of all vhosts that a user may access.
+//! Queues with their depths, and without their routes.
+
+use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_json::Value;
@@ -6,11 +8,24 @@ use serde_json::Value;
 use super::http::{CallDescription, ManagementCall};
 use super::management::Management;
 use super::path;
+use super::wire::QueueRow;
 use crate::brokers::interface::{BrokerError, ListedQueue};
+use crate::topology::names::is_replay_lock;
 
-const COLUMNS: &str = "?disable_stats=true&enable_queue_totals=true&columns=vhost,name,messages";
+const COLUMNS: &str = "?disable_stats=true&enable_queue_totals=true&columns=vhost,name,state,messages";
 
 impl Management {
+    pub(super) async fn count_queues(&self, vhost: &str) -> Result<BTreeMap<String, u64>, BrokerError> {
+        let mut counts = BTreeMap::new();
+        let add = |row: QueueRow| {
+            let depth = row.totals().messages.and_then(|depth| u64::try_from(depth).ok());
+            counts.extend(row.name.filter(|name| !is_replay_lock(name)).zip(depth));
+        };
+        let listed = self.list("queues", COLUMNS, vhost, add).await;
+        self.explained(vhost, listed).await?;
+        Ok(counts)
+    }
+
     /// Lists the queues of all vhosts in which the user has a permission.
     ///
     /// # Errors

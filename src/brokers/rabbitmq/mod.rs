@@ -19,6 +19,7 @@ pub mod connection;
 mod consumers;
 pub mod convert;
 pub(crate) mod definitions;
+mod depth_history;
 mod discovery;
 pub mod events;
 mod frame_margin;

@@ -1,91 +1,61 @@
 //! The dead-letter queues of a broker.
 
 use std::fmt::Write as _;
+use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::json;
 
-use super::{StatusArguments, StatusCommandError, count};
+use super::text::queue_table;
+use super::{StatusArguments, StatusCommandError, StatusScreen};
 use crate::actions::missing::suggest_vhost;
-use crate::actions::overview::{BrokerOverview, list_queues};
+use crate::actions::overview::{DeadLetterOverview, OverviewMonitor, QueueOverviewRow};
+use crate::actions::port_forward::ReachedBroker;
 use crate::brokers::interface::DiscoveredQueue;
-use crate::cli::broker_access::BrokerAccess;
-use crate::cli::escape::clean;
 use crate::cli::replay::text::paragraph;
-use crate::cli::{CommandError, CommandOutcome};
 use crate::topology::routes::notes::list_names;
 use crate::topology::routes::roles::RouteRole;
 
-pub(super) async fn show(
+pub(super) async fn read(
     arguments: &StatusArguments,
-    access: &BrokerAccess,
-) -> Result<CommandOutcome, CommandError> {
-    let reached = access.connect().await?;
-    let broker = reached.client();
-    let vhosts = match arguments.vhost.clone().or_else(|| access.vhost()) {
-        Some(vhost) => vec![vhost],
-        None => broker.vhosts().await?,
-    };
-    let BrokerOverview { mut queues, errors } = list_queues(&*broker, &vhosts).await;
-    if errors.len() == vhosts.len() {
-        let Some((_, error)) = errors.into_iter().next() else {
-            return Err(StatusCommandError::NoVhost.into());
-        };
-        let suggestion = suggest_vhost(&*broker, &error).await;
-        return Err(StatusCommandError::ListQueues { source: Box::new(error), suggestion }.into());
-    }
-    let is_hidden = |queue: &mut DiscoveredQueue| !queue.routes.role.keeps_messages() && !arguments.all;
-    let others = Vec::from_iter(queues.extract_if(.., is_hidden));
-    let text = to_text(arguments, &queues, &others);
-    // JSON doesn't escape every character that a terminal interprets.
-    for DiscoveredQueue { vhost, name, routes, .. } in &mut queues {
-        routes.names_mut().chain([vhost, name]).for_each(|text| *text = clean(text));
-    }
-    let outcome = arguments.output.print(&json!({"queues": queues}), &text);
-    for (vhost, error) in &errors {
-        eprintln!("warning: the vhost {vhost:?} is not listed: {}", clean(&error.to_string()));
-    }
-    Ok(if errors.is_empty() { outcome } else { outcome.max(CommandOutcome::Changes) })
-}
-
-fn to_text(arguments: &StatusArguments, queues: &[DiscoveredQueue], others: &[DiscoveredQueue]) -> String {
-    let rows = queues.iter().map(|queue| {
-        [queue.vhost.clone(), queue.name.clone(), count(queue.messages), describe_senders(queue)]
-    });
-    let mut out = match queues {
-        [] => "No dead-letter queue was found.\n".to_owned(),
-        _ => arguments.table(["VHOST", "QUEUE", "MESSAGES", "DEAD LETTERS OF"], rows),
-    };
-    out += &describe_copies(queues);
-    out += &describe_others(others);
-    if let Some(worst) =
-        queues.iter().find(|queue| queue.routes.role.keeps_messages() && queue.messages > Some(0))
-    {
-        let command = arguments.broker.command("inspect", &worst.vhost, &worst.name);
-        let _ = write!(out, "\nSee why the messages have failed:\n{}", command.to_block());
-    }
-    out
-}
-
-fn describe_senders(DiscoveredQueue { routes, .. }: &DiscoveredQueue) -> String {
-    let abbreviate = |names: &[String]| match names {
-        [] => "unknown".to_owned(),
-        [only] => only.clone(),
-        [first, rest @ ..] => format!("{first} and {} more", rest.len()),
-    };
-    match routes.role {
-        RouteRole::Other => "-".to_owned(),
-        RouteRole::Retry if routes.returns_to.is_empty() => "- (retry queue)".to_owned(),
-        RouteRole::Retry => format!("- (retry queue of {})", abbreviate(&routes.returns_to)),
-        _ if routes.work_queues.is_empty() && !routes.unroutable_of.is_empty() => {
-            format!("- (unroutable in {})", abbreviate(&routes.unroutable_of))
+    broker: &Arc<ReachedBroker>,
+    vhost: Option<&str>,
+    monitor: &OverviewMonitor,
+    wait: Duration,
+) -> Result<StatusScreen, StatusCommandError> {
+    let mut overview = monitor.of_broker(broker, vhost, wait).await;
+    if overview.queues.is_empty() && overview.unlisted.len() >= overview.vhosts {
+        let unlisted = overview.unlisted.first().ok_or(StatusCommandError::NoVhost)?;
+        if let Some(error) = &unlisted.error {
+            let suggestion = suggest_vhost(&*broker.client(), error).await;
+            return Err(StatusCommandError::ListQueues { source: Box::new(error.clone()), suggestion });
         }
-        RouteRole::DeadLetter | RouteRole::Unroutable => abbreviate(&routes.work_queues),
     }
+    let is_hidden = |row: &mut QueueOverviewRow| !row.queue.routes.role.keeps_messages() && !arguments.all;
+    let others = Vec::from_iter(overview.queues.extract_if(.., is_hidden).map(|row| row.queue));
+    let mut text = to_text(arguments, &overview, &others);
+    let filled =
+        |row: &&QueueOverviewRow| row.queue.routes.role.keeps_messages() && row.queue.messages > Some(0);
+    if let Some(worst) = overview.queues.iter().find(filled) {
+        let command = arguments.broker.command("inspect", &worst.queue.vhost, &worst.queue.name);
+        let _ = write!(text, "\nSee why the messages have failed:\n{}", command.to_block());
+    }
+    let value = json!({"queues": overview.queues, "omissions": overview.omissions});
+    Ok(StatusScreen { value, text, warnings: overview.omissions })
 }
 
-fn describe_copies(queues: &[DiscoveredQueue]) -> String {
+fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview, others: &[DiscoveredQueue]) -> String {
+    let table = match overview.queues.as_slice() {
+        [] if overview.unlisted.is_empty() => "No dead-letter queue was found.\n".to_owned(),
+        queues => queue_table(arguments, "QUEUE", queues, overview.now),
+    };
+    table + &describe_copies(&overview.queues) + &describe_others(others)
+}
+
+fn describe_copies(rows: &[QueueOverviewRow]) -> String {
+    let queues = rows.iter().map(|row| &row.queue);
     let names =
-        list_names(queues.iter().filter(|queue| !queue.routes.copies_in.is_empty()).map(|queue| &queue.name));
+        list_names(queues.filter(|queue| !queue.routes.copies_in.is_empty()).map(|queue| &queue.name));
     let mut out = String::new();
     if !names.is_empty() {
         out.push('\n');

@@ -71,7 +71,11 @@ pub(super) fn status_after(
     }
     status.inventory = inventory::write(&found.inventory);
     let depths = found.depths.iter().filter_map(|(role, name, totals)| depth(role, name, *totals));
+    let dead_letters = status.dead_letter_queue().map(QueueDepth::total);
     status.queues = depths.take(MAX_QUEUES).collect();
+    if status.dead_letter_queue().map(QueueDepth::total) != dead_letters {
+        status.dead_letters_counted = Some(now());
+    }
     status.pending_plan = found.pending.as_ref().map(pending_plan);
     // While the detection method is not yet known, the reported one is kept.
     status.drift_detection = found.detection.as_ref().map(detection).or(status.drift_detection);

@@ -5,9 +5,7 @@ use std::time::Duration;
 use k8s_openapi::jiff::Timestamp;
 
 use crate::api::conditions::shortened;
-use crate::api::{
-    self, CauseCount, DeadLetterSurvey, InventoryState, ObjectKind, RetryPipeline, Time, buckets, timestamp,
-};
+use crate::api::{self, CauseCount, DeadLetterSurvey, RetryPipeline, Time, buckets, timestamp};
 use crate::replay::coverage::ReadCoverage;
 use crate::replay::sketch::TopValues;
 use crate::replay::statistics::MessageHistogram;
@@ -33,7 +31,7 @@ pub(super) fn decide(
     now: Timestamp,
 ) -> SurveyStep {
     let last = pipeline.status.as_ref().and_then(|status| status.dead_letters.as_ref());
-    if interval.is_zero() || !is_enabled(pipeline) || depth == Some(0) {
+    if interval.is_zero() || !pipeline.is_surveyed() || depth == Some(0) {
         return if last.is_some() { SurveyStep::Clear } else { SurveyStep::Nothing };
     }
     let Some(depth) = depth.filter(|_| pipeline.is_ready()) else { return SurveyStep::Nothing };
@@ -48,10 +46,7 @@ pub(super) fn decide(
             .zip(last.retention)
             .is_some_and(|(oldest, ttl)| is_over(oldest, ttl.to_std()));
         // Replayed messages may have returned with another cause.
-        let last_replay = pipeline.status.as_ref().and_then(|status| status.replays.last());
-        let last_attempt = pipeline.recovery_status().and_then(|status| status.last_attempt.as_ref());
-        let was_replayed =
-            last_replay.map(|replay| &replay.finished).max(last_attempt) > Some(&last.surveyed);
+        let was_replayed = pipeline.last_replay_time() > Some(&last.surveyed);
         let has_gaps = last.not_surveyed.is_some() || last.incomplete.is_some();
         let has_changed =
             last.depth != depth || last.framework_hash != pipeline.spec.frameworks().custom_hash();
@@ -63,19 +58,6 @@ pub(super) fn decide(
 /// The value of `deadLetter.survey`.
 pub(super) fn requested(pipeline: &RetryPipeline) -> Option<bool> {
     pipeline.spec.dead_letter.as_ref()?.survey
-}
-
-fn is_enabled(pipeline: &RetryPipeline) -> bool {
-    let is_declared = || {
-        let dlq = pipeline.spec.dead_letter_name();
-        let mut entries = pipeline.status.iter().flat_map(|status| &status.inventory);
-        entries.any(|entry| {
-            entry.kind == ObjectKind::Queue
-                && entry.state == InventoryState::Created
-                && entry.names.contains(&dlq)
-        })
-    };
-    requested(pipeline).unwrap_or_else(is_declared)
 }
 
 /// The dead letters of a pipeline, as one pass has found them.

@@ -21,17 +21,11 @@ use super::patch_status::{patch_status, set};
 use super::retry_pipeline::uid;
 use crate::api::conditions::now;
 use crate::api::{DeadLetterSurvey, RetryPipeline};
-use crate::brokers::interface::{BrokerError, CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
-use crate::replay::failure::FailureContext;
-use crate::replay::framework::FrameworkTable;
-use crate::replay::message::Message;
+use crate::brokers::interface::{BrokerError, CoveredScan, DeadLetterQueue, ScanError};
 use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::statistics::MessageStatistics;
+use crate::replay_worker::survey::count_causes;
 use crate::topology::pipeline::Pipeline;
 
-/// The largest queue that is read. `docs/reference/benchmarks.md` has the cost for the broker.
-const MAX_MESSAGES: u64 = 20_000;
-const MAX_MEBIBYTES: i64 = 128;
 /// The interval between checks for queues that are due. A check reads only in-memory state.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// The interval at which a survey checks whether a replay needs its queue.
@@ -141,18 +135,8 @@ async fn scan(
         let why = "the broker reports no size of the queue: set deadLetter.survey to true to read it anyway";
         return Err(ScanError::Unsafe(why.to_owned()));
     }
-    if queue.and_then(|queue| queue.ready) > Some(MAX_MESSAGES) || bytes > Some(MAX_MEBIBYTES << 20) {
-        let why = format!(
-            "the queue has more than {MAX_MESSAGES} messages or {MAX_MEBIBYTES} MiB: use redrive inspect"
-        );
-        return Err(ScanError::Unsafe(why));
-    }
-    let queues = dlq.with_routes(&PipelineQueues::of(checked)).await?;
-    let frameworks = pipeline.spec.frameworks();
-    let context = FailureContext { queues: &queues, frameworks: &frameworks };
-    let statistics = MessageStatistics::for_queue(context, &[], now().0.as_millisecond().unsigned_abs());
-    let counter = SurveyCounter { queues, frameworks, statistics, messages: 0, unknown: 0 };
-    let CoveredScan { visitor: counter, coverage, .. } = dlq.scan(2 * MAX_MESSAGES, stop, counter).await?;
+    let CoveredScan { visitor: counter, coverage, .. } =
+        count_causes(dlq, bytes, &PipelineQueues::of(checked), pipeline.spec.frameworks(), stop).await?;
     let retention = queue.and_then(|queue| queue.retention);
     Ok(SurveyResult {
         messages: counter.messages,
@@ -162,26 +146,6 @@ async fn scan(
         coverage,
         framework_hash: counter.frameworks.custom_hash(),
     })
-}
-
-struct SurveyCounter {
-    queues: PipelineQueues,
-    frameworks: FrameworkTable,
-    statistics: MessageStatistics,
-    messages: u64,
-    unknown: u64,
-}
-
-impl MessageVisitor for SurveyCounter {
-    fn visit(&mut self, mut message: Message) {
-        self.queues.remove_foreign_headers(&mut message);
-        let context = FailureContext { queues: &self.queues, frameworks: &self.frameworks };
-        if !context.is_hidden(&message) {
-            self.messages += 1;
-            self.unknown += u64::from(context.has_unknown_queue(&message));
-            self.statistics.add(self.statistics.values(&message));
-        }
-    }
 }
 
 /// Writes only while the spec is the one that the survey began with: an edit can turn surveys off, or name another

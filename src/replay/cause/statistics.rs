@@ -1,12 +1,12 @@
 //! Counts dead letters by cause, in bounded memory.
 
 use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use serde::Serialize;
 
 use super::{Cause, CauseVariant, SimilarCauses, group_similar};
-use crate::replay::failure::FailureContext;
+use crate::replay::failure::{FailureContext, publish_time};
 use crate::replay::framework::FrameworkTable;
 use crate::replay::message::{Message, truncate};
 use crate::replay::sketch::ValueSketch;
@@ -108,6 +108,8 @@ pub struct CauseValues {
     pub(crate) variant: Option<CauseVariant>,
     /// When the message has failed, in seconds since 1970.
     pub time: Option<u64>,
+    /// False if `time` is missing, or is the time of publishing.
+    has_failure_time: bool,
     attempts: Option<u64>,
     example: CauseExample,
 }
@@ -119,11 +121,13 @@ impl CauseValues {
         let text = context.frameworks.error_message(message);
         let cause = Cause::with_text(message, context, text.as_deref());
         let error_message = text.filter(|_| matches!(cause, Cause::Error { .. }));
+        let recorded = context.frameworks.recorded_time(message);
         Self {
             id: cause.id(),
             cause,
             variant: None,
-            time: context.frameworks.failure_time(message),
+            time: recorded.or_else(|| publish_time(message)),
+            has_failure_time: recorded.is_some(),
             attempts: context.attempts(message),
             example: CauseExample { message_id, error_message },
         }
@@ -195,6 +199,8 @@ impl VariantCounts {
 pub struct CauseStatistics {
     ids: ValueSketch,
     causes: HashMap<String, (CauseSummary, Vec<MajorityVote>, VariantCounts)>,
+    /// The causes with a message that does not record when it failed.
+    undated: HashSet<String>,
     further_variants: usize,
     total: u64,
 }
@@ -202,9 +208,15 @@ pub struct CauseStatistics {
 impl CauseStatistics {
     /// Counts a message. `attributes` are its values that could set a cause apart, always in the same order.
     pub fn add(&mut self, values: CauseValues, attributes: &[Option<String>]) {
-        let CauseValues { id, cause, variant, time, attempts, example } = values;
-        if let Some((.., variants)) = self.ids.add(&id).and_then(|evicted| self.causes.remove(&*evicted)) {
+        let CauseValues { id, cause, variant, time, has_failure_time, attempts, example } = values;
+        if let Some((summary, _, variants)) =
+            self.ids.add(&id).and_then(|evicted| self.causes.remove(&*evicted))
+        {
             self.further_variants -= variants.counted.len().saturating_sub(1);
+            self.undated.remove(&summary.id);
+        }
+        if !has_failure_time && !self.undated.contains(&id) {
+            self.undated.insert(id.clone());
         }
         let (summary, votes, variants) = self.causes.entry(id).or_insert_with_key(|id| {
             let id = id.clone();
@@ -222,6 +234,10 @@ impl CauseStatistics {
         if let Some(variant) = variant {
             variants.add(variant, time, example, &mut self.further_variants);
         }
+    }
+
+    pub(in crate::replay) fn has_failure_times(&self, cause_id: &str) -> bool {
+        !self.undated.contains(cause_id)
     }
 
     /// The largest variants of a cause; empty unless it has several.

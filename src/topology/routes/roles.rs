@@ -51,11 +51,13 @@ pub(crate) struct QueueRoutes {
 }
 
 impl QueueRoutes {
-    /// All names, for a caller that escapes them.
-    pub(crate) fn names_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        [&mut self.work_queues, &mut self.returns_to, &mut self.copies_in, &mut self.unroutable_of]
-            .into_iter()
-            .flatten()
+    /// Removes the names that a user may not see.
+    pub(crate) fn retain_names(&mut self, is_visible: impl Fn(&String) -> bool) {
+        for names in
+            [&mut self.work_queues, &mut self.returns_to, &mut self.copies_in, &mut self.unroutable_of]
+        {
+            names.retain(&is_visible);
+        }
     }
 }
 

@@ -97,3 +97,30 @@ async fn inspect_accepts_the_management_ui_url_of_a_queue_and_fits_one_screen() 
     })
     .await;
 }
+
+#[rstest]
+#[tokio::test(flavor = "multi_thread")]
+async fn single_status_shows_growth_from_the_brokers_samples(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "growth", async |v| {
+        v.queue("large.dead", Classic, []).await;
+        v.queue("small.dead", Classic, []).await;
+        for _ in 0..5 {
+            v.publish("", "large.dead").await;
+        }
+        let is_sampled = async || {
+            let query = "?data_rates_age=60&data_rates_incr=5";
+            v.raw_queue("small.dead", query).await["reductions_details"]["samples"][2]["sample"].as_u64()
+                > Some(0)
+        };
+        eventually("the broker has samples of the empty queue", is_sampled).await;
+        for _ in 0..3 {
+            v.publish("", "small.dead").await;
+        }
+        let printed: Value = serde_json::from_str(&run(&v, &["status", "-ojson"]).out).unwrap();
+        let first = &printed["queues"][0];
+        assert_eq!(first["name"], "small.dead", "{printed}");
+        assert_eq!(first["growth"], json!({"state": "RisingAtLeast", "perMinute": 3}));
+        assert_eq!(first["trend"][0], Value::Null);
+    })
+    .await;
+}

@@ -279,7 +279,9 @@ async fn breaker_in_report_mode_only_reports_and_force_open_pauses_retries() {
     world.until_recovery_is("ForcedOpen").await;
     assert_eq!(service.attempts_of_next(40).await, 1);
     let (_, out, err) = crate::inspect::run(&["status", "-n", &world.namespace], &[]).await;
-    assert!(out.lines().any(|line| line.contains("(ForcedOpen)") && line.ends_with("paused")), "{out}{err}");
+    assert!(out.lines().any(|line| line.contains("Recovery") && line.ends_with("paused")), "{out}{err}");
+    let (_, out, err) = crate::inspect::run(&["status", "-ojson", "-n", &world.namespace], &[]).await;
+    assert!(out.contains(r#""reason": "ForcedOpen""#), "{out}{err}");
 
     // The queues are retained, so they must not be left without their retries.
     world.delete("orders").await;

@@ -38,6 +38,19 @@ pub(super) fn surroundings_of(dlq: &str, observed: Observed, clients: QueueClien
     QueueSurroundings { attribution: PipelineQueues { routes, ..PipelineQueues::default() }, ..found }
 }
 
+/// Whether an operator's pipeline has declared the queue, or replays it to one of its work queues.
+pub(in crate::brokers::rabbitmq) fn has_pipeline(
+    observed: &Observed,
+    policies: &PolicyIndex,
+    queue: &str,
+    work_queues: &[String],
+) -> bool {
+    operator_pipeline(observed, queue).is_some()
+        || work_queues.iter().any(|work_queue| {
+            claim_on(observed, policies, work_queue, queue).is_some_and(|claim| claim.routes_here)
+        })
+}
+
 fn operator_pipeline(observed: &Observed, queue: &str) -> Option<PipelineOwner> {
     let mut owners = observed.bindings_to(&Destination::Queue(queue.to_owned())).filter_map(owner_of);
     let owner = owners.find(|owner| owner.cluster != WITHOUT_OPERATOR)?;

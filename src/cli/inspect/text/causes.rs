@@ -3,10 +3,12 @@
 use std::fmt::Display;
 
 use console::measure_text_width;
+use jiff::Timestamp;
 
 use super::{count, fit};
 use crate::actions::inspect::{CauseReport, InspectReport, TraitReport, VariantReport};
 use crate::cli::suggested_command::TERMINAL_COLUMNS;
+use crate::replay::cause::activity::CauseActivity;
 use crate::replay::header_spread::{HeaderSpread, HeaderValueCount};
 use crate::topology::names::shell_word;
 
@@ -30,7 +32,7 @@ pub(super) fn describe(report: &InspectReport, max_lines: Option<usize>) -> Stri
     let is_short = max_lines.is_some();
     let rows = &report.rows[..report.rows.len().min(if is_short { MAX_SHORT_ROWS } else { MAX_ROWS })];
     let rest = report.counted() - rows.iter().map(|row| row.count).sum::<u64>();
-    let mut blocks: Vec<_> = rows.iter().map(|row| blocks(row, is_short)).collect();
+    let mut blocks: Vec<_> = rows.iter().map(|row| blocks(row, is_short, report.time)).collect();
     if let Some(max_lines) = max_lines {
         remove_overflow(&mut blocks, max_lines.saturating_sub(2 + rows.len() + usize::from(rest > 0)));
     }
@@ -68,7 +70,16 @@ fn heading(cause: &CauseReport) -> String {
     format!("  {name:<10}  {} ({share}%){variants}  {}{details}", count(cause.count), cause.summary)
 }
 
-fn blocks(cause: &CauseReport, is_short: bool) -> Vec<(BlockPriority, Vec<String>)> {
+/// The period of the failures, and whether it has ended.
+fn failure_period(cause: &CauseReport, now: Timestamp) -> Option<String> {
+    let period = range(cause.first_failure, cause.last_failure)?;
+    Some(match cause.activity {
+        CauseActivity::Unknown => format!("{period}, unknown whether it has ended"),
+        activity => format!("{period}, {}", activity.describe(now)),
+    })
+}
+
+fn blocks(cause: &CauseReport, is_short: bool, now: Timestamp) -> Vec<(BlockPriority, Vec<String>)> {
     use BlockPriority::{Context, Faults, Rest};
     let max_items = if is_short { MAX_SHORT_ITEMS } else { MAX_ITEMS };
     let example = [&cause.example.message_id, &cause.example.error_message];
@@ -79,7 +90,7 @@ fn blocks(cause: &CauseReport, is_short: bool) -> Vec<(BlockPriority, Vec<String
     let mut blocks = vec![
         (Faults, labelled("variants", variant_lines(cause, max_items, is_short))),
         (Faults, labelled("bodies", trait_lines(&cause.traits, max_items, is_short))),
-        (Context, labelled("failed", range(cause.first_failure, cause.last_failure))),
+        (Context, labelled("failed", failure_period(cause, now))),
         (Rest, labelled("attempts", range(cause.min_attempts, cause.max_attempts))),
         (Rest, labelled("example", (!example.is_empty()).then(|| example.join(": ")))),
         (Rest, labelled("typical", typical)),

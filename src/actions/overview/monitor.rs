@@ -1,0 +1,182 @@
+//! Builds overviews, and keeps the brokers' answers between them.
+
+use std::collections::HashSet;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use kube::ResourceExt;
+use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
+
+use super::cache::{OverviewAttempt, build_within};
+use super::causes::{CauseReadError, CauseReader};
+use super::connections::{BrokerConnections, BrokerConnector, LiveAccess};
+use super::other_queues::add_other_queues;
+use super::pipelines::CountedPipeline;
+use super::rows::{DeadLetterOverview, OmissionReasons, PipelineRow};
+use super::watched_broker::WatchedBroker;
+use super::{full_name, retain_open};
+use crate::actions::error::ActionError;
+use crate::actions::port_forward::ReachedBroker;
+use crate::api::{DlqReplay, RetryPipeline};
+use crate::topology::routes::notes::list_names;
+
+/// The maximum number of pipelines whose messages one overview reads.
+const MAX_READ_PIPELINES: usize = 10;
+
+/// The resources that a user may list, and that user's way to their brokers.
+pub(crate) struct ClusterQuery<'a> {
+    pub(crate) pipelines: Vec<RetryPipeline>,
+    pub(crate) replays: Vec<DlqReplay>,
+    pub(crate) connector: Arc<dyn BrokerConnector>,
+    /// Applies to the answers that other users have requested too.
+    pub(crate) access: &'a (dyn Fn(&RetryPipeline) -> LiveAccess + Sync),
+}
+
+/// Serves one cluster or one broker. It sends requests only while overviews are built.
+pub(crate) struct OverviewMonitor {
+    connections: BrokerConnections,
+    only_broker: OnceLock<WatchedBroker>,
+    causes: CauseReader,
+}
+
+impl OverviewMonitor {
+    /// `min_read_pause` can lengthen the pause between two reads of a queue's messages.
+    pub(crate) fn new(stop: CancellationToken, min_read_pause: Duration) -> Self {
+        Self {
+            connections: BrokerConnections::new(),
+            only_broker: OnceLock::new(),
+            causes: CauseReader::new(stop, min_read_pause),
+        }
+    }
+
+    /// Shares the permits for reads with other readers of the process.
+    pub(crate) fn with_read_turns(mut self, turns: Arc<Semaphore>) -> Self {
+        self.causes.turns = turns;
+        self
+    }
+
+    /// The queues of one vhost, or of all. Reads no message, and returns within `wait`.
+    pub(crate) async fn of_broker(
+        &self,
+        broker: &Arc<ReachedBroker>,
+        vhost: Option<&str>,
+        wait: Duration,
+    ) -> DeadLetterOverview {
+        let broker =
+            self.only_broker.get_or_init(|| WatchedBroker::new(broker.clone(), broker.endpoint.base_url()));
+        let build = |attempt: &OverviewAttempt| {
+            let mut overview = DeadLetterOverview { now: attempt.now, ..DeadLetterOverview::default() };
+            let vhosts =
+                vhost.map_or_else(|| broker.vhosts(attempt, &mut overview), |vhost| vec![vhost.to_owned()]);
+            for vhost in vhosts {
+                broker.add_queues(&vhost, |_| true, attempt, &mut overview);
+                overview.vhosts += 1;
+            }
+            overview
+        };
+        build_within(wait, build).await.finish()
+    }
+
+    /// Returns within `wait`, with the operator's numbers where a broker has not answered.
+    pub(crate) async fn of_cluster(&self, mut query: ClusterQuery<'_>, wait: Duration) -> DeadLetterOverview {
+        retain_open(&mut query.replays);
+        let pipelines = Vec::from_iter(std::mem::take(&mut query.pipelines).into_iter().map(Arc::new));
+        let build = |attempt: &OverviewAttempt| {
+            let mut overview = DeadLetterOverview { now: attempt.now, ..DeadLetterOverview::default() };
+            let counted = self.count(&pipelines, &query, attempt, &mut overview);
+            add_other_queues(&counted, attempt, &mut overview);
+            overview.omissions.extend(describe_set_aside(&counted));
+            overview.pipelines = self.to_rows(&counted, attempt);
+            overview
+        };
+        let overview = build_within(wait, build).await.finish();
+        DeadLetterOverview { replays: query.replays, ..overview }
+    }
+
+    /// Waits for the reads that `stop` has cancelled.
+    pub(crate) async fn finish(&self) {
+        self.causes.reads.close();
+        self.causes.reads.wait().await;
+    }
+
+    /// Returns the pipelines in the order of their rows.
+    fn count(
+        &self,
+        pipelines: &[Arc<RetryPipeline>],
+        query: &ClusterQuery<'_>,
+        attempt: &OverviewAttempt,
+        overview: &mut DeadLetterOverview,
+    ) -> Vec<CountedPipeline> {
+        let replayed = replayed_queues(pipelines, &query.replays);
+        let mut counted = Vec::from_iter(pipelines.iter().map(|pipeline| CountedPipeline {
+            pipeline: pipeline.clone(),
+            access: (query.access)(pipeline),
+            connection: None,
+            live: None,
+            has_replay: replayed.contains(&queue_of(pipeline)),
+        }));
+        // The number of brokers is limited, so the operator's counts decide which are asked.
+        counted.sort_by_cached_key(CountedPipeline::rank);
+        let mut logins = HashSet::new();
+        let mut reasons = OmissionReasons::default();
+        for one in &mut counted {
+            let connection = match &one.access {
+                LiveAccess::Refused(why) => Err(ActionError::Forbidden(why.clone()).into()),
+                _ => self.connections.of_pipeline(&one.pipeline, &query.connector, &mut logins, attempt),
+            };
+            if let Err(error) = connection.and_then(|connection| one.count(connection, attempt)) {
+                reasons.add(full_name(&one.pipeline), error.to_string());
+            }
+        }
+        overview.omissions.extend(reasons.to_sentences("Only the operator's last count is shown for"));
+        counted.sort_by_cached_key(CountedPipeline::rank);
+        counted
+    }
+
+    fn to_rows(&self, counted: &[CountedPipeline], attempt: &OverviewAttempt) -> Vec<PipelineRow> {
+        let mut reads = 0;
+        let to_row = |one: &CountedPipeline| {
+            let live = one.live.as_ref().filter(|live| live.sample.depth > 0);
+            let Some((live, connection)) = live.zip(one.connection.as_ref()) else {
+                return one.to_row(None, None, attempt.now);
+            };
+            let result = one.check_readable().and_then(|()| {
+                reads += 1;
+                if reads > MAX_READ_PIPELINES {
+                    return Err(CauseReadError::TooMany(MAX_READ_PIPELINES));
+                }
+                self.causes.refresh(&one.pipeline, &connection.broker.reached, one.last_change(live), attempt)
+            });
+            one.to_row(self.causes.last(&one.pipeline).as_deref(), result.err(), attempt.now)
+        };
+        counted.iter().map(to_row).collect()
+    }
+}
+
+fn describe_set_aside(pipelines: &[CountedPipeline]) -> Option<String> {
+    let filled = pipelines.iter().filter(|one| one.has_messages_set_aside());
+    let names = list_names(&Vec::from_iter(filled.map(|one| full_name(&one.pipeline))));
+    (!names.is_empty())
+        .then(|| format!("Not counted: the messages in quarantine or in the parking lot of {names}."))
+}
+
+/// The broker's id, the vhost and the name of a DLQ.
+type DlqAddress<'a> = (Option<&'a str>, &'a str, String);
+
+fn queue_of(pipeline: &RetryPipeline) -> DlqAddress<'_> {
+    let broker = pipeline.status.as_ref().and_then(|status| status.broker_id.as_deref());
+    (broker, pipeline.spec.vhost(), pipeline.spec.dead_letter_name())
+}
+
+fn replayed_queues<'a>(
+    pipelines: &'a [Arc<RetryPipeline>],
+    replays: &[DlqReplay],
+) -> HashSet<DlqAddress<'a>> {
+    let active = replays.iter().filter(|replay| replay.needs_queue());
+    let names: HashSet<_> =
+        active.map(|replay| (replay.namespace(), replay.spec.pipeline_ref.name.clone())).collect();
+    let replayed =
+        pipelines.iter().filter(|pipeline| names.contains(&(pipeline.namespace(), pipeline.name_any())));
+    replayed.map(|pipeline| queue_of(pipeline)).collect()
+}

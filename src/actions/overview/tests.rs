@@ -1,0 +1,233 @@
+//! Overviews of the in-memory broker, with paused time.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use kube::ResourceExt;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+use super::*;
+use crate::actions::credentials::BrokerEndpoint;
+use crate::actions::error::ActionError;
+use crate::actions::port_forward::ReachedBroker;
+use crate::brokers::interface::{Broker, OpenOptions};
+use crate::brokers::memory::MemoryBroker;
+use crate::replay::message::{Outgoing, Properties};
+use crate::topology::read_safety::ReaderOptions;
+
+const WAIT: Duration = Duration::from_secs(1);
+/// The broker of this namespace never answers.
+const SILENT: &str = "silent";
+
+#[derive(Default)]
+struct MemoryConnector {
+    broker: MemoryBroker,
+    connections: AtomicUsize,
+}
+
+impl BrokerConnector for MemoryConnector {
+    fn credentials<'a>(&'a self, _: &'a RetryPipeline) -> BoxFuture<'a, Result<BrokerEndpoint, ActionError>> {
+        let keys = [("uri", "http://rabbit.invalid"), ("username", "ann"), ("password", "secret")];
+        let secret = keys.map(|(key, value)| (key.to_owned(), value.as_bytes().to_vec()));
+        Box::pin(async move { Ok(BrokerEndpoint::from_secret(&secret.into()).unwrap()) })
+    }
+
+    fn reach<'a>(
+        &'a self,
+        namespace: &'a str,
+        endpoint: BrokerEndpoint,
+    ) -> BoxFuture<'a, Result<ReachedBroker, ActionError>> {
+        Box::pin(async move {
+            self.connections.fetch_add(1, Ordering::Relaxed);
+            if namespace == SILENT {
+                std::future::pending::<()>().await;
+            }
+            Ok(ReachedBroker::direct(endpoint).with_client(Arc::new(self.broker.clone())))
+        })
+    }
+
+    fn client(&self) -> kube::Client {
+        unreachable!("no pipeline refers to a RabbitmqCluster")
+    }
+}
+
+/// A Ready pipeline, for which the operator has counted 7 dead letters long ago.
+fn pipeline(namespace: &str, name: &str) -> RetryPipeline {
+    let time = "2020-01-01T00:00:00Z";
+    let dlq = format!("{name}.dlq");
+    let policy = json!({
+        "requireApproval": false, "maxRate": 100, "allowBody": false, "allowedTargets": [], "audit": "BestEffort",
+    });
+    let status = json!({
+        "brokerId": namespace,
+        "conditions": [{"type": "Ready", "status": "True", "reason": "", "message": "", "lastTransitionTime": time}],
+        "effective": {
+            "broker": "secret rabbit", "vhost": "/", "ownership": "Managed", "sourceType": "quorum", "mode": "Broker",
+            "steps": 0, "jitterPercent": 0, "shards": 1, "retryType": "quorum", "settings": {"policy": {}},
+            "deadLetter": {"name": dlq, "type": "quorum"}, "replayPolicy": policy,
+            "driftPolicy": "Correct", "deletionPolicy": "Retain",
+        },
+        "inventory": [{"kind": "Queue", "state": "Created", "names": [dlq]}],
+        "queues": [{"role": "DeadLetter", "name": dlq, "ready": 1, "messages": 7}],
+        "deadLettersCounted": time,
+    });
+    let spec = json!({"broker": {"secretRef": {"name": "rabbit"}}, "source": {"queue": {"name": name}}});
+    let metadata = json!({"namespace": namespace, "name": name, "uid": name});
+    serde_json::from_value(json!({"metadata": metadata, "spec": spec, "status": status})).unwrap()
+}
+
+struct Incident {
+    connector: Arc<MemoryConnector>,
+    monitor: OverviewMonitor,
+    pipelines: Vec<RetryPipeline>,
+    replays: Vec<DlqReplay>,
+    access: LiveAccess,
+}
+
+impl Incident {
+    /// Each pipeline has two dead letters, and so has the queue `emails`, which has no pipeline.
+    fn new(names: &[&str]) -> Self {
+        let incident = Self {
+            connector: Arc::default(),
+            monitor: OverviewMonitor::new(CancellationToken::new(), Duration::ZERO),
+            pipelines: names.iter().map(|name| pipeline("shop", name)).collect(),
+            replays: Vec::new(),
+            access: LiveAccess::Vhost,
+        };
+        for name in names.iter().chain(&["emails"]) {
+            let dlq = format!("{name}.dlq");
+            incident.connector.broker.declare(&dlq, None);
+            incident.connector.broker.declare(name, Some(&dlq));
+            incident.fail(name, "old", 2);
+        }
+        incident
+    }
+
+    fn fail(&self, queue: &str, cause: &str, messages: usize) {
+        let message = Outgoing {
+            exchange: "shop".to_owned(),
+            routing_key: cause.to_owned(),
+            properties: Properties::default(),
+            body: Vec::new(),
+        };
+        (0..messages).for_each(|_| self.connector.broker.dead_letter(queue, message.clone()));
+    }
+
+    fn deliveries(&self, queue: &str) -> u64 {
+        self.connector.broker.deliveries(&format!("{queue}.dlq"))
+    }
+
+    async fn overview(&self) -> DeadLetterOverview {
+        let query = ClusterQuery {
+            pipelines: self.pipelines.clone(),
+            replays: self.replays.clone(),
+            connector: self.connector.clone(),
+            access: &|_| self.access.clone(),
+        };
+        self.monitor.of_cluster(query, WAIT).await
+    }
+
+    /// Refreshes every five seconds.
+    async fn watch(&self, seconds: u64) -> DeadLetterOverview {
+        for _ in 0..seconds / 5 {
+            self.overview().await;
+            sleep(Duration::from_secs(5)).await;
+        }
+        self.overview().await
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_fault_comes_first_and_an_unchanged_queue_is_not_read_again() {
+    let incident = Incident::new(&["orders", "payments"]);
+    incident.fail("orders", "old", 8);
+    let before = incident.watch(130).await;
+    assert_eq!(before.pipelines[0].pipeline.name_any(), "orders");
+    assert_eq!(before.total(), 14);
+
+    incident.fail("payments", "fresh", 1);
+    let after = incident.watch(5).await;
+    let row = &after.pipelines[0];
+    assert_eq!((row.dead_letters, row.trend.growth.to_string().as_str()), (Some(3), "+1/min"));
+    let causes = row.causes.iter().flat_map(|list| &list.causes);
+    let causes =
+        Vec::from_iter(causes.map(|one| format!("{}% {}", one.percent, one.activity.describe(after.now))));
+    assert_eq!(causes, ["33% new", "66% ended 2 min ago"]);
+    assert_eq!(["orders", "payments", "emails"].map(|queue| incident.deliveries(queue)), [10, 5, 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn answers_for_one_user_are_hidden_from_a_user_with_fewer_rights() {
+    let mut incident = Incident::new(&["orders"]);
+    assert_eq!(incident.overview().await.queues[0].queue.name, "emails.dlq");
+
+    incident.access = LiveAccess::Pipeline;
+    let overview = incident.overview().await;
+    assert!(overview.queues.is_empty() && overview.is_live());
+    assert!(overview.omissions[0].contains("without a pipeline are not listed"));
+
+    incident.access = LiveAccess::Refused("ask for a role".to_owned());
+    let overview = incident.overview().await;
+    let row = &overview.pipelines[0];
+    assert!(row.dead_letters == Some(7) && row.causes.is_none() && row.trend.depths.is_empty());
+    assert!(row.age.describe(overview.now).ends_with("days ago"));
+    assert!(overview.omissions[0].ends_with("\"shop/orders\": ask for a role."));
+}
+
+#[tokio::test(start_paused = true)]
+async fn silent_broker_delays_only_the_first_overview_and_a_failed_one_is_not_live() {
+    let mut incident = Incident::new(&["orders"]);
+    incident.pipelines.push(pipeline(SILENT, "carts"));
+    for limit in [WAIT * 2, WAIT / 2] {
+        let began = Instant::now();
+        let overview = incident.overview().await;
+        assert!(began.elapsed() < limit);
+        assert_eq!(Vec::from_iter(overview.pipelines.iter().map(|row| row.age.is_live())), [false, true]);
+    }
+    for is_down in [true, false] {
+        incident.connector.broker.set_down(is_down);
+        assert_eq!(incident.watch(5).await.pipelines[1].age.is_live(), !is_down);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn queue_is_not_read_if_it_is_replayed_locked_consumed_or_the_applications() {
+    let names = ["adopted", "consumed", "locked", "replayed"];
+    let mut incident = Incident::new(&names);
+    incident.pipelines[0].status.as_mut().unwrap().inventory.clear();
+    let broker = incident.connector.broker.clone();
+    let _consumer = broker.add_idle_consumer("consumed.dlq");
+    let _lock =
+        broker.open("/", "locked.dlq", OpenOptions::new("test", ReaderOptions::default())).await.unwrap();
+    let spec = json!({"pipelineRef": {"name": "replayed"}, "justification": ""});
+    incident
+        .replays
+        .push(serde_json::from_value(json!({"metadata": {"namespace": "shop"}, "spec": spec})).unwrap());
+
+    let overview = incident.watch(70).await;
+    for (row, why) in overview.pipelines.iter().zip(["on request", "consumers", "locked.dlq", "a replay"]) {
+        assert!(row.causes.is_none() && row.why_not_read.as_ref().unwrap().contains(why), "{why}");
+    }
+    assert_eq!(overview.pipelines[3].trend.growth.to_string(), "unknown");
+}
+
+#[tokio::test(start_paused = true)]
+async fn many_pipelines_share_one_connection_and_ten_are_read() {
+    let names = Vec::from_iter((0..200).map(|number| format!("orders-{number}")));
+    let incident = Incident::new(&Vec::from_iter(names.iter().map(String::as_str)));
+    assert!(incident.overview().await.is_live());
+    assert_eq!(incident.connector.connections.load(Ordering::Relaxed), 1);
+    assert_eq!(names.iter().filter(|name| incident.deliveries(name) > 0).count(), 10);
+}
+
+#[tokio::test(start_paused = true)]
+async fn total_includes_held_messages_and_counts_a_shared_queue_once() {
+    let mut incident = Incident::new(&[]);
+    incident.access = LiveAccess::Refused(String::new());
+    incident.pipelines = ["a", "a", "b"].map(|broker| pipeline(broker, "orders")).into();
+    assert_eq!(incident.overview().await.total(), 14);
+}

@@ -1,0 +1,198 @@
+//! What one broker has reported to one broker user: its vhosts, and the counts, routes and trends of their queues.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use jiff::{SignedDuration, Timestamp};
+use tokio::sync::Semaphore;
+
+use super::cache::{AnswerCache, CachedAnswer, OverviewAttempt, lock};
+use super::rows::{DataAge, DeadLetterOverview, QueueOverviewRow, UnlistedVhost};
+use crate::actions::port_forward::ReachedBroker;
+use crate::brokers::interface::{Broker, BrokerError, DiscoveredQueue, EarlierDepth};
+use crate::replay::depth_trend::{DepthSample, DepthSeries, DepthTrend};
+use crate::replay_worker::clock::now;
+
+const COUNT_PAUSE: Duration = Duration::from_secs(1);
+/// The minimum pause of all other requests.
+pub(super) const REQUEST_PAUSE: Duration = Duration::from_secs(5);
+/// The age at which routes and Secrets are read again.
+pub(super) const SETTINGS_AGE: SignedDuration = SignedDuration::from_secs(60);
+/// The maximum number of parallel counts, and separately of other requests.
+const PARALLEL_REQUESTS: usize = 3;
+
+/// The depth of each available queue of a vhost.
+type VhostCounts = BTreeMap<String, u64>;
+type BrokerCache<K, V> = AnswerCache<K, Result<V, BrokerError>>;
+
+pub(super) struct WatchedBroker {
+    pub(super) reached: Arc<ReachedBroker>,
+    /// The address before any port is forwarded.
+    pub(super) url: String,
+    count_turns: Arc<Semaphore>,
+    other_turns: Arc<Semaphore>,
+    vhosts: BrokerCache<(), Vec<String>>,
+    counts: BrokerCache<String, VhostCounts>,
+    routes: BrokerCache<String, BTreeMap<String, DiscoveredQueue>>,
+    histories: BrokerCache<(String, String), Vec<DepthSample>>,
+    series: Mutex<HashMap<(String, String), DepthSeries>>,
+}
+
+/// A queue as the broker has last counted it.
+pub(super) struct LiveDepth {
+    pub(super) sample: DepthSample,
+    pub(super) unchanged_since: Timestamp,
+    pub(super) trend: DepthTrend,
+}
+
+impl WatchedBroker {
+    pub(super) fn new(reached: Arc<ReachedBroker>, url: String) -> Self {
+        Self {
+            reached,
+            url,
+            count_turns: Arc::new(Semaphore::new(PARALLEL_REQUESTS)),
+            other_turns: Arc::new(Semaphore::new(PARALLEL_REQUESTS)),
+            vhosts: AnswerCache::new(REQUEST_PAUSE),
+            counts: AnswerCache::new(COUNT_PAUSE),
+            routes: AnswerCache::new(REQUEST_PAUSE),
+            histories: AnswerCache::new(REQUEST_PAUSE),
+            series: Mutex::default(),
+        }
+    }
+
+    /// The vhosts of the broker user. A failure is added to the overview.
+    pub(super) fn vhosts(&self, attempt: &OverviewAttempt, overview: &mut DeadLetterOverview) -> Vec<String> {
+        let client = self.reached.client();
+        let answer = self.vhosts.get((), attempt, |_| true, async move { client.vhosts().await });
+        match value_of(answer.as_deref()) {
+            Ok(vhosts) => vhosts.clone(),
+            Err(error) => {
+                overview.unlisted.push(UnlistedVhost { vhost: None, error: error.cloned() });
+                Vec::new()
+            }
+        }
+    }
+
+    pub(super) fn counts(
+        &self,
+        vhost: &str,
+        attempt: &OverviewAttempt,
+    ) -> Option<Arc<CachedAnswer<Result<VhostCounts, BrokerError>>>> {
+        let client = self.reached.client();
+        let name = vhost.to_owned();
+        let request = in_turn(self.count_turns.clone(), async move { client.count_queues(&name).await });
+        self.counts.get(vhost.to_owned(), attempt, |_| true, request)
+    }
+
+    /// `None` unless the last count of the vhost includes the queue.
+    pub(super) fn depth(&self, vhost: &str, queue: &str, attempt: &OverviewAttempt) -> Option<LiveDepth> {
+        // Locked first, so that concurrent callers record their counts in order.
+        let mut all = lock(&self.series);
+        let counts = self.counts(vhost, attempt)?;
+        let sample = DepthSample { time: counts.received, depth: *counts.value.as_ref().ok()?.get(queue)? };
+        let key = (vhost.to_owned(), queue.to_owned());
+        if all.len() == all.capacity() && !all.contains_key(&key) {
+            all.retain(|_, series| attempt.now.duration_since(series.last.time) < SETTINGS_AGE);
+        }
+        let series = all.entry(key.clone()).or_insert_with(|| DepthSeries::new(sample));
+        series.record(sample);
+        // Most DLQs are empty, and each history is a request.
+        let history = if sample.depth == 0 {
+            self.histories.peek(&key)
+        } else {
+            let request = read_history(self.reached.client(), vhost.to_owned(), queue.to_owned());
+            let request = in_turn(self.other_turns.clone(), request);
+            self.histories.get(key, attempt, |last| last.received < series.began, request)
+        };
+        let history = history.filter(|history| history.received >= series.began);
+        let trend = series.trend(value_of(history.as_deref()).map_or(&[], Vec::as_slice));
+        Some(LiveDepth { sample, unchanged_since: series.unchanged_since(), trend })
+    }
+
+    /// Adds a row for each wanted queue of the vhost, or names the vhost as unlisted.
+    pub(super) fn add_queues(
+        &self,
+        vhost: &str,
+        mut is_wanted: impl FnMut(&DiscoveredQueue) -> bool,
+        attempt: &OverviewAttempt,
+        overview: &mut DeadLetterOverview,
+    ) {
+        let counts = self.counts(vhost, attempt);
+        let counts = value_of(counts.as_deref());
+        let is_outdated = |last: &CachedAnswer<Result<BTreeMap<String, DiscoveredQueue>, BrokerError>>| {
+            // While the broker does not count, the earlier rows are kept with their age.
+            let Ok(counts) = counts else { return false };
+            let Ok(known) = &last.value else { return true };
+            let has_new_queue = counts.keys().any(|name| !known.contains_key(name));
+            let has_lost_queue =
+                known.values().any(|queue| queue.messages.is_some() && !counts.contains_key(&queue.name));
+            has_new_queue || has_lost_queue || last.is_older_than(SETTINGS_AGE)
+        };
+        let request = in_turn(self.other_turns.clone(), read_routes(self.reached.client(), vhost.to_owned()));
+        let routes = self.routes.get(vhost.to_owned(), attempt, is_outdated, request);
+        if let Err(error) = value_of(routes.as_deref()).and(counts) {
+            overview.unlisted.push(UnlistedVhost { vhost: Some(vhost.to_owned()), error: error.cloned() });
+        }
+        let Some(CachedAnswer { value: Ok(queues), received }) = routes.as_deref() else { return };
+        for queue in queues.values().filter(|queue| is_wanted(queue)) {
+            overview.queues.push(self.queue_row(queue.clone(), *received, attempt));
+        }
+    }
+
+    fn queue_row(
+        &self,
+        mut queue: DiscoveredQueue,
+        mut counted: Timestamp,
+        attempt: &OverviewAttempt,
+    ) -> QueueOverviewRow {
+        let mut trend = DepthTrend::default();
+        if let Some(CachedAnswer { value: Ok(counts), received }) =
+            self.counts(&queue.vhost, attempt).as_deref()
+        {
+            queue.messages = counts.get(&queue.name).map(|depth| depth.cast_signed());
+            counted = *received;
+        }
+        if queue.routes.role.keeps_messages()
+            && let Some(live) = self.depth(&queue.vhost, &queue.name, attempt)
+        {
+            trend = live.trend;
+        }
+        QueueOverviewRow {
+            queue,
+            broker: self.url.clone(),
+            age: DataAge::of_answer(counted, attempt.now),
+            trend,
+        }
+    }
+}
+
+/// The error is `None` while there is no answer.
+pub(super) fn value_of<V, E>(answer: Option<&CachedAnswer<Result<V, E>>>) -> Result<&V, Option<&E>> {
+    answer.ok_or(None)?.value.as_ref().map_err(Some)
+}
+
+pub(super) async fn in_turn<T>(turns: Arc<Semaphore>, request: impl Future<Output = T>) -> T {
+    let _turn = turns.acquire().await;
+    request.await
+}
+
+async fn read_routes(
+    client: Arc<dyn Broker>,
+    vhost: String,
+) -> Result<BTreeMap<String, DiscoveredQueue>, BrokerError> {
+    Ok(client.discover(&vhost).await?.into_iter().map(|queue| (queue.name.clone(), queue)).collect())
+}
+
+async fn read_history(
+    client: Arc<dyn Broker>,
+    vhost: String,
+    queue: String,
+) -> Result<Vec<DepthSample>, BrokerError> {
+    let mut history = client.depth_history(&vhost, &queue).await?;
+    history.dedup_by_key(|sample| sample.depth);
+    let now = now();
+    let to_sample =
+        |one: &EarlierDepth| Some(DepthSample { time: now.checked_sub(one.age).ok()?, depth: one.depth });
+    Ok(history.iter().filter_map(to_sample).collect())
+}

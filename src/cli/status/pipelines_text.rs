@@ -1,0 +1,178 @@
+//! The overview of a cluster as text.
+
+use std::fmt::Write as _;
+
+use jiff::Timestamp;
+use kube::ResourceExt;
+
+use super::StatusArguments;
+use super::text::{count, notes, queue_table, sparkline};
+use crate::actions::overview::{
+    DeadLetterOverview, OmissionReasons, PipelineRow, QueueOverviewRow, full_name, is_awaiting_approval,
+};
+use crate::actions::recovery_label::recovery_label;
+use crate::api::conditions::PipelineCondition;
+use crate::api::{DlqReplay, RecoveryState, RetryPipeline};
+use crate::cli::suggested_command::SuggestedCommand;
+
+/// The state of a resource whose current spec the operator has not reported on yet.
+const PENDING: &str = "Pending";
+/// The causes of one pipeline that are shown without `--all`, unless more of them still fail.
+const SHOWN_CAUSES: usize = 3;
+
+pub(super) fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview) -> String {
+    let DeadLetterOverview { now, pipelines, queues, replays, .. } = overview;
+    let head = ["NAMESPACE", "PIPELINE", "DEAD LETTERS", "GROWTH", "LAST 10 MIN", "AS OF", "STATE"];
+    let first = match pipelines.len() {
+        0 => "No pipeline was found.\n".to_owned(),
+        _ => arguments.table(head, pipelines.iter().map(|row| pipeline_cells(row, *now))),
+    };
+    let causes = pipelines.iter().flat_map(|row| cause_cells(row, arguments.all, *now));
+    let recoveries = pipelines.iter().filter_map(|row| recovery_cells(&row.pipeline));
+    let mut sections = vec![
+        first,
+        queue_table(arguments, "DLQ WITHOUT A PIPELINE", queues, *now),
+        arguments.table(["PIPELINE", "CAUSE", "MESSAGES", "ACTIVITY", "AS OF", "ERROR"], causes),
+        arguments.table(["NAMESPACE", "PIPELINE", "GIVEN UP", "RECOVERY", "RETRIES"], recoveries),
+        notes(pipelines.iter().flat_map(|row| recovery_notes(&row.pipeline, *now))),
+        arguments.table(
+            ["NAMESPACE", "OPEN REPLAY", "MOVED", "STATE", "PIPELINE"],
+            replays.iter().map(replay_cells),
+        ),
+        notes(cause_notes(pipelines).into_iter().chain(overview.omissions.iter().cloned())),
+    ];
+    sections.retain(|section| !section.is_empty());
+    sections.join("\n") + &next_steps(arguments, overview) + &steps_without_pipeline(arguments, overview)
+}
+
+pub(super) fn pipeline_state(pipeline: &RetryPipeline) -> &str {
+    let mut conditions = pipeline.status.iter().flat_map(|status| &status.conditions);
+    match conditions.find(|condition| condition.type_ == PipelineCondition::Ready.as_str()) {
+        _ if pipeline.spec.suspend => "Suspended",
+        _ if pipeline.is_ready() => "Ready",
+        Some(ready) if ready.status != "True" => &ready.reason,
+        _ => PENDING,
+    }
+}
+
+pub(super) fn replay_state(replay: &DlqReplay) -> &'static str {
+    replay.phase().map_or(PENDING, |phase| phase.as_str())
+}
+
+fn pipeline_cells(row: &PipelineRow, now: Timestamp) -> [String; 7] {
+    let shared = match row.shared_total {
+        Some(_) if row.is_own_share => format!(" of {} shared", count(row.shared_total)),
+        Some(_) => " shared".to_owned(),
+        None => String::new(),
+    };
+    [
+        row.pipeline.namespace().unwrap_or_default(),
+        row.pipeline.name_any(),
+        count(row.dead_letters) + &shared,
+        row.trend.growth.to_string(),
+        sparkline(&row.trend.depths),
+        row.age.describe(now),
+        pipeline_state(&row.pipeline).to_owned(),
+    ]
+}
+
+fn cause_cells(row: &PipelineRow, shows_all: bool, now: Timestamp) -> Vec<[String; 6]> {
+    let Some(list) = &row.causes else { return Vec::new() };
+    let failing = list.causes.iter().filter(|cause| cause.activity.is_failing()).count();
+    let shown = if shows_all { list.causes.len() } else { failing.max(SHOWN_CAUSES) };
+    let cells = |id: &str, messages: u64, activity: String, error: String| {
+        let messages = count(Some(messages.cast_signed()));
+        [full_name(&row.pipeline), id.to_owned(), messages, activity, list.age.describe(now), error]
+    };
+    let causes = list.causes.iter().take(shown);
+    let mut rows = Vec::from_iter(
+        causes.map(|one| cells(&one.id, one.count, one.activity.describe(now), list.label(one))),
+    );
+    let rest = list.messages_beyond(shown);
+    if rest > 0 {
+        rows.push(cells("others", rest, "-".to_owned(), "-".to_owned()));
+    }
+    rows
+}
+
+fn cause_notes(pipelines: &[PipelineRow]) -> Vec<String> {
+    let mut reasons = OmissionReasons::default();
+    for row in pipelines {
+        if let Some(why) = &row.why_not_read {
+            reasons.add(full_name(&row.pipeline), why.clone());
+        }
+    }
+    reasons.to_sentences("No current causes for")
+}
+
+/// `None` if recovery has nothing to report.
+fn recovery_cells(pipeline: &RetryPipeline) -> Option<[String; 5]> {
+    let recovery = pipeline.recovery_status()?;
+    let state = recovery_label(recovery).to_owned();
+    let is_paused = pipeline.has_paused_retries();
+    let retries = if is_paused { "paused" } else { "on" }.to_owned();
+    let namespace = pipeline.namespace().unwrap_or_default();
+    (recovery.state != RecoveryState::Idle || recovery.given_up > Some(0) || is_paused)
+        .then(|| [namespace, pipeline.name_any(), count(recovery.given_up), state, retries])
+}
+
+/// What recovery does next, and what it needs from the user.
+fn recovery_notes(pipeline: &RetryPipeline, now: Timestamp) -> Vec<String> {
+    let Some(recovery) = pipeline.recovery_status() else { return Vec::new() };
+    let next = (recovery.state != RecoveryState::Idle && recovery.reason != "GivenUp")
+        .then(|| recovery.message.clone());
+    let mut notes = Vec::from_iter(recovery.staleness(now).or(next));
+    notes.extend(recovery.overload.iter().map(ToString::to_string));
+    notes.extend(recovery.given_up_because.iter().map(ToString::to_string));
+    notes.iter().map(|note| format!("{}: {note}", full_name(pipeline))).collect()
+}
+
+fn replay_cells(replay: &DlqReplay) -> [String; 5] {
+    [
+        replay.namespace().unwrap_or_default(),
+        replay.name_any(),
+        count(Some(replay.progress().map_or(0, |progress| progress.replayed))),
+        replay_state(replay).to_owned(),
+        replay.spec.pipeline_ref.name.clone(),
+    ]
+}
+
+fn next_steps(arguments: &StatusArguments, overview: &DeadLetterOverview) -> String {
+    let broken = overview.pipelines.iter().find(|row| !row.pipeline.is_ready() && !row.pipeline.spec.suspend);
+    let filled = overview.pipelines.iter().find(|row| row.dead_letters > Some(0));
+    let waiting = overview.replays.iter().find(|one| is_awaiting_approval(one));
+    let steps = [
+        ("See why the pipeline is not Ready", "check", broken.map(|row| &row.pipeline.metadata)),
+        ("See why the messages have failed", "inspect", filled.map(|row| &row.pipeline.metadata)),
+        ("Review the replay", "approve", waiting.map(|one| &one.metadata)),
+    ];
+    let steps = steps.into_iter().filter_map(|(purpose, verb, resource)| {
+        let mut cluster = arguments.cluster.clone();
+        cluster.namespace.clone_from(&resource?.namespace);
+        let command = SuggestedCommand::new(&[verb, resource?.name.as_ref()?]).with(cluster.flags());
+        Some(format!("\n{purpose}:\n{}", command.to_block()))
+    });
+    steps.collect()
+}
+
+fn steps_without_pipeline(arguments: &StatusArguments, overview: &DeadLetterOverview) -> String {
+    let shown = overview.queues.iter().take(arguments.max_rows());
+    let mut out = String::new();
+    for row in shown.filter(|row| row.queue.messages != Some(0)) {
+        if out.is_empty() {
+            out.push_str("\nInspect a queue without a pipeline, with your own broker user:\n");
+        }
+        out += &inspect_command(row).to_block();
+    }
+    if let Some(row) = overview.queues.first() {
+        let command = SuggestedCommand::new(&["import", "--external"])
+            .with([("--broker", &row.broker), ("--vhost", &row.queue.vhost)]);
+        let _ = write!(out, "\nWrite pipelines for the existing queues:\n{}", command.to_block());
+    }
+    out
+}
+
+pub(super) fn inspect_command(row: &QueueOverviewRow) -> SuggestedCommand {
+    let flags = [("--broker", &row.broker), ("--vhost", &row.queue.vhost), ("--queue", &row.queue.name)];
+    SuggestedCommand::new(&["inspect"]).with(flags)
+}

@@ -1,0 +1,88 @@
+//! The parts of the text that a cluster and a broker share.
+
+use jiff::Timestamp;
+
+use super::StatusArguments;
+use crate::actions::overview::QueueOverviewRow;
+use crate::brokers::interface::DiscoveredQueue;
+use crate::cli::escape::clean;
+use crate::cli::replay::text::{number, paragraph};
+use crate::topology::routes::roles::RouteRole;
+
+const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
+const NOT_SEEN: char = '·';
+
+pub(super) fn count(messages: Option<i64>) -> String {
+    messages.map_or_else(|| "unknown".to_owned(), number)
+}
+
+/// One bar for each minute, from the lowest depth to the highest.
+pub(super) fn sparkline(depths: &[Option<u64>]) -> String {
+    let minutes = Vec::from_iter(depths.iter().skip(1).step_by(2).copied());
+    let Some(highest) = minutes.iter().flatten().max().filter(|highest| **highest > 0) else {
+        return "-".to_owned();
+    };
+    let lowest = minutes.iter().flatten().min().unwrap_or(highest);
+    let bar = |depth: u64| {
+        let share = (depth - lowest) as f64 / (highest - lowest).max(1) as f64;
+        BARS[(share * (BARS.len() - 1) as f64).ceil() as usize]
+    };
+    minutes.iter().map(|depth| depth.map_or(NOT_SEEN, bar)).collect()
+}
+
+pub(super) fn notes(sentences: impl Iterator<Item = String>) -> String {
+    let mut out = String::new();
+    sentences.for_each(|sentence| paragraph(&mut out, "", &clean(&sentence)));
+    out
+}
+
+pub(super) fn queue_table(
+    arguments: &StatusArguments,
+    title: &str,
+    queues: &[QueueOverviewRow],
+    now: Timestamp,
+) -> String {
+    let rows = queues.iter().map(|QueueOverviewRow { queue, age, trend, .. }| {
+        let growth =
+            if queue.routes.role.keeps_messages() { trend.growth.to_string() } else { "-".to_owned() };
+        [
+            queue.vhost.clone(),
+            queue.name.clone(),
+            count(queue.messages),
+            growth,
+            sparkline(&trend.depths),
+            age.describe(now),
+            describe_senders(queue),
+        ]
+    });
+    arguments.table(["VHOST", title, "MESSAGES", "GROWTH", "LAST 10 MIN", "AS OF", "DEAD LETTERS OF"], rows)
+}
+
+fn describe_senders(DiscoveredQueue { routes, .. }: &DiscoveredQueue) -> String {
+    let abbreviate = |names: &[String]| match names {
+        [] => "unknown".to_owned(),
+        [only] => only.clone(),
+        [first, rest @ ..] => format!("{first} and {} more", rest.len()),
+    };
+    match routes.role {
+        RouteRole::Other => "-".to_owned(),
+        RouteRole::Retry if routes.returns_to.is_empty() => "- (retry queue)".to_owned(),
+        RouteRole::Retry => format!("- (retry queue of {})", abbreviate(&routes.returns_to)),
+        _ if routes.work_queues.is_empty() && !routes.unroutable_of.is_empty() => {
+            format!("- (unroutable in {})", abbreviate(&routes.unroutable_of))
+        }
+        RouteRole::DeadLetter | RouteRole::Unroutable => abbreviate(&routes.work_queues),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sparkline_shows_a_small_rise_and_marks_time_that_was_not_seen() {
+        let depths = [None, Some(9_000), Some(9_001), Some(9_070)].map(|depth| [None, depth]).concat();
+        assert_eq!(sparkline(&depths), "·▁▂█");
+        assert_eq!(sparkline(&[]), "-");
+    }
+}

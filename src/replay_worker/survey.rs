@@ -1,0 +1,58 @@
+//! Counts the causes of a whole queue, for the operator's surveys and the overview.
+
+use tokio_util::sync::CancellationToken;
+
+use super::clock::epoch_millis;
+use crate::brokers::interface::{CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
+use crate::replay::failure::FailureContext;
+use crate::replay::framework::FrameworkTable;
+use crate::replay::message::Message;
+use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::statistics::MessageStatistics;
+
+/// The largest queue that is read. `docs/reference/benchmarks.md` has the cost for the broker.
+const MAX_MESSAGES: u64 = 20_000;
+const MAX_MEBIBYTES: i64 = 128;
+
+pub(crate) struct SurveyCounter {
+    queues: PipelineQueues,
+    pub(crate) frameworks: FrameworkTable,
+    pub(crate) statistics: MessageStatistics,
+    /// Excludes the messages of other work queues.
+    pub(crate) messages: u64,
+    /// Messages whose work queue is unknown.
+    pub(crate) unknown: u64,
+}
+
+/// Refuses a large queue, because a partial read can reorder it. `bytes` is the queue's size.
+pub(crate) async fn count_causes(
+    dlq: &dyn DeadLetterQueue,
+    bytes: Option<i64>,
+    queues: &PipelineQueues,
+    frameworks: FrameworkTable,
+    stop: &CancellationToken,
+) -> Result<CoveredScan<SurveyCounter>, ScanError> {
+    if dlq.ready() > Some(MAX_MESSAGES) || bytes > Some(MAX_MEBIBYTES << 20) {
+        let why = format!(
+            "the queue has more than {MAX_MESSAGES} messages or {MAX_MEBIBYTES} MiB: use redrive inspect"
+        );
+        return Err(ScanError::Unsafe(why));
+    }
+    let queues = dlq.with_routes(queues).await?;
+    let context = FailureContext { queues: &queues, frameworks: &frameworks };
+    let statistics = MessageStatistics::for_queue(context, &[], epoch_millis());
+    let counter = SurveyCounter { queues, frameworks, statistics, messages: 0, unknown: 0 };
+    dlq.scan(2 * MAX_MESSAGES, stop, counter).await
+}
+
+impl MessageVisitor for SurveyCounter {
+    fn visit(&mut self, mut message: Message) {
+        self.queues.remove_foreign_headers(&mut message);
+        let context = FailureContext { queues: &self.queues, frameworks: &self.frameworks };
+        if !context.is_hidden(&message) {
+            self.messages += 1;
+            self.unknown += u64::from(context.has_unknown_queue(&message));
+            self.statistics.add(self.statistics.values(&message));
+        }
+    }
+}

@@ -22,7 +22,7 @@ use crate::replay::{death, failure};
 
 const MAX_EXAMPLES: usize = 3;
 /// The maximum number of changes that are listed for one body.
-const MAX_CHANGES: usize = 50;
+pub(crate) const MAX_CHANGES: usize = 50;
 /// The maximum displayed length of a value, in characters.
 const MAX_VALUE: usize = 500;
 const ABSENT: &str = "(none)";
@@ -43,7 +43,7 @@ pub(crate) fn describe_edit(
 
 #[derive(Clone, Debug)]
 pub(crate) struct EditExample {
-    /// The message id, or the fingerprint if there is no id.
+    /// The key, or else the message id or the fingerprint.
     pub(crate) message: String,
     /// Each field with its value before and after.
     pub(crate) changes: Vec<[String; 3]>,
@@ -125,7 +125,7 @@ impl EditExampleCollector {
         };
         let id = message.properties.message_id.clone().filter(|id| !id.trim().is_empty());
         self.examples.push(EditExample {
-            message: id.unwrap_or_else(|| fingerprint.to_string()),
+            message: self.queue.key_label(message).or(id).unwrap_or_else(|| fingerprint.to_string()),
             changes,
             note,
         });
@@ -133,7 +133,7 @@ impl EditExampleCollector {
     }
 }
 
-fn shorten(value: Option<String>) -> String {
+pub(crate) fn shorten(value: Option<String>) -> String {
     let value = value.unwrap_or_else(|| ABSENT.to_owned());
     let start = truncate(&value, MAX_VALUE);
     if start.len() < value.len() { format!("{start}… ({} bytes)", value.len()) } else { value }

@@ -323,10 +323,14 @@ impl MessageIndex {
 
     /// `None` for a message beyond the memory limit, or with headers that are nested too deeply.
     pub(super) fn details(&self, position: usize) -> Option<MessageDetails> {
-        MessageDetails::from_records(
-            self.details.reader().get(position)?,
-            self.bodies.reader().get(position)?,
-        )
+        self.details_reader()(position)
+    }
+
+    /// As [`Self::details`], for many positions. Neighbours share the decompression of their block.
+    pub(super) fn details_reader(&self) -> impl FnMut(usize) -> Option<MessageDetails> {
+        let mut details = self.details.reader();
+        let mut bodies = self.bodies.reader();
+        move |position| MessageDetails::from_records(details.get(position)?, bodies.get(position)?)
     }
 
     pub(super) fn position(&self, fingerprint: Fingerprint) -> Option<usize> {

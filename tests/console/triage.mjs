@@ -84,6 +84,7 @@ async function patchOneVersion(page) {
   await link(page, "2.4.1").click();
   await link(page, "Replay 7 messages…").waitFor();
   await link(page, /^Edit/).click();
+  await page.getByText("Write a JSON Patch instead").click();
   await page.getByLabel("JSON Patch").fill(`[
     {"op": "test", "path": "/currency", "value": "EUR"},
     {"op": "replace", "path": "/currency", "value": "CHF"}

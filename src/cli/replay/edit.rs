@@ -8,9 +8,9 @@ use super::error::{ReplayFlagError, ReplayStartError};
 use super::flags::Header;
 use crate::actions::cluster::Connected;
 use crate::actions::edit_examples::{EditExample, read_examples};
+use crate::actions::input_file::{SizeLimit, read_text};
 use crate::api::{DlqReplay, DlqReplaySpec, EditedHeader, ReplayEdit};
 use crate::cli::escape::clean;
-use crate::cli::input_files::{SizeLimit, read_text};
 use crate::cli::signals::stop_on_signals;
 use crate::cli::{CommandError, print};
 use crate::replay::setting_names::SettingNames;
@@ -90,8 +90,7 @@ pub(in crate::cli) async fn print_examples(
     replay: &DlqReplay,
 ) -> Result<CancellationToken, CommandError> {
     let stop = CancellationToken::new();
-    let is_pending = replay.spec.dry_run || replay.admission().is_none() && replay.summary().is_none();
-    if replay.spec.edit().is_some() && replay.plan().is_some() && is_pending {
+    if replay.spec.edit().is_some() && replay.plan().is_some() && replay.is_under_review() {
         stop_on_signals(stop.clone())?;
         print(&match Box::pin(read_examples(cluster, replay, &stop)).await {
             _ if stop.is_cancelled() => return Err(ReplayStartError::Interrupted.into()),

@@ -1,40 +1,95 @@
 //! The fields that edit messages in the form for a replay, and the edit on a replay's page.
 
+mod review;
+
 use maud::{Markup, html};
 use serde::Deserialize;
 
+pub(super) use self::review::EditReview;
 use super::body::FormattedBody;
 use super::parts::capitalized;
 use crate::actions::edit_examples::{EditExample, describe_edit};
 use crate::api::{EditedHeader, ReplayEdit, ReplayPolicy};
-use crate::console::index::MessageDetails;
+use crate::console::edit_trial::ScannedBodies;
 use crate::console::team::{MessageData, QueueAccess};
-use crate::replay::edit::MessageEdit;
-use crate::replay::export::ExportReader;
+use crate::replay::edit::by_example::{ExamplePatch, OtherValues};
 use crate::replay::json_difference::{differences, to_patch};
 use crate::replay::setting_names::SettingNames;
 
 const EXAMPLE_PATCH: &str = r#"[{"op": "replace", "path": "/currency", "value": "EUR"}]"#;
 
-#[derive(Default, Deserialize)]
+/// The number of messages that can serve as the example.
+pub(super) const MAX_CANDIDATES: usize = 200;
+const PREVIEW: &str = "preview";
+const NEXT_EXAMPLE: &str = "next-example";
+
+#[derive(Clone, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct EditFields {
     /// `NAME=VALUE` on each line. `None` in a form without these fields.
     set_headers: Option<String>,
     remove_headers: String,
     patch: String,
-    /// The body of the single selected message, as the form showed it.
+    /// The body of the example, as the form showed it.
     original: String,
     body: String,
+    example_name: String,
+    /// Comma-separated fingerprints of the first selected messages. That of the example is last.
+    candidates: String,
+    /// A checkbox: whether constants replace other values than the example's.
+    overwrite: Option<String>,
+    /// [`PREVIEW`] or [`NEXT_EXAMPLE`], if the form was sent with one of these buttons.
+    step: String,
+    /// A hash of the patch and the messages of the preview that the user has seen.
+    previewed: String,
     /// The edit of the test that this replay continues, as JSON.
     tested_edit: String,
 }
 
 impl EditFields {
-    /// Given the `details` of a single selected message, the form shows its body instead of a patch field.
-    pub(super) fn new(details: Option<MessageDetails>) -> Self {
-        let body = details.and_then(editable_body).unwrap_or_default();
-        Self { set_headers: Some(String::new()), original: body.clone(), body, ..Self::default() }
+    pub(super) fn new(candidates: &[String], bodies: &ScannedBodies) -> Self {
+        let mut fields =
+            Self { set_headers: Some(String::new()), candidates: candidates.join(","), ..Self::default() };
+        fields.choose_next_example(bodies);
+        fields
+    }
+
+    fn candidates(&self) -> Vec<String> {
+        self.candidates.split_terminator(',').take(MAX_CANDIDATES).map(str::to_owned).collect()
+    }
+
+    fn choose_next_example(&mut self, bodies: &ScannedBodies) {
+        let mut candidates = self.candidates();
+        let found = bodies.read(&candidates).enumerate().find_map(|(position, message)| {
+            let message = message?;
+            Some((position, message.name, editable_text(message.body)?))
+        });
+        if let Some((position, name, text)) = found {
+            self.example_name = name;
+            self.original.clone_from(&text);
+            self.body = text;
+            candidates.rotate_left(position + 1);
+            self.candidates = candidates.join(",");
+        }
+    }
+
+    /// The changes to the example, for other messages.
+    fn example_patch(&self) -> Result<ExamplePatch, String> {
+        if self.original.is_empty() {
+            return Ok(ExamplePatch::default());
+        }
+        let other_values = if self.overwrite.is_some() { OtherValues::Overwrite } else { OtherValues::Keep };
+        ExamplePatch::new(&self.original, &self.body, other_values).map_err(|error| error.to_string())
+    }
+
+    /// The edit of a single message needs no tests, which would reveal its old values.
+    fn to_single_edit(&self) -> Result<Option<ReplayEdit>, String> {
+        if self.original.is_empty() {
+            return self.to_edit(None);
+        }
+        let found = differences(self.original.as_bytes(), self.body.as_bytes());
+        let found = found.map_err(|error| format!("the body is not valid JSON: {error}"))?;
+        self.to_edit((!found.is_empty()).then(|| to_patch(&found)))
     }
 
     pub(super) fn after_test(edit: &ReplayEdit) -> Self {
@@ -45,7 +100,7 @@ impl EditFields {
         self.set_headers.is_some() || !self.tested_edit.is_empty()
     }
 
-    pub(super) fn to_edit(&self) -> Result<Option<ReplayEdit>, String> {
+    fn to_edit(&self, body_patch: Option<String>) -> Result<Option<ReplayEdit>, String> {
         if !self.tested_edit.is_empty() {
             return serde_json::from_str(&self.tested_edit).map(Some).map_err(|error| error.to_string());
         }
@@ -56,13 +111,11 @@ impl EditFields {
             }
             None => Err(format!("write each header to set as NAME=VALUE, not as {line:?}")),
         };
-        let patch = if self.original.is_empty() {
-            Some(self.patch.trim().replace("\r\n", "\n")).filter(|patch| !patch.is_empty())
-        } else {
-            let found = differences(self.original.as_bytes(), self.body.as_bytes());
-            let found = found.map_err(|error| format!("the body is not valid JSON: {error}"))?;
-            (!found.is_empty()).then(|| to_patch(&found))
-        };
+        let written = Some(self.patch.trim().replace("\r\n", "\n")).filter(|patch| !patch.is_empty());
+        if written.is_some() && body_patch.is_some() {
+            return Err("the form has both a changed body and a JSON Patch: undo one of them".to_owned());
+        }
+        let patch = written.or(body_patch);
         let edit = ReplayEdit {
             target: None,
             set_headers: filled_lines(set_headers).map(header).collect::<Result<_, _>>()?,
@@ -84,6 +137,7 @@ impl EditFields {
         policy: Option<&ReplayPolicy>,
         access: &QueueAccess,
         is_single: bool,
+        preview: &Markup,
     ) -> Markup {
         html! {
             @if let Ok(edit) = serde_json::from_str::<ReplayEdit>(&self.tested_edit) {
@@ -94,21 +148,49 @@ impl EditFields {
                     p.notice.plain { "To edit bodies too, set " code { "replayPolicy.allowBody: true" } " in the pipeline." }
                 } @else if let Err(why) = access.require_visible(&[MessageData::Bodies]) {
                     p.notice.plain { "You can edit only headers. " (capitalized(&why.to_string())) "." }
-                } @else if self.original.is_empty() {
-                    label { "JSON Patch" textarea name="patch" rows="5" spellcheck="false" { (self.patch) }
-                        @if is_single { small { "This body can't be edited as text, because it is not JSON, is hidden, or is too large." } }
-                        small { "For example " code { (EXAMPLE_PATCH) } ". A message to which the patch does not apply stays in the queue." }
-                    }
                 } @else {
-                    input type="hidden" name="original" value=(self.original);
-                    label { "Body" textarea name="body" rows=(self.body.lines().count().clamp(4, 24)) spellcheck="false" { (self.body) }
-                        small { "Only the values that you change are replaced. The body keeps its formatting and the order of its keys." }
-                    }
+                    (self.body_fields(is_single))
+                    (preview)
                 }
                 label { "Headers to set" textarea name="set_headers" rows="2" spellcheck="false" { (set_headers) } small { "NAME=VALUE on each line." } }
                 label { "Headers to remove" textarea name="remove_headers" rows="2" spellcheck="false" { (self.remove_headers) } small { "One name on each line." } }
-                @if policy.is_some() { p.notice.plain { "All users who can read replays in this namespace see the new values." } }
+                @if policy.is_some() { p.notice.plain { "All users who can read replays in this namespace see the new values" @if !is_single { ", and the old values that they replace" } "." } }
             }
+        }
+    }
+
+    fn body_fields(&self, is_single: bool) -> Markup {
+        let has_example = !self.original.is_empty();
+        let patch = html! { label { "JSON Patch" textarea name="patch" rows="5" spellcheck="false" { (self.patch) }
+            @if !has_example { small { "There is no body to edit as text, because it is not JSON, is hidden, is too large, or was not read." } }
+            small { "For example " code { (EXAMPLE_PATCH) } ". A message to which the patch does not apply stays in the queue." }
+        } };
+        html! {
+            // The Enter key presses the first button of a form.
+            button hidden {}
+            input type="hidden" name="candidates" value=(self.candidates);
+            @if has_example {
+                input type="hidden" name="original" value=(self.original);
+                input type="hidden" name="example_name" value=(self.example_name);
+                label.example { "Body" @if !is_single { " of one example: " (self.example_name) }
+                    textarea name="body" rows=(self.body.lines().count().clamp(4, 24)) spellcheck="false" { (self.body) }
+                    small {
+                        @if is_single { "Only the values that you change are replaced. The body keeps its formatting and the order of its keys." }
+                        @else { "Correct this message, and the others get the same change. A renamed field keeps each message's own value." }
+                    }
+                }
+            } @else { (patch) }
+            @if has_example && !is_single { div {
+                label.choice { input type="checkbox" name="overwrite" value="true" checked[self.overwrite.is_some()]; span {
+                    "Overwrite other values too"
+                    small { "Otherwise a message stays in the queue if its old value differs from the example's." }
+                } }
+                details open[!self.patch.is_empty()] { summary { "Write a JSON Patch instead" } (patch) }
+            } }
+            @if !is_single { div.actions {
+                button.button name="step" value=(PREVIEW) formnovalidate { "Preview" }
+                @if has_example { button.button name="step" value=(NEXT_EXAMPLE) formnovalidate { "Start again with another example" } }
+            } }
         }
     }
 }
@@ -117,19 +199,8 @@ fn filled_lines(text: &str) -> impl Iterator<Item = &str> {
     text.lines().map(str::trim).filter(|line| !line.is_empty())
 }
 
-/// The indented JSON to which the paths of a patch refer. For an envelope, that is the message inside.
-fn editable_body(
-    MessageDetails { mut message, body_note, converted_from, .. }: MessageDetails,
-) -> Option<String> {
-    if body_note.is_some() || converted_from.is_some() {
-        return None;
-    }
-    message.as_object_mut()?.retain(|key, _| key != "omittedHeaders" && key != "bodyBytes");
-    let mut message = ExportReader::new(1, true).read_line(message.to_string().as_bytes()).ok()?.message;
-    // The index has decompressed the body.
-    message.properties.content_encoding = None;
-    message.properties.headers.get_or_insert_default().remove("compression");
-    let body = MessageEdit::default().preview(&message, false).ok()?.before.body;
+/// The indented JSON; `None` for any other body.
+fn editable_text(body: Vec<u8>) -> Option<String> {
     let text = FormattedBody::new(&body, "", true).text;
     if differences(&body, text.as_bytes()).ok()?.is_empty() {
         Some(text)
@@ -168,7 +239,7 @@ mod tests {
     use super::*;
 
     fn parse(form: &str) -> Result<Option<ReplayEdit>, String> {
-        serde_urlencoded::from_str::<EditFields>(form).unwrap().to_edit()
+        serde_urlencoded::from_str::<EditFields>(form).unwrap().to_single_edit()
     }
 
     #[rstest]
@@ -176,6 +247,7 @@ mod tests {
     #[case("set_headers=a=b&original=[1]&body=", "not valid JSON")]
     #[case("set_headers=tenant: acme", "NAME=VALUE")]
     #[case("set_headers=&patch={}", "patch")]
+    #[case("set_headers=&original=[1]&body=[2]&patch=[]", "both")]
     #[case("tested_edit=null", "invalid type")]
     fn invalid_edit_is_refused_instead_of_replaying_unchanged(#[case] form: &str, #[case] wanted: &str) {
         let error = parse(form).unwrap_err();
@@ -187,7 +259,7 @@ mod tests {
         let edit =
             parse("set_headers=a = b=c%0D%0A&remove_headers=d&original=[1]&body=[1.10]").unwrap().unwrap();
         assert_eq!(
-            describe_edit(&EditFields::after_test(&edit).to_edit().unwrap().unwrap()),
+            describe_edit(&EditFields::after_test(&edit).to_single_edit().unwrap().unwrap()),
             [
                 r#"set header a = "b=c""#,
                 "remove header d",

@@ -1,6 +1,7 @@
 //! A user's changes to the headers and the JSON body of replayed messages. The plan, the worker and the preview share
 //! this code.
 
+pub(crate) mod by_example;
 mod patch;
 #[cfg(test)]
 mod tests;

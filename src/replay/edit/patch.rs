@@ -11,8 +11,8 @@ use super::EditFailure;
 use crate::replay::body::MAX_DECODED_BYTES;
 
 /// Bounds the cost of a patch: each path segment of each operation parses a part of the body again.
-const MAX_OPERATIONS: usize = 100;
-const MAX_SEGMENTS: usize = 16;
+pub(super) const MAX_OPERATIONS: usize = 100;
+pub(super) const MAX_SEGMENTS: usize = 16;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct JsonPatch(Vec<(Vec<String>, PatchOperation)>);
@@ -91,6 +91,21 @@ impl JsonPatch {
         checked.collect::<Result<_, _>>().map(Self)
     }
 
+    /// A measure of the cost of [`Self::apply`], for each byte of a body.
+    pub(crate) fn segments(&self) -> usize {
+        self.0.iter().map(|(path, _)| path.len() + 1).sum()
+    }
+
+    /// The path that an operation reads, for display. Operations count from 1.
+    pub(crate) fn read_path(&self, number: u8) -> String {
+        match self.0.get(usize::from(number).wrapping_sub(1)) {
+            Some((_, PatchOperation::Move(path) | PatchOperation::Copy(path)) | (path, _)) => {
+                format!("/{}", path.join("/"))
+            }
+            None => String::new(),
+        }
+    }
+
     pub(crate) fn apply(&self, body: &[u8]) -> Result<Vec<u8>, EditFailure> {
         if body.len() > MAX_DECODED_BYTES {
             return Err(EditFailure::TooLarge);
@@ -104,6 +119,13 @@ impl JsonPatch {
         }
         Ok(document.0.into_bytes())
     }
+}
+
+/// The JSON text of the value that a patch would find at a pointer.
+pub(super) fn find_value(body: &[u8], pointer: &str) -> Option<String> {
+    let document = JsonText::new(body)?;
+    let range = document.find(&parse_pointer(pointer).ok()?).ok()?;
+    Some(document.0[range].to_owned())
 }
 
 impl WrittenOperation {

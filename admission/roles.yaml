@@ -2,7 +2,7 @@
 # each namespace with pipelines. docs/install/permissions.md shows where to bind the other roles. The Helm chart
 # copies all rules from this file.
 #
-# The roles with the verbs approve, guard, inspect and read-bodies are not aggregated: the built-in roles view,
+# The roles with the verbs approve, guard, inspect, read-bodies and restore are not aggregated: the built-in roles view,
 # edit and admin don't include them. Roles with the verb "*", such as cluster-admin, do.
 #
 # Only the roles of the operator and its replay workers include rights on a status.
@@ -49,6 +49,17 @@ rules:
   - apiGroups: [redrive.dev]
     resources: [causenotesets]
     verbs: [get, list, create, update]
+---
+# Uploads an export in the team console, which publishes it after another user's approval. The file can contain any
+# message. The user also needs redrive-body-reader.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: redrive-restorer
+rules:
+  - apiGroups: [redrive.dev]
+    resources: [retrypipelines]
+    verbs: [restore]
 ---
 # Creates, edits, pauses, cancels and deletes replays.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -100,7 +100,7 @@ def fill() -> None:
 def search(fetch: Fetch, text: str, matches: int) -> float:
     """The console keeps results, so only the first search for a text reads the bodies."""
     milliseconds, page = fetch(f"{PIPELINE}?text={text}")
-    assert f"{MESSAGES:,} messages read" in page and "cover the oldest" not in page, "messages are missing"
+    assert f"{MESSAGES:,} messages read" in page and "cover the first" not in page, "messages are missing"
     assert "Not searched" not in page, "parts of messages are missing"
     assert f" of {matches:,}</span>" in page and f"<mark>{text}</mark>" in page, f"wrong result for {text}"
     return milliseconds

@@ -117,7 +117,7 @@ rbac:
   # Only with `watchNamespaces`: create a ClusterRole, with which the operator reads the admission policies by name. Without it a replay that needs an approval ends as ApprovalUnverifiable.
   readPolicies: false
 people:
-  # Whether the chart creates the roles for users: redrive-viewer, redrive-inspector, redrive-body-reader, redrive-requester, redrive-approver, redrive-pipeline-editor and redrive-pipeline-guard. They are ClusterRoles, and with `watchNamespaces` also Roles in these namespaces. A release with `watchNamespaces` and neither CRDs nor admission policies has only the Roles.
+  # Whether the chart creates the roles for users: redrive-viewer, redrive-inspector, redrive-body-reader, redrive-restorer, redrive-requester, redrive-approver, redrive-pipeline-editor and redrive-pipeline-guard. They are ClusterRoles, and with `watchNamespaces` also Roles in these namespaces. A release with `watchNamespaces` and neither CRDs nor admission policies has only the Roles.
   create: true
   # Whether the built-in role view includes redrive-viewer, and the built-in roles edit and admin also include redrive-requester and redrive-pipeline-editor. None of the three includes the verbs approve, guard, inspect and read-bodies.
   aggregate: true

@@ -98,12 +98,12 @@ pub struct Selection {
     #[schemars(length(min = 1, max = 1_024))]
     pub expression: Option<String>,
 
-    /// The maximum number of messages to move. Default: no limit.
+    /// The maximum number of messages to move, in queue order. Default: no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub limit: Option<i64>,
 
-    /// The maximum number of messages to read. Default 1000000.
+    /// The maximum number of messages to read, in queue order. Default 1000000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub scan_limit: Option<i64>,

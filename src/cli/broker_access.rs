@@ -12,10 +12,10 @@ use console::Term;
 use self::address::GivenAddress;
 pub(super) use self::error::BrokerAccessError;
 use super::escape::clean;
-use super::input_files;
 use super::suggested_command::SuggestedCommand;
 use crate::actions::cluster::Connected;
 use crate::actions::error::ActionError;
+use crate::actions::input_file;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::{credentials, missing};
 use crate::api::{Broker, RetryPipeline};
@@ -336,7 +336,7 @@ fn read_pem(flag: &'static str, file: Option<&Path>) -> Result<Option<Vec<u8>>, 
         path: file.to_owned(),
         source,
     })?;
-    let text = input_files::to_text(bytes.clone());
+    let text = input_file::to_text(bytes.clone());
     Ok(Some(text.map_or(bytes, |text| text.trim_start_matches('\u{feff}').into())))
 }
 

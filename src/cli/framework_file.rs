@@ -1,9 +1,9 @@
 //! The file of `--framework-headers`, which has the same lines as a pipeline's spec.
 
 use super::escape::clean;
-use super::input_files::{InputFileError, SizeLimit, read_text};
 use super::schema;
 use super::yaml::{self, Segment, YamlDocument};
+use crate::actions::input_file::{InputFileError, SizeLimit, read_text};
 use crate::api::FrameworkHeaders;
 use crate::replay::framework::FrameworkTable;
 

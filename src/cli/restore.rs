@@ -1,11 +1,6 @@
 //! `redrive restore`: publishes the messages of an export to a queue.
 
 mod command_error;
-mod error;
-mod file;
-mod messages;
-mod progress;
-mod room;
 mod unfinished;
 
 use std::collections::BTreeSet;
@@ -14,11 +9,6 @@ use indicatif::ProgressBar;
 use tokio_util::sync::CancellationToken;
 
 pub(super) use self::command_error::RestoreCommandError;
-use self::error::RestoreError;
-use self::file::ExportFile;
-use self::messages::{CheckedExport, ExportMessages, RestoreTotals};
-use self::progress::RestoreProgress;
-use self::room::RestoreTarget;
 use self::unfinished::UnfinishedArchiveArguments;
 use super::accept_loss::{ExitArgument, to_accepted_losses};
 use super::broker_access::BrokerAccess;
@@ -27,8 +17,10 @@ use super::queue_access::{ChosenQueue, QueueArguments, report_lock_wait};
 use super::replay::text::clean;
 use super::signals::stop_on_signals;
 use super::{CommandError, CommandOutcome, fail, print};
-use crate::api::AcceptedLoss;
-use crate::brokers::interface::{QueueLock, QueueWriteError, QueueWriter};
+use crate::actions::restore::{
+    CheckedExport, ExportFile, ExportMessages, QueueRestore, RestoreContext, RestoreError, RestoreEvent,
+};
+use crate::brokers::interface::QueueWriteError;
 use crate::replay::export::ExportReader;
 
 const AFTER_HELP: &str = "\
@@ -47,11 +39,6 @@ Examples:
   redrive restore orders.jsonl orders
   redrive restore orders.jsonl --broker http://ann@localhost:15672 \\
     --vhost shop --queue orders.dead";
-
-const COMMAND: &str = "redrive restore";
-
-const UNLOCKED: &str = "warning: the restore can't wait for a replay or another reader of the queue: give the broker \
-    user configure permission on redrive.lock.*";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -92,14 +79,6 @@ pub(super) struct RestoreArguments {
     cluster: Cluster,
 }
 
-/// A restore whose file has passed its check.
-struct QueueRestore<'a> {
-    messages: ExportMessages<'a>,
-    writer: Box<dyn QueueWriter>,
-    remaining: RestoreTotals,
-    progress: RestoreProgress,
-}
-
 pub(super) fn run(arguments: &RestoreArguments) -> CommandOutcome {
     super::block_on(restore(arguments)).unwrap_or_else(fail)
 }
@@ -126,22 +105,22 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
         error => RestoreCommandError::Publish(Box::new(error)),
     };
     let target = &chosen.queue;
-    let writer = chosen.broker.client().open_writer(&target.vhost, &target.name, COMMAND).await;
-    let writer = writer.map_err(|error| explain(error.into()))?;
-
     let skip_lines = BTreeSet::from_iter(arguments.skip_lines.iter().copied());
-    let mut messages = ExportMessages {
+    let messages = ExportMessages {
         file,
         reader: ExportReader::new(arguments.from_line, arguments.allow_partial)
             .allowing_edits(arguments.allow_edited),
         from_line: arguments.from_line,
         skipped_lines: skip_lines.iter().chain(undeleted_lines.iter().flatten()).copied().collect(),
-        queue: &target.name,
+        queue: target.clone(),
+        restored_by: None,
     };
-    let checked = match messages.check(&*writer) {
+    let mut restore =
+        QueueRestore::open(chosen.broker.client(), messages, skip_lines).await.map_err(explain)?;
+    let checked = match restore.check() {
         Ok(checked) => checked,
         Err(error) => {
-            writer.close().await;
+            restore.close().await;
             return Err(RestoreCommandError::CheckFile(Box::new(error)).into());
         }
     };
@@ -149,15 +128,13 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
 
     stop_on_signals(chosen.stop.clone())?;
     let total = checked.totals.messages;
-    let progress = RestoreProgress::new(total, arguments.from_line, skip_lines);
-    let mut restore = QueueRestore { messages, writer, remaining: checked.totals, progress };
-    let result = restore.publish_under_lock(&chosen, &to_accepted_losses(&arguments.accept_loss)).await;
-    restore.writer.close().await;
+    let result = publish(&mut restore, &chosen, &arguments.accept_loss, total).await;
+    let progress = restore.close().await;
     match result {
         Ok(()) => Ok(print(&format!("{}: {total} of {total} messages restored\n", clean(&target.name)))),
         Err(RestoreError::Write(QueueWriteError::Deleted)) => Err(RestoreCommandError::QueueDeleted.into()),
         Err(error) => {
-            let progress = restore.progress.describe_stop();
+            let progress = progress.describe_stop();
             Err(RestoreCommandError::Stopped { source: Box::new(explain(error)), progress }.into())
         }
     }
@@ -175,67 +152,20 @@ fn print_warnings(checked: &CheckedExport, undeleted_lines: Option<&BTreeSet<u64
     }
 }
 
-impl QueueRestore<'_> {
-    /// Publishes while holding the queue's lock. Messages that a reader holds don't count towards a length limit, so
-    /// the broker would drop the oldest when the reader requeues them into a queue that the restore has filled.
-    async fn publish_under_lock(
-        &mut self,
-        chosen: &ChosenQueue,
-        accepted: &[AcceptedLoss],
-    ) -> Result<(), RestoreError> {
-        let lock = chosen.queue.lock(&*chosen.broker.client(), COMMAND, &chosen.stop).await?;
-        if !lock.is_taken() {
-            eprintln!("{UNLOCKED}");
-        }
-        let result = self.publish_all(chosen, &*lock, accepted).await;
-        lock.release().await;
-        result
-    }
-
-    async fn publish_all(
-        &mut self,
-        chosen: &ChosenQueue,
-        lock: &dyn QueueLock,
-        accepted: &[AcceptedLoss],
-    ) -> Result<(), RestoreError> {
-        let read = RestoreTarget::read(&chosen.queue, lock, self.remaining, accepted);
-        let target =
-            chosen.stop.run_until_cancelled(Box::pin(read)).await.ok_or(RestoreError::Interrupted)??;
-        for warning in target.warnings() {
-            eprintln!("warning: {}", clean(&warning));
-        }
-        let bar = ProgressBar::new(self.remaining.messages);
-        let mut result = Ok(());
-        while result.is_ok() && self.remaining.messages > 0 {
-            result = self.publish_batch(&target, lock, &chosen.stop).await;
-            bar.set_position(self.progress.restored);
-        }
-        bar.finish_and_clear();
-        result
-    }
-
-    /// The first Ctrl-C takes effect between two batches, when no message is in doubt.
-    async fn publish_batch(
-        &mut self,
-        target: &RestoreTarget<'_>,
-        lock: &dyn QueueLock,
-        stop: &CancellationToken,
-    ) -> Result<(), RestoreError> {
-        let check = target.check(self.progress.restored, self.remaining);
-        stop.run_until_cancelled(check).await.ok_or(RestoreError::Interrupted)??;
-        if lock.is_lost() {
-            return Err(RestoreError::LockLost);
-        }
-        let batch = self.messages.next_batch(&*self.writer, self.remaining.messages)?;
-        let receipt = self.writer.append(&batch.messages).await;
-        self.progress.record(&batch.lines, &receipt.outcomes);
-        match receipt.error {
-            Some(QueueWriteError::LargeBody) => Err(RestoreError::LargeBody(self.progress.next_line)),
-            Some(error) => Err(RestoreError::Write(error)),
-            None => {
-                batch.messages.iter().for_each(|message| self.remaining.subtract(message));
-                Ok(())
-            }
-        }
-    }
+async fn publish(
+    restore: &mut QueueRestore,
+    chosen: &ChosenQueue,
+    accepted: &[ExitArgument],
+    total: u64,
+) -> Result<(), RestoreError> {
+    let bar = ProgressBar::new(total);
+    let report = |event| match event {
+        RestoreEvent::Warning(text) => eprintln!("warning: {}", clean(&text)),
+        RestoreEvent::Restored(count) => bar.set_position(count),
+    };
+    let context =
+        RestoreContext { accepted: &to_accepted_losses(accepted), stop: &chosen.stop, report: &report };
+    let result = restore.publish(&context).await;
+    bar.finish_and_clear();
+    result
 }

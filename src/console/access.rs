@@ -105,7 +105,7 @@ fn address(port: u16, key: &str) -> String {
     format!("http://127.0.0.1:{port}/?key={key}")
 }
 
-fn secret() -> io::Result<String> {
+pub(super) fn secret() -> io::Result<String> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(|error| io::Error::other(error.to_string()))?;
     Ok(format!("{:032x}", u128::from_be_bytes(bytes)))

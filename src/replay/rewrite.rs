@@ -47,12 +47,15 @@ pub mod header {
     pub const SET_ASIDE_BY: &str = "x-redrive-set-aside-by";
     /// `true` on the kept original of an edited message, and on any original in the parking lot. A replay removes this header.
     pub const SUPERSEDED: &str = "x-redrive-superseded";
+    /// The users who have requested and approved its restore in the team console. A replay removes this header.
+    pub(crate) const RESTORED_BY: &str = "x-redrive-restored-by";
 }
 
 /// Headers that would route a copy to further queues, and the counters of the queue that the message was in.
 pub(super) const DELIVERY_HEADERS: [&str; 4] = ["CC", "BCC", "x-delivery-count", "x-acquired-count"];
 
-const SET_ASIDE_HEADERS: [&str; 5] = [
+const SET_ASIDE_HEADERS: [&str; 6] = [
+    header::RESTORED_BY,
     header::SET_ASIDE_AT,
     header::SET_ASIDE_BY,
     header::SUPERSEDED,

@@ -93,7 +93,7 @@ async function lookAround(page) {
   await page.keyboard.type("currency");
   await page.keyboard.press("Enter");
   await see(page, "1 to 25 of 60");
-  assert.equal((await download(page, "Export")).trim().split("\n").length, 60);
+  assert.equal((await download(page, /^Export$/)).trim().split("\n").length, 60);
   await page.goto(pipeline);
 }
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use crate::actions::input_file::{InputFileError, SizeLimit, read_text};
 use crate::brokers::rabbitmq::definitions::DefinitionsExport;
-use crate::cli::input_files::{InputFileError, SizeLimit, read_text};
 use crate::cli::replay::text::clean;
 use crate::topology::model::Destination;
 use crate::topology::observed::{BrokerFacts, Observed};

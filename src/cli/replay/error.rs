@@ -1,8 +1,8 @@
 //! Why `redrive replay` starts no replay.
 
+use crate::actions::input_file::InputFileError;
 use crate::api::ReplayOperation;
 use crate::cli::escape::lines;
-use crate::cli::input_files::InputFileError;
 use crate::cli::queue_access::ExplainedScanError;
 
 /// Why the flags describe no valid replay.

@@ -2,8 +2,8 @@
 
 use serde::Deserialize;
 
+use crate::actions::input_file::{InputFileError, SizeLimit, read_text};
 use crate::api::MAX_SELECTED_FINGERPRINTS;
-use crate::cli::input_files::{InputFileError, SizeLimit, read_text};
 use crate::replay::fingerprint::{Fingerprint, InvalidFingerprint};
 
 /// The size limit of the list. It is high because the lines of an export contain whole messages.

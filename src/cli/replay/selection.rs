@@ -23,7 +23,8 @@ pub(in crate::cli) struct SelectionArguments {
     causes: Vec<String>,
 
     /// Select messages that contain this text, in any case: in the body, a property, a header or the error, as far
-    /// as the pipeline permits. A replay gets only the fingerprints of the matches, up to 10000.
+    /// as the pipeline permits. With the name of the message key, orderId=4711 matches exactly that key.
+    /// A replay gets only the fingerprints of the matches, up to 10000.
     #[arg(long, value_name = "TEXT", value_parser = TextSearch::new, help_heading = "Selection")]
     pub(in crate::cli) search: Option<TextSearch>,
 
@@ -87,7 +88,7 @@ pub(in crate::cli) struct SelectionArguments {
     #[arg(long, value_name = "CEL", help_heading = "Selection")]
     expression: Option<String>,
 
-    /// Maximum number of selected messages to move, oldest first.
+    /// Maximum number of selected messages to move, in queue order.
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..), help_heading = "Selection")]
     limit: Option<i64>,
 

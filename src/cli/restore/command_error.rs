@@ -1,9 +1,9 @@
 //! The errors of `redrive restore`, with what has happened to the queue.
 
-use super::error::RestoreError;
 use super::unfinished::UnfinishedArchiveError;
+use crate::actions::input_file::InputFileError;
+use crate::actions::restore::RestoreError;
 use crate::cli::escape::clean;
-use crate::cli::input_files::InputFileError;
 use crate::cli::queue_access::ExplainedScanError;
 
 const UNTOUCHED: &str = "No message was restored.";

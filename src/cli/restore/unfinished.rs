@@ -11,8 +11,7 @@ use std::path::Path;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::error::RestoreError;
-use super::file::ExportFile;
+use crate::actions::restore::{ExportFile, RestoreError};
 use crate::replay::export::UnfinishedDiscard;
 
 const UNFINISHED: &str = "the replay or discard of this archive has not finished";

@@ -1,12 +1,15 @@
 //! The table of messages, and the actions on its checked rows.
 
+use std::cmp::Reverse;
+
 use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
 
-use super::parts::{ago, number};
+use super::parts::{ago, message_link, message_name, number};
 use super::search::{MessageAction, QueueSearch};
 use super::{ConsoleState, PageResult};
+use crate::actions::plan_listing::ListedMessage;
 use crate::console::error::PageError;
 use crate::console::filter::{MessageFilter, NEWEST_FIRST};
 use crate::console::index::MessageRow;
@@ -34,10 +37,10 @@ pub(super) fn messages(
     let filter = &search.filter;
     let start = filter.start.filter(|start| *start < rows.len()).unwrap_or_default();
     let end = rows.len().min(start + PAGE_SIZE);
-    let shown =
-        (start..end).map(|at| rows[if filter.order == NEWEST_FIRST { rows.len() - 1 - at } else { at }]);
+    let sorted = sort_by_time(rows, filter.order == NEWEST_FIRST);
+    let shown = sorted[start..end].iter().copied();
     let texts = index.texts(shown.clone().map(|(position, _)| position));
-    let wanted = filter.text_search().ok().flatten();
+    let wanted = filter.text_search().ok().flatten().filter(|text| index.queue.wanted_key(text).is_none());
     let link = |start, order: &str| {
         format!(
             "{}#messages",
@@ -48,16 +51,16 @@ pub(super) fn messages(
         form.card #messages action={ (search.queue.path) "/checked" } autocomplete="off" {
             @if !filter.from.is_empty() { input type="hidden" name="from" value=(filter.from); }
             div.heading { h2 { "Messages" } nav.actions aria-label="Order of messages" {
-                @for (order, label) in [("", "Oldest first"), (NEWEST_FIRST, "Newest first")] {
+                @for (order, label) in ["", NEWEST_FIRST].into_iter().zip(order_labels(rows)) {
                     @if filter.order == order { b aria-current="true" { (label) } } @else { a href=(link(None, order)) { (label) } }
                 }
             } }
             table {
                 thead { tr {
                     @if search.may_replay.is_ok() { th.check { span.hidden { "Checked" } } }
-                    th { "Id" } th { "Error" } th.wide { "Routing key" } th.number.wide { "Attempts" } th.wide { "Failed" }
+                    th { "Message" } th { "Error" } th.wide { "Routing key" } th.number.wide { "Attempts" } th.wide { "Failed" }
                 } }
-                tbody { @for ((_, row), text) in shown.zip(texts) { (table_row(search, row, &excerpt(row, &text, wanted.as_ref()))) } }
+                tbody { @for ((_, row), text) in shown.zip(texts) { (table_row(search, row, &index.to_listed(row), &excerpt(row, &text, wanted.as_ref()))) } }
             }
             @if search.may_replay.is_ok() { div.actions {
                 @for action in search.offered_actions(progress) {
@@ -70,6 +73,7 @@ pub(super) fn messages(
                 @if start > 0 { a.button.small href=(link(Some(start.saturating_sub(PAGE_SIZE)), &filter.order)) { "Previous" } }
                 @if end < rows.len() { a.button.small href=(link(Some(end), &filter.order)) { "Next" } }
             }
+            @if let Some(why) = index.queue.why_key_is_hidden() { p.muted { (why) } }
             @if wanted.is_none() && index.gaps.hidden_bodies + index.gaps.hidden_headers > 0 { p.muted {
                 @if index.gaps.hidden_bodies > 0 { "To see and search bodies, " (index.queue.body_remedy("set replayPolicy.allowBody")) ". " }
                 @if index.gaps.hidden_headers > 0 { "To see and search more headers, list them in replayPolicy.visibleHeaders." }
@@ -78,14 +82,32 @@ pub(super) fn messages(
     }
 }
 
-fn table_row(search: &QueueSearch, row: &MessageRow, excerpt: &Markup) -> Markup {
-    let id = row.id.as_deref().filter(|id| !id.trim().is_empty());
-    let name = id.map_or_else(|| row.fingerprint.to_string(), str::to_owned);
+/// The order of a queue is not that of the failures, for example after a restore. Rows without a time come last.
+fn sort_by_time<'a>(rows: &[(usize, &'a MessageRow)], is_newest_first: bool) -> Vec<(usize, &'a MessageRow)> {
+    let mut sorted = rows.to_vec();
+    if is_newest_first {
+        sorted.sort_by_key(|(position, row)| Reverse((row.time, *position)));
+    } else {
+        sorted.sort_by_key(|(_, row)| row.time.unwrap_or(u64::MAX));
+    }
+    sorted
+}
+
+fn order_labels(rows: &[(usize, &MessageRow)]) -> [&'static str; 2] {
+    if rows.iter().any(|(_, row)| row.time.is_some()) {
+        ["Oldest first", "Newest first"]
+    } else {
+        ["Queue order", "Reversed"]
+    }
+}
+
+fn table_row(search: &QueueSearch, row: &MessageRow, listed: &ListedMessage, excerpt: &Markup) -> Markup {
+    let name = message_name(listed);
     html! { tr {
         @if search.may_replay.is_ok() {
             td.check { input type="checkbox" name="fingerprint" value=(row.fingerprint) aria-label={ "Check " (name) }; }
         }
-        td.id { a.row href=(message_path(search, row)) { (name) } }
+        td.id { (message_link(listed, &message_path(search, row))) }
         td.main {
             span.error { (truncate(&row.error, MAX_TEXT)) }
             (excerpt)

@@ -98,7 +98,7 @@ fn with_a_list_of_namespaces_only_users_have_cluster_roles() {
             .collect()
     };
     let roles = of_kind("ClusterRole");
-    assert!(roles.len() == 7 && !roles.contains(&"\"redrive-operator\"".to_owned()), "{roles:?}");
+    assert!(roles.len() == 8 && !roles.contains(&"\"redrive-operator\"".to_owned()), "{roles:?}");
     assert!(of_kind("ClusterRoleBinding").is_empty());
     assert!(roles.iter().all(|role| of_kind("Role").contains(role)), "bindings to the Roles are kept");
 }

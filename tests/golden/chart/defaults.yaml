@@ -344,6 +344,26 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
+  name: redrive-restorer
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+rules:
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - retrypipelines
+    verbs:
+    - restore
+---
+# Source: redrive/templates/people.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
   name: redrive-viewer
   labels:
     app.kubernetes.io/instance: redrive

@@ -480,6 +480,27 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
+  name: redrive-restorer
+  namespace: billing
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+rules:
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - retrypipelines
+    verbs:
+    - restore
+---
+# Source: redrive/templates/people.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
   name: redrive-viewer
   namespace: billing
   labels:
@@ -910,6 +931,27 @@ rules:
     - update
     - patch
     - delete
+---
+# Source: redrive/templates/people.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: redrive-restorer
+  namespace: shop
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+rules:
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - retrypipelines
+    verbs:
+    - restore
 ---
 # Source: redrive/templates/people.yaml
 apiVersion: rbac.authorization.k8s.io/v1

@@ -405,6 +405,7 @@ subjects:
 # not there: ClusterRole redrive-pipeline-guard
 # not there: ClusterRole redrive-replay-worker
 # not there: ClusterRole redrive-requester
+# not there: ClusterRole redrive-restorer
 # not there: ClusterRole redrive-viewer
 # not there: ClusterRoleBinding redrive-clusters
 # not there: ClusterRoleBinding redrive-operator

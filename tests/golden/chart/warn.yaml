@@ -227,8 +227,12 @@ spec:
     name: withoutApproval
   - expression: object.spec.?replayPolicy.?maxRate.orValue(100)
     name: maxRate
-  - expression: object.spec.?replayPolicy.?allowedTargets.orValue(['WorkQueue', 'Quarantine',
-      'ParkingLot'])
+  - expression: object.spec.?replayPolicy.?preset.hasValue()
+    name: hasPreset
+  - expression: object.spec.?replayPolicy.?allowBody.orValue(variables.hasPreset)
+    name: allowsBody
+  - expression: 'object.spec.?replayPolicy.?allowedTargets.orValue( [''WorkQueue'',
+      ''Quarantine'', ''ParkingLot''] + (variables.hasPreset ? [''Discard''] : []))'
     name: targets
   - expression: '(''requireApproval=true'' in variables.entries && !variables.asksApproval
       ? [''set requireApproval to true''] : []) + variables.entries.filter(entry, entry.startsWith(''messagesWithoutApproval=''))
@@ -240,10 +244,10 @@ spec:
       entry.startsWith(''allowedTargets='')) .map(entry, entry.split(''='')[1].split(''|''))
       .filter(allowed, !variables.targets.all(target, target in allowed)) .map(allowed,
       ''set allowedTargets to no more than '' + allowed.join('' and '')) + (''allowBody=false''
-      in variables.entries && object.spec.?replayPolicy.?allowBody.orValue(false) ?
-      [''leave out allowBody''] : []) + (''audit=Required'' in variables.entries &&
-      object.spec.?replayPolicy.?audit.orValue(''BestEffort'') != ''Required'' ? [''set
-      audit to Required''] : [])'
+      in variables.entries && variables.allowsBody ? [variables.hasPreset ? ''set allowBody
+      to false'' : ''leave out allowBody''] : []) + (''audit=Required'' in variables.entries
+      && object.spec.?replayPolicy.?audit.orValue(''BestEffort'') != ''Required'' ?
+      [''set audit to Required''] : [])'
     name: weaker
   - expression: authorizer.group('redrive.dev').resource('retrypipelines').namespace(object.metadata.namespace)
       .name(object.metadata.name).check('guard').allowed()

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use crate::brokers::interface::WriteOutcome;
 
-pub(super) struct RestoreProgress {
-    total: u64,
+pub(crate) struct RestoreProgress {
+    pub(super) total: u64,
     /// The messages that the broker has confirmed.
-    pub(super) restored: u64,
+    pub(crate) restored: u64,
     /// The first line that is not confirmed.
     pub(super) next_line: u64,
     /// The lines of `--skip-lines`, and those that the queue has accepted after it had refused an earlier one.
@@ -39,7 +39,7 @@ impl RestoreProgress {
     }
 
     /// The end of the error message of a restore that has stopped.
-    pub(super) fn describe_stop(&self) -> String {
+    pub(crate) fn describe_stop(&self) -> String {
         let Self { total, restored, next_line, .. } = self;
         let doubt = match self.lines_in_doubt.as_slice() {
             [] if *restored == 0 => return "No message was restored.".to_owned(),

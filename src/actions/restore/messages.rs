@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::error::RestoreError;
 use super::file::ExportFile;
+use crate::actions::readable_queue::ReadableQueue;
 use crate::brokers::interface::{AppendedMessage, QueueWriter};
 use crate::replay::export::{ExportReader, LineIntegrity, ParsedExportLine};
 use crate::replay::message::Properties;
+use crate::replay::rewrite::header::RESTORED_BY;
 use crate::replay::{relocate, size};
 
 const WITHOUT_TYPES: &str = "the export has no headerTypes, so headers can change their type: integers and floats get \
@@ -19,8 +21,8 @@ const BATCH_BYTES: usize = 4 << 20;
 
 /// The number and the size of the messages to publish.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct RestoreTotals {
-    pub(super) messages: u64,
+pub(crate) struct RestoreTotals {
+    pub(crate) messages: u64,
     pub(super) body_bytes: u64,
     /// All properties, including the headers that the restore adds.
     pub(super) header_bytes: u64,
@@ -43,10 +45,10 @@ impl RestoreTotals {
 
 /// The result of validating an export file.
 #[derive(Default)]
-pub(super) struct CheckedExport {
-    pub(super) totals: RestoreTotals,
+pub(crate) struct CheckedExport {
+    pub(crate) totals: RestoreTotals,
     /// The number of messages that each warning applies to.
-    pub(super) warnings: BTreeMap<&'static str, u64>,
+    pub(crate) warnings: BTreeMap<&'static str, u64>,
 }
 
 /// Messages to publish, and their line numbers.
@@ -58,19 +60,22 @@ pub(super) struct RestoreBatch {
 
 struct RestoredMessage {
     prepared: AppendedMessage,
+    line_bytes: usize,
     warnings: Vec<&'static str>,
 }
 
-pub(super) struct ExportMessages<'a> {
-    pub(super) file: ExportFile,
+pub(crate) struct ExportMessages {
+    pub(crate) file: ExportFile,
     /// The reader, initially in its state before `from_line`.
-    pub(super) reader: ExportReader,
-    pub(super) from_line: u64,
-    pub(super) skipped_lines: BTreeSet<u64>,
-    pub(super) queue: &'a str,
+    pub(crate) reader: ExportReader,
+    pub(crate) from_line: u64,
+    pub(crate) skipped_lines: BTreeSet<u64>,
+    pub(crate) queue: ReadableQueue,
+    /// The users to name in each message, if they don't publish with their own broker credentials.
+    pub(crate) restored_by: Option<String>,
 }
 
-impl ExportMessages<'_> {
+impl ExportMessages {
     /// Refuses a file with an invalid, changed or missing line. Then rewinds to the first message.
     pub(super) fn check(&mut self, writer: &dyn QueueWriter) -> Result<CheckedExport, RestoreError> {
         let unused_reader = self.reader.clone();
@@ -103,9 +108,9 @@ impl ExportMessages<'_> {
             && bytes < BATCH_BYTES
             && (batch.lines.len() as u64) < remaining
         {
-            let message = self.next_message(writer)?.ok_or(RestoreError::Shortened)?.prepared;
-            bytes += message.body.len();
-            batch.messages.push(message);
+            let message = self.next_message(writer)?.ok_or(RestoreError::Shortened)?;
+            bytes += message.line_bytes;
+            batch.messages.push(message.prepared);
             batch.lines.push(self.file.line);
         }
         Ok(batch)
@@ -114,16 +119,25 @@ impl ExportMessages<'_> {
     fn next_message(&mut self, writer: &dyn QueueWriter) -> Result<Option<RestoredMessage>, RestoreError> {
         while let Some(text) = self.file.next_line()? {
             let number = self.file.line;
-            let line =
+            let mut line =
                 self.reader.read_line(&text).map_err(|error| RestoreError::InvalidLine(number, error))?;
             if self.skipped_lines.contains(&number) {
                 continue;
             }
-            let properties = relocate::restore(&line.message, self.queue, writer.user());
+            if let Some(users) = &self.restored_by {
+                // Readers would ignore the record together with these headers.
+                self.queue.queues.remove_foreign_headers(&mut line.message);
+                let headers = line.message.properties.headers.get_or_insert_default();
+                headers.insert(RESTORED_BY.to_owned(), users.as_str().into());
+            }
+            if self.queue.withholds(&line.message) {
+                return Err(RestoreError::OtherWorkQueue(number));
+            }
+            let properties = relocate::restore(&line.message, &self.queue.name, writer.user());
             let warnings = warnings(&line, &properties);
             writer.check(&properties).map_err(|error| RestoreError::Unpublishable(number, error))?;
             let prepared = AppendedMessage { properties, body: line.message.body };
-            return Ok(Some(RestoredMessage { prepared, warnings }));
+            return Ok(Some(RestoredMessage { prepared, line_bytes: text.len(), warnings }));
         }
         Ok(None)
     }

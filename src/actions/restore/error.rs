@@ -6,13 +6,17 @@ use crate::brokers::interface::{BrokerError, QueueWriteError, ScanError, Unpubli
 use crate::replay::export::ExportLineError;
 
 #[derive(Debug, thiserror::Error)]
-pub(in crate::cli) enum RestoreError {
+pub(crate) enum RestoreError {
     #[error("the export can't be read: {0}")]
     Unreadable(#[from] io::Error),
     #[error("line {0}: {1}")]
     InvalidLine(u64, #[source] ExportLineError),
     #[error("line {0}: {1}, and add --allow-edited; or add the line to --skip-lines")]
     Unpublishable(u64, #[source] UnpublishableMessage),
+    #[error(
+        "line {0}: the message has failed in another or an unknown work queue: restore it to its own pipeline"
+    )]
+    OtherWorkQueue(u64),
     #[error(transparent)]
     Incomplete(ExportLineError),
     #[error("the export has no message at or after line {0}")]

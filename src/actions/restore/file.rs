@@ -6,7 +6,7 @@ use std::path::Path;
 
 use flate2::bufread::MultiGzDecoder;
 
-use crate::cli::input_files::{InputFileError, SizeLimit, read_bytes, to_text};
+use crate::actions::input_file::{InputFileError, SizeLimit, read_bytes, to_text};
 
 /// The size limit for pipes and UTF-16 files, which are buffered in memory.
 const BUFFER_LIMIT: SizeLimit = SizeLimit { mebibytes: 256, explanation: ": save it as a file in UTF-8" };
@@ -14,10 +14,10 @@ const BUFFER_LIMIT: SizeLimit = SizeLimit { mebibytes: 256, explanation: ": save
 /// Large enough for RabbitMQ's maximum body size of 512 MiB in base64.
 const MAX_LINE_BYTES: u64 = 1 << 30;
 
-const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+pub(super) const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
-trait SeekableInput: BufRead + Seek {}
-impl<T: BufRead + Seek> SeekableInput for T {}
+trait SeekableInput: BufRead + Seek + Send {}
+impl<T: BufRead + Seek + Send> SeekableInput for T {}
 
 enum ExportInput {
     Plain(Box<dyn SeekableInput>),
@@ -60,15 +60,15 @@ impl ExportInput {
     }
 }
 
-pub(super) struct ExportFile {
+pub(crate) struct ExportFile {
     input: ExportInput,
     /// The number of the last line that was read.
-    pub(super) line: u64,
+    pub(crate) line: u64,
 }
 
 impl ExportFile {
     /// Opens a file, or standard input for `-`.
-    pub(super) fn open(path: &str) -> Result<Self, InputFileError> {
+    pub(crate) fn open(path: &str) -> Result<Self, InputFileError> {
         if path != "-"
             && Path::new(path).is_file()
             && let Ok(mut file) = File::open(path).map(BufReader::new)
@@ -80,7 +80,11 @@ impl ExportFile {
         if !bytes.starts_with(&GZIP_MAGIC) {
             bytes = to_text(bytes)?.into_bytes();
         }
-        Ok(Self { input: ExportInput::new(Box::new(Cursor::new(bytes))), line: 0 })
+        Ok(Self::from_bytes(bytes))
+    }
+
+    pub(super) fn from_bytes(bytes: impl AsRef<[u8]> + Send + 'static) -> Self {
+        Self { input: ExportInput::new(Box::new(Cursor::new(bytes))), line: 0 }
     }
 
     /// Positions the file so that `line` is read next.
@@ -96,7 +100,7 @@ impl ExportFile {
     }
 
     /// The next line that is not blank.
-    pub(super) fn next_line(&mut self) -> io::Result<Option<Vec<u8>>> {
+    pub(crate) fn next_line(&mut self) -> io::Result<Option<Vec<u8>>> {
         let mut line = Vec::new();
         while self.read_line(&mut line)? > 0 {
             self.line += 1;
@@ -128,13 +132,9 @@ mod tests {
         compressed
     }
 
-    fn open(bytes: Vec<u8>) -> ExportFile {
-        ExportFile { input: ExportInput::new(Box::new(Cursor::new(bytes))), line: 0 }
-    }
-
     #[test]
     fn concatenated_gzip_files_can_be_read_twice() {
-        let mut file = open([gzip("one\ntwo\n"), gzip("three\n")].concat());
+        let mut file = ExportFile::from_bytes([gzip("one\ntwo\n"), gzip("three\n")].concat());
         for _ in 0..2 {
             file.seek_line(2).unwrap();
             let lines = Vec::from_iter(std::iter::from_fn(|| file.next_line().unwrap()));
@@ -146,7 +146,7 @@ mod tests {
     fn gzip_file_that_is_cut_off_is_an_error() {
         let mut bytes = gzip("one\ntwo\n");
         bytes.truncate(bytes.len() - 4);
-        let error = open(bytes).seek_line(9).unwrap_err();
+        let error = ExportFile::from_bytes(bytes).seek_line(9).unwrap_err();
         assert!(error.to_string().contains("gzip data is damaged or cut off"), "{error}");
     }
 }

@@ -1,0 +1,131 @@
+//! Checks an export, and appends its messages to a queue.
+
+mod error;
+mod file;
+mod messages;
+mod progress;
+mod room;
+pub(crate) mod upload;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use tokio_util::sync::CancellationToken;
+
+pub(crate) use self::error::RestoreError;
+pub(crate) use self::file::ExportFile;
+use self::messages::RestoreTotals;
+pub(crate) use self::messages::{CheckedExport, ExportMessages};
+use self::progress::RestoreProgress;
+use self::room::RestoreTarget;
+use crate::api::AcceptedLoss;
+use crate::brokers::interface::{Broker, QueueLock, QueueWriteError, QueueWriter};
+
+const CONNECTION_NAME: &str = "redrive restore";
+
+const UNLOCKED: &str = "the restore can't wait for a replay or another reader of the queue: give the broker user \
+    configure permission on redrive.lock.*";
+
+pub(crate) enum RestoreEvent {
+    Warning(String),
+    /// The number of messages that the broker has confirmed so far.
+    Restored(u64),
+}
+
+pub(crate) struct RestoreContext<'a> {
+    pub(crate) accepted: &'a [AcceptedLoss],
+    pub(crate) stop: &'a CancellationToken,
+    pub(crate) report: &'a (dyn Fn(RestoreEvent) + Sync),
+}
+
+/// An export with a connection to its queue. It publishes only the messages that [`Self::check`] has counted.
+pub(crate) struct QueueRestore {
+    broker: Arc<dyn Broker>,
+    messages: ExportMessages,
+    writer: Box<dyn QueueWriter>,
+    remaining: RestoreTotals,
+    progress: RestoreProgress,
+}
+
+impl QueueRestore {
+    /// `skip_lines` are the lines that the user has to name again to continue an interrupted restore.
+    pub(crate) async fn open(
+        broker: Arc<dyn Broker>,
+        messages: ExportMessages,
+        skip_lines: BTreeSet<u64>,
+    ) -> Result<Self, RestoreError> {
+        let writer = broker.open_writer(&messages.queue.vhost, &messages.queue.name, CONNECTION_NAME).await?;
+        let progress = RestoreProgress::new(0, messages.from_line, skip_lines);
+        Ok(Self { broker, messages, writer, remaining: RestoreTotals::default(), progress })
+    }
+
+    /// Reads the whole file, and blocks meanwhile.
+    pub(crate) fn check(&mut self) -> Result<CheckedExport, RestoreError> {
+        let checked = self.messages.check(&*self.writer)?;
+        self.remaining = checked.totals;
+        self.progress.total = checked.totals.messages;
+        Ok(checked)
+    }
+
+    /// Publishes while holding the queue's lock. Messages that a reader holds don't count towards a length limit, so
+    /// the broker would drop the oldest when the reader requeues them into a queue that the restore has filled.
+    pub(crate) async fn publish(&mut self, context: &RestoreContext<'_>) -> Result<(), RestoreError> {
+        let lock = self.messages.queue.lock(&*self.broker, CONNECTION_NAME, context.stop).await?;
+        if !lock.is_taken() {
+            (context.report)(RestoreEvent::Warning(UNLOCKED.to_owned()));
+        }
+        let result = self.publish_all(&*lock, context).await;
+        lock.release().await;
+        result
+    }
+
+    pub(crate) async fn close(self) -> RestoreProgress {
+        self.writer.close().await;
+        self.progress
+    }
+
+    async fn publish_all(
+        &mut self,
+        lock: &dyn QueueLock,
+        context: &RestoreContext<'_>,
+    ) -> Result<(), RestoreError> {
+        let queue = self.messages.queue.clone();
+        let read = RestoreTarget::read(&queue, lock, self.remaining, context.accepted);
+        let target =
+            context.stop.run_until_cancelled(Box::pin(read)).await.ok_or(RestoreError::Interrupted)??;
+        for warning in target.warnings() {
+            (context.report)(RestoreEvent::Warning(warning));
+        }
+        while self.remaining.messages > 0 {
+            let result = self.publish_batch(&target, lock, context.stop).await;
+            (context.report)(RestoreEvent::Restored(self.progress.restored));
+            result?;
+        }
+        Ok(())
+    }
+
+    /// `stop` takes effect between two batches, when no message is in doubt.
+    async fn publish_batch(
+        &mut self,
+        target: &RestoreTarget<'_>,
+        lock: &dyn QueueLock,
+        stop: &CancellationToken,
+    ) -> Result<(), RestoreError> {
+        let check = target.check(self.progress.restored, self.remaining);
+        stop.run_until_cancelled(check).await.ok_or(RestoreError::Interrupted)??;
+        if lock.is_lost() {
+            return Err(RestoreError::LockLost);
+        }
+        let batch = self.messages.next_batch(&*self.writer, self.remaining.messages)?;
+        let receipt = self.writer.append(&batch.messages).await;
+        self.progress.record(&batch.lines, &receipt.outcomes);
+        match receipt.error {
+            Some(QueueWriteError::LargeBody) => Err(RestoreError::LargeBody(self.progress.next_line)),
+            Some(error) => Err(RestoreError::Write(error)),
+            None => {
+                batch.messages.iter().for_each(|message| self.remaining.subtract(message));
+                Ok(())
+            }
+        }
+    }
+}

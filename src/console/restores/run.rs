@@ -1,0 +1,196 @@
+//! Checks an uploaded export, and publishes it in the background after its confirmation.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+
+use axum::body::Bytes;
+use kube::ResourceExt;
+use tokio::task::{JoinError, spawn_blocking};
+use tokio_util::sync::CancellationToken;
+
+use super::{ConsoleRestore, RestorePhase, RestoreSample, RestoreState};
+use crate::actions::port_forward::ReachedBroker;
+use crate::actions::readable_queue::ReadableQueue;
+use crate::actions::restore::upload::{UploadError, UploadedExport};
+use crate::actions::restore::{CheckedExport, QueueRestore, RestoreContext, RestoreError, RestoreEvent};
+use crate::brokers::interface::QueueWriteError;
+use crate::console::access::secret;
+use crate::console::scans::{QueueSource, Scans};
+use crate::console::team::TeamUser;
+use crate::replay::fingerprint::Fingerprint;
+use crate::replay::message::{Message, truncate};
+use crate::replay::pipeline_queues::DeadLetterQueueUse;
+use crate::replay::search::{SearchableText, to_text};
+
+const MAX_SAMPLES: usize = 10;
+const SAMPLE_BYTES: usize = 300;
+/// An error can quote a whole line of the file.
+const MAX_ERROR: usize = 2_000;
+
+#[derive(Debug, thiserror::Error)]
+pub(in crate::console) enum ConsoleRestoreError {
+    #[error(transparent)]
+    Upload(#[from] UploadError),
+    #[error("{0}")]
+    OpenQueue(String),
+    #[error(transparent)]
+    Check(#[from] RestoreError),
+    #[error(transparent)]
+    Task(#[from] JoinError),
+    #[error("the queue was deleted with the restored messages: declare it, and restore the whole file")]
+    QueueDeleted,
+    #[error("{source}. {progress}")]
+    Stopped { source: Box<RestoreError>, progress: String },
+}
+
+impl ConsoleRestoreError {
+    pub(in crate::console) fn describe(&self) -> String {
+        let text = self.to_string();
+        let text = truncate(&text, MAX_ERROR).trim_end_matches('.');
+        let flags = if text.contains(" --") { " Flags need the command line." } else { "" };
+        let is_untouched = !matches!(self, Self::Stopped { .. } | Self::QueueDeleted);
+        format!("{text}.{flags}{}", if is_untouched { " No message was restored." } else { "" })
+    }
+}
+
+struct CheckedRestore {
+    restore: QueueRestore,
+    checked: CheckedExport,
+    queue: ReadableQueue,
+    /// Keeps forwarded ports open.
+    _broker: Arc<ReachedBroker>,
+}
+
+impl CheckedRestore {
+    async fn open(
+        source: &QueueSource,
+        export: &UploadedExport,
+        restored_by: Option<String>,
+        stop: &CancellationToken,
+    ) -> Result<Self, ConsoleRestoreError> {
+        let (mut queue, broker) = source.open().await.map_err(ConsoleRestoreError::OpenQueue)?;
+        let client = broker.client();
+        // In an application's queue, the routes can decide which pipeline a message belongs to.
+        if queue.is_isolated && queue.queues.dead_letter_queue != DeadLetterQueueUse::Managed {
+            let open = queue
+                .open_with_routes(&*client, "redrive console", stop)
+                .await
+                .map_err(RestoreError::from)?;
+            open.close().await;
+        }
+        let messages = export.for_queue(queue.clone(), restored_by);
+        let mut restore = QueueRestore::open(client, messages, BTreeSet::new()).await?;
+        match spawn_blocking(move || (restore.check(), restore)).await? {
+            (Ok(checked), restore) => Ok(Self { restore, checked, queue, _broker: broker }),
+            (Err(error), restore) => {
+                restore.close().await;
+                Err(error.into())
+            }
+        }
+    }
+}
+
+impl ConsoleRestore {
+    /// Publishes nothing.
+    pub(in crate::console) async fn check(
+        source: QueueSource,
+        file: Bytes,
+        requester: Option<TeamUser>,
+        stop: &CancellationToken,
+    ) -> Result<Self, ConsoleRestoreError> {
+        let export = spawn_blocking(move || UploadedExport::decode(&file)).await??;
+        let name = requester.as_ref().map(|user| user.name.clone());
+        let open = Box::pin(CheckedRestore::open(&source, &export, name, stop)).await?;
+        open.restore.close().await;
+        let messages = open.checked.totals.messages;
+        let warnings = open
+            .checked
+            .warnings
+            .iter()
+            .map(|(text, count)| format!("{count} of {messages} messages: {text}"))
+            .collect();
+        let samples =
+            export.messages().take(MAX_SAMPLES).map(|message| to_sample(&message, &open.queue)).collect();
+        Ok(Self {
+            id: secret().map_err(RestoreError::Unreadable)?,
+            source,
+            queue: open.queue.name,
+            requester,
+            sha256: export.sha256(),
+            messages,
+            samples,
+            state: Mutex::new(RestoreState {
+                phase: RestorePhase::Checked(export),
+                restored: 0,
+                warnings,
+                approver: None,
+            }),
+        })
+    }
+
+    /// Does nothing unless the restore waits for its confirmation. Closing the page does not stop it.
+    pub(in crate::console) fn start(self: Arc<Self>, scans: &Arc<Scans>, approver: Option<String>) {
+        let Some(export) = self.state().phase.start() else { return };
+        let restored_by = self
+            .requester_name()
+            .zip(approver.as_ref())
+            .map(|(requester, approver)| format!("{requester}, approved by {approver}"));
+        self.state().approver = approver;
+        self.log("started");
+        let task_scans = scans.clone();
+        scans.reads.spawn(async move {
+            let result = Box::pin(self.publish(&export, restored_by, &task_scans.stop)).await;
+            self.log(if result.is_ok() { "completed" } else { "stopped" });
+            task_scans.mark_outdated(&self.source);
+            self.state().phase = RestorePhase::Ended(result.map_err(|error| error.describe()));
+        });
+    }
+
+    async fn publish(
+        &self,
+        export: &UploadedExport,
+        restored_by: Option<String>,
+        stop: &CancellationToken,
+    ) -> Result<(), ConsoleRestoreError> {
+        let mut open = CheckedRestore::open(&self.source, export, restored_by, stop).await?;
+        let report = |event| match event {
+            RestoreEvent::Warning(text) => self.state().warnings.push(text),
+            RestoreEvent::Restored(count) => self.state().restored = count,
+        };
+        let result = open.restore.publish(&RestoreContext { accepted: &[], stop, report: &report }).await;
+        let progress = open.restore.close().await.describe_stop();
+        let Err(error) = result else { return Ok(()) };
+        if matches!(error, RestoreError::Write(QueueWriteError::Deleted)) {
+            return Err(ConsoleRestoreError::QueueDeleted);
+        }
+        // If the console is stopping, no page can show how to continue.
+        tracing::warn!(queue = self.queue, sha256 = self.sha256, progress, "a restore has stopped");
+        Err(ConsoleRestoreError::Stopped { source: Box::new(error), progress })
+    }
+
+    fn log(&self, phase: &str) {
+        let Some(pipeline) = self.source.pipeline() else { return };
+        let state = self.state();
+        tracing::info!(
+            user = self.requester_name(),
+            approver = state.approver,
+            namespace = pipeline.namespace(),
+            pipeline = pipeline.name_any(),
+            queue = self.queue,
+            sha256 = self.sha256,
+            messages = self.messages,
+            restored = state.restored,
+            phase,
+            "messages are restored"
+        );
+    }
+}
+
+fn to_sample(message: &Message, queue: &ReadableQueue) -> RestoreSample {
+    let text = SearchableText::of(message, queue.failure_context(), &queue.export_rules(), SAMPLE_BYTES);
+    let name = queue.key_label(message).or_else(|| message.properties.message_id.clone());
+    RestoreSample {
+        name: name.unwrap_or_else(|| Fingerprint::of(message).to_string()),
+        body_start: to_text(&text.body).to_string(),
+    }
+}

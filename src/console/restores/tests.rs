@@ -1,0 +1,54 @@
+use http::{Request, Response};
+use kube::client::Body;
+use serde_json::json;
+
+use super::*;
+use crate::actions::cluster::Connected;
+use crate::api::{OidcAccount, ReplayFrom, RetryPipeline};
+use crate::console::team::QueueAccess;
+
+fn upload(user: &str) -> Arc<ConsoleRestore> {
+    let service = tower::service_fn(|_: Request<Body>| async { Err::<Response<Body>, _>("no API server") });
+    let client = kube::Client::new(service, "shop");
+    let spec = json!({"broker": {"secretRef": {"name": "rabbit"}}, "source": {"queue": {"name": "orders"}}});
+    let source = QueueSource::Pipeline {
+        cluster: Arc::new(Connected { client: client.clone(), namespace: "shop".to_owned() }),
+        pipeline: Arc::new(RetryPipeline::new("orders", serde_json::from_value(spec).unwrap())),
+        from: ReplayFrom::DeadLetter {},
+        access: QueueAccess::Local,
+    };
+    let phase = RestorePhase::Checked(UploadedExport(Arc::default()));
+    Arc::new(ConsoleRestore {
+        id: String::new(),
+        source,
+        queue: String::new(),
+        requester: Some(TeamUser {
+            account: OidcAccount::default(),
+            name: user.to_owned(),
+            groups: Vec::new(),
+            client,
+        }),
+        sha256: String::new(),
+        messages: 1,
+        samples: Vec::new(),
+        state: Mutex::new(RestoreState { phase, restored: 0, warnings: Vec::new(), approver: None }),
+    })
+}
+
+#[tokio::test]
+async fn file_that_is_sent_twice_and_confirmed_twice_starts_once() {
+    let restores = ConsoleRestores::default();
+    let uploads = ["ann", "ann"].map(upload);
+    uploads.iter().for_each(|restore| restores.add(restore.clone()).unwrap());
+    assert_eq!([0, 1, 1].map(|index| uploads[index].state().phase.start().is_some()), [false, true, false]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn files_in_memory_are_limited_in_number_and_time() {
+    let restores = ConsoleRestores::default();
+    let accepted = ["ann", "ben", "cleo", "dan"].map(|user| restores.add(upload(user)).is_ok());
+    assert_eq!(accepted, [true, true, true, false]);
+    tokio::time::sleep(2 * UPLOAD_LIFETIME).await;
+    (0..MAX_LISTED).for_each(|_| restores.add(upload("dan")).unwrap());
+    assert_eq!(restores.recent.lock().unwrap().len(), MAX_LISTED);
+}

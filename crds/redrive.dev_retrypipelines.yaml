@@ -27,10 +27,12 @@ spec:
     - description: How failed messages are retried
       jsonPath: .status.effective.mode
       name: Mode
+      priority: 1
       type: string
     - description: Retries before a message goes to the dead-letter queue
       jsonPath: .status.effective.steps
       name: Steps
+      priority: 1
       type: integer
     - description: Messages in the dead-letter queue, including unacknowledged ones
       jsonPath: .status.queues[?(@.role=="DeadLetter")].messages
@@ -160,13 +162,13 @@ spec:
                     - message: only {queue} may appear in braces here
                       rule: '!self.replace(''{queue}'', '''').matches(''[{}]'')'
                   ownership:
-                    description: 'Who declares the queue and the route to it. Managed (default): Redrive. External: the application; Redrive changes neither queue, and adds only an exchange for replays. External needs source.ownership External, and has no retries.'
+                    description: 'Who declares the queue and the route to it. Managed (default): Redrive. External: the application; Redrive changes neither queue, and adds only an exchange for replays and any parking lot. External needs source.ownership External, and has no retries.'
                     enum:
                     - Managed
                     - External
                     type: string
                   parkingLot:
-                    description: Declare the queue "<name>.parking" for messages that users set aside. Default false.
+                    description: Declare the queue "<name>.parking" for messages that users set aside, and for the originals of edits. With ownership External its name is "{queue}.redrive.parking". Default false.
                     type: boolean
                   quarantine:
                     description: Separate queues for certain dead letters, named "<name>.quarantine.<category>", at most 16. The first match applies; all others go to the dead-letter queue.
@@ -335,6 +337,30 @@ spec:
               mergePolicy:
                 description: 'For an External source that has a policy of its own: true merges the keys of that policy into Redrive''s policy until the pipeline is deleted, false (default) refuses the pipeline.'
                 type: boolean
+              messageKey:
+                description: 'The value by which your team knows a message, such as {body: /orderId}. Lists and small plans show it, and a search for orderId=4711 matches it exactly. Default: none.'
+                properties:
+                  body:
+                    description: A JSON Pointer to a string or number in the body, such as /orderId. It is shown only where bodies are.
+                    maxLength: 127
+                    type: string
+                    x-kubernetes-validations:
+                    - message: write a JSON Pointer of at most 127 bytes, such as /orderId or /order/id
+                      rule: size(bytes(self)) <= 127 && self.matches(r'^(/([^/~\p{Cc}]|~[01])+)+$')
+                  header:
+                    description: The name of a header. It is shown only where that header is visible.
+                    maxLength: 127
+                    minLength: 1
+                    type: string
+                    x-kubernetes-validations:
+                    - message: a header's name has 1 to 127 bytes, and no control characters
+                      rule: size(bytes(self)) <= 127 && !self.matches('\\p{Cc}')
+                    - message: 'Redrive or the broker manages this header: leave it out'
+                      rule: '!self.matches(''^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$'')'
+                type: object
+                x-kubernetes-validations:
+                - message: set exactly one of body, header
+                  rule: '[has(self.body), has(self.header)].filter(set, set).size() == 1'
               owner:
                 description: The team that is responsible for this pipeline. Alerts show only `team`, as the label `owner`.
                 properties:
@@ -541,7 +567,7 @@ spec:
                         - message: 'x-match isn''t a header but sets how headers are matched: remove it (all of them must match)'
                           rule: '!(''x-match'' in self)'
                       limit:
-                        description: 'The maximum number of messages to move. Default: no limit.'
+                        description: 'The maximum number of messages to move, in queue order. Default: no limit.'
                         format: int64
                         minimum: 1.0
                         nullable: true
@@ -602,7 +628,7 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                       scanLimit:
-                        description: The maximum number of messages to read. Default 1000000.
+                        description: The maximum number of messages to read, in queue order. Default 1000000.
                         format: int64
                         minimum: 1.0
                         nullable: true
@@ -688,6 +714,11 @@ spec:
                       rule: self != '.' && self != '..'
                     - message: 'names that start with amq. or redrive. are reserved: choose another name'
                       rule: '!self.startsWith(''amq.'') && !self.startsWith(''redrive.'')'
+                  preset:
+                    description: 'OnCall allows search, export, edit and discard: it shows bodies and all headers, and adds a parking lot for the originals of edits. Another user must approve each edit and discard. Fields that you set override it. Default: none.'
+                    enum:
+                    - OnCall
+                    type: string
                   requireApproval:
                     description: Another user must approve a replay that would exceed messagesWithoutApproval (by default 50 messages in 24 hours). Default false.
                     type: boolean
@@ -713,7 +744,7 @@ spec:
                     - message: 'write an http or https URL with {traceId} after the host, such as https://jaeger.example.com/trace/{traceId}: at most 2048 ASCII characters, without spaces or credentials'
                       rule: self.matches(r'^https?://[\[\]A-Za-z0-9._:-]+[/?#][!-~]*[{]traceId[}][!-~]*$')
                   visibleHeaders:
-                    description: Headers that the console and the commands may show and search in addition to auditHeaders, at most 32. Plans and audit records don't contain them.
+                    description: Headers that the console and the commands may show and search in addition to auditHeaders, at most 32. Plans and audit records don't contain them. The entry "*" stands for all headers; in the team console it needs the verb read-bodies.
                     items:
                       maxLength: 127
                       minLength: 1
@@ -1145,10 +1176,12 @@ spec:
               rule: '(has(self.source.queue.singleActiveConsumer) ? self.source.queue.singleActiveConsumer : false) == (has(oldSelf.source.queue.singleActiveConsumer) ? oldSelf.source.queue.singleActiveConsumer : false)'
             - message: 'source.queue.groupSize is fixed once declared: create a new RetryPipeline with another queue name'
               rule: '(has(self.source.queue.groupSize) ? self.source.queue.groupSize : 0) == (has(oldSelf.source.queue.groupSize) ? oldSelf.source.queue.groupSize : 0)'
+            - message: 'the preset keeps the originals of edits in the parking lot: leave out deadLetter.parkingLot, name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
+              rule: (!has(self.replayPolicy) || !has(self.replayPolicy.preset)) || has(self.replayPolicy.allowEdit) && !self.replayPolicy.allowEdit || has(self.replayPolicy.originalsQueue) || (!has(self.deadLetter) || !has(self.deadLetter.parkingLot)) || self.deadLetter.parkingLot
             - message: 'replayPolicy.keepOriginals needs a queue for the original messages: declare a durable queue, and name it in replayPolicy.originalsQueue'
               rule: (!has(self.replayPolicy) || !has(self.replayPolicy.keepOriginals)) || !self.replayPolicy.keepOriginals || has(self.replayPolicy.originalsQueue)
             - message: 'replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue'
-              rule: (!has(self.replayPolicy) || !has(self.replayPolicy.allowEdit)) || !self.replayPolicy.allowEdit || has(self.replayPolicy.originalsQueue) || has(self.deadLetter) && has(self.deadLetter.parkingLot) && self.deadLetter.parkingLot
+              rule: (!has(self.replayPolicy) || !has(self.replayPolicy.allowEdit)) || !self.replayPolicy.allowEdit || has(self.replayPolicy.preset) || has(self.replayPolicy.originalsQueue) || has(self.deadLetter) && has(self.deadLetter.parkingLot) && self.deadLetter.parkingLot
             - message: 'the circuit breaker pauses the retry queues of mode Broker: leave out recovery.circuitBreaker, or use that mode'
               rule: (!has(self.recovery) || !has(self.recovery.circuitBreaker)) || ((!has(self.retry) || !has(self.retry.mode)) || self.retry.mode == 'Broker') && ((!has(self.deadLetter) || !has(self.deadLetter.ownership)) || self.deadLetter.ownership != 'External')
             - message: 'recovery replays to the work queue: add WorkQueue to replayPolicy.allowedTargets, or leave out recovery'
@@ -1181,8 +1214,8 @@ spec:
               rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || has(self.source.ownership) && self.source.ownership == ''External'''
             - message: 'a pipeline with an External dead-letter queue has no retries: leave out retry'
               rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || !has(self.retry) || has(self.retry.mode) && self.retry.mode == ''None'''
-            - message: 'Redrive does not change an External dead-letter queue: leave out retention, groupSize, maxLength, quarantine and parkingLot'
-              rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || !(has(self.deadLetter.retention) || has(self.deadLetter.groupSize) || has(self.deadLetter.maxLength) || has(self.deadLetter.quarantine) && self.deadLetter.quarantine.size() > 0 || has(self.deadLetter.parkingLot) && self.deadLetter.parkingLot)'
+            - message: 'Redrive does not change an External dead-letter queue: leave out retention, groupSize, maxLength and quarantine'
+              rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || !(has(self.deadLetter.retention) || has(self.deadLetter.groupSize) || has(self.deadLetter.maxLength) || has(self.deadLetter.quarantine) && self.deadLetter.quarantine.size() > 0)'
             - message: 'with an External dead-letter queue Redrive does not change the work queue: keep only ownership, queue.name and queue.type in source'
               rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || !(has(self.source.exchange) || has(self.source.bindings) && self.source.bindings.size() > 0 || has(self.source.exclusiveBindings) && self.source.exclusiveBindings || has(self.source.deliveryLimit) || has(self.source.queue.maxLength) || has(self.source.queue.maxLengthBytes) || has(self.source.queue.maxPriority) || has(self.source.queue.messageTTL) || has(self.source.queue.consumerTimeout))'
             - message: 'with an External dead-letter queue Redrive writes no policy and adopts nothing: leave out settings, mergePolicy and adopt'
@@ -1394,6 +1427,10 @@ spec:
                 - depth
                 - surveyed
                 type: object
+              deadLettersCounted:
+                description: When the operator first saw the dead-letter queue's count in queues. An equal count is not recorded again.
+                format: date-time
+                type: string
               drift:
                 description: 'Drift: changes that others have made on the broker.'
                 properties:

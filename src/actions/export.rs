@@ -19,7 +19,7 @@ use crate::replay::fingerprint::Fingerprint;
 use crate::replay::framework;
 use crate::replay::message::Message;
 use crate::replay::run::RunFence;
-use crate::replay::search::{SearchGaps, SearchableText, TextSearch};
+use crate::replay::search::{SearchGaps, TextSearch};
 use crate::replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use crate::replay::setting_names::SettingNames;
 
@@ -167,9 +167,8 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
         if let Some(search) = self.search.as_ref().filter(|_| !is_full)
             && matches!(answer, SelectionAnswer::Yes | SelectionAnswer::Unjudged(_))
         {
-            let text = SearchableText::of(&selected, context, &self.rules, usize::MAX);
-            if search.find(&text).is_none() {
-                summary.search_gaps += text.gaps;
+            if let Err(gaps) = self.queue.search(search, &selected) {
+                summary.search_gaps += gaps;
                 return;
             }
             if answer == SelectionAnswer::Yes && summary.matches.len() < MAX_SELECTED_FINGERPRINTS {

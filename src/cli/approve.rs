@@ -5,6 +5,7 @@ use super::confirm::ask;
 use super::output::OutputFormat;
 use super::replay::edit::print_examples;
 use super::replay::follow::{Until, follow};
+use super::replay::listing::print_listing;
 use super::replay::{Ending, failed, text};
 use super::{CommandError, print};
 use crate::actions::approve::{self, PendingApproval};
@@ -14,6 +15,9 @@ const AFTER_HELP: &str = "\
 The approval is valid only for this plan and for at most --max-messages
 messages. You can't change or withdraw it, but `redrive cancel NAME` ends the
 replay.
+
+If the approval covers at most 10 messages and you may read them, the command
+lists them.
 
 For a replay that edits messages, the command shows the edit. If you may read
 the messages, it also shows their values before and after.
@@ -82,6 +86,7 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, CommandError> {
     let most = arguments.max_messages.unwrap_or_else(|| text::most(replay, plan));
     print(&format!("{}\n", text::plan(replay, plan)));
     let stop = print_examples(&cluster, replay).await?;
+    print_listing(&cluster, replay, Some(most), &stop).await?;
     let (question, consequence) = wording(&pending, most);
     let answer = stop.run_until_cancelled(ask(format!("As {me}, approve {question}?")));
     if !arguments.yes && !answer.await.unwrap_or(Ok(false))? {

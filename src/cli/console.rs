@@ -20,6 +20,7 @@ use super::{CommandError, CommandOutcome, fail, print};
 use crate::actions::error::API_SERVER;
 use crate::actions::port_forward::ReachedBroker;
 use crate::console::{self, ConsoleReplays, ConsoleSource};
+use crate::replay::key::KeyLocation;
 use crate::replay::trace_link::TraceUrl;
 use crate::topology::names::shell_word;
 
@@ -62,6 +63,11 @@ pub(super) struct ConsoleArguments {
     #[arg(long, value_name = "FILE", value_parser = FrameworkFile::read, conflicts_with = "team_config")]
     framework_headers: Option<FrameworkFile>,
 
+    /// With --broker: the value by which you know a message, as /orderId for a field of the body or as header:NAME. A
+    /// pipeline has spec.messageKey.
+    #[arg(long, value_name = "KEY", conflicts_with = "team_config")]
+    message_key: Option<KeyLocation>,
+
     /// Run the team console with these settings: a server for several users, who sign in with OpenID Connect. The
     /// chart sets this flag if console.enabled is true.
     #[arg(long, value_name = "FILE", conflicts_with_all = [
@@ -92,6 +98,8 @@ pub(super) enum ConsoleCommandError {
     TraceUrlWithoutBroker,
     #[error("--framework-headers needs --broker: set frameworkHeaders in a pipeline instead")]
     FrameworkWithoutBroker,
+    #[error("--message-key needs --broker: set messageKey in a pipeline instead")]
+    KeyWithoutBroker,
     #[error(transparent)]
     BrokerAccess(#[from] BrokerAccessError),
     #[error("{0}, or use --broker")]
@@ -165,6 +173,7 @@ async fn source(arguments: &ConsoleArguments) -> Result<ConsoleSource, ConsoleCo
                     allows_unknown: *allow_unknown_settings,
                     trace_url: trace_url.clone(),
                     frameworks: FrameworkFile::table(arguments.framework_headers.as_ref()),
+                    key: arguments.message_key.clone(),
                     replays,
                 })
             }
@@ -178,6 +187,9 @@ async fn source(arguments: &ConsoleArguments) -> Result<ConsoleSource, ConsoleCo
     }
     if arguments.framework_headers.is_some() {
         return Err(ConsoleCommandError::FrameworkWithoutBroker);
+    }
+    if arguments.message_key.is_some() {
+        return Err(ConsoleCommandError::KeyWithoutBroker);
     }
     if trace_url.is_some() {
         return Err(ConsoleCommandError::TraceUrlWithoutBroker);

@@ -10,6 +10,7 @@ use super::replay::selection::{SelectionArguments, scan_limit, selection_gaps};
 use super::replay::text::{clean, is_invisible};
 use super::{CommandError, CommandOutcome, fail};
 use crate::actions::export::{ExportSummary, MessageExport};
+use crate::api::PolicyNeed;
 use crate::replay::coverage::CoverageGap;
 use crate::replay::export::ExportedMessage;
 
@@ -20,8 +21,8 @@ as redelivered: see docs/reference/reading.md.
 
 With a pipeline, a line has the body only if replayPolicy.allowBody is true. It
 has the headers in replayPolicy.visibleHeaders and auditHeaders, and those that
-record the failure. With --broker and --queue it has everything, and redrive
-restore can put the messages back.
+record the failure. With replayPolicy.preset OnCall, or with --broker and
+--queue, it has everything, and redrive restore can put the messages back.
 
 Exit codes:
   0  the export has all selected messages, each with its body and all headers
@@ -35,6 +36,7 @@ Examples:
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
+#[command(group(clap::ArgGroup::new("key_search").arg("message_key").requires("search")))]
 pub(super) struct ExportArguments {
     #[command(flatten)]
     queue: QueueAccess,
@@ -56,6 +58,11 @@ pub(super) fn run(arguments: &ExportArguments) -> CommandOutcome {
 async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandError> {
     let select = arguments.select.to_selection()?;
     let chosen = arguments.queue.choose(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
+    let suggest_settings =
+        || chosen.suggest_settings(&[PolicyNeed::Bodies, PolicyNeed::AllHeaders], &arguments.cluster);
+    if select.reads_bodies() && !chosen.queue.allows_bodies {
+        suggest_settings();
+    }
     let export =
         MessageExport::new(&chosen.queue, &select, write_line)?.with_search(arguments.select.to_search());
     let summary = export.run(scan_limit(&select), &*chosen.broker.client(), &chosen.stop).await;
@@ -68,6 +75,13 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandEr
     summary.counts.requeue_warning().iter().for_each(|warning| eprintln!("warning: {warning}"));
     let gaps = gaps(&summary, chosen.queue.allows_bodies);
     gaps.iter().for_each(|gap| eprintln!("warning: {gap}"));
+    if !gaps.is_empty()
+        && (!chosen.queue.allows_bodies
+            || !summary.omitted_headers.is_empty()
+            || summary.search_gaps.hidden_headers > 0)
+    {
+        suggest_settings();
+    }
     Ok(if gaps.is_empty() { CommandOutcome::Nothing } else { CommandOutcome::Changes })
 }
 

@@ -15,6 +15,7 @@ use super::yaml::{self, Lines, Segment, YamlDocument};
 use super::{rules, schema};
 use crate::api::BreakerMode;
 use crate::api::annotations::ALLOW_RECREATE;
+use crate::api::rules::PRESET_NEEDS_QUEUE;
 use crate::api::{GROUP, RetryPipelineSpec, VERSION};
 use crate::topology::names;
 use crate::topology::spec::Identity;
@@ -266,8 +267,12 @@ fn pipeline(
     let mismatches = schema::check_spec(&mut spec);
     let fits = mismatches.is_empty();
     problems.extend(mismatches.into_iter().map(|mismatch| place.problem(&mismatch.path, mismatch.message)));
+    let declines_parking_lot = spec["deadLetter"]["parkingLot"] == false;
     match serde_json::from_value::<RetryPipelineSpec>(spec) {
         Ok(spec) => {
+            if declines_parking_lot && spec.preset_needs_parking_lot() {
+                problems.push(place.at("spec.deadLetter.parkingLot", PRESET_NEEDS_QUEUE));
+            }
             let manifest = Manifest {
                 file: place.file.to_owned(),
                 document: place.number,
@@ -309,6 +314,11 @@ fn beyond_the_schema(
         .collect();
     for (field, message) in manifest.spec.framework_headers.iter().flat_map(|headers| headers.violations()) {
         found.push(place.at(&format!("spec.{field}"), message));
+    }
+    if let Some(key) = &manifest.spec.message_key
+        && let Err(error) = key.to_location().validate()
+    {
+        found.push(place.at(key.field(), &error.to_string()));
     }
     if let Some(message) = names::problem("the vhost", manifest.spec.vhost()) {
         found.push(place.at("spec.vhost", &message));

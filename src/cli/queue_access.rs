@@ -13,8 +13,9 @@ use super::signals::stop_on_signals;
 use super::suggested_command::SuggestedCommand;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
-use crate::api::{Category, ReplayFrom, RetryPipeline, TargetQueue};
+use crate::api::{Category, PolicyNeed, ReplayFrom, RetryPipeline, TargetQueue};
 use crate::brokers::interface::ScanError;
+use crate::replay::key::KeyLocation;
 
 /// Why the flags name no queue.
 #[derive(Debug, thiserror::Error)]
@@ -25,6 +26,8 @@ pub(super) enum QueueAccessError {
     VhostWithPipeline,
     #[error("--framework-headers cannot be used with a pipeline: add the lines of the file to its spec")]
     FrameworkWithPipeline,
+    #[error("--message-key cannot be used with a pipeline: set its spec.messageKey")]
+    KeyWithPipeline,
     #[error(transparent)]
     Pipeline(#[from] ClusterError),
     #[error("{source}\nFor a queue without a pipeline, write --queue {}", clean(.name))]
@@ -84,6 +87,11 @@ pub(super) struct QueueAccess {
     /// has the same lines in spec.frameworkHeaders.
     #[arg(long, value_name = "FILE", value_parser = FrameworkFile::read)]
     framework_headers: Option<FrameworkFile>,
+
+    /// With --queue: the value by which you know a message, as /orderId for a field of the body or as header:NAME. A
+    /// pipeline has spec.messageKey.
+    #[arg(long, value_name = "KEY")]
+    message_key: Option<KeyLocation>,
 }
 
 /// A queue that is ready to be read.
@@ -153,9 +161,13 @@ impl QueueAccess {
         if self.framework_headers.is_some() && self.source.pipeline.is_some() {
             return Err(QueueAccessError::FrameworkWithPipeline.into());
         }
+        if self.message_key.is_some() && self.source.pipeline.is_some() {
+            return Err(QueueAccessError::KeyWithPipeline.into());
+        }
         let (mut queue, broker, pipeline) = self.source.find(access, cluster, check).await?;
         if pipeline.is_none() {
             queue.frameworks = FrameworkFile::table(self.framework_headers.as_ref());
+            queue.key.clone_from(&self.message_key);
         }
         queue.reader.allows_unknown |= self.allow_unknown_settings;
         ChosenQueue::prepare(queue, broker, pipeline, self.lift_delivery_limit).await
@@ -180,7 +192,8 @@ impl QueueAccess {
     ) -> SuggestedCommand {
         let Some(pipeline) = &self.source.pipeline else {
             let file = self.framework_headers.as_ref().map(|file| ("--framework-headers", &file.path));
-            let command = access.command("replay", &queue.vhost, &queue.name).with(file);
+            let key = self.message_key.as_ref().map(|key| ("--message-key", key.to_string()));
+            let command = access.command("replay", &queue.vhost, &queue.name).with(file).with(key);
             return command.with_switch("--allow-unknown-settings", self.allow_unknown_settings);
         };
         let quarantine = self.source.quarantine.as_ref().map(|category| format!("quarantine:{category}"));
@@ -208,6 +221,13 @@ impl ChosenQueue {
         let stop = CancellationToken::new();
         stop_on_signals(stop.clone())?;
         Ok(Self { queue, broker, stop, pipeline })
+    }
+
+    /// Prints the patch that meets these needs, unless the pipeline meets them.
+    pub(super) fn suggest_settings(&self, needs: &[PolicyNeed], cluster: &Cluster) {
+        if let Some(missing) = self.queue.missing_settings(needs) {
+            eprintln!("note: {}", cluster.with_kubectl_flags(missing));
+        }
     }
 
     /// Adds the source of the connection settings to a scan error, so that the user can correct them.

@@ -13,6 +13,7 @@ use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PartObserve
 use crate::actions::edit_examples::EditExample;
 use crate::actions::error::ActionError;
 use crate::actions::explanation::RefusalExplanation;
+use crate::actions::plan_listing::PlanListing;
 use crate::api::conditions::ReplayReason;
 use crate::api::conditions::ReplayReason::{Cancelled, PreflightFailed};
 use crate::api::{DlqReplay, ReplayEdit, ReplaySummary, Time};
@@ -46,6 +47,7 @@ pub(super) struct ConsoleReplayState {
     /// One archive for each part.
     pub(super) archives: Vec<PathBuf>,
     pub(super) examples: Option<Vec<EditExample>>,
+    pub(super) listing: Option<PlanListing>,
 }
 
 pub(super) struct ConsoleReplay {
@@ -132,6 +134,7 @@ impl ConsoleReplay {
             audit_file: Some(audit.clone()),
             archives: direct.archives(&direct.default_archive(directory)),
             examples: direct.examples.clone(),
+            listing: direct.listing.clone(),
             ..ConsoleReplayState::default()
         };
         if let Some(refusal) = direct.refusal() {

@@ -98,6 +98,12 @@ impl<'a> BodyField<'a> {
         serde_json::from_str(raw.get()).ok().map(|JsonString(text)| text)
     }
 
+    /// A number as it is written.
+    pub(super) fn as_number(&self) -> Option<&'a str> {
+        let Self::Raw(raw) = *self else { return None };
+        (self.field_type() == FieldType::Number).then_some(raw.get())
+    }
+
     /// The fields of an object. If a name is repeated, its last value applies.
     pub(super) fn into_fields(self) -> BTreeMap<JsonString<'a>, &'a RawValue> {
         match self {

@@ -19,10 +19,13 @@ const MAX_SEARCH_CHARACTERS: usize = 200;
 /// The characters of an excerpt on each side of the match.
 const CONTEXT_CHARACTERS: usize = 40;
 const SEPARATOR: char = '\0';
+const UUID_LENGTH: usize = 36;
+const UUID_HYPHENS: [usize; 4] = [8, 13, 18, 23];
 
 /// A literal string that matches in any case.
 #[derive(Clone, Debug)]
 pub(crate) struct TextSearch {
+    text: String,
     pattern: Regex,
     is_whole_word: bool,
 }
@@ -60,6 +63,8 @@ pub(crate) struct SearchGaps {
     /// Bodies in an unknown binary format, of which only the strings can match.
     pub(crate) binary_bodies: u32,
     pub(crate) hidden_headers: u32,
+    /// Counted only in a search for a key.
+    pub(crate) missing_keys: u32,
 }
 
 /// Why a text can't be searched for.
@@ -78,10 +83,15 @@ impl TextSearch {
             return Err(TextSearchError::Length);
         }
         let pattern = RegexBuilder::new(&regex::escape(text)).case_insensitive(true).build();
-        Ok(Self { pattern: pattern?, is_whole_word: false })
+        Ok(Self { text: text.to_owned(), pattern: pattern?, is_whole_word: false })
     }
 
-    /// A whole word does not continue in a letter or digit: `4711` is in `order-4711`, but not in `a47110`.
+    pub(crate) fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// A whole word does not continue in a letter or digit: `4711` is in `order-4711`, but not in `a47110`. A UUID is
+    /// one word.
     pub(crate) fn with_whole_word(self, is_whole_word: bool) -> Self {
         Self { is_whole_word, ..self }
     }
@@ -117,6 +127,7 @@ impl TextSearch {
     fn range_in(&self, text: &str) -> Option<Range<usize>> {
         let is_in_word = |at: usize| {
             text[..at].ends_with(char::is_alphanumeric) && text[at..].starts_with(char::is_alphanumeric)
+                || is_next_to_uuid_hyphen(text.as_bytes(), at)
         };
         let mut found = self.pattern.find(text)?;
         while self.is_whole_word && (is_in_word(found.start()) || is_in_word(found.end())) {
@@ -135,7 +146,7 @@ impl PartialEq for TextSearch {
 }
 
 impl SearchMatch {
-    fn new(field: &str, text: &str, found: Range<usize>) -> Self {
+    pub(crate) fn new(field: &str, text: &str, found: Range<usize>) -> Self {
         let before = &text[..found.start];
         let after = &text[found.end..];
         let start = before.char_indices().nth_back(CONTEXT_CHARACTERS - 1).map_or(0, |(start, _)| start);
@@ -256,6 +267,7 @@ impl AddAssign for SearchGaps {
         self.undecodable_bodies += other.undecodable_bodies;
         self.binary_bodies += other.binary_bodies;
         self.hidden_headers += other.hidden_headers;
+        self.missing_keys += other.missing_keys;
     }
 }
 
@@ -269,6 +281,7 @@ impl SearchGaps {
             (self.cut_bodies, "the end of the large body", "use redrive export --search"),
             (self.undecodable_bodies, "the encoded body", "damaged, over 1 MiB, or an unknown compression"),
             (self.binary_bodies, "the binary body", "unknown format; only plain strings in it can match"),
+            (self.missing_keys, "the key", "missing or unreadable; search for the value alone"),
         ];
         let describe = |(count, part, why): (u32, &str, &str)| {
             (count > 0)
@@ -276,6 +289,19 @@ impl SearchGaps {
         };
         gaps.into_iter().filter_map(describe).collect()
     }
+}
+
+pub(super) fn is_uuid(text: &[u8]) -> bool {
+    let fits = |(at, byte): (usize, &u8)| {
+        if UUID_HYPHENS.contains(&at) { *byte == b'-' } else { byte.is_ascii_hexdigit() }
+    };
+    text.len() == UUID_LENGTH && text.iter().enumerate().all(fits)
+}
+
+fn is_next_to_uuid_hyphen(text: &[u8], at: usize) -> bool {
+    let offsets = UUID_HYPHENS.into_iter().flat_map(|hyphen| [hyphen, hyphen + 1]);
+    let mut starts = offsets.filter_map(|offset| at.checked_sub(offset));
+    starts.any(|start| text.get(start..start + UUID_LENGTH).is_some_and(is_uuid))
 }
 
 fn split_fields(fields: &str) -> impl Iterator<Item = (&str, &str)> {

@@ -138,3 +138,11 @@ manifest: {spec: {deadLetter: {parkingLot: true}, replayPolicy: {allowEdit: true
 case: the headers of a framework
 base: pipeline
 manifest: {spec: {frameworkHeaders: {errorType: a, errorMessage: b, stackTrace: c, workQueue: d, failureTime: e, retryCount: f}}}
+---
+case: a key in the body
+base: pipeline
+manifest: {spec: {messageKey: {body: /order/0/a~1b}}}
+---
+case: a key in a header
+base: pipeline
+manifest: {spec: {messageKey: {header: order-id}}}

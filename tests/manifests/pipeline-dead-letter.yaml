@@ -99,7 +99,7 @@ case: an External dead-letter queue with a retention
 base: pipeline
 manifest: {spec: {source: {ownership: External}, deadLetter: {ownership: External, retention: 24h}}}
 refused:
-  - 'spec: Redrive does not change an External dead-letter queue: leave out retention, groupSize, maxLength, quarantine and parkingLot'
+  - 'spec: Redrive does not change an External dead-letter queue: leave out retention, groupSize, maxLength and quarantine'
 ---
 case: an External dead-letter queue with a limit on the work queue
 base: pipeline
@@ -166,3 +166,47 @@ base: pipeline
 manifest: {spec: {frameworkHeaders: {retryCount: x-redrive-replay-count}}}
 refused:
   - 'spec.frameworkHeaders.retryCount: Redrive or the broker manages this header: leave it out'
+---
+case: a key that is no pointer
+base: pipeline
+manifest: {spec: {messageKey: {body: orderId}}}
+refused:
+  - 'spec.messageKey.body: write a JSON Pointer of at most 127 bytes, such as /orderId or /order/id'
+---
+case: a key without a field
+base: pipeline
+manifest: {spec: {messageKey: {body: /}}}
+refused:
+  - 'spec.messageKey.body: write a JSON Pointer of at most 127 bytes, such as /orderId or /order/id'
+---
+case: a key in two places
+base: pipeline
+manifest: {spec: {messageKey: {body: /id, header: id}}}
+refused:
+  - 'spec.messageKey: set exactly one of body, header'
+---
+case: a key in a header of the broker
+base: pipeline
+manifest: {spec: {messageKey: {header: x-death}}}
+refused:
+  - 'spec.messageKey.header: Redrive or the broker manages this header: leave it out'
+---
+case: the preset without its parking lot
+base: pipeline
+manifest: {spec: {replayPolicy: {preset: OnCall}, deadLetter: {parkingLot: false}}}
+refused:
+  - 'spec: the preset keeps the originals of edits in the parking lot: leave out deadLetter.parkingLot, name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
+---
+case: the preset without edits and without a parking lot
+base: pipeline
+manifest: {spec: {replayPolicy: {preset: OnCall, allowEdit: false}, deadLetter: {parkingLot: false}}}
+---
+case: the preset with edits written out, on an External dead-letter queue
+base: pipeline
+manifest: {spec: {source: {ownership: External}, deadLetter: {ownership: External}, replayPolicy: {preset: OnCall, allowEdit: true}}}
+---
+case: a misspelt preset
+base: pipeline
+manifest: {spec: {replayPolicy: {preset: oncall}}}
+refused:
+  - 'spec.replayPolicy.preset: Unsupported value: "oncall": supported values: "OnCall"'

@@ -7,6 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::DirectReplayError;
 use super::draft::ArchiveDraft;
 use crate::actions::edit_examples::EditExampleCollector;
+use crate::actions::plan_listing::ListedMessage;
+use crate::actions::readable_queue::ReadableQueue;
 use crate::api::conditions::cut;
 use crate::api::{CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity, VariantCount};
 use crate::brokers::interface::MessageVisitor;
@@ -17,7 +19,7 @@ use crate::replay::failure::Failure;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::plan::counts::SelectionCounter;
-use crate::replay::plan::messages::MAX_EXACT_PLAN;
+use crate::replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES};
 use crate::replay::plan::preflight::SUPERSEDED_ADVICE;
 use crate::replay::run::RunFence;
 use crate::replay::selection::{CompiledSelection, SelectionAnswer};
@@ -203,6 +205,9 @@ pub(super) struct TargetAssignment {
     pub(super) draft: Option<ArchiveDraft>,
     /// Why the messages of a target can't be counted.
     pub(super) error: Option<DirectReplayError>,
+    /// The messages that a small plan can have: the first ones of each target, and its first ones that can move.
+    pub(super) first_messages: Vec<ListedMessage>,
+    queue: ReadableQueue,
     new_counter: CounterFactory,
     selection: CompiledSelection,
     pub(super) to: ReplayTo,
@@ -215,6 +220,7 @@ pub(super) struct TargetAssignment {
 
 impl TargetAssignment {
     pub(super) fn new(
+        queue: ReadableQueue,
         selection: CompiledSelection,
         to: ReplayTo,
         existing_queues: BTreeSet<String>,
@@ -230,6 +236,8 @@ impl TargetAssignment {
             edit: None,
             draft: None,
             error: None,
+            first_messages: Vec::new(),
+            queue,
             new_counter,
             selection,
             to,
@@ -342,7 +350,13 @@ impl TargetAssignment {
         }
         messages.causes.add(values, &[]);
         *messages.by_work_queue.entry(failed_in.map(|queue| cut(&queue, MAX_PLAN_VALUE))).or_default() += 1;
+        let movable = messages.counter.movable();
+        let listed =
+            (movable < MAX_LISTED_MESSAGES).then(|| ListedMessage::new(&message, fingerprint, &self.queue));
         messages.counter.add_listed(message, fingerprint);
+        if messages.counter.movable() > movable || messages.fingerprints.len() <= MAX_LISTED_MESSAGES {
+            self.first_messages.extend(listed);
+        }
     }
 }
 

@@ -24,6 +24,7 @@ pub(crate) use self::assignment::UnplannedMessages;
 pub(crate) use self::run::PartObserver;
 use self::saved_messages::SavedMessages;
 use super::edit_examples::EditExample;
+use super::plan_listing::PlanListing;
 use crate::api::{DlqReplay, InvalidRun, Severity};
 use crate::brokers::interface::{Broker, BrokerError, ScanError};
 use crate::replay::run::ReplayTarget;
@@ -64,6 +65,8 @@ pub(crate) struct DirectReplay {
     pub(crate) may_discard_retries: bool,
     /// `None` without an edit.
     pub(crate) examples: Option<Vec<EditExample>>,
+    /// `None` unless the plan is small.
+    pub(crate) listing: Option<PlanListing>,
     broker: Arc<dyn Broker>,
     /// The selected messages, until they are in the archives. `None` if no archive is wanted.
     draft: Option<io::Result<SavedMessages>>,

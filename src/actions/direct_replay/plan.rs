@@ -12,6 +12,7 @@ use super::{DirectReplay, DirectReplayError, DirectReplayPart, NAMESPACE, pipeli
 use crate::actions::create::generated_name;
 use crate::actions::edit_examples::EditExampleCollector;
 use crate::actions::missing::suggest_nearest;
+use crate::actions::plan_listing::{ListedMessage, PlanListing};
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::{DlqReplay, DlqReplaySpec, DlqReplayStatus, InvalidRun, ReplayPlan, ReplayTo, RunName};
 use crate::brokers::interface::{
@@ -91,6 +92,14 @@ fn to_settings(
     Ok(RunSettings { vhost: queue.vhost.clone(), reader: queue.reader, ..settings })
 }
 
+/// The plans of parts are always exact, so a small one can always be listed.
+fn list_messages(parts: &[DirectReplayPart], read: Vec<ListedMessage>) -> Option<PlanListing> {
+    let replays = Vec::from_iter(parts.iter().map(|part| &part.replay));
+    let mut listing = PlanListing::of(&replays, None).ok()??;
+    read.into_iter().for_each(|message| listing.add(message));
+    Some(listing)
+}
+
 /// What all parts have in common.
 struct PartPlanner {
     name: String,
@@ -132,6 +141,7 @@ impl PartPlanner {
         parts.sort_by_key(|part| part.plan.shown.finding(NO_CONSUMER_CHECK).is_some());
         Ok(DirectReplay {
             name: self.name.clone(),
+            listing: list_messages(&parts, assignment.first_messages),
             parts,
             in_queue,
             unplanned,
@@ -157,13 +167,20 @@ impl PartPlanner {
         let to = self.spec.to();
         let edit = EditExampleCollector::new(&self.spec, &self.readable);
         let fence = RunFence::at(in_queue, self.made);
+        let queue = ReadableQueue { queues: self.surroundings.attribution.clone(), ..self.readable.clone() };
         let new_counter = move |target: &str| {
             let mut settings = self.part_settings(&self.spec, &self.name, "", target)?;
             settings.criteria.queues.routes.clone_from(&self.surroundings.attribution.routes);
             Ok(build_counter(&settings, max_header_size, fence).map_err(ScanError::from)?)
         };
-        let mut assignment =
-            TargetAssignment::new(selection, to, existing, whole.limits.messages, Box::new(new_counter));
+        let mut assignment = TargetAssignment::new(
+            queue,
+            selection,
+            to,
+            existing,
+            whole.limits.messages,
+            Box::new(new_counter),
+        );
         assignment.edit = edit;
         Ok(assignment)
     }

@@ -23,6 +23,9 @@ pub(crate) struct MessageSample {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) id: Option<String>,
     pub(crate) fingerprint: String,
+    /// As `NAME=VALUE`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) key: Option<String>,
     /// The exchange and the routing key of the first publish.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) origin: Option<MessageOrigin>,
@@ -93,6 +96,7 @@ impl MessageSample {
             since: frameworks.failure_time(message).and_then(timestamp),
             error_type: frameworks.error_type(message).map(|error| short(&error)),
             headers: headers.iter().filter_map(value).collect(),
+            key: None,
             trace_url: None,
             matched: None,
             body: (with_body && !failure.is_ambiguous(queues)).then(|| decoded_body(message)),
@@ -103,6 +107,7 @@ impl MessageSample {
         let Self {
             id,
             fingerprint: _,
+            key,
             origin,
             reason,
             first_queue,
@@ -117,7 +122,7 @@ impl MessageSample {
         let matched = matched.iter_mut().flat_map(|matched| [&mut matched.field, &mut matched.excerpt]);
         let origin = origin.iter_mut().flat_map(|origin| [&mut origin.exchange, &mut origin.routing_key]);
         let headers = headers.iter_mut().flat_map(|(name, value)| [name, value]);
-        [id, reason, first_queue, error_type, body, trace_url]
+        [id, key, reason, first_queue, error_type, body, trace_url]
             .into_iter()
             .flatten()
             .chain(origin)

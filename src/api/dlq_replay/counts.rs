@@ -36,6 +36,11 @@ impl ReplayPlan {
 }
 
 impl DlqReplay {
+    /// Whether it is a dry run, or has neither started nor ended.
+    pub(crate) fn is_under_review(&self) -> bool {
+        self.spec.dry_run || self.admission().is_none() && self.summary().is_none()
+    }
+
     /// The maximum number of messages to move: the lowest of `select.limit`, the approval and the admission.
     #[must_use]
     pub fn message_limit(&self) -> Option<i64> {

@@ -11,7 +11,7 @@ use crate::replay::cause::{CauseSummary, VariantSummary, cause_of_id};
 use crate::replay::plan::PlannedReplay;
 use crate::replay::plan::counts::SelectionCounts;
 use crate::replay::plan::hash;
-use crate::replay::plan::messages::{MAX_EXACT_PLAN, PlannedMessages};
+use crate::replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES, PlannedMessages};
 use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use crate::replay::sketch::TopValues;
 
@@ -65,8 +65,11 @@ impl ReplayPlan {
 
     /// Binds the plan and its hash to its messages, or to its time if they are too many.
     pub(crate) fn bind_to(&mut self, messages: Option<&PlannedMessages>) {
-        self.exact =
-            messages.map(|all| ExactPlan { messages: all.count().cast_signed(), digest: all.digest() });
+        self.exact = messages.map(|all| ExactPlan {
+            messages: all.count().cast_signed(),
+            digest: all.digest(),
+            first: all.within(None).take(MAX_LISTED_MESSAGES).map(|one| one.to_string()).collect(),
+        });
         let covered =
             self.exact.as_ref().map_or_else(|| self.made.0.to_string(), |exact| exact.digest.clone());
         self.hash = hash::with_messages(&self.hash, &covered);
@@ -183,6 +186,14 @@ mod tests {
         let mut plan: ReplayPlan = serde_json::from_value(plan).unwrap();
         plan.bind_to(messages.map(PlannedMessages::from_bytes).as_ref());
         plan
+    }
+
+    #[test]
+    fn status_names_the_first_messages_without_changing_the_hash() {
+        let plan = bound("Replay", Some(&[0; 8 * 11]));
+        let exact = plan.exact.unwrap();
+        assert_eq!(exact.first, ["bbbbbbbbbbbbbbbb"; 10]);
+        assert_eq!(plan.hash, hash::with_messages("h", &exact.digest));
     }
 
     #[test]

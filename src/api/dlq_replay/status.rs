@@ -178,13 +178,17 @@ pub struct ReplayPlan {
 }
 
 /// The list of a plan's fingerprints, which is stored outside the status.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ExactPlan {
     /// The number of fingerprints.
     pub messages: i64,
     /// The SHA-256 of the list.
     #[schemars(length(max = 64))]
     pub digest: String,
+    /// The first 10 fingerprints, with which commands and the console list the messages of a small plan.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 10), inner(length(max = 16)), extend("x-kubernetes-list-type" = "atomic"))]
+    pub first: Vec<String>,
 }
 
 /// Statistics of the matching messages: the 20 most frequent values each, and the rest as "other".

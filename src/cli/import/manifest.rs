@@ -38,6 +38,14 @@ pub(super) enum ManifestWriteError {
     LargeNumber(String),
 }
 
+/// The preset is only offered, because applying an import must neither reveal bodies nor add a queue unasked.
+const PRESET_COMMENT: &str =
+    "  # To allow search, export, edit and discard, uncomment the next line. It adds a parking lot.
+  # replayPolicy: {preset: OnCall}
+";
+const PRESET_COMMENT_FOR_JSON: &str =
+    "# To allow search, export, edit and discard, add to spec: \"replayPolicy\": {\"preset\": \"OnCall\"}\n";
+
 #[derive(Debug)]
 pub(super) struct ImportedManifest {
     pub(super) namespace: String,
@@ -83,10 +91,10 @@ impl ImportedManifest {
             metadata: Metadata { name: &identity.name, namespace: &identity.namespace },
             spec: &spec,
         };
-        let mut yaml = yaml(&document)?;
+        let mut yaml = yaml(&document)? + PRESET_COMMENT;
         if check(&yaml, &described.pipeline.spec).is_err() {
             // Strings such as `no` are written without quotes, and Kubernetes reads them as booleans.
-            yaml = format!("{:#}\n", serde_json::json!(document));
+            yaml = format!("{:#}\n{PRESET_COMMENT_FOR_JSON}", serde_json::json!(document));
             check(&yaml, &described.pipeline.spec)?;
         }
         Ok(Self {
@@ -152,6 +160,7 @@ fn specification(
         merge_policy: spec.merge_policy,
         replay_policy: None,
         framework_headers: None,
+        message_key: None,
         drift_policy: None,
         deletion_policy: None,
         adopt: !spec.dead_letter.is_external,

@@ -12,11 +12,13 @@ use kube::{Api, Client, ResourceExt};
 
 use super::ending::Ending;
 use super::error::{ReplayFlagError, ReplayStartError};
+use super::listing::describe_unlisted;
 use super::{ReplayArguments, text};
 use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
 use crate::actions::create::{create, generated_name};
 use crate::actions::error::ActionError;
+use crate::actions::plan_listing::is_small_plan;
 use crate::api::annotations::BATCH;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayOperation, RetryPipeline};
@@ -176,6 +178,9 @@ impl ReplayBatch {
         let replays = ready().count();
         let messages = ready().filter_map(BatchMember::planned).sum();
         if replays > 0 && !spec.dry_run {
+            if is_small_plan(messages) {
+                print(&describe_unlisted("only the replay of a single pipeline reads them"));
+            }
             let operation = spec.operation();
             let action = format!("{} in {replays} pipelines", text::action(operation, messages));
             if arguments.yes {

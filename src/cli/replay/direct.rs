@@ -15,6 +15,7 @@ use super::edit::describe_examples;
 use super::error::{ReplayFlagError, ReplayStartError};
 use super::follow::Screen;
 use super::interactive::confirm_start;
+use super::listing::describe_listing;
 use super::{Ending, ReplayArguments, refused, text};
 use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PartObserver, PlanRefusal};
 use crate::actions::readable_queue::ReadableQueue;
@@ -26,6 +27,7 @@ use crate::cli::framework_file::FrameworkFile;
 use crate::cli::queue_access::ChosenQueue;
 use crate::cli::signals::stop_on_signals;
 use crate::cli::{CommandError, print};
+use crate::replay::key::KeyLocation;
 use crate::replay::setting_names::SettingNames;
 use crate::topology::names::shell_word;
 
@@ -95,6 +97,10 @@ pub(super) struct DirectArguments {
     /// As for redrive inspect: a YAML file that names the headers in which your application records its failures.
     #[arg(long, value_name = "FILE", value_parser = FrameworkFile::read, group = "direct")]
     framework_headers: Option<FrameworkFile>,
+
+    /// As for redrive inspect: the value by which you know a message, such as /orderId or header:order-id.
+    #[arg(long, value_name = "KEY", group = "direct")]
+    message_key: Option<KeyLocation>,
 }
 
 impl DirectArguments {
@@ -246,6 +252,7 @@ async fn choose_queue(arguments: &ReplayArguments) -> Result<ChosenQueue, Comman
     let mut queue = ReadableQueue::without_pipeline(vhost, name);
     queue.reader.allows_unknown = direct.allow_unknown_settings;
     queue.frameworks = FrameworkFile::table(direct.framework_headers.as_ref());
+    queue.key.clone_from(&direct.message_key);
     queue.on_wait =
         |timeout| eprintln!("waiting up to {}s until another reader releases the queue", timeout.as_secs());
     offer_to_lift(&queue, &broker, direct.lift_delivery_limit).await?;
@@ -272,6 +279,7 @@ fn describe_plans(arguments: &ReplayArguments, direct: &DirectReplay) -> String 
         }
     }
     out.extend(direct.examples.as_deref().map(describe_examples));
+    out.extend(direct.listing.as_ref().map(describe_listing));
     out
 }
 

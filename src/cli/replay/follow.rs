@@ -14,6 +14,7 @@ use kube::runtime::watcher::{self, watch_object};
 
 use super::edit::print_examples;
 use super::ending::Ending;
+use super::listing::print_listing;
 use super::text;
 use crate::actions::cluster::Connected;
 use crate::actions::error::refusal;
@@ -128,7 +129,10 @@ impl Screen {
         let (last, ending) = self.watch(cluster, replay, until).await?;
         self.clear_bar();
         if self.output == OutputFormat::Text {
-            print_examples(cluster, &last).await?;
+            let stop = print_examples(cluster, &last).await?;
+            if last.spec.dry_run {
+                print_listing(cluster, &last, None, &stop).await?;
+            }
         }
         self.end(&last);
         Ok(ending)

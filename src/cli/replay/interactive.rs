@@ -6,11 +6,13 @@ use kube::api::DeleteParams;
 use super::edit::print_examples;
 use super::error::ReplayStartError;
 use super::follow::{FollowError, Until};
+use super::listing::print_listing;
 use super::{Ending, ReplayArguments, refused, text};
 use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
 use crate::actions::create::create;
 use crate::actions::error::ActionError;
+use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, Duration};
 use crate::cli::confirm::ask;
 use crate::cli::signals::interruption;
@@ -69,7 +71,8 @@ async fn review(
             "--cause selects no message: `redrive inspect` shows the causes in the queue",
         )));
     }
-    print_examples(cluster, replay).await?;
+    let stop = print_examples(cluster, replay).await?;
+    print_listing(cluster, replay, None, &stop).await?;
     if let Some(summary) = replay.summary() {
         let is_preview = replay.spec.dry_run && ending == Ending::Good;
         let result = if is_preview { text::dry_run(operation) } else { text::summary(replay, summary) };
@@ -97,6 +100,9 @@ pub(super) async fn confirm_start(
 ) -> Result<(), CommandError> {
     let operation = replays.first().map(|replay| replay.spec.operation()).unwrap_or_default();
     let messages = replays.iter().filter_map(|replay| Some(text::most(replay, replay.plan()?))).sum();
+    if replays.iter().any(|replay| replay.phase() == Some(ReplayReason::AwaitingApproval)) {
+        eprintln!("Another user must approve this plan before any message is {}.", operation.participle());
+    }
     match arguments.yes || ask(format!("{}?", text::capitalize(&text::action(operation, messages)))).await? {
         true => Ok(()),
         false => Err(ReplayStartError::NotConfirmed(operation).into()),

@@ -9,14 +9,14 @@ use super::{Ending, ReplayArguments};
 use crate::actions::error::ActionError;
 use crate::actions::export::{ExportSummary, MessageExport};
 use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
-use crate::api::{DlqReplay, DlqReplaySpec, MAX_SELECTED_FINGERPRINTS, Selection};
+use crate::api::{DlqReplay, DlqReplaySpec, MAX_SELECTED_FINGERPRINTS, PolicyNeed, Selection};
 use crate::cli::CommandError;
 use crate::cli::cluster::get_pipeline;
 use crate::cli::escape::lines;
 use crate::cli::queue_access::ChosenQueue;
 use crate::replay::export::ExportedMessage;
 
-/// How long an interrupted read of edit examples may take to requeue its messages in order.
+/// How long an interrupted read of planned messages may take to requeue its messages in order.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Why `--search` gives no replay.
@@ -57,7 +57,8 @@ pub(super) async fn run(
     if arguments.print {
         return Ok(super::show(&manifest, arguments.output));
     }
-    let delay = if manifest.spec.edit().is_some() { REQUEUE_TIMEOUT } else { Duration::ZERO };
+    let reads_again = manifest.spec.edit().is_some() || manifest.spec.dry_run;
+    let delay = if reads_again { REQUEUE_TIMEOUT } else { Duration::ZERO };
     let create = Box::pin(super::create(arguments, manifest));
     if arguments.is_interactive() {
         return create.await;
@@ -80,6 +81,7 @@ pub(super) async fn select_matches(
     chosen: &ChosenQueue,
 ) -> Result<DlqReplaySpec, CommandError> {
     let Some(search) = arguments.select.to_search() else { return Ok(spec) };
+    let key_advice = chosen.queue.key_advice(&search);
     let select = spec.select.clone().unwrap_or_default();
     let scan =
         MessageExport::new(&chosen.queue, &select, |_: &ExportedMessage| Ok(()))?.with_search(Some(search));
@@ -87,9 +89,29 @@ pub(super) async fn select_matches(
     let summary =
         summary.map_err(|error| ReplayStartError::Scan(chosen.explain(error, &arguments.broker)))?;
     selection_gaps(&summary, "selected").iter().for_each(|gap| eprintln!("warning: --search: {gap}"));
+    if let Some(advice) = key_advice.filter(|_| summary.exported == 0) {
+        eprintln!("note: {}", lines(&advice));
+    }
+    if summary.exported == 0 {
+        suggest_settings(arguments, &spec, chosen, &summary);
+    }
     let fingerprints = fingerprints(&summary)?;
     eprintln!("--search selects {} of {} messages", summary.exported, summary.read);
     Ok(DlqReplaySpec { select: Some(Selection { fingerprints, ..select }), ..spec })
+}
+
+/// Prints one patch for the parts that the search could not read, and for the replay that would follow.
+fn suggest_settings(
+    arguments: &ReplayArguments,
+    spec: &DlqReplaySpec,
+    chosen: &ChosenQueue,
+    summary: &ExportSummary,
+) {
+    let Some(pipeline) = &chosen.pipeline else { return };
+    let mut needs = spec.policy_needs(pipeline);
+    needs.push(PolicyNeed::Bodies);
+    needs.extend((summary.search_gaps.hidden_headers > 0).then_some(PolicyNeed::AllHeaders));
+    chosen.suggest_settings(&needs, &arguments.cluster);
 }
 
 /// Never empty, because a selection without fingerprints selects all messages.

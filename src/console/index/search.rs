@@ -22,6 +22,7 @@ impl MessageIndex {
         let mut matches = known.map(|known| searches.remove(known).1).unwrap_or_default();
         let mut bodies = self.bodies.reader();
         let mut fields = self.fields.reader();
+        let wanted_key = query.text.as_ref().and_then(|text| self.queue.wanted_key(text));
         for (position, row) in self.rows.iter().enumerate().skip(matches.len()) {
             let has_trait = query.body_trait.as_ref().is_none_or(|wanted| {
                 row.has_whole_body && bodies.get(position).is_some_and(|body| wanted.matches(body))
@@ -30,7 +31,10 @@ impl MessageIndex {
                 Some((body, fields)) => text.is_match(body, str::from_utf8(fields).unwrap_or_default()),
                 None => text.is_match(&[], &row.searchable_text().fields),
             };
-            matches.push(has_trait && query.text.as_ref().is_none_or(has_text));
+            matches.push(match wanted_key {
+                Some(wanted) => has_trait && row.key.as_deref().is_some_and(|key| wanted.matches(key)),
+                None => has_trait && query.text.as_ref().is_none_or(has_text),
+            });
         }
         searches.insert(0, (query.clone(), matches.clone()));
         searches.truncate(MAX_KEPT_SEARCHES);
@@ -64,6 +68,7 @@ impl MessageRow {
     /// The fields that can be searched without the message's contents.
     fn searchable_text(&self) -> SearchableText {
         let mut text = SearchableText::default();
+        text.add_field("key", self.key.as_deref().unwrap_or_default());
         text.add_field("messageId", self.id.as_deref().unwrap_or_default());
         text.add_field("error", &self.error);
         text.add_field("routingKey", &self.routing_key);

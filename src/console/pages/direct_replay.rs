@@ -11,6 +11,7 @@ use serde::Deserialize;
 
 use super::layout::{PageLayout, PageRefresh};
 use super::parts::{ago, badge, capitalized, command, counted, facts, phase_badge, seconds};
+use super::planned_messages::PlannedSection;
 use super::replay::ReplayPageQuery;
 use super::{ConsoleState, PageResult, edit, replay_sections as sections};
 use crate::actions::error::ActionError;
@@ -20,6 +21,7 @@ use crate::api::{DlqReplay, ReplayOperation};
 use crate::console::direct::ConsoleReplayStage::{Ended, Planned, Planning, Preparing, Running};
 use crate::console::direct::{ConsoleReplay, ConsoleReplayState, ConsoleReplays};
 use crate::console::error::PageError;
+use crate::console::filter::MessageFilter;
 use crate::console::state::Console;
 
 fn find(console: &Console, page: &Uri) -> Result<Arc<ConsoleReplay>, PageError> {
@@ -50,6 +52,8 @@ pub(in crate::console) async fn show(
         _ => ("primary", "replay"),
     };
     let examples = state.examples.as_deref().map(edit::examples).unwrap_or_default();
+    let listing = state.listing.clone().filter(|_| state.stage == Planned);
+    let planned = listing.map_or(PlannedSection::Absent, PlannedSection::Listed);
     let content = html! {
         div #state .stack data-live {
             div { div.title { h1 { (title) } (stage_badge(&state)) } p.lead { (spec.justification) } }
@@ -57,6 +61,7 @@ pub(in crate::console) async fn show(
             (sections::count_difference(counts))
             @for warning in &state.warnings { p.notice.warn { (capitalized(warning)) "." } }
         }
+        div #planned data-live { (planned.render(&queue_path, &MessageFilter::default())) }
         div #controls data-live { form.actions method="post" {
             @if state.stage == Planned { button class={ "button " (class) } name="action" value="Start" { "Start: " (verb) " " (counted(total, "message")) } }
             @if let Ended(_) = state.stage { a.button href=(queue_path) { "Back to the queue" } }

@@ -12,6 +12,7 @@ use super::parts::{counted, date, external_link, facts};
 use super::search::QueueSearch;
 use super::{ConsoleState, PageResult, stack_trace};
 use crate::actions::error::ActionError;
+use crate::actions::plan_listing::ListedMessage;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::index::{MessageDetails, MessageIndex, MessageRow};
@@ -30,8 +31,9 @@ pub(in crate::console) async fn show(
     let progress = search.scan.progress();
     let found = progress.index.as_ref().and_then(|index| Some((index, index.position(fingerprint)?)));
     let row = found.map(|(index, position)| &index.rows[position]);
-    let id = row.and_then(|row| row.id.as_deref()).filter(|id| !id.trim().is_empty());
-    let title = id.map_or_else(|| format!("Message {fingerprint}"), str::to_owned);
+    let listed = found.map(|(index, position)| index.to_listed(&index.rows[position]));
+    let name = listed.as_ref().and_then(ListedMessage::name);
+    let title = name.map_or_else(|| format!("Message {fingerprint}"), str::to_owned);
     let queue = search.address("", &all);
     let content = html! {
         div #state .stack data-live {

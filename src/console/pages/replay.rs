@@ -11,6 +11,7 @@ use super::layout::{PageLayout, PageRefresh};
 use super::parts::{
     NO_REQUESTER, badge, capitalized, command, counted, link_button, operation_badge, replay_phase,
 };
+use super::planned_messages::PlannedSection;
 use super::{ConsoleState, PageResult, edit, replay_sections as sections, rest};
 use crate::actions::approve::{Approver, approvable, approve, has_unmapped_requester, review};
 use crate::actions::cluster::Connected;
@@ -70,6 +71,7 @@ pub(in crate::console) async fn show(
         html! {}
     };
     let (preview, is_reading) = Box::pin(edit_preview(&console, &cluster, &replay)).await;
+    let planned = Box::pin(PlannedSection::of_replay(&console, &replay)).await;
     let content = html! {
         div #state .stack data-live {
             div { div.title { h1 { (name) } (operation_badge(replay.spec.operation())) @if replay.spec.edit().is_some() { (badge("plain", "Edit")) } (replay_phase(&replay)) } p.lead { (replay.spec.justification) } }
@@ -78,6 +80,7 @@ pub(in crate::console) async fn show(
             (deletion_warning(&replay))
             (messages_link(&replay, &pipeline_path))
         }
+        div #planned data-live { (planned.render(&pipeline_path, &queue_filter(&replay))) }
         div #controls data-live { (buttons) }
         div #edit data-live { (edit::section(replay.spec.edit(), &preview)) }
         div #plan .columns data-live { (sections::request(&replay)) (sections::plan(&replay)) }
@@ -87,7 +90,7 @@ pub(in crate::console) async fn show(
     let is_moving = !matches!(replay.phase(), Some(ReplayReason::AwaitingApproval | ReplayReason::Scheduled))
         && !is_held(&replay);
     let refresh = match (is_open, is_moving) {
-        _ if is_reading => PageRefresh::Fast,
+        _ if is_reading || matches!(planned, PlannedSection::Reading) => PageRefresh::Fast,
         (false, _) => PageRefresh::Never,
         (true, true) => PageRefresh::Fast,
         (true, false) => PageRefresh::Normal,

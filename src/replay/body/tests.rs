@@ -5,6 +5,7 @@ use rstest::rstest;
 use super::*;
 use crate::replay::export::ExportRules;
 use crate::replay::failure::FailureContext;
+use crate::replay::key::KeyLocation;
 use crate::replay::message::Properties;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::search::{SearchGaps, SearchableText, TextSearch};
@@ -58,6 +59,10 @@ fn searches_and_selectors_read_the_same_decoded_body(#[case] message: Message) {
     let text = searchable(&message);
     assert_eq!(text.body, JSON.as_bytes());
     assert_eq!(text.gaps, SearchGaps::default());
+    let rules = ExportRules { headers: None, with_bodies: true };
+    let queues = PipelineQueues::default();
+    let key = KeyLocation::Body("/city".to_owned()).read(&message, FailureContext::built_in(&queues), &rules);
+    assert_eq!(key.unwrap(), "Köln");
     for source in [
         "body.city == 'Köln'",
         "body.contains('Köln')",

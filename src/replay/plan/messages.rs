@@ -12,6 +12,8 @@ use crate::replay::fingerprint::Fingerprint;
 
 /// The largest exact plan. Its 800,000 bytes fit into one Kubernetes object.
 pub(crate) const MAX_EXACT_PLAN: usize = 100_000;
+/// The largest plan whose messages are listed for the user.
+pub(crate) const MAX_LISTED_MESSAGES: usize = 10;
 
 /// A fingerprint for each selected message: first those that can move, in the order of the queue, then the others.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -60,6 +60,12 @@ fn search_returns_the_matching_field_and_an_excerpt(
 #[case("47110 order_4711", "4711", true)]
 #[case::overlapping("11-1-1", "1-1", true)]
 #[case("id:4711", ":4711", true)]
+#[case("39399abb-b1cf-4711-8d91-2a981c4b0c75", "4711", false)]
+#[case("39399abb-b1cf-4711-8d91-2a981c4b0c75", "39399abb", false)]
+#[case("ä39399ABB-B1CF-4711-8D91-2A981C4B0C75", "2a981c4b0c75", false)]
+#[case("39399abb-b1cf-4711-8d91-2a981c4b0c75-4711", "4711", true)]
+#[case("order-39399abb-b1cf-4711-8d91-2a981c4b0c75", "39399abb-b1cf-4711-8d91-2a981c4b0c75", true)]
+#[case::no_uuid("2026-4711-0001", "4711", true)]
 fn whole_word_does_not_continue_in_letters_or_digits(
     #[case] body: &str,
     #[case] text: &str,

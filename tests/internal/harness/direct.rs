@@ -60,6 +60,12 @@ impl TestDirectReplay {
         Self { cancel, directory, replay }
     }
 
+    /// The ids of the messages that the plan lists.
+    pub(crate) fn listed_ids(&self) -> Vec<&str> {
+        let listed = self.replay.listing.iter().flat_map(|listing| &listing.found);
+        listed.filter_map(|message| message.id.as_deref()).collect()
+    }
+
     /// The parts that were not skipped, by their work queue.
     pub(crate) async fn run(mut self) -> BTreeMap<String, EndedPart> {
         let audit = self.directory.path().join("audit.jsonl");

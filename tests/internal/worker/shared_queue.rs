@@ -275,3 +275,11 @@ async fn outage_loses_nothing_and_its_duplicate_counts_for_its_own_part() {
         assert_eq!(part.archived, received);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn small_plan_lists_the_messages_of_all_parts_without_another_read() {
+    let shared = SharedQueue::new(|_| false);
+    let replay = shared.plan(json!({"select": {"limit": 3}})).await;
+    assert_eq!(replay.listed_ids(), ["order-0", "order-1", "order-2"]);
+    assert_eq!(shared.reads(), 1);
+}

@@ -20,39 +20,44 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Succeeded")].reason
       name: Phase
       type: string
-    - jsonPath: .spec.pipelineRef.name
-      name: Pipeline
-      type: string
-    - description: Messages replayed, set aside or deleted
-      jsonPath: .status.progress.replayed
-      name: Replayed
-      type: integer
-    - description: Messages selected so far
-      jsonPath: .status.progress.matched
-      name: Matched
-      type: integer
-    - description: Selected messages that stayed
-      jsonPath: .status.progress.failed
-      name: Failed
-      type: integer
-    - description: Time left at the present rate
-      jsonPath: .status.progress.eta
-      name: ETA
-      type: string
-    - jsonPath: .spec.requestedBy
-      name: Requested-By
-      type: string
-    - jsonPath: .metadata.creationTimestamp
-      name: Age
-      type: date
     - description: Replay, SetAside or Discard
       jsonPath: .status.plan.operation
       name: Operation
       type: string
+    - description: Messages that the plan selects, before any limit
+      jsonPath: .status.plan.matching
+      name: Selected
+      type: integer
+    - description: Messages replayed, set aside or deleted
+      jsonPath: .status.progress.replayed
+      name: Moved
+      type: integer
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .spec.pipelineRef.name
+      name: Pipeline
+      priority: 1
+      type: string
+    - description: Selected messages that were still in the queue at the end
+      jsonPath: .status.summary.stayed
+      name: Stayed
+      priority: 1
+      type: integer
     - description: Replayed messages that are dead letters again
       jsonPath: .status.progress.returned
       name: Failed-Again
+      priority: 1
       type: integer
+    - description: Time left at the present rate
+      jsonPath: .status.progress.eta
+      name: ETA
+      priority: 1
+      type: string
+    - jsonPath: .spec.requestedBy
+      name: Requested-By
+      priority: 1
+      type: string
     - jsonPath: .spec.approval.approvedBy
       name: Approved-By
       priority: 1
@@ -72,6 +77,7 @@ spec:
       type: date
     - jsonPath: .spec.dryRun
       name: Dry-Run
+      priority: 1
       type: boolean
     name: v1alpha1
     schema:
@@ -544,7 +550,7 @@ spec:
                     - message: 'x-match isn''t a header but sets how headers are matched: remove it (all of them must match)'
                       rule: '!(''x-match'' in self)'
                   limit:
-                    description: 'The maximum number of messages to move. Default: no limit.'
+                    description: 'The maximum number of messages to move, in queue order. Default: no limit.'
                     format: int64
                     minimum: 1.0
                     nullable: true
@@ -605,7 +611,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   scanLimit:
-                    description: The maximum number of messages to read. Default 1000000.
+                    description: The maximum number of messages to read, in queue order. Default 1000000.
                     format: int64
                     minimum: 1.0
                     nullable: true
@@ -1028,6 +1034,14 @@ spec:
                         description: The SHA-256 of the list.
                         maxLength: 64
                         type: string
+                      first:
+                        description: The first 10 fingerprints, with which commands and the console list the messages of a small plan.
+                        items:
+                          maxLength: 16
+                          type: string
+                        maxItems: 10
+                        type: array
+                        x-kubernetes-list-type: atomic
                       messages:
                         description: The number of fingerprints.
                         format: int64

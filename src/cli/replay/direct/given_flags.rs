@@ -14,6 +14,10 @@ pub(super) fn for_pipeline(words: impl IntoIterator<Item = OsString>) -> Option<
     let command = ReplayArguments::augment_args(clap::Command::new("replay"));
     let matches = command.clone().try_get_matches_from(words).ok()?;
     let is_given = |id: &str| matches.value_source(id) == Some(ValueSource::CommandLine);
+    // The pipeline can have another key or none, and the same search would then select other messages.
+    if is_given("message_key") && is_given("search") {
+        return None;
+    }
     let mut flags = String::new();
     for argument in command.get_arguments().filter(|argument| is_given(argument.get_id().as_str())) {
         let name = argument.get_long()?;

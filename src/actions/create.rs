@@ -73,7 +73,10 @@ fn rejects_target(status: &Status) -> bool {
 pub(crate) async fn why_invalid(cluster: &Connected, replay: &DlqReplay) -> Option<InvalidRun> {
     let pipeline = cluster.api::<RetryPipeline>().get(&replay.spec.pipeline_ref.name).await.ok()?;
     let is_current = pipeline.status.as_ref()?.observed_generation == pipeline.metadata.generation;
-    replay.to_settings(&pipeline).err().filter(|error| is_current && matches!(error, InvalidRun::Replay(_)))
+    replay
+        .to_settings(&pipeline)
+        .err()
+        .filter(|error| is_current && matches!(error, InvalidRun::Replay(_) | InvalidRun::Forbidden { .. }))
 }
 
 /// Fails if the API server has dropped the requester's account.

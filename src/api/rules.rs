@@ -73,8 +73,8 @@ pub(crate) const EXTERNAL_DLQ: [(&str, &str); 5] = [
         "a pipeline with an External dead-letter queue has no retries: leave out retry",
     ),
     (
-        "!(has(self.deadLetter.retention) || has(self.deadLetter.groupSize) || has(self.deadLetter.maxLength) || has(self.deadLetter.quarantine) && self.deadLetter.quarantine.size() > 0 || has(self.deadLetter.parkingLot) && self.deadLetter.parkingLot)",
-        "Redrive does not change an External dead-letter queue: leave out retention, groupSize, maxLength, quarantine and parkingLot",
+        "!(has(self.deadLetter.retention) || has(self.deadLetter.groupSize) || has(self.deadLetter.maxLength) || has(self.deadLetter.quarantine) && self.deadLetter.quarantine.size() > 0)",
+        "Redrive does not change an External dead-letter queue: leave out retention, groupSize, maxLength and quarantine",
     ),
     (
         "!(has(self.source.exchange) || has(self.source.bindings) && self.source.bindings.size() > 0 || has(self.source.exclusiveBindings) && self.source.exclusiveBindings || has(self.source.deliveryLimit) || has(self.source.queue.maxLength) || has(self.source.queue.maxLengthBytes) || has(self.source.queue.maxPriority) || has(self.source.queue.messageTTL) || has(self.source.queue.consumerTimeout))",
@@ -117,7 +117,16 @@ pub(crate) const BREAKER_NEEDS_RETRIES: &str = "the circuit breaker pauses the r
 pub(crate) const RECOVERY_NEEDS_TARGET: &str =
     "recovery replays to the work queue: add WorkQueue to replayPolicy.allowedTargets, or leave out recovery";
 
-const PIPELINE: [(&str, &str); 16] = [
+const PIPELINE: [(&str, &str); 17] = [
+    (
+        concat!(
+            unset!("replayPolicy", "preset"),
+            " || has(self.replayPolicy.allowEdit) && !self.replayPolicy.allowEdit || has(self.replayPolicy.originalsQueue) || ",
+            unset!("deadLetter", "parkingLot"),
+            " || self.deadLetter.parkingLot"
+        ),
+        PRESET_NEEDS_QUEUE,
+    ),
     (
         concat!(
             unset!("replayPolicy", "keepOriginals"),
@@ -128,7 +137,7 @@ const PIPELINE: [(&str, &str); 16] = [
     (
         concat!(
             unset!("replayPolicy", "allowEdit"),
-            " || !self.replayPolicy.allowEdit || has(self.replayPolicy.originalsQueue) || has(self.deadLetter) && has(self.deadLetter.parkingLot) && self.deadLetter.parkingLot"
+            " || !self.replayPolicy.allowEdit || has(self.replayPolicy.preset) || has(self.replayPolicy.originalsQueue) || has(self.deadLetter) && has(self.deadLetter.parkingLot) && self.deadLetter.parkingLot"
         ),
         EDIT_NEEDS_QUEUE,
     ),
@@ -383,6 +392,7 @@ const REPLAY_IMMUTABLE: [&str; 21] = [
 ];
 
 pub(crate) const EDIT_NEEDS_QUEUE: &str = "replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue";
+pub(crate) const PRESET_NEEDS_QUEUE: &str = "the preset keeps the originals of edits in the parking lot: leave out deadLetter.parkingLot, name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false";
 pub(crate) const KEEP_ORIGINALS_NEEDS_QUEUE: &str = "replayPolicy.keepOriginals needs a queue for the original messages: declare a durable queue, and name it in replayPolicy.originalsQueue";
 pub(super) const EMPTY_EDIT: &str = "the edit changes nothing: write setHeaders, removeHeaders or patch";
 pub(super) const HEADER_NAME: &str = "a header's name has 1 to 127 bytes, and no control characters";

@@ -13,6 +13,7 @@ use crate::actions::error::{API_SERVER, ActionError, chain};
 use crate::actions::missing;
 use crate::api::RetryPipeline;
 use crate::ops::kubernetes::{self, apply_no_proxy};
+use crate::topology::names::shell_word;
 
 /// Why the cluster can't be reached, or has refused a request.
 #[derive(Debug, thiserror::Error)]
@@ -95,6 +96,13 @@ impl Default for DefaultNamespace {
 }
 
 impl Cluster {
+    /// Completes a text that ends with a kubectl command, so that the command reaches the same cluster.
+    pub(super) fn with_kubectl_flags(&self, text: impl std::fmt::Display) -> String {
+        let flags = self.flags().into_iter().filter(|(flag, _)| *flag != "-n");
+        let flags: String = flags.map(|(flag, value)| format!(" {flag} {}", shell_word(&value))).collect();
+        super::escape::lines(&format!("{text}{flags}"))
+    }
+
     /// The namespace that `kubectl apply` would use. Without a kubeconfig it is the pod's namespace or `default`.
     pub(super) fn default_namespace(&self) -> Result<DefaultNamespace, ClusterError> {
         if let Some(name) = &self.namespace {

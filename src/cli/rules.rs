@@ -16,11 +16,10 @@ pub(super) fn check(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
     found.extend(dead_letter(spec));
     found.extend(external_dlq(spec));
     if let Some(policy) = &spec.replay_policy {
-        let has_parking_lot = spec.dead_letter.as_ref().is_some_and(|dlq| dlq.parking_lot);
         if policy.keep_originals && policy.originals_queue.is_none() {
             found.push(("replayPolicy", KEEP_ORIGINALS_NEEDS_QUEUE));
         }
-        if policy.allow_edit && policy.originals_queue.is_none() && !has_parking_lot {
+        if policy.allow_edit && policy.originals_queue.is_none() && !spec.has_parking_lot() {
             found.push(("replayPolicy", EDIT_NEEDS_QUEUE));
         }
         if let Some(Err(why)) = policy.trace_url.as_deref().map(check_trace_url) {
@@ -44,7 +43,7 @@ fn external_dlq(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
     let violated = [
         spec.source.ownership() != Ownership::External,
         spec.retry.as_ref().is_some_and(|retry| retry.mode != Some(RetryMode::None)),
-        limits_dlq || !dlq.quarantine.is_empty() || dlq.parking_lot,
+        limits_dlq || !dlq.quarantine.is_empty(),
         limits_source || exchange.is_some() || !bindings.is_empty() || *exclusive_bindings,
         spec.settings.is_some() || spec.merge_policy || spec.adopt,
     ];

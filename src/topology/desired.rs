@@ -192,6 +192,7 @@ pub fn build(pipeline: &Pipeline, facts: &BrokerFacts, generations: &Generations
     let mut builder = Builder { pipeline, facts, generations, desired: Desired::default() };
     if pipeline.spec.dead_letter.is_external {
         builder.external_queues();
+        builder.parking_lot();
         builder.replays();
         return builder.desired;
     }
@@ -268,8 +269,13 @@ impl Builder<'_> {
             let queue = holding_queue(self.facts, name, dead_letter.kind, dead_letter.group_size);
             self.queue(Stage::DeadLetter, QueuePurpose::Quarantine(category.to_owned()), queue, 1);
         }
+        self.parking_lot();
+    }
+
+    fn parking_lot(&mut self) {
+        let dead_letter = &self.pipeline.spec.dead_letter;
         if dead_letter.parking_lot {
-            let name = self.in_use(&names.parking_lot());
+            let name = self.in_use(&self.pipeline.names().parking_lot());
             let queue = holding_queue(self.facts, name, dead_letter.kind, dead_letter.group_size);
             self.queue(Stage::DeadLetter, QueuePurpose::ParkingLot, queue, 1);
         }

@@ -187,6 +187,10 @@ pub fn shell_word(text: &str) -> String {
     if is_plain { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
+/// Follows the work queue's name in the parking lot of an External DLQ. Several pipelines can share that DLQ, and its
+/// application may have a parking lot of its own.
+pub(crate) const EXTERNAL_PARKING_SUFFIX: &str = ".redrive.parking";
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -77,7 +77,11 @@ impl Pipeline {
     /// Names of the exchanges and queues that are derived from the work queue.
     #[must_use]
     pub fn names(&self) -> PipelineNames<'_> {
-        PipelineNames::new(&self.spec.source.queue, &self.dlq)
+        PipelineNames {
+            queue: &self.spec.source.queue,
+            dlq: &self.dlq,
+            has_external_dlq: self.spec.dead_letter.is_external,
+        }
     }
 
     /// Whether the work queue's dead letters pass the chain of exchanges. Mode Application without quarantine sends
@@ -135,13 +139,14 @@ impl Pipeline {
 pub struct PipelineNames<'a> {
     queue: &'a str,
     dlq: &'a str,
+    has_external_dlq: bool,
 }
 
 impl<'a> PipelineNames<'a> {
     /// The names for this work queue and DLQ.
     #[must_use]
     pub fn new(queue: &'a str, dlq: &'a str) -> Self {
-        Self { queue, dlq }
+        Self { queue, dlq, has_external_dlq: false }
     }
 }
 
@@ -276,7 +281,10 @@ impl PipelineNames<'_> {
     /// The parking lot, for long-term storage of dead letters.
     #[must_use]
     pub fn parking_lot(&self) -> String {
-        format!("{}.parking", self.dlq)
+        match self.has_external_dlq {
+            true => format!("{}{}", self.queue, names::EXTERNAL_PARKING_SUFFIX),
+            false => format!("{}.parking", self.dlq),
+        }
     }
 }
 

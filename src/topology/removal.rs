@@ -86,13 +86,20 @@ impl Removal<'_> {
             MarkerOwnership::Owned { adopted, others } => {
                 others.is_empty() && (self.delete_adopted || !(adopted || state == RecordState::Adopted))
             }
-            // A pipeline with an External DLQ has only this object, and no marker.
-            MarkerOwnership::Unmarked if self.inventory.len() == 1 && state != RecordState::Adopted => {
+            // A pipeline with an External DLQ has no marker on its only exchange.
+            MarkerOwnership::Unmarked
+                if self.has_one_object_besides_parking_lot() && state != RecordState::Adopted =>
+            {
                 PipelineNames::new(self.source, "").replays().map(Destination::Exchange).as_ref()
                     == Some(object)
             }
             _ => false,
         }
+    }
+
+    fn has_one_object_besides_parking_lot(&self) -> bool {
+        let parking_lot = ObjectKey::Queue(format!("{}{}", self.source, names::EXTERNAL_PARKING_SUFFIX));
+        self.inventory.keys().filter(|key| **key != parking_lot).count() == 1
     }
 
     /// Whether another pipeline has taken over the queues, and with them the bindings and policies.

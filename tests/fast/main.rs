@@ -49,6 +49,7 @@ mod structure;
 mod topology_blocked;
 mod topology_cases;
 mod topology_changes;
+mod topology_external;
 mod topology_golden;
 mod topology_import;
 mod topology_ownership;

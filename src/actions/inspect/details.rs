@@ -7,7 +7,7 @@ use crate::replay::body_traits::BodyStatistics;
 use crate::replay::edit::is_managed_header;
 use crate::replay::framework::{FrameworkTable, RowSuggestion, counted_headers};
 use crate::replay::header_spread::HeaderStatistics;
-use crate::replay::message::Message;
+use crate::replay::message::{HeaderValue, Message};
 use crate::replay::trace_link::{TraceUrl, trace_id};
 
 const MAX_TRACED_CAUSES: usize = 1_000;
@@ -22,6 +22,7 @@ pub(super) struct CauseDetails {
     frameworks: FrameworkTable,
     pub(super) suggestion: RowSuggestion,
     visible_headers: BTreeSet<String>,
+    shows_all_headers: bool,
     trace_url: Option<TraceUrl>,
     messages: u64,
     bodies: BodyStatistics,
@@ -50,6 +51,21 @@ impl CauseDetails {
         }
     }
 
+    pub(super) fn with_all_headers(self, shows_all_headers: bool) -> Self {
+        Self { shows_all_headers, ..self }
+    }
+
+    /// The application's headers that are shown only because the pipeline shows all.
+    pub(super) fn unnamed_headers<'a>(
+        &self,
+        message: &'a Message,
+    ) -> impl Iterator<Item = (&'a String, &'a HeaderValue)> {
+        let headers = message.properties.headers.iter().filter(|_| self.shows_all_headers).flatten();
+        headers.filter(|(name, _)| {
+            !self.visible_headers.contains(*name) && !self.frameworks.is_failure_header(name)
+        })
+    }
+
     pub(super) fn add(&mut self, cause_id: &str, time: Option<u64>, message: &Message, with_body: bool) {
         if with_body {
             self.bodies.add(cause_id, message);
@@ -57,7 +73,8 @@ impl CauseDetails {
 
         let visible =
             self.visible_headers.iter().filter_map(|name| Some((name, message.properties.header(name)?)));
-        self.headers.add(cause_id, time, visible);
+        let unnamed = Vec::from_iter(self.unnamed_headers(message));
+        self.headers.add(cause_id, time, visible.chain(unnamed));
         self.messages += 1;
         for (name, _) in
             message.properties.headers.iter().filter(|_| self.messages <= HEADER_NAME_SAMPLE).flatten()
@@ -82,7 +99,7 @@ impl CauseDetails {
         let hidden = self
             .header_names
             .difference(&self.visible_headers)
-            .filter(|name| !self.frameworks.is_failure_header(name));
+            .filter(|name| !self.shows_all_headers && !self.frameworks.is_failure_header(name));
         hidden.take(MAX_HIDDEN_HEADERS).cloned().collect()
     }
 

@@ -111,7 +111,7 @@ impl ReplayEdit {
     pub(crate) fn why_forbidden(&self, policy: &ReplayPolicy) -> Option<&'static str> {
         if !policy.allow_edit {
             return Some(
-                "the pipeline does not allow edits: set replayPolicy.allowEdit in the RetryPipeline",
+                "the pipeline does not allow edits, which need replayPolicy.allowEdit and a queue for the originals",
             );
         }
         // The plan counts the messages to which a patch applies, which reveals their content.

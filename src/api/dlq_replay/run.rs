@@ -21,7 +21,8 @@ use crate::topology::validate::Problem;
 
 use self::places::ReplayPlaces;
 use super::{DlqReplay, DlqReplaySpec, Expiration, OnFailure, Selection};
-use crate::api::{Duration, ReplayOperation, ReplayPolicy, RetryPipeline, rules};
+use crate::api::conditions::MAX_MESSAGE;
+use crate::api::{Duration, MissingSettings, ReplayOperation, ReplayPolicy, RetryPipeline, rules};
 use crate::replay::cause;
 use crate::replay::setting_names::{NamedSetting, SettingNames};
 use crate::replay::settings::RunSettings;
@@ -54,8 +55,26 @@ pub(crate) enum InvalidRun {
     Pipeline(Vec<Problem>),
     #[error("{}", joined(.0))]
     Replay(Vec<Problem>),
+    /// As `Replay`, and other settings of the pipeline would remove some of the problems.
+    #[error("{}. {missing}", joined(.problems))]
+    Forbidden { problems: Vec<Problem>, missing: Box<MissingSettings> },
     #[error("{}", .names.describe_problems(.problems))]
     WithoutPipeline { problems: Vec<Problem>, names: SettingNames },
+}
+
+impl InvalidRun {
+    /// Shortens the problems instead of the command, which would be useless without its end.
+    pub(crate) fn to_condition_message(&self) -> String {
+        let message = self.to_string();
+        match self {
+            Self::Forbidden { missing, .. } if message.len() > MAX_MESSAGE => {
+                let remedy = format!("… {missing}");
+                let end = message.floor_char_boundary(MAX_MESSAGE.saturating_sub(remedy.len()));
+                format!("{}{remedy}", &message[..end])
+            }
+            _ => message,
+        }
+    }
 }
 
 fn joined(problems: &[Problem]) -> String {
@@ -72,7 +91,12 @@ impl DlqReplay {
         let settings =
             self.spec.to_pipeline_settings(name, &checked, &pipeline.dead_letter_queues(), &policy);
         let settings = settings.and_then(|settings| settings.with_frameworks(pipeline.spec.frameworks()));
-        let mut settings = settings.map_err(InvalidRun::Replay)?;
+        let mut settings = settings.map_err(|problems| {
+            match pipeline.missing_settings(&self.spec.policy_needs(pipeline)) {
+                Some(missing) => InvalidRun::Forbidden { problems, missing: Box::new(missing) },
+                None => InvalidRun::Replay(problems),
+            }
+        })?;
         pipeline.spec.vhost().clone_into(&mut settings.vhost);
         settings.reader.allows_unknown = pipeline.spec.reader_options().allows_unknown;
         pipeline.complete_settings(&self.spec, &checked, &mut settings);

@@ -14,7 +14,7 @@ use super::ChosenQueueType;
 #[schemars(extend("x-kubernetes-validations" = rules::dead_letter()))]
 pub struct DeadLetter {
     /// Who declares the queue and the route to it. Managed (default): Redrive. External: the application;
-    /// Redrive changes neither queue, and adds only an exchange for replays. External needs
+    /// Redrive changes neither queue, and adds only an exchange for replays and any parking lot. External needs
     /// source.ownership External, and has no retries.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ownership: Option<DeadLetterOwnership>,
@@ -67,7 +67,8 @@ pub struct DeadLetter {
     )]
     pub quarantine: Vec<Quarantine>,
 
-    /// Declare the queue "<name>.parking" for messages that users set aside. Default false.
+    /// Declare the queue "<name>.parking" for messages that users set aside, and for the originals of edits. With
+    /// ownership External its name is "{queue}.redrive.parking". Default false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub parking_lot: bool,
 }

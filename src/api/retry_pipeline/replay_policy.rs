@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::super::{is_false, schema};
-use super::{EffectiveReplayPolicy, SecretRef};
+use super::{EffectiveReplayPolicy, ReplayPreset, SecretRef};
 
 /// The default of `messagesWithoutApproval` with `requireApproval`, per 24 hours.
 const DEFAULT_BUDGET: i64 = 50;
@@ -13,8 +13,11 @@ const DEFAULT_BUDGET: i64 = 50;
 const DEFAULT_MAX_RATE: i32 = 100;
 
 /// The default of `allowedTargets`.
-const DEFAULT_TARGETS: [TargetKind; 3] =
+pub(super) const DEFAULT_TARGETS: [TargetKind; 3] =
     [TargetKind::WorkQueue, TargetKind::Quarantine, TargetKind::ParkingLot];
+
+/// The entry of `visibleHeaders` that stands for all headers.
+pub(super) const ALL_HEADERS: &str = "*";
 
 /// The trace id comes from a message, so it must not choose the host.
 const TRACE_URL_PATTERN: &str = r"^https?://[\[\]A-Za-z0-9._:-]+[/?#][!-~]*[{]traceId[}][!-~]*$";
@@ -34,8 +37,15 @@ fn trace_url(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 
 /// Limits for every DlqReplay of a pipeline.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
+#[serde(rename_all = "camelCase", remote = "Self")]
+#[schemars(rename = "ReplayPolicy")]
 pub struct ReplayPolicy {
+    /// OnCall allows search, export, edit and discard: it shows bodies and all headers, and adds a parking lot for the
+    /// originals of edits. Another user must approve each edit and discard. Fields that you set override it. Default:
+    /// none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub preset: Option<ReplayPreset>,
+
     /// Another user must approve a replay that would exceed messagesWithoutApproval (by default 50
     /// messages in 24 hours). Default false.
     #[serde(default, skip_serializing_if = "is_false")]
@@ -83,7 +93,8 @@ pub struct ReplayPolicy {
     pub string_headers: bool,
 
     /// Headers that the console and the commands may show and search in addition to auditHeaders, at most 32. Plans and
-    /// audit records don't contain them.
+    /// audit records don't contain them. The entry "*" stands for all headers; in the team console it needs the verb
+    /// read-bodies.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 32),
@@ -120,9 +131,18 @@ pub struct ReplayPolicy {
 }
 
 impl ReplayPolicy {
-    /// The headers that the console and the commands may show.
-    pub(crate) fn shown_headers(&self) -> Vec<String> {
-        let additional = self.visible_headers.iter().filter(|name| !self.audit_headers.contains(name));
+    /// The headers that the console and the commands may show, or `None` for all.
+    pub(crate) fn shown_headers(&self) -> Option<Vec<String>> {
+        let shows_all = self.visible_headers.iter().any(|name| name == ALL_HEADERS);
+        (!shows_all).then(|| self.named_headers())
+    }
+
+    /// The headers that the policy lists by name.
+    pub(crate) fn named_headers(&self) -> Vec<String> {
+        let additional = self
+            .visible_headers
+            .iter()
+            .filter(|name| *name != ALL_HEADERS && !self.audit_headers.contains(name));
         self.audit_headers.iter().chain(additional).cloned().collect()
     }
 

@@ -53,7 +53,7 @@ impl RetryPipelineSpec {
             number_from: naming.number_from.unwrap_or_default().unsigned_abs(),
             retry_type: retry.queue_type.unwrap_or_default().into(),
             retry_group_size: retry.group_size.map(i64::from),
-            dead_letter: dead_letter(self.dead_letter.as_ref()),
+            dead_letter: dead_letter(self.dead_letter.as_ref(), self.has_parking_lot()),
             settings: self.topology_settings(),
             merge_policy: self.merge_policy,
         }
@@ -152,7 +152,7 @@ fn jitter(jitter: &Jitter) -> topology::JitterSpec {
     topology::JitterSpec { percent: jitter.percent.unsigned_abs(), shards: jitter.shards.unsigned_abs() }
 }
 
-fn dead_letter(dead_letter: Option<&DeadLetter>) -> topology::DeadLetterSpec {
+fn dead_letter(dead_letter: Option<&DeadLetter>, parking_lot: bool) -> topology::DeadLetterSpec {
     let defaults = DeadLetter::default();
     let dead_letter = dead_letter.unwrap_or(&defaults);
     topology::DeadLetterSpec {
@@ -176,6 +176,6 @@ fn dead_letter(dead_letter: Option<&DeadLetter>) -> topology::DeadLetterSpec {
             })
             .collect(),
         additional_queues: dead_letter.additional_queues.clone(),
-        parking_lot: dead_letter.parking_lot,
+        parking_lot,
     }
 }

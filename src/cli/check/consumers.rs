@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use serde::Serialize;
 use serde_json::json;
 
+use super::on_call::OnCallReport;
 use super::write_finding;
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::conditions::{PipelineCondition, PipelineReason};
@@ -12,6 +13,7 @@ use crate::api::{Condition, Ownership, RetryPipeline};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::Management;
 use crate::cli::CommandOutcome;
+use crate::cli::cluster::Cluster;
 use crate::cli::replay::text::clean;
 use crate::topology::consumers::{BlindSpot, Consumer, ConsumerMistake, QueueCounts};
 use crate::topology::diff::default_type_advice;
@@ -48,6 +50,7 @@ pub(super) struct ConsumersReport {
     /// What the operator reports in the pipeline's status.
     #[serde(skip_serializing_if = "Option::is_none")]
     reported: Option<Condition>,
+    on_call: OnCallReport,
     /// What this check can't see.
     not_checked: Vec<String>,
 }
@@ -65,6 +68,7 @@ struct CheckedConsumer {
 pub(super) async fn check(
     broker: &ReachedBroker,
     pipeline: &RetryPipeline,
+    cluster: &Cluster,
 ) -> Result<ConsumersReport, BrokerError> {
     let vhost = pipeline.spec.vhost();
     let queue = pipeline.spec.source.queue.name.as_str();
@@ -94,6 +98,7 @@ pub(super) async fn check(
         why_no_consumer,
         declaration: declaration(pipeline, default_type).filter(|_| nothing_consumes && !has_consumed),
         reported: consumer_health.filter(|found| found.status == "False").cloned(),
+        on_call: OnCallReport::new(pipeline, cluster),
         not_checked: unknown.into_iter().chain([ACKNOWLEDGED_FAILURES.to_owned()]).collect(),
     })
 }
@@ -149,6 +154,7 @@ impl ConsumersReport {
             why_no_consumer,
             declaration,
             reported,
+            on_call,
             not_checked,
         } = self;
         let mut out = String::new();
@@ -176,6 +182,7 @@ impl ConsumersReport {
         if let Some(condition) = reported {
             write_finding(&mut out, "", &format!("{}: {}", condition.reason, clean(&condition.message)));
         }
+        on_call.write(&mut out);
         for text in not_checked {
             write_finding(&mut out, "Not checked: ", &format!("{text}."));
         }

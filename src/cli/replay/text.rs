@@ -307,8 +307,9 @@ pub(in crate::cli) fn paragraph(out: &mut String, mark: &str, text: &str) {
 
 /// Wraps long lines. Commands stay on one line, so that they can be pasted.
 pub(super) fn wrap(text: &str) -> String {
-    static WORDS: LazyLock<Regex> =
-        LazyLock::new(|| Regex::new(r"^redrive .*|(?:`[^`]*`|rabbitmqctl .*|\S)+").expect("a valid pattern"));
+    static WORDS: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r"^redrive .*|(?:`[^`]*`|rabbitmqctl .*|kubectl patch .*|\S)+").expect("a valid pattern")
+    });
     let mut out = String::new();
     for line in text.lines() {
         let (indent, rest) = line.split_at(line.len() - line.trim_start().len());

@@ -37,9 +37,22 @@ pub(super) enum BodyVisibility {
     HiddenFromUser,
 }
 
+impl BodyVisibility {
+    pub(super) fn new(is_allowed: bool, may_read_bodies: bool) -> Self {
+        match (is_allowed, may_read_bodies) {
+            (true, true) => Self::Shown,
+            (true, false) => Self::HiddenFromUser,
+            (false, _) => Self::HiddenByPipeline,
+        }
+    }
+}
+
 /// What the pages show to a user who may read a queue.
 pub(super) struct Visibility {
+    /// The headers that the policy lists by name.
     pub(super) headers: Vec<String>,
+    /// All other headers can be as confidential as bodies, and need the same verb.
+    pub(super) other_headers: BodyVisibility,
     pub(super) bodies: BodyVisibility,
     pub(super) is_shared: bool,
 }
@@ -50,6 +63,10 @@ impl Visibility {
         match data {
             MessageData::Properties => None,
             MessageData::Header(name) if self.headers.contains(name) => None,
+MessageData::Header(_) | MessageData::AnyHeader if self.other_headers == BodyVisibility::Shown => None,
+MessageData::Header(_) | MessageData::AnyHeader if self.other_headers == BodyVisibility::HiddenFromUser => {
+Some(format!("you see only the headers that the pipeline lists by name: {ASK_FOR_BODIES}"))
+}
             MessageData::Header(name) => Some(format!(
                 "the pipeline doesn't show the header {name}: add it to replayPolicy.visibleHeaders"
             )),

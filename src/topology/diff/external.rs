@@ -1,28 +1,33 @@
-//! The comparison of a pipeline whose work queue and DLQ are both External. Its only object is the exchange for
-//! replays. That has no ownership marker, which would need a second exchange.
+//! The comparison of a pipeline whose work queue and DLQ are both External. Its only objects are the exchange for
+//! replays and an optional parking lot. The exchange has no ownership marker, which would need a second exchange.
 
-use super::super::desired::{self, Generations};
+use super::super::desired::{self, Desired, Generations};
 use super::super::mismatch::{describe_mismatches, exchange_mismatches};
-use super::super::model::ObjectKey;
-use super::super::ownership::{Inventory, ObjectRecord, RecordState};
+use super::super::model::{Destination, ObjectKey};
+use super::super::ownership::{
+    Inventory, MarkerOwnership, ObjectRecord, RecordState, marker, marker_ownership,
+};
 use super::super::plan::{Blocked, BlockedBy, Plan, Stage, Step};
 use super::{ComparisonInput, Diff};
 
 const MISSING: &str = "does not exist: let its application declare it, or correct its name in the spec";
+const NO_LEADER: &str = "has no leader: start its nodes, or delete the queue if it has never worked";
 
 pub(super) fn compare(context: &ComparisonInput<'_>) -> Diff {
     let ComparisonInput { pipeline, facts, observed, inventory, contested, .. } = *context;
     let desired = desired::build(pipeline, facts, &Generations::default());
     let mut plan = Plan::default();
     let mut recorded = Inventory::new();
-    for key in desired.queues.iter().map(|wanted| ObjectKey::Queue(wanted.queue.name.clone())) {
+    let missing = compare_parking_lot(context, &desired, &mut plan, &mut recorded);
+    for wanted in &desired.queues {
+        let key = ObjectKey::Queue(wanted.queue.name.clone());
         if let Some(who) = contested.get(&key) {
             plan.blocked.push(blocked(
                 BlockedBy::Conflict,
                 &key,
                 format!("{who} claims it as well and is older"),
             ));
-        } else if !observed.queues.contains_key(key.name()) {
+        } else if !wanted.declared && !observed.queues.contains_key(key.name()) {
             plan.blocked.push(blocked(BlockedBy::Missing, &key, MISSING.to_owned()));
         }
     }
@@ -53,7 +58,7 @@ pub(super) fn compare(context: &ComparisonInput<'_>) -> Diff {
         plan,
         inventory: recorded,
         forgotten: Default::default(),
-        missing: Default::default(),
+        missing: Vec::from_iter(missing),
         keeps_applied: false,
         recreates: false,
         undeleted: Default::default(),
@@ -61,11 +66,47 @@ pub(super) fn compare(context: &ComparisonInput<'_>) -> Diff {
     }
 }
 
+/// Declares the parking lot, and returns it if it was lost. A queue that this pipeline has not declared is used as it
+/// is, and never deleted. A parking lot that was removed from the spec stays recorded, because it may have messages.
+fn compare_parking_lot(
+    context: &ComparisonInput<'_>,
+    desired: &Desired,
+    plan: &mut Plan,
+    recorded: &mut Inventory,
+) -> Option<ObjectKey> {
+    let ComparisonInput { pipeline, observed, inventory, .. } = *context;
+    let object = Destination::Queue(pipeline.names().parking_lot());
+    let key = object.key();
+    let state = inventory.get(&key).map(|record| record.state);
+    let marker = marker(&pipeline.identity, object.clone());
+    let exists = observed.queues.contains_key(key.name());
+    if exists {
+        match marker_ownership(observed, &object, &pipeline.identity) {
+            MarkerOwnership::Unmarked if observed.leaderless.contains_key(key.name()) => {
+                plan.blocked.push(blocked(BlockedBy::Unavailable, &key, NO_LEADER.to_owned()));
+            }
+            MarkerOwnership::Unmarked if state == Some(RecordState::Intended) => {
+                plan.push(Stage::DeadLetter, Step::Mark(marker))
+            }
+            ownership if ownership.is_owned() => {}
+            _ => return None,
+        }
+    } else {
+        let wanted = desired.queues.iter().find(|wanted| wanted.declared)?;
+        plan.push(wanted.stage, Step::CreateQueue { queue: wanted.queue.clone(), marker });
+    }
+    super::declare_owner_exchange(context, plan);
+    recorded.insert(key.clone(), ObjectRecord { state: RecordState::Created, generation: 1 });
+    (!exists && state == Some(RecordState::Created)).then_some(key)
+}
+
 /// Refuses the edit if the pipeline has declared queues or routes: they would remain without an owner.
 pub(super) fn refuse_edit(context: &ComparisonInput<'_>) -> Option<Blocked> {
     let ComparisonInput { pipeline, observed, inventory, .. } = *context;
     let key = inventory.keys().find(|key| match key {
-        ObjectKey::Queue(name) => observed.queues.contains_key(name),
+        ObjectKey::Queue(name) => {
+            observed.queues.contains_key(name) && *name != pipeline.names().parking_lot()
+        }
         ObjectKey::Exchange(name) => {
             observed.exchanges.contains_key(name) && pipeline.names().replays().as_ref() != Some(name)
         }

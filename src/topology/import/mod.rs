@@ -172,6 +172,10 @@ impl ImportState<'_> {
             let asked_for = wanted(known);
             // Even if the pipeline is not recognised, its queues must not be imported as an application's queues.
             self.taken.described.extend(objects.queues.iter().map(|name| (*name).to_owned()));
+            // The routes of the application describe such a pipeline.
+            if objects.external_work_queue().is_some() {
+                continue;
+            }
             let twice = !self.names.insert((owner.namespace.clone(), owner.name.clone()));
             if !asked_for {
                 continue;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{RouteInput, text, ttl_argument};
 use crate::topology::effective::exact_name;
 use crate::topology::model::Destination;
-use crate::topology::names::OWNER_EXCHANGE;
+use crate::topology::names::{EXTERNAL_PARKING_SUFFIX, OWNER_EXCHANGE};
 use crate::topology::ownership::{owner_of, policy_name};
 use crate::topology::spec::Identity;
 
@@ -14,6 +14,14 @@ use crate::topology::spec::Identity;
 pub(crate) struct OwnedObjects<'a> {
     pub(crate) queues: BTreeSet<&'a str>,
     pub(crate) exchanges: BTreeSet<&'a str>,
+}
+
+impl OwnedObjects<'_> {
+    /// The work queue, if the only object is the parking lot of an External DLQ.
+    pub(crate) fn external_work_queue(&self) -> Option<&str> {
+        let queue = self.queues.first().filter(|_| self.queues.len() == 1 && self.exchanges.is_empty())?;
+        queue.strip_suffix(EXTERNAL_PARKING_SUFFIX)
+    }
 }
 
 /// The owners that markers name, and their objects. Successive resources of the same name count as one.
@@ -34,7 +42,7 @@ pub(crate) fn owners<'a>(input: &RouteInput<'a>) -> BTreeMap<Identity, OwnedObje
 /// queues return to.
 pub(crate) fn source(input: &RouteInput<'_>, owner: &Identity, objects: &OwnedObjects<'_>) -> Option<String> {
     let by_chain = objects.exchanges.iter().find_map(|exchange| exchange.strip_suffix(".dlx.fallback"));
-    if let Some(queue) = by_chain {
+    if let Some(queue) = by_chain.or(objects.external_work_queue()) {
         return Some(queue.to_owned());
     }
     if let Some(policy) = input.policies.named(&policy_name(owner, "source")) {

@@ -44,6 +44,13 @@ fn under_all_entries() -> Vec<Row> {
     vec![
         (strict, None),
         (
+            json!({"preset": "OnCall", "audit": "Required"}),
+            Some(
+                "set requireApproval to true, set messagesWithoutApproval to 50 at most, set \
+                 allowedTargets to no more than WorkQueue and Quarantine, set allowBody to false",
+            ),
+        ),
+        (
             Value::Null,
             Some(
                 "set requireApproval to true, set messagesWithoutApproval to 50 at most, set \
@@ -63,10 +70,23 @@ fn under_all_entries() -> Vec<Row> {
     ]
 }
 
+fn with_the_preset() -> Vec<Row> {
+    vec![
+        (Value::Null, None),
+        (json!({"preset": "OnCall", "allowedTargets": ["WorkQueue"]}), Some("set allowBody to false")),
+        (
+            json!({"preset": "OnCall", "allowBody": false}),
+            Some("set allowedTargets to no more than WorkQueue and Quarantine and ParkingLot"),
+        ),
+        (json!({"preset": "OnCall", "allowBody": false, "allowedTargets": ["WorkQueue"]}), None),
+    ]
+}
+
 /// Floors of every form, each with policies that meet it and policies that don't.
 fn floors() -> Vec<(&'static str, Vec<Row>)> {
     vec![
         (FULL, under_all_entries()),
+        ("allowBody=false,allowedTargets=WorkQueue|Quarantine|ParkingLot", with_the_preset()),
         (
             "messagesWithoutApproval=50",
             vec![

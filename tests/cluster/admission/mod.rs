@@ -7,7 +7,7 @@ mod command;
 mod flags;
 mod floor;
 mod people;
-mod place;
+pub(crate) mod place;
 mod recovery;
 mod status;
 mod team_console;

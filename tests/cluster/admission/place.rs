@@ -139,6 +139,12 @@ impl Place {
             .await;
     }
 
+    /// Applies the policies to an existing namespace too.
+    pub(crate) async fn cover_namespace(&self, name: &str) {
+        let patch = Patch::Merge(json!({"metadata": {"labels": {LABEL: self.namespace}}}));
+        Api::<Namespace>::all(self.admin.clone()).patch(name, &PatchParams::default(), &patch).await.unwrap();
+    }
+
     /// Creates another namespace in which the policies apply.
     pub(crate) async fn add_namespace(&self, name: &str, annotations: &Value) {
         let labels = json!({LABEL: self.namespace});

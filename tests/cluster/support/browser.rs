@@ -26,10 +26,11 @@ impl Drop for Started {
     }
 }
 
-/// Runs a scenario of `tests/console/scenarios.mjs`.
+/// Runs a scenario of `tests/console/scenarios.mjs`, and prints its output.
 pub(crate) async fn browse(scenario: &str, arguments: &[&str]) {
     let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/console/run"));
     command.arg(scenario).args(arguments);
     let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
+    print!("{}", String::from_utf8_lossy(&output.stdout));
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }

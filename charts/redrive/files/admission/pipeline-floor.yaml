@@ -63,8 +63,15 @@ spec:
         variables.asksApproval ? 50 : 9223372036854775807)
     - name: maxRate
       expression: object.spec.?replayPolicy.?maxRate.orValue(100)
+    # The preset OnCall changes the defaults of these two fields.
+    - name: hasPreset
+      expression: object.spec.?replayPolicy.?preset.hasValue()
+    - name: allowsBody
+      expression: object.spec.?replayPolicy.?allowBody.orValue(variables.hasPreset)
     - name: targets
-      expression: object.spec.?replayPolicy.?allowedTargets.orValue(['WorkQueue', 'Quarantine', 'ParkingLot'])
+      expression: >-
+        object.spec.?replayPolicy.?allowedTargets.orValue(
+        ['WorkQueue', 'Quarantine', 'ParkingLot'] + (variables.hasPreset ? ['Discard'] : []))
     - name: weaker
       expression: >-
         ('requireApproval=true' in variables.entries && !variables.asksApproval
@@ -79,8 +86,8 @@ spec:
         .map(entry, entry.split('=')[1].split('|'))
         .filter(allowed, !variables.targets.all(target, target in allowed))
         .map(allowed, 'set allowedTargets to no more than ' + allowed.join(' and '))
-        + ('allowBody=false' in variables.entries && object.spec.?replayPolicy.?allowBody.orValue(false)
-        ? ['leave out allowBody'] : [])
+        + ('allowBody=false' in variables.entries && variables.allowsBody
+        ? [variables.hasPreset ? 'set allowBody to false' : 'leave out allowBody'] : [])
         + ('audit=Required' in variables.entries
         && object.spec.?replayPolicy.?audit.orValue('BestEffort') != 'Required'
         ? ['set audit to Required'] : [])

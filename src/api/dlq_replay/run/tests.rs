@@ -313,7 +313,7 @@ fn edit_is_refused_with_its_remedy() {
     let header = "{removeHeaders: [a]}";
     let all = "{allowEdit: true, allowBody: true}";
     for (edit, policy, remedy) in [
-        (header, "{allowBody: true}", "set replayPolicy.allowEdit"),
+        (header, "{allowBody: true}", "need replayPolicy.allowEdit and a queue"),
         (
             r#"{patch: '[{"op": "test", "path": "", "value": 1}]'}"#,
             "{allowEdit: true}",

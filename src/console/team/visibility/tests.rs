@@ -18,7 +18,8 @@ fn spec(mut fields: Value) -> DlqReplaySpec {
 /// The user sees the header `tenant`.
 #[track_caller]
 fn assert_refusal(read: &[MessageData], bodies: BodyVisibility, is_shared: bool, expected: Option<&str>) {
-    let visibility = Visibility { headers: vec!["tenant".to_owned()], bodies, is_shared };
+    let other_headers = BodyVisibility::HiddenByPipeline;
+    let visibility = Visibility { headers: vec!["tenant".to_owned()], other_headers, bodies, is_shared };
     let refusal = read.iter().find_map(|data| visibility.why_hidden(data));
     match expected {
         Some(part) => assert!(refusal.as_ref().is_some_and(|why| why.contains(part)), "{refusal:?}"),
@@ -103,4 +104,13 @@ fn selection_that_reads_other_pipelines_is_refused_for_plans_but_not_examples(
 fn plan_that_reads_only_shown_data_is_permitted(#[case] fields: Value, #[case] is_shared: bool) {
     let read = MessageData::read_by_plan(&spec(fields));
     assert_refusal(&read, BodyVisibility::HiddenFromUser, is_shared, None);
+}
+
+#[rstest]
+fn unnamed_headers_need_the_right_to_read_bodies(#[values(true, false)] may_read_bodies: bool) {
+    let bodies = BodyVisibility::new(true, may_read_bodies);
+    let visibility = Visibility { headers: Vec::new(), other_headers: bodies, bodies, is_shared: false };
+    for data in [MessageData::Header("token".to_owned()), MessageData::AnyHeader] {
+        assert_eq!(visibility.why_hidden(&data).is_none(), may_read_bodies);
+    }
 }

@@ -1,0 +1,62 @@
+//! The everyday jobs that pipelines forbid. A strict policy can be deliberate, so they count as no problem.
+
+use kube::ResourceExt;
+use serde::Serialize;
+
+use super::part::{CheckedPart, PartState};
+use super::write_finding;
+use crate::api::RetryPipeline;
+use crate::cli::cluster::Cluster;
+
+const MAX_LISTED_PIPELINES: usize = 10;
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct OnCallReport {
+    forbidden_jobs: Vec<&'static str>,
+    /// The command that allows them all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    command: Option<String>,
+}
+
+impl OnCallReport {
+    pub(super) fn new(pipeline: &RetryPipeline, cluster: &Cluster) -> Self {
+        let missing = pipeline.missing_on_call_settings();
+        Self {
+            forbidden_jobs: pipeline.forbidden_on_call_jobs(),
+            command: missing.map(|missing| cluster.with_kubectl_flags(missing.command_in_namespace())),
+        }
+    }
+
+    pub(super) fn write(&self, out: &mut String) {
+        let Some(command) = &self.command else {
+            return write_finding(
+                out,
+                "On-call: ",
+                "the pipeline allows replay, search, export, edit and discard.",
+            );
+        };
+        let jobs = self.forbidden_jobs.join(", ");
+        write_finding(
+            out,
+            "On-call can't: ",
+            &format!("{jobs}. This patch allows them. Another user then approves each edit and discard:"),
+        );
+        out.extend(["  ", command, "\n"]);
+    }
+}
+
+/// One line for each pipeline that forbids a job.
+pub(super) fn check(pipelines: &[RetryPipeline]) -> Vec<CheckedPart> {
+    let mut lines = Vec::from_iter(pipelines.iter().filter_map(|pipeline| {
+        let name = pipeline.name_any();
+        let jobs = pipeline.forbidden_on_call_jobs().join(", ");
+        (!jobs.is_empty())
+            .then(|| format!("{name} forbids these jobs: {jobs}. `redrive check {name}` prints the patch"))
+    }));
+    if lines.len() > MAX_LISTED_PIPELINES {
+        let more = lines.split_off(MAX_LISTED_PIPELINES).len();
+        lines.push(format!("further pipelines that forbid jobs: {more}"));
+    }
+    lines.iter().map(|line| CheckedPart::new("on-call", PartState::Note, line)).collect()
+}

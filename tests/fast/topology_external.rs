@@ -1,0 +1,68 @@
+//! The parking lot of a pipeline with an External DLQ.
+
+use redrive::api::RetryPipelineSpec;
+use redrive::topology::model::{Args, ObjectKey, Queue, QueueType};
+use redrive::topology::ownership::is_marked;
+use redrive::topology::validate::Pipeline;
+use serde_json::{Value, json};
+
+use crate::lab::{Lab, checked};
+use crate::world::Write;
+
+const PARKING_LOT: &str = "orders.redrive.parking";
+
+fn external(policy: &Value) -> Pipeline {
+    let spec = json!({
+        "broker": {"secretRef": {"name": "rabbit"}}, "source": {"ownership": "External", "queue": {"name": "orders"}},
+        "deadLetter": {"ownership": "External", "name": "dead"}, "replayPolicy": policy,
+    });
+    checked(&serde_json::from_value::<RetryPipelineSpec>(spec).unwrap().to_topology())
+}
+
+fn on_call() -> Pipeline {
+    external(&json!({"preset": "OnCall"}))
+}
+
+fn with_queues(names: &[&str]) -> Lab {
+    let mut lab = Lab::new((4, 3, 6));
+    for name in names {
+        let arguments = Args::from([("x-queue-type".to_owned(), "quorum".into())]);
+        let queue = Queue { name: (*name).to_owned(), kind: QueueType::Quorum, arguments };
+        lab.world.write(&Write::PutQueue(queue)).unwrap();
+    }
+    lab
+}
+
+fn deleted_with_the_pipeline(lab: &Lab) -> Vec<String> {
+    let plan = lab.removal(false, |removal| removal.delete());
+    plan.steps.iter().filter_map(|planned| Some(planned.step.deleted()?.name().to_owned())).collect()
+}
+
+#[test]
+fn only_the_parking_lot_is_marked_after_a_crash_at_any_write() {
+    for writes in 0..6 {
+        let mut lab = with_queues(&["orders", "dead"]);
+        lab.crash(&on_call(), writes, false);
+        assert_eq!(lab.settle(&on_call()).plan.blocked, []);
+        let marked = ["orders", "dead", PARKING_LOT].map(|queue| is_marked(&lab.world.observed, queue));
+        assert_eq!(marked, [false, false, true]);
+        assert_eq!(deleted_with_the_pipeline(&lab), [PARKING_LOT, "orders.return.replay"]);
+    }
+}
+
+#[test]
+fn parking_lot_is_kept_without_the_preset_and_reported_if_it_is_lost() {
+    let mut lab = with_queues(&["orders", "dead"]);
+    lab.settle(&on_call());
+    assert_eq!(lab.settle(&external(&Value::Null)).plan.blocked, []);
+    assert!(lab.world.observed.queues.contains_key(PARKING_LOT));
+    lab.world.write(&Write::DeleteQueue(PARKING_LOT.to_owned())).unwrap();
+    assert_eq!(lab.diff(&on_call()).missing, [ObjectKey::Queue(PARKING_LOT.to_owned())]);
+}
+
+#[test]
+fn existing_queue_with_the_name_of_the_parking_lot_is_never_deleted() {
+    let mut lab = with_queues(&["orders", "dead", PARKING_LOT]);
+    lab.settle(&on_call());
+    assert_eq!(deleted_with_the_pipeline(&lab), ["orders.return.replay"]);
+}

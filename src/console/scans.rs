@@ -35,6 +35,8 @@ use crate::replay::message::Message;
 const SCAN_LIMIT: u64 = 1_000_000;
 /// The maximum memory that earlier scans keep when the local console reads a queue.
 const MAX_KEPT_BYTES: usize = 16 << 20;
+/// The same during the automatic read of a small queue, which must not drop the large scan of another page.
+const MAX_FOLLOWED_BYTES: usize = 144 << 20;
 const MAX_SCANS: usize = 64;
 /// The team console's maximum number of parallel scans, and separately of parallel exports and edit previews.
 const TEAM_READS: usize = 2;
@@ -202,6 +204,8 @@ pub(super) struct ScanProgress {
     pub(super) known_until: Timestamp,
     /// Whether messages can arrive without a change of the depth.
     hides_arrivals: bool,
+    /// A full queue does not show all failures.
+    pub(super) is_full: bool,
     /// The scan that pages show until this one starts reading, which a replay can delay for hours. An automatic read
     /// keeps it until its end, if both fit into memory.
     previous: Option<Arc<QueueScan>>,
@@ -361,10 +365,7 @@ impl QueueScan {
             let by_depth =
                 progress.depth_change().filter(|_| now.duration_since(scan.started) >= STATISTICS_DELAY);
             progress.change = QueueChange::by_replays(&replays, scan.started).or(by_depth);
-            let is_unchanged = progress.change.is_none() && progress.depth_change().is_none();
-            if is_unchanged && progress.result.is_some() && !progress.hides_arrivals {
-                progress.known_until = now;
-            }
+            progress.confirm_unchanged(scan.started, now);
         });
         let _ = tokio::time::timeout(CHECK_TIMEOUT, check).await;
     }
@@ -416,6 +417,7 @@ impl QueueScan {
             progress.is_unlocked = !open.has_lock();
             progress.why_not_followed = ScanTrigger::DepthChange.refusal(state, open.has_lock());
             progress.known_until = Timestamp::now();
+            progress.is_full = state.is_full;
             progress.hides_arrivals = state.may_push_out || state.consumers > Some(0);
         }
         let scan = open.scan(SCAN_LIMIT, &scans.stop, self.clone()).await;
@@ -547,7 +549,8 @@ impl Scans {
     /// The queues without a pipeline that have rows, most recently used first.
     pub(super) fn opened_queues(&self) -> Vec<QueueSource> {
         let has_index = |scan: &&Arc<QueueScan>| {
-            scan.source.pipeline().is_none() && scan.shown().progress().index.is_some()
+            scan.source.pipeline().is_none()
+                && scan.shown().progress().index.as_ref().is_some_and(|index| index.read > 0)
         };
         self.lock().iter().filter(has_index).map(|scan| scan.source.clone()).collect()
     }
@@ -587,20 +590,20 @@ impl Scans {
                     progress.is_outdated = true;
                 }
             }
-        } else if kept_bytes == 0 {
-            Self::free_memory(&recent);
+        } else {
+            Self::free_memory(&recent, if kept_bytes == 0 { MAX_KEPT_BYTES } else { MAX_FOLLOWED_BYTES });
         }
         scan.progress().index = Some(index);
     }
 
-    /// Drops the indexes beyond `MAX_KEPT_BYTES`. Their pages don't rescan automatically, or two pages would keep
+    /// Drops the indexes beyond `max_bytes`. Their pages don't rescan automatically, or two pages would keep
     /// evicting each other's index.
-    fn free_memory(recent: &[Arc<QueueScan>]) {
+    fn free_memory(recent: &[Arc<QueueScan>], max_bytes: usize) {
         let mut bytes = 0;
         for scan in recent.iter().map(QueueScan::shown) {
             let mut progress = scan.progress();
             bytes += progress.index.as_ref().map_or(0, MessageIndex::bytes);
-            if progress.index.take_if(|_| bytes > MAX_KEPT_BYTES).is_some() {
+            if progress.index.take_if(|_| bytes > max_bytes).is_some() {
                 progress.result =
                     Some(Err("their memory was needed for another queue: choose Read again".to_owned()));
             }

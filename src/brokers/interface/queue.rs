@@ -136,6 +136,8 @@ pub(crate) struct QueueState {
     pub(crate) has_limited_reads: bool,
     /// Whether a new message may push out an old one, which leaves the depth the same.
     pub(crate) may_push_out: bool,
+    /// Whether it has its maximum number of messages, so that it rejects new ones or drops old ones.
+    pub(crate) is_full: bool,
 }
 
 /// What a replay without a pipeline must know about the other queues.

@@ -216,6 +216,7 @@ impl QueueSearch {
             @for note in progress.index.iter().flat_map(|index| index.routes.notes(&index.queue.name)) {
                 p.notice.warn[note.is_warning].plain[!note.is_warning] { (note.message) "." }
             }
+            @if progress.is_full { p.notice.warn { b { "The queue is full, " } "so it does not show all failures. Raise its length limit, or make room." } }
             @if progress.is_unlocked { p.notice.plain { "The broker user has no configure permission on redrive.lock.*, so messages that a replay holds may be missing." } }
             @if let Some(index) = &progress.index { (unknown_queues(index)) (self.search_gaps(index)) }
         }

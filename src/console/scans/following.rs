@@ -8,6 +8,10 @@ use crate::replay::cause::activity::CauseActivity;
 
 /// The pause after a scan that does not fit into memory twice. Its pages have no buttons while it is repeated.
 const LARGE_SCAN_PAUSE: SignedDuration = SignedDuration::from_mins(5);
+/// Replayed messages can return without a change of the depth. So an equal depth confirms a read only for this long,
+/// and only if the checks have no longer gap than `MAX_CHECK_GAP`.
+const MAX_READ_AGE: SignedDuration = SignedDuration::from_mins(5);
+const MAX_CHECK_GAP: SignedDuration = SignedDuration::from_secs(30);
 
 /// Why a scan has started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,7 +20,7 @@ pub(super) enum ScanTrigger {
     Page,
     /// The user has chosen Read again.
     Request,
-    /// The depth has changed while a page is open. Pages keep working with the previous rows meanwhile.
+    /// The depth has changed, or no longer confirms the read. Pages keep working with the previous rows meanwhile.
     DepthChange,
 }
 
@@ -31,6 +35,7 @@ impl ScanTrigger {
             }
             Self::Page => None,
             _ if queue.has_limited_reads => Some("has a delivery limit, which repeated reads would use up"),
+            _ if queue.is_full => Some("is full"),
             _ if queue.is_stream => Some("is a stream"),
             _ if !has_lock => {
                 Some("can't be locked by this user, so a read could hide messages from a replay")
@@ -53,27 +58,42 @@ impl ScanProgress {
         }
     }
 
+    /// Applies the last check to a scan that began at `started`.
+    pub(super) fn confirm_unchanged(&mut self, started: Timestamp, now: Timestamp) {
+        let is_unchanged = self.result.is_some() && self.change.is_none() && self.depth_change().is_none();
+        let is_recent = now.duration_since(started) <= MAX_READ_AGE
+            && now.duration_since(self.known_until) <= MAX_CHECK_GAP;
+        if is_unchanged && is_recent && !self.hides_arrivals {
+            self.known_until = now;
+        }
+    }
+
     /// An open replay is reported instead of a change of the depth, so the console does not compete for its lock.
     pub(super) fn needs_following(&self, now: Timestamp) -> bool {
-        self.index.is_some()
-            && self.why_not_followed.is_none()
-            && self.next_read.is_some_and(|time| time <= now)
-            && matches!(self.change, Some(QueueChange::Depth { .. }))
+        let Some(index) = &self.index else { return false };
+        let is_due = match &self.change {
+            Some(change) => matches!(change, QueueChange::Depth { .. }),
+            None => {
+                index.read > 0
+                    && index.bytes() <= MAX_KEPT_BYTES
+                    && now.duration_since(self.known_until) > MAX_CHECK_GAP
+            }
+        };
+        is_due && self.why_not_followed.is_none() && self.next_read.is_some_and(|time| time <= now)
     }
 
     /// Whether these causes or variants still fail.
     pub(in crate::console) fn activity(&self, ids: &[&str], now: Timestamp) -> CauseActivity {
-        let evidence = self
-            .index
-            .as_ref()
-            .and_then(|index| index.failure_times.evidence(ids, index.is_complete, self.known_until));
+        let evidence = self.index.as_ref().and_then(|index| {
+            index.failure_times.evidence(ids, index.is_complete && !self.is_full, self.known_until)
+        });
         evidence.map_or(CauseActivity::Unknown, |evidence| CauseActivity::of(&evidence, now))
     }
 
     /// The time after which failures were not read, in seconds since 1970.
     pub(in crate::console) fn read_until(&self) -> u64 {
         match &self.index {
-            Some(index) if !index.is_complete => {
+            Some(index) if !index.is_complete || self.is_full => {
                 index.rows.iter().filter_map(|row| row.time).max().unwrap_or_default()
             }
             _ => self.known_until.as_second().unsigned_abs(),
@@ -88,6 +108,43 @@ mod tests {
     use super::*;
     use crate::actions::readable_queue::ReadableQueue;
     use crate::console::index::MessageIndex;
+    use crate::replay::message::{HeaderValue, Message};
+
+    const READ: Timestamp = Timestamp::constant(1_800_000_000, 0);
+
+    #[rstest]
+    #[case::watched(5, 120, false, true)]
+    #[case::full(5, 120, true, false)]
+    #[case::gap(120, 120, false, false)]
+    #[case::old(5, 600, false, false)]
+    fn equal_depth_ends_a_cause_only_in_a_watched_queue_with_room(
+        #[case] step: usize,
+        #[case] seconds: i64,
+        #[case] is_full: bool,
+        #[case] has_ended: bool,
+    ) {
+        let mut index = MessageIndex::new(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), 0);
+        let mut message = Message::default();
+        message.properties.headers = Some(
+            [("x-error-time".to_owned(), HeaderValue::from("2026-01-01T00:00:00Z"))].into_iter().collect(),
+        );
+        index.add(message);
+        index.is_complete = true;
+        let cause = index.rows[0].cause.clone();
+        let mut progress = ScanProgress {
+            index: Some(index),
+            result: Some(Ok(())),
+            depths: [("q".to_owned(), 1)].into(),
+            known_until: READ,
+            next_read: Some(READ),
+            is_full,
+            ..ScanProgress::default()
+        };
+        let after = |seconds| READ + SignedDuration::from_secs(seconds);
+        (0..=seconds).step_by(step).for_each(|second| progress.confirm_unchanged(READ, after(second)));
+        assert_eq!(progress.activity(&[&cause], after(seconds)) != CauseActivity::Unknown, has_ended);
+        assert_eq!(progress.needs_following(after(seconds)), !has_ended && !is_full);
+    }
 
     #[rstest]
     #[case(QueueState::default(), true, [true, true, true])]

@@ -175,6 +175,7 @@ impl DeadLetterQueue for Scanner {
                 .delivery_limit
                 .as_ref()
                 .is_some_and(|limit| limit.deliveries < UNREACHABLE_DELIVERY_LIMIT),
+            is_full: queue.max_length.is_some_and(|limit| queue.ready >= Some(limit.unsigned_abs())),
             may_push_out: !queue.rejects
                 && (queue.max_length_bytes.is_some()
                     || queue.max_length.is_some_and(|limit| queue.ready >= Some(limit.unsigned_abs()))),

@@ -28,6 +28,8 @@ pub(crate) enum QueueGrowth {
     RisingAtLeast(u64),
     Steady,
     Falling,
+    /// The queue is at its length limit, so its depth can't show arrivals.
+    Full,
     #[default]
     Unknown,
 }
@@ -37,12 +39,21 @@ impl QueueGrowth {
     pub(crate) fn per_minute(self) -> u64 {
         match self {
             Self::Rising(messages) | Self::RisingAtLeast(messages) => messages,
-            Self::Steady | Self::Falling | Self::Unknown => 0,
+            Self::Steady | Self::Falling | Self::Full | Self::Unknown => 0,
         }
     }
 
     pub(crate) fn is_growing(self) -> bool {
         self.per_minute() > 0
+    }
+
+    pub(crate) fn is_unknown(self) -> bool {
+        matches!(self, Self::Full | Self::Unknown)
+    }
+
+    /// What remains known if the queue is at its length limit.
+    pub(crate) fn at_limit(self) -> Self {
+        if self.is_growing() { Self::RisingAtLeast(self.per_minute()) } else { Self::Full }
     }
 
     /// What remains known while a replay takes messages from the queue.
@@ -62,6 +73,7 @@ impl fmt::Display for QueueGrowth {
             Self::RisingAtLeast(messages) => write!(formatter, "at least +{messages}/min"),
             Self::Steady => formatter.write_str("not growing"),
             Self::Falling => formatter.write_str("falling"),
+            Self::Full => formatter.write_str("unknown (full)"),
             Self::Unknown => formatter.write_str("unknown"),
         }
     }

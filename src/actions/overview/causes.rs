@@ -75,6 +75,7 @@ pub(super) struct CauseRead {
     pub(super) time: Timestamp,
     /// Includes the messages of other work queues.
     pub(super) depth: u64,
+    pub(super) is_full: bool,
     messages: u64,
     is_complete: bool,
     oldest: Option<Timestamp>,
@@ -82,7 +83,7 @@ pub(super) struct CauseRead {
 }
 
 impl CauseRead {
-    fn new(scan: &CoveredScan<SurveyCounter>, time: Timestamp) -> Self {
+    fn new(scan: &CoveredScan<SurveyCounter>, time: Timestamp, is_full: bool) -> Self {
         let SurveyCounter { statistics, messages, .. } = &scan.visitor;
         let is_complete = scan.coverage.is_complete();
         let mut causes = Vec::from_iter(statistics.all_causes().into_iter().map(|summary| {
@@ -99,7 +100,7 @@ impl CauseRead {
         causes.truncate(MAX_CAUSES);
         causes.shrink_to_fit();
         let oldest = statistics.histogram().oldest.and_then(timestamp);
-        Self { time, depth: scan.counts.read, messages: *messages, is_complete, oldest, causes }
+        Self { time, depth: scan.counts.read, is_full, messages: *messages, is_complete, oldest, causes }
     }
 
     /// `unchanged_until` is the time of the last count, if the queue has not changed since the read.
@@ -245,5 +246,5 @@ async fn scan(
     let queues = PipelineQueues::of(&pipeline.to_pipeline().map_err(|_| CauseReadError::NotReady)?);
     let time = now();
     let scan = count_causes(dlq, Some(bytes), &queues, pipeline.spec.frameworks(), stop).await?;
-    Ok(CauseRead::new(&scan, time))
+    Ok(CauseRead::new(&scan, time, dlq.state().is_some_and(|state| state.is_full)))
 }

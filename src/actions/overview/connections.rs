@@ -15,6 +15,7 @@ use crate::actions::cluster::Connected;
 use crate::actions::credentials::{self, BrokerEndpoint};
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
+use crate::api::conditions::{PipelineCondition, PipelineReason};
 use crate::api::{Broker, RetryPipeline};
 use crate::kubernetes::rabbitmq_cluster::{ClusterFacts, ClusterName, Clusters, check_names, resource_of};
 use crate::topology::rights::UsedName;
@@ -64,7 +65,17 @@ impl BrokerConnector for UserConnector {
         let cluster =
             Connected { client: self.client(), namespace: pipeline.namespace().unwrap_or_default() };
         Box::pin(async move {
-            credentials::of_broker(&cluster, pipeline, &pipeline.spec.broker_for_replays()).await
+            let broker = pipeline.spec.broker_for_replays();
+            let endpoint = credentials::of_broker(&cluster, pipeline, &broker).await?;
+            // The operator has checked only the address of spec.broker.
+            if broker != pipeline.spec.broker
+                && let Ok(checked) = credentials::of_broker(&cluster, pipeline, &pipeline.spec.broker).await
+                && checked.base_url() != endpoint.base_url()
+            {
+                let why = "replayPolicy.secretRef has another uri than spec.broker, so use redrive inspect";
+                return Err(ActionError::Invalid(why.to_owned()));
+            }
+            Ok(endpoint)
         })
     }
 
@@ -87,8 +98,8 @@ impl BrokerConnector for UserConnector {
 pub(super) enum LiveCountError {
     #[error("{NO_ANSWER}")]
     NoAnswer,
-    #[error("the operator has not reached its broker")]
-    NeverReconciled,
+    #[error("the operator has not reached the broker with the current spec")]
+    NotReached,
     #[error("one list uses at most {MAX_BROKERS} broker users, so choose a namespace")]
     TooManyBrokers,
     #[error("the dead-letter queue is new, missing or unavailable")]
@@ -174,8 +185,11 @@ impl BrokerConnections {
         attempt: &OverviewAttempt,
     ) -> Result<PipelineConnection, LiveCountError> {
         // Only the operator checks the address and the grants.
-        let status = pipeline.status.as_ref().filter(|status| status.effective.is_some());
-        let status = status.ok_or(LiveCountError::NeverReconciled)?;
+        let status = pipeline
+            .status
+            .as_ref()
+            .filter(|status| status.effective.is_some() && is_reached_by_operator(pipeline));
+        let status = status.ok_or(LiveCountError::NotReached)?;
         let namespace = pipeline.namespace().unwrap_or_default();
         let secret = match pipeline.spec.broker_for_replays() {
             Broker::SecretRef(secret) => Some(secret.name),
@@ -204,6 +218,30 @@ impl BrokerConnections {
         let broker = broker.ok_or(LiveCountError::NoAnswer)?.value.clone()?;
         Ok(PipelineConnection { source, broker, scope: credentials.scope.clone() })
     }
+}
+
+/// A tenant chooses the address, and the user has not asked to connect to it.
+fn is_reached_by_operator(pipeline: &RetryPipeline) -> bool {
+    const NOT_REACHED: [PipelineReason; 11] = [
+        PipelineReason::BrokerUnreachable,
+        PipelineReason::Timeout,
+        PipelineReason::Unauthorized,
+        PipelineReason::Forbidden,
+        PipelineReason::TLSVerifyFailed,
+        PipelineReason::SecretNotFound,
+        PipelineReason::ClusterNotFound,
+        PipelineReason::NamespaceNotAllowed,
+        PipelineReason::BrokerChanged,
+        PipelineReason::UnsupportedBroker,
+        PipelineReason::InvalidSpec,
+    ];
+    let mut conditions = pipeline.status.iter().flat_map(|status| &status.conditions);
+    let ready = conditions.find(|condition| condition.type_ == PipelineCondition::Ready.as_str());
+    !pipeline.spec.suspend
+        && ready.is_some_and(|ready| {
+            ready.observed_generation == pipeline.metadata.generation
+                && NOT_REACHED.iter().all(|reason| reason.as_str() != ready.reason)
+        })
 }
 
 async fn read_credentials(

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 use super::cache::OverviewAttempt;
 use super::causes::{CauseRead, CauseReadError, list_of_survey};
@@ -13,6 +13,11 @@ use super::rows::{DataAge, PipelineRow};
 use super::watched_broker::{LiveDepth, value_of};
 use crate::actions::error::ActionError;
 use crate::api::{QueueDepth, QueueRole, RetryPipeline};
+use crate::replay::cause::activity::CauseActivity;
+use crate::replay::depth_trend::DepthTrend;
+
+/// How old the count of a quorum queue can be.
+const COUNT_DELAY: SignedDuration = SignedDuration::from_secs(5);
 
 pub(super) struct CountedPipeline {
     pub(super) pipeline: Arc<RetryPipeline>,
@@ -36,7 +41,18 @@ impl CountedPipeline {
             Err(None) => return Err(LiveCountError::NoAnswer),
             Err(Some(error)) => return Err(ActionError::Unavailable(broker.reached.explain(error)).into()),
         }
-        self.live = broker.depth(spec.vhost(), &spec.dead_letter_name(), attempt);
+        let name = spec.dead_letter_name();
+        self.live = broker.depth(spec.vhost(), &name, attempt).map(|live| {
+            let max_length = if spec.has_external_dlq() && live.sample.depth > 0 {
+                broker.max_length(spec.vhost(), &name, attempt)
+            } else {
+                self.pipeline
+                    .status
+                    .as_ref()
+                    .and_then(|status| status.effective.as_ref()?.dead_letter.max_length)
+            };
+            live.with_limit(max_length)
+        });
         self.connection = Some(connection);
         if self.live.is_some() { Ok(()) } else { Err(LiveCountError::NotCounted) }
     }
@@ -82,6 +98,27 @@ impl CountedPipeline {
         self.pipeline.last_replay_time().map_or(live.unchanged_since, |time| time.0.max(live.unchanged_since))
     }
 
+    /// A read can find messages that the broker's count does not include yet.
+    fn newer_depth(&self, read: &CauseRead) -> Option<i64> {
+        let counted = self.live.as_ref()?.sample.time - COUNT_DELAY;
+        (!self.has_replay && read.time > counted).then_some(read.depth.cast_signed())
+    }
+
+    fn is_full(&self, read: Option<&CauseRead>) -> bool {
+        let Some(live) = &self.live else { return false };
+        live.is_full || read.is_some_and(|read| read.is_full && read.depth <= live.sample.depth)
+    }
+
+    fn trend(&self, is_full: bool) -> DepthTrend {
+        let mut trend = self.live.as_ref().map(|live| live.trend.clone()).unwrap_or_default();
+        if is_full {
+            trend.growth = trend.growth.at_limit();
+        } else if self.has_replay {
+            trend.growth = trend.growth.during_replay();
+        }
+        trend
+    }
+
     pub(super) fn to_row(
         &self,
         read: Option<&CauseRead>,
@@ -90,14 +127,21 @@ impl CountedPipeline {
     ) -> PipelineRow {
         let status = self.pipeline.status.as_ref();
         let survey = status.and_then(|status| status.dead_letters.as_ref());
-        let depth = self.depth();
+        let depth = self.depth().max(read.and_then(|read| self.newer_depth(read)));
+        let is_full = self.is_full(read);
         let unchanged_until = read.zip(self.live.as_ref()).and_then(|(read, live)| {
             (!self.has_replay && self.last_change(live) <= read.time).then_some(live.sample.time)
         });
         let is_newer = |read: &&CauseRead| survey.is_none_or(|survey| survey.surveyed.0 <= read.time);
         let read = read.filter(|read| error.is_none() || is_newer(read));
         let causes = read.map(|read| read.to_list(unchanged_until, now)).or_else(|| list_of_survey(survey?));
-        let causes = causes.filter(|_| depth != Some(0));
+        let mut causes = causes.filter(|_| depth != Some(0));
+        // New dead letters may not reach the queue.
+        if is_full || !self.pipeline.is_ready() {
+            let quiet =
+                causes.iter_mut().flat_map(|list| &mut list.causes).filter(|one| !one.activity.is_failing());
+            quiet.for_each(|cause| cause.activity = CauseActivity::Unknown);
+        }
 
         let is_shared =
             status.and_then(|status| status.effective.as_ref()).is_some_and(|one| one.dead_letter.shared);
@@ -113,10 +157,6 @@ impl CountedPipeline {
                 counted.filter(|_| depth.is_some()).map_or(DataAge::Unknown, |time| DataAge::Earlier(time.0))
             }
         };
-        let mut trend = self.live.as_ref().map(|live| live.trend.clone()).unwrap_or_default();
-        if self.has_replay {
-            trend.growth = trend.growth.during_replay();
-        }
         let why_not_surveyed = || {
             let why = survey.and_then(|survey| survey.not_surveyed.as_deref());
             let is_missing = causes.is_none() && depth > Some(0);
@@ -128,7 +168,7 @@ impl CountedPipeline {
             shared_total: depth.filter(|_| is_shared),
             is_own_share: own_share.is_some(),
             age,
-            trend,
+            trend: self.trend(is_full),
             why_not_read: error.map(|error| error.to_string()).or_else(why_not_surveyed),
             causes,
         }

@@ -142,10 +142,10 @@ impl Incident {
 }
 
 #[tokio::test(start_paused = true)]
-async fn new_fault_comes_first_and_an_unchanged_queue_is_not_read_again() {
+async fn new_fault_comes_first_and_an_unchanged_queue_is_read_only_every_five_minutes() {
     let incident = Incident::new(&["orders", "payments"]);
     incident.fail("orders", "old", 8);
-    let before = incident.watch(130).await;
+    let before = incident.watch(370).await;
     assert_eq!(before.pipelines[0].pipeline.name_any(), "orders");
     assert_eq!(before.total(), 14);
 
@@ -156,8 +156,8 @@ async fn new_fault_comes_first_and_an_unchanged_queue_is_not_read_again() {
     let causes = row.causes.iter().flat_map(|list| &list.causes);
     let causes =
         Vec::from_iter(causes.map(|one| format!("{}% {}", one.percent, one.activity.describe(after.now))));
-    assert_eq!(causes, ["33% new", "66% ended 2 min ago"]);
-    assert_eq!(["orders", "payments", "emails"].map(|queue| incident.deliveries(queue)), [10, 5, 0]);
+    assert_eq!(causes, ["33% new", "66% ended 6 min ago"]);
+    assert_eq!(["orders", "payments", "emails"].map(|queue| incident.deliveries(queue)), [20, 7, 0]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -230,4 +230,28 @@ async fn total_includes_held_messages_and_counts_a_shared_queue_once() {
     incident.access = LiveAccess::Refused(String::new());
     incident.pipelines = ["a", "a", "b"].map(|broker| pipeline(broker, "orders")).into();
     assert_eq!(incident.overview().await.total(), 14);
+}
+
+#[tokio::test(start_paused = true)]
+async fn full_queue_has_unknown_growth_and_no_ended_cause() {
+    let mut incident = Incident::new(&["orders"]);
+    incident.pipelines[0].status.as_mut().unwrap().effective.as_mut().unwrap().dead_letter.max_length =
+        Some(2);
+    incident.connector.broker.set_max_length("emails.dlq", 2);
+    let overview = incident.watch(370).await;
+    let row = &overview.pipelines[0];
+    assert_eq!(row.causes.as_ref().unwrap().causes[0].activity.describe(overview.now), "unknown");
+    for trend in [&row.trend, &overview.queues[0].trend] {
+        assert_eq!(trend.growth.to_string(), "unknown (full)");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn broker_is_not_contacted_unless_the_operator_has_reached_it_with_this_spec() {
+    let mut incident = Incident::new(&["edited", "suspended", "unreachable"]);
+    incident.pipelines[0].metadata.generation = Some(2);
+    incident.pipelines[1].spec.suspend = true;
+    incident.pipelines[2].status.as_mut().unwrap().conditions[0].reason = "BrokerUnreachable".to_owned();
+    incident.overview().await;
+    assert_eq!(incident.connector.connections.load(Ordering::Relaxed), 0);
 }

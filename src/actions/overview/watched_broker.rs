@@ -24,6 +24,7 @@ const PARALLEL_REQUESTS: usize = 3;
 
 /// The depth of each available queue of a vhost.
 type VhostCounts = BTreeMap<String, u64>;
+type RoutesAnswer = CachedAnswer<Result<BTreeMap<String, DiscoveredQueue>, BrokerError>>;
 type BrokerCache<K, V> = AnswerCache<K, Result<V, BrokerError>>;
 
 pub(super) struct WatchedBroker {
@@ -43,7 +44,18 @@ pub(super) struct WatchedBroker {
 pub(super) struct LiveDepth {
     pub(super) sample: DepthSample,
     pub(super) unchanged_since: Timestamp,
+    pub(super) is_full: bool,
     pub(super) trend: DepthTrend,
+}
+
+impl LiveDepth {
+    pub(super) fn with_limit(mut self, max_length: Option<i64>) -> Self {
+        if max_length.is_some_and(|limit| self.sample.depth.cast_signed() >= limit) {
+            self.is_full = true;
+            self.trend.growth = self.trend.growth.at_limit();
+        }
+        self
+    }
 }
 
 impl WatchedBroker {
@@ -107,7 +119,27 @@ impl WatchedBroker {
         };
         let history = history.filter(|history| history.received >= series.began);
         let trend = series.trend(value_of(history.as_deref()).map_or(&[], Vec::as_slice));
-        Some(LiveDepth { sample, unchanged_since: series.unchanged_since(), trend })
+        Some(LiveDepth { sample, unchanged_since: series.unchanged_since(), is_full: false, trend })
+    }
+
+    fn routes(&self, vhost: &str, attempt: &OverviewAttempt) -> Option<Arc<RoutesAnswer>> {
+        let counts = self.counts(vhost, attempt);
+        let counts = value_of(counts.as_deref());
+        let is_outdated = |last: &RoutesAnswer| {
+            // While the broker does not count, the earlier rows are kept with their age.
+            let Ok(counts) = counts else { return false };
+            let Ok(known) = &last.value else { return true };
+            let has_new_queue = counts.keys().any(|name| !known.contains_key(name));
+            let has_lost_queue =
+                known.values().any(|queue| queue.messages.is_some() && !counts.contains_key(&queue.name));
+            has_new_queue || has_lost_queue || last.is_older_than(SETTINGS_AGE)
+        };
+        let request = in_turn(self.other_turns.clone(), read_routes(self.reached.client(), vhost.to_owned()));
+        self.routes.get(vhost.to_owned(), attempt, is_outdated, request)
+    }
+
+    pub(super) fn max_length(&self, vhost: &str, queue: &str, attempt: &OverviewAttempt) -> Option<i64> {
+        self.routes(vhost, attempt)?.value.as_ref().ok()?.get(queue)?.max_length
     }
 
     /// Adds a row for each wanted queue of the vhost, or names the vhost as unlisted.
@@ -120,17 +152,7 @@ impl WatchedBroker {
     ) {
         let counts = self.counts(vhost, attempt);
         let counts = value_of(counts.as_deref());
-        let is_outdated = |last: &CachedAnswer<Result<BTreeMap<String, DiscoveredQueue>, BrokerError>>| {
-            // While the broker does not count, the earlier rows are kept with their age.
-            let Ok(counts) = counts else { return false };
-            let Ok(known) = &last.value else { return true };
-            let has_new_queue = counts.keys().any(|name| !known.contains_key(name));
-            let has_lost_queue =
-                known.values().any(|queue| queue.messages.is_some() && !counts.contains_key(&queue.name));
-            has_new_queue || has_lost_queue || last.is_older_than(SETTINGS_AGE)
-        };
-        let request = in_turn(self.other_turns.clone(), read_routes(self.reached.client(), vhost.to_owned()));
-        let routes = self.routes.get(vhost.to_owned(), attempt, is_outdated, request);
+        let routes = self.routes(vhost, attempt);
         if let Err(error) = value_of(routes.as_deref()).and(counts) {
             overview.unlisted.push(UnlistedVhost { vhost: Some(vhost.to_owned()), error: error.cloned() });
         }
@@ -156,7 +178,7 @@ impl WatchedBroker {
         if queue.routes.role.keeps_messages()
             && let Some(live) = self.depth(&queue.vhost, &queue.name, attempt)
         {
-            trend = live.trend;
+            trend = live.with_limit(queue.max_length).trend;
         }
         QueueOverviewRow {
             queue,

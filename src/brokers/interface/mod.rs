@@ -222,6 +222,8 @@ pub(crate) struct DiscoveredQueue {
     /// Whether the broker shows that an operator's pipeline uses it, in any namespace or cluster.
     #[serde(skip)]
     pub(crate) has_pipeline: bool,
+    #[serde(skip)]
+    pub(crate) max_length: Option<i64>,
     #[serde(flatten)]
     pub(crate) routes: QueueRoutes,
 }

@@ -12,6 +12,7 @@ use crate::brokers::interface::{BrokerError, DiscoveredQueue};
 use crate::topology::effective::PolicyIndex;
 use crate::topology::names::is_replay_lock;
 use crate::topology::observed::Observed;
+use crate::topology::queue_settings::QueueSettings;
 use crate::topology::routes::QueueClients;
 use crate::topology::routes::roles::{RouteRole, VhostRoles};
 
@@ -29,6 +30,7 @@ impl Management {
                 name: name.clone(),
                 messages: queue.totals.messages,
                 is_dead_letter_queue: roles.role(name) == RouteRole::DeadLetter,
+                max_length: QueueSettings::new(name, queue, &policies, None).lowest("max-length"),
                 has_pipeline: has_pipeline(&observed, &policies, name, &routes.work_queues),
                 routes,
             }

@@ -14,7 +14,7 @@ use super::recovery;
 use crate::actions::overview::{CauseList, DataAge, DeadLetterOverview, PipelineRow, QueueOverviewRow};
 use crate::console::state::Console;
 use crate::replay::cause::activity::describe_age;
-use crate::replay::depth_trend::{DepthTrend, QueueGrowth};
+use crate::replay::depth_trend::DepthTrend;
 use crate::topology::names::shell_word;
 use crate::topology::routes::notes::list_names;
 
@@ -112,7 +112,7 @@ impl<'a> ShownDlq<'a> {
     }
 
     pub(super) fn has_unknown_growth(&self) -> bool {
-        self.trend.growth == QueueGrowth::Unknown && !self.is_failing()
+        self.trend.growth.is_unknown() && !self.is_failing()
     }
 
     fn render(&self, now: Timestamp) -> Markup {
@@ -120,7 +120,7 @@ impl<'a> ShownDlq<'a> {
             div.title { (self.title) }
             div.trend { (depth_trend(&self.trend.depths)) }
             div.rate.number.alarm[self.trend.growth.is_growing()] {
-                @if self.trend.growth == QueueGrowth::Unknown { "rate " } (self.trend.growth)
+                @if self.trend.growth.is_unknown() { "rate " } (self.trend.growth)
             }
             div.count.number {
                 b { (self.messages.map_or_else(|| "–".to_owned(), number)) }

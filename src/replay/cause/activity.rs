@@ -7,6 +7,8 @@ use serde::{Serialize, Serializer};
 const QUIET_INTERVALS: i64 = 3;
 const MIN_QUIET_SECONDS: i64 = 60;
 const MAX_QUIET_SECONDS: i64 = 15 * 60;
+/// A burst shortens the average interval, and rare failures can follow it.
+const MIN_ENDED_SECONDS: i64 = 5 * 60;
 /// For how long after its first failure a cause is new.
 const NEW_SECONDS: i64 = 5 * 60;
 
@@ -53,7 +55,7 @@ impl CauseActivity {
             return if is_new { Self::New } else { Self::StillFailing };
         }
         let is_recent = age(evidence.read) <= MIN_QUIET_SECONDS;
-        let was_quiet = age(last) - age(evidence.read) > quiet;
+        let was_quiet = age(last) - age(evidence.read) > quiet.max(MIN_ENDED_SECONDS);
         if evidence.is_complete && is_recent && was_quiet { Self::Ended { last } } else { Self::Unknown }
     }
 
@@ -105,6 +107,7 @@ mod tests {
     #[case::for_an_hour([3_600, 2], 1_800, 0, true, "still failing")]
     #[case::outage([1_400, 720], 600, 0, true, "ended 12 min ago")]
     #[case::every_five_minutes([3_240, 240], 11, 0, true, "still failing")]
+    #[case::rare_after_a_burst([900, 170], 304, 0, true, "unknown")]
     #[case::twice_in_a_week([604_800, 7_200], 2, 0, true, "ended 2 h ago")]
     #[case::failing_at_an_old_read([3_600, 180], 1_800, 180, true, "unknown")]
     #[case::too_soon_at_the_read([3_600, 70], 1_800, 50, true, "unknown")]

@@ -167,7 +167,7 @@ mod tests {
     use rstest::rstest;
 
     use super::*;
-    use crate::replay::edit::by_example::{ExamplePatch, OtherValues};
+    use crate::replay::edit::by_example::{EqualValues, ExamplePatch, OtherValues};
 
     const BODIES: [&str; 4] = [r#"{"a":1}"#, r#"{"a":2}"#, r#"{"a":1,"b":3}"#, "not in the scan"];
 
@@ -179,7 +179,8 @@ mod tests {
         #[case] selected: &[usize],
         #[case] reason: &str,
     ) {
-        let example = ExamplePatch::new(BODIES[0], after, OtherValues::Keep).unwrap();
+        let example =
+            ExamplePatch::new(BODIES[0], after, OtherValues::Keep, EqualValues::MovedOrCopied).unwrap();
         let patch = JsonPatch::parse(&example.to_text().unwrap()).unwrap();
         let find = |body: &str| {
             body.starts_with('{').then(|| ScannedBody { name: String::new(), body: body.into() })

@@ -1,5 +1,6 @@
 //! The uploaded exports that wait for a confirmation, and the results of their restores. All are kept in memory.
 
+mod origins;
 mod rights;
 mod run;
 #[cfg(test)]
@@ -16,8 +17,8 @@ use super::team::TeamUser;
 use crate::actions::error::ActionError;
 use crate::actions::restore::upload::UploadedExport;
 
-/// The maximum number of files in memory.
-const MAX_OPEN: usize = 3;
+/// The size of all files in memory. One namespace can use half of it.
+const MAX_OPEN_MEBIBYTES: usize = 48;
 /// The maximum number of restores that have a page, including the open ones.
 const MAX_LISTED: usize = 50;
 const UPLOAD_LIFETIME: Duration = Duration::from_secs(3_600);
@@ -54,6 +55,8 @@ impl RestorePhase {
 pub(super) struct RestoreState {
     pub(super) phase: RestorePhase,
     pub(super) restored: u64,
+    /// Whether the ended restore has messages that are confirmed or in doubt.
+    pub(super) may_have_published: bool,
     pub(super) warnings: Vec<String>,
     pub(super) approver: Option<String>,
 }
@@ -73,8 +76,11 @@ pub(super) struct ConsoleRestore {
     /// `None` in the local console.
     pub(super) requester: Option<TeamUser>,
     pub(super) sha256: String,
+    /// Rounded up, which also limits the number of open restores.
+    mebibytes: usize,
     pub(super) messages: u64,
     pub(super) samples: Vec<RestoreSample>,
+    pub(super) origins: origins::ExportOrigins,
     state: Mutex<RestoreState>,
 }
 
@@ -85,6 +91,10 @@ impl ConsoleRestore {
 
     fn requester_name(&self) -> Option<&str> {
         self.requester.as_ref().map(|user| user.name.as_str())
+    }
+
+    fn namespace(&self) -> Option<&str> {
+        self.source.pipeline()?.metadata.namespace.as_deref()
     }
 
     /// An edit of the pipeline does not hide a result.
@@ -118,16 +128,22 @@ impl ConsoleRestores {
         recent.iter().filter(|restore| restore.belongs_to(source)).cloned().collect()
     }
 
-    /// Withdraws the same user's earlier upload, so that a file that is sent twice can be confirmed only once.
+    /// Withdraws the same user's earlier upload for the queue, so that a file that is sent twice starts only once.
     pub(super) fn add(&self, restore: Arc<ConsoleRestore>) -> Result<(), ActionError> {
         let mut recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
-        for earlier in recent.iter().filter(|earlier| earlier.requester_name() == restore.requester_name()) {
+        for earlier in recent.iter().filter(|earlier| {
+            earlier.requester_name() == restore.requester_name() && earlier.belongs_to(&restore.source)
+        }) {
             earlier.state().phase.withdraw();
         }
-        if recent.iter().filter(|other| other.state().phase.is_open()).count() >= MAX_OPEN {
-            return Err(ActionError::Conflict(format!(
-                "the console already has {MAX_OPEN} open restores: try again later, or use redrive restore"
-            )));
+        let open = recent.iter().filter(|other| other.state().phase.is_open()).chain([&restore]);
+        let total: usize = open.clone().map(|other| other.mebibytes).sum();
+        let in_namespace: usize =
+            open.filter(|other| other.namespace() == restore.namespace()).map(|other| other.mebibytes).sum();
+        if total > MAX_OPEN_MEBIBYTES || in_namespace > MAX_OPEN_MEBIBYTES / 2 {
+            let why =
+                "other uploads fill the console's memory: confirm or cancel them, or use redrive restore";
+            return Err(ActionError::Conflict(why.to_owned()));
         }
         if recent.len() >= MAX_LISTED
             && let Some(oldest) = recent.iter().rposition(|other| !other.state().phase.is_open())

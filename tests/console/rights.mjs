@@ -270,6 +270,8 @@ async function restoreNeedsItsVerbAndAnotherUser(file) {
   await reader.upload(form, file, "redrive-restorer");
   await restorer.get(form, "Another user must approve");
   await restorer.get(`${PIPELINES}/unlisted/restore`, "counts as an edit");
+  kubectl(["patch", "retrypipeline", "unlisted", "--type=merge", "-p", '{"spec":{"replayPolicy":{"audit":"Required"}}}']);
+  await restorer.get(`${PIPELINES}/unlisted/restore`, "writes no audit records");
   await restorer.upload(`${PIPELINES}/bills/restore`, file, "another or an unknown work queue");
   const page = await restorer.upload(form, file, 303);
   await restorer.post(page, {}, "another user must approve");

@@ -38,6 +38,10 @@ impl RestoreProgress {
         }
     }
 
+    pub(crate) fn may_have_published(&self) -> bool {
+        self.restored > 0 || !self.lines_in_doubt.is_empty()
+    }
+
     /// The end of the error message of a restore that has stopped.
     pub(crate) fn describe_stop(&self) -> String {
         let Self { total, restored, next_line, .. } = self;

@@ -12,7 +12,7 @@ use crate::actions::edit_examples::{EditExample, describe_edit};
 use crate::api::{EditedHeader, ReplayEdit, ReplayPolicy};
 use crate::console::edit_trial::ScannedBodies;
 use crate::console::team::{MessageData, QueueAccess};
-use crate::replay::edit::by_example::{ExamplePatch, OtherValues};
+use crate::replay::edit::by_example::{EqualValues, ExamplePatch, OtherValues};
 use crate::replay::json_difference::{differences, to_patch};
 use crate::replay::setting_names::SettingNames;
 
@@ -38,6 +38,8 @@ pub(super) struct EditFields {
     candidates: String,
     /// A checkbox: whether constants replace other values than the example's.
     overwrite: Option<String>,
+    /// A checkbox: whether all new values are constants.
+    constants: Option<String>,
     /// [`PREVIEW`] or [`NEXT_EXAMPLE`], if the form was sent with one of these buttons.
     step: String,
     /// A hash of the patch and the messages of the preview that the user has seen.
@@ -79,7 +81,10 @@ impl EditFields {
             return Ok(ExamplePatch::default());
         }
         let other_values = if self.overwrite.is_some() { OtherValues::Overwrite } else { OtherValues::Keep };
-        ExamplePatch::new(&self.original, &self.body, other_values).map_err(|error| error.to_string())
+        let equal_values =
+            if self.constants.is_some() { EqualValues::Coincidence } else { EqualValues::MovedOrCopied };
+        ExamplePatch::new(&self.original, &self.body, other_values, equal_values)
+            .map_err(|error| error.to_string())
     }
 
     /// The edit of a single message needs no tests, which would reveal its old values.
@@ -154,7 +159,7 @@ impl EditFields {
                 }
                 label { "Headers to set" textarea name="set_headers" rows="2" spellcheck="false" { (set_headers) } small { "NAME=VALUE on each line." } }
                 label { "Headers to remove" textarea name="remove_headers" rows="2" spellcheck="false" { (self.remove_headers) } small { "One name on each line." } }
-                @if policy.is_some() { p.notice.plain { "All users who can read replays in this namespace see the new values" @if !is_single { ", and the old values that they replace" } "." } }
+                @if policy.is_some() { p.notice.plain { "All users who can read replays in this namespace see the new values" @if !is_single { ", the old values that they replace, and removed items of lists" } "." } }
             }
         }
     }
@@ -184,6 +189,10 @@ impl EditFields {
                 label.choice { input type="checkbox" name="overwrite" value="true" checked[self.overwrite.is_some()]; span {
                     "Overwrite other values too"
                     small { "Otherwise a message stays in the queue if its old value differs from the example's." }
+                } }
+                label.choice { input type="checkbox" name="constants" value="true" checked[self.constants.is_some()]; span {
+                    "New fields have a fixed value"
+                    small { "Otherwise a new field with the value of another field is a rename or a copy." }
                 } }
                 details open[!self.patch.is_empty()] { summary { "Write a JSON Patch instead" } (patch) }
             } }

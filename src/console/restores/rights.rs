@@ -10,7 +10,7 @@ use super::ConsoleRestore;
 use crate::actions::error::ActionError;
 use crate::actions::readable_queue::ASK_FOR_BODIES;
 use crate::actions::rights::{is_permitted, is_permitted_on};
-use crate::api::{PolicyNeed, RetryPipeline};
+use crate::api::{AuditLevel, PolicyNeed, RetryPipeline};
 use crate::console::scans::QueueSource;
 use crate::console::team::{MessageData, QueueAccess, TeamUser};
 
@@ -29,6 +29,11 @@ pub(in crate::console) async fn require_restorer(source: &QueueSource) -> Result
     require(
         has_verb,
         "the requester of a restore needs the verb restore on retrypipelines: ask for the role redrive-restorer",
+    )?;
+    let audit = pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.audit);
+    require(
+        audit != Some(AuditLevel::Required),
+        "the pipeline has replayPolicy.audit: Required, and a restore writes no audit records: ask a user with the broker's credentials to run redrive restore",
     )?;
     if let Some(missing) = pipeline.missing_settings(&[PolicyNeed::Edit, PolicyNeed::Bodies]) {
         return Err(ActionError::Forbidden(format!(

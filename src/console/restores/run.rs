@@ -8,6 +8,7 @@ use kube::ResourceExt;
 use tokio::task::{JoinError, spawn_blocking};
 use tokio_util::sync::CancellationToken;
 
+use super::origins::ExportOrigins;
 use super::{ConsoleRestore, RestorePhase, RestoreSample, RestoreState};
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
@@ -58,7 +59,7 @@ struct CheckedRestore {
     checked: CheckedExport,
     queue: ReadableQueue,
     /// Keeps forwarded ports open.
-    _broker: Arc<ReachedBroker>,
+    broker: Arc<ReachedBroker>,
 }
 
 impl CheckedRestore {
@@ -81,13 +82,28 @@ impl CheckedRestore {
         let messages = export.for_queue(queue.clone(), restored_by);
         let mut restore = QueueRestore::open(client, messages, BTreeSet::new()).await?;
         match spawn_blocking(move || (restore.check(), restore)).await? {
-            (Ok(checked), restore) => Ok(Self { restore, checked, queue, _broker: broker }),
+            (Ok(checked), restore) => Ok(Self { restore, checked, queue, broker }),
             (Err(error), restore) => {
                 restore.close().await;
                 Err(error.into())
             }
         }
     }
+}
+
+async fn count_origins(
+    export: UploadedExport,
+    queue: ReadableQueue,
+    broker: &ReachedBroker,
+) -> Result<ExportOrigins, JoinError> {
+    let mut work_queues = Vec::new();
+    if queue.queues.work_queue.is_none() {
+        // A restore needs no right to read the routes.
+        let all = broker.client().discover(&queue.vhost).await.unwrap_or_default();
+        let target = all.into_iter().filter(|found| found.name == queue.name);
+        work_queues.extend(target.flat_map(|found| found.routes.work_queues));
+    }
+    spawn_blocking(move || ExportOrigins::count(export.messages(), &queue, &work_queues)).await
 }
 
 impl ConsoleRestore {
@@ -111,17 +127,21 @@ impl ConsoleRestore {
             .collect();
         let samples =
             export.messages().take(MAX_SAMPLES).map(|message| to_sample(&message, &open.queue)).collect();
+        let origins = count_origins(export.clone(), open.queue.clone(), &open.broker).await?;
         Ok(Self {
             id: secret().map_err(RestoreError::Unreadable)?,
             source,
             queue: open.queue.name,
             requester,
             sha256: export.sha256(),
+            mebibytes: export.0.len().div_ceil(1 << 20),
             messages,
             samples,
+            origins,
             state: Mutex::new(RestoreState {
                 phase: RestorePhase::Checked(export),
                 restored: 0,
+                may_have_published: false,
                 warnings,
                 approver: None,
             }),
@@ -158,7 +178,9 @@ impl ConsoleRestore {
             RestoreEvent::Restored(count) => self.state().restored = count,
         };
         let result = open.restore.publish(&RestoreContext { accepted: &[], stop, report: &report }).await;
-        let progress = open.restore.close().await.describe_stop();
+        let progress = open.restore.close().await;
+        self.state().may_have_published = progress.may_have_published();
+        let progress = progress.describe_stop();
         let Err(error) = result else { return Ok(()) };
         if matches!(error, RestoreError::Write(QueueWriteError::Deleted)) {
             return Err(ConsoleRestoreError::QueueDeleted);

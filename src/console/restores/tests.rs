@@ -8,12 +8,19 @@ use crate::api::{OidcAccount, ReplayFrom, RetryPipeline};
 use crate::console::team::QueueAccess;
 
 fn upload(user: &str) -> Arc<ConsoleRestore> {
+    upload_to("shop", user)
+}
+
+fn upload_to(namespace: &str, user: &str) -> Arc<ConsoleRestore> {
     let service = tower::service_fn(|_: Request<Body>| async { Err::<Response<Body>, _>("no API server") });
     let client = kube::Client::new(service, "shop");
     let spec = json!({"broker": {"secretRef": {"name": "rabbit"}}, "source": {"queue": {"name": "orders"}}});
+    let mut pipeline = RetryPipeline::new("orders", serde_json::from_value(spec).unwrap());
+    pipeline.metadata.namespace = Some(namespace.to_owned());
+    pipeline.metadata.uid = Some(namespace.to_owned());
     let source = QueueSource::Pipeline {
         cluster: Arc::new(Connected { client: client.clone(), namespace: "shop".to_owned() }),
-        pipeline: Arc::new(RetryPipeline::new("orders", serde_json::from_value(spec).unwrap())),
+        pipeline: Arc::new(pipeline),
         from: ReplayFrom::DeadLetter {},
         access: QueueAccess::Local,
     };
@@ -29,9 +36,17 @@ fn upload(user: &str) -> Arc<ConsoleRestore> {
             client,
         }),
         sha256: String::new(),
+        mebibytes: 8,
         messages: 1,
         samples: Vec::new(),
-        state: Mutex::new(RestoreState { phase, restored: 0, warnings: Vec::new(), approver: None }),
+        origins: Default::default(),
+        state: Mutex::new(RestoreState {
+            phase,
+            restored: 0,
+            may_have_published: false,
+            warnings: Vec::new(),
+            approver: None,
+        }),
     })
 }
 
@@ -44,10 +59,12 @@ async fn file_that_is_sent_twice_and_confirmed_twice_starts_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn files_in_memory_are_limited_in_number_and_time() {
+async fn files_in_memory_are_limited_in_size_and_time() {
     let restores = ConsoleRestores::default();
     let accepted = ["ann", "ben", "cleo", "dan"].map(|user| restores.add(upload(user)).is_ok());
     assert_eq!(accepted, [true, true, true, false]);
+    let elsewhere = ["a", "b", "c", "d"].map(|namespace| restores.add(upload_to(namespace, "ann")).is_ok());
+    assert_eq!(elsewhere, [true, true, true, false]);
     tokio::time::sleep(2 * UPLOAD_LIFETIME).await;
     (0..MAX_LISTED).for_each(|_| restores.add(upload("dan")).unwrap());
     assert_eq!(restores.recent.lock().unwrap().len(), MAX_LISTED);

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use self::values::{PlacedValue, is_within, list_items, parent};
-use super::patch::{MAX_OPERATIONS, find_value};
+use super::patch::{MAX_OPERATIONS, find_value, is_equal};
 use crate::replay::json_difference::{JsonDifference, compact, differences};
 
 #[derive(Debug, thiserror::Error)]
@@ -34,7 +34,14 @@ pub(crate) enum OtherValues {
     Overwrite,
 }
 
-/// Messages that have this path must not be patched. JSON Patch has no test for that.
+/// What it means if a new value equals that of another field of the example.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum EqualValues {
+    MovedOrCopied,
+    Coincidence,
+}
+
+/// A reason not to patch a message, which the patch itself does not test. JSON Patch can't test that a path is absent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub(crate) enum PathConflict {
     #[error("the body already has {0}")]
@@ -42,12 +49,19 @@ pub(crate) enum PathConflict {
     /// The user may mean every item of a list, and the patch would change only the first ones.
     #[error("a list is longer than in the example: it has {0}")]
     Item(String),
+    /// A test would show the removed value to all readers of the replay.
+    #[error("{path} has another value")]
+    RemovedValue { path: String, value: String },
 }
 
 impl PathConflict {
     pub(crate) fn applies_to(&self, body: &[u8]) -> bool {
-        let (Self::Field(path) | Self::Item(path)) = self;
-        find_value(body, path).is_some()
+        match self {
+            Self::Field(path) | Self::Item(path) => find_value(body, path).is_some(),
+            Self::RemovedValue { path, value } => {
+                find_value(body, path).is_some_and(|own| !is_equal(value, &own))
+            }
+        }
     }
 }
 
@@ -60,7 +74,12 @@ pub(crate) struct ExamplePatch {
 }
 
 impl ExamplePatch {
-    pub(crate) fn new(before: &str, after: &str, other_values: OtherValues) -> Result<Self, ExampleError> {
+    pub(crate) fn new(
+        before: &str,
+        after: &str,
+        other_values: OtherValues,
+        equal_values: EqualValues,
+    ) -> Result<Self, ExampleError> {
         let found = differences(before.as_bytes(), after.as_bytes())?;
         if found.len() > MAX_OPERATIONS {
             return Err(ExampleError::TooManyChanges);
@@ -69,6 +88,7 @@ impl ExamplePatch {
             before: compact(before),
             after: compact(after),
             other_values,
+            equal_values,
             removed: Vec::new(),
             moved: Vec::new(),
             tests_removals: false,
@@ -92,9 +112,14 @@ impl ExamplePatch {
         self.operations.push(format!(r#"{{"op":"{name}","from":{},"path":{}}}"#, json!(from), json!(path)));
     }
 
+    fn test_and_remove(&mut self, path: &str, value: &str) {
+        self.push_value("test", path, value);
+        self.remove(path, Some(value));
+    }
+
+    /// The caller ensures that the value is the `expected` one.
     fn remove(&mut self, path: &str, expected: Option<&str>) {
         if let Some(value) = expected {
-            self.push_value("test", path, value);
             self.statements.push(format!("Remove {path} where it is {value}."));
         } else {
             self.statements.push(format!("Remove {path}, whatever its value is."));
@@ -107,6 +132,7 @@ struct PatchWriter {
     before: String,
     after: String,
     other_values: OtherValues,
+    equal_values: EqualValues,
     /// The removed fields, and the fields within them.
     removed: Vec<PlacedValue>,
     moved: Vec<PlacedValue>,
@@ -136,11 +162,11 @@ impl PatchWriter {
                 (_, None) => {}
             }
         }
-        removed.iter().for_each(|field| self.remove_field(field));
+        removed.iter().try_for_each(|field| self.remove_field(field))?;
         for item in items {
             match &item.after {
                 Some(value) => self.add_item(&item.path, value),
-                None => self.patch.remove(&item.path, item.before.as_deref()),
+                None => self.patch.test_and_remove(&item.path, item.before.as_deref().unwrap_or_default()),
             }
         }
         Ok(())
@@ -220,6 +246,9 @@ impl PatchWriter {
     }
 
     fn renamed_field(&self, new: &PlacedValue) -> Result<Option<PlacedValue>, ExampleError> {
+        if self.equal_values == EqualValues::Coincidence {
+            return Ok(None);
+        }
         let is_unused = |old: &&PlacedValue| {
             !self
                 .moved
@@ -236,7 +265,7 @@ impl PatchWriter {
 
     /// An unchanged field with the same value.
     fn copied_field(&self, new: &PlacedValue) -> Result<Option<PlacedValue>, ExampleError> {
-        if !new.is_distinctive() {
+        if self.equal_values == EqualValues::Coincidence || !new.is_distinctive() {
             return Ok(None);
         }
         let equal_fields = |document: &str| -> BTreeSet<PlacedValue> {
@@ -251,16 +280,24 @@ impl PatchWriter {
     }
 
     /// An object whose fields have moved out is removed only if no other field is left in it.
-    fn remove_field(&mut self, old: &PlacedValue) {
+    fn remove_field(&mut self, old: &PlacedValue) -> Result<(), ExampleError> {
         if self.moved.contains(old) {
-            return;
+            return Ok(());
         }
         if self.moved.iter().any(|moved| is_within(&moved.path, &old.path)) {
-            old.fields().iter().for_each(|field| self.remove_field(field));
-            self.patch.remove(&old.path, Some("{}"));
+            old.fields().iter().try_for_each(|field| self.remove_field(field))?;
+            self.patch.test_and_remove(&old.path, "{}");
+        } else if self.tests_removals && self.other_values == OtherValues::Keep {
+            // Parsing a tree limits the depth of the value, and so the recursion of its comparison.
+            serde_json::from_str::<serde_json::Value>(&old.value)?;
+            self.patch
+                .conflicts
+                .insert(PathConflict::RemovedValue { path: old.path.clone(), value: old.value.clone() });
+            self.patch.remove(&old.path, Some(&old.value));
         } else {
-            self.patch.remove(&old.path, self.tests_removals.then_some(&*old.value));
+            self.patch.remove(&old.path, None);
         }
+        Ok(())
     }
 
     fn add_item(&mut self, path: &str, value: &str) {

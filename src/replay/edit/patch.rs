@@ -290,7 +290,7 @@ impl JsonText {
 }
 
 /// Compares two JSON values without rounding their numbers.
-fn is_equal<'a>(left: &'a str, right: &'a str) -> bool {
+pub(super) fn is_equal<'a>(left: &'a str, right: &'a str) -> bool {
     fn parse<'a, T: Deserialize<'a>>(left: &'a str, right: &'a str) -> Option<(T, T)> {
         Some((serde_json::from_str(left).ok()?, serde_json::from_str(right).ok()?))
     }

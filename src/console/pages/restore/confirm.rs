@@ -33,7 +33,7 @@ struct RestorePage {
     queue: ShownQueue,
     filter: MessageFilter,
     restore: Arc<ConsoleRestore>,
-    /// Whether another upload of the same file has published to this queue.
+    /// Whether another upload of the same file may have published to this queue.
     is_repeated: bool,
 }
 
@@ -56,7 +56,7 @@ impl RestorePage {
             .ok_or_else(|| ActionError::NotFound(missing.to_owned()))?;
         let is_repeated = recent.iter().filter(|other| other.sha256 == restore.sha256).any(|other| {
             let state = other.state();
-            state.restored > 0 || matches!(state.phase, RestorePhase::Running)
+            state.may_have_published || matches!(state.phase, RestorePhase::Running)
         });
         Ok(Self { queue, filter, restore, is_repeated })
     }
@@ -71,8 +71,13 @@ impl RestorePage {
             self.queue.source.pipeline().is_some_and(|pipeline| pipeline.spec.recovery.is_some());
         let needs_approval = self.restore.requester.is_some();
         html! {
+            @if self.restore.origins.foreign > 0 { p.notice.bad {
+                b { "This may be the export of another queue. " }
+                (number(self.restore.origins.foreign)) " of " (counted(self.restore.messages, "message")) " failed in another work queue."
+                @if self.queue.source.pipeline().is_some() { " This pipeline will neither list nor replay them." }
+            } }
             @if self.is_repeated {
-                p.notice.bad { b { "This file was already restored to this queue." } " Another restore duplicates its messages." }
+                p.notice.bad { b { "This file was already restored to this queue, at least in part." } " Another restore can duplicate its messages." }
             } @else {
                 p.notice.plain { "A restore does not compare the file with the queue. A message that is still there, or was replayed, is duplicated." }
             }
@@ -91,6 +96,15 @@ impl RestorePage {
                 @if let Some(why) = refusal { span.muted { (capitalized(&why.to_string())) "." } }
             }
         }
+    }
+}
+
+fn origins(restore: &ConsoleRestore) -> Markup {
+    let origins = &restore.origins;
+    html! {
+        @for (queue, count) in &origins.by_queue { div { code { (queue) } ": " (counted(count, "message")) } }
+        @if origins.in_further_queues > 0 { div { "further queues: " (counted(origins.in_further_queues, "message")) } }
+        @if origins.unknown > 0 { div { "an unknown queue: " (counted(origins.unknown, "message")) } }
     }
 }
 
@@ -116,7 +130,7 @@ pub(in crate::console) async fn show(
     let next_step = match &state.phase {
         RestorePhase::Checked(_) => page.confirmation().await,
         RestorePhase::Withdrawn => {
-            html! { p.notice.plain { "No message was restored. This upload was cancelled, was replaced by the next one, or has expired after an hour." } }
+            html! { p.notice.plain { "No message was restored. This upload was cancelled, was replaced by the next one for this queue, or has expired after an hour." } }
         }
         RestorePhase::Running => html! { p.notice.busy { "So far: " (count) } },
         RestorePhase::Ended(Ok(())) => html! { p.notice.good { (count) } },
@@ -129,6 +143,7 @@ pub(in crate::console) async fn show(
             section.card {
                 (facts([
                     ("File", Some(html! { b { (counted(restore.messages, "message")) } small { "SHA-256 " (restore.sha256) } })),
+                    ("Failed in", Some(origins(restore))),
                     ("To", Some(html! { "the end of " (restore.queue) })),
                     ("Requested by", restore.requester.as_ref().map(|user| html! { (user.name) })),
                     ("Approved by", state.approver.as_ref().map(|name| html! { (name) })),

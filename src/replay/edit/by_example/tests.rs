@@ -20,7 +20,7 @@ fn apply(patch: &ExamplePatch, body: &str) -> String {
 /// The example before and after, and another message before and after, with single quotes.
 fn assert_edit(bodies: [&str; 4], other_values: OtherValues) {
     let [before, after, other, wanted] = bodies.map(|body| body.replace('\'', "\""));
-    let patch = ExamplePatch::new(&before, &after, other_values).unwrap();
+    let patch = ExamplePatch::new(&before, &after, other_values, EqualValues::MovedOrCopied).unwrap();
     assert_eq!(apply(&patch, &other), wanted, "{patch:?}");
 }
 
@@ -61,8 +61,30 @@ fn only_constants_overwrite_on_request(#[case] bodies: [&str; 4]) {
 #[case(r#"{"net":5,"gross":5}"#, r#"{"a":5,"b":5}"#)]
 #[case(r#"{"payed":true}"#, r#"{"fixed":true,"paid":true}"#)]
 fn unclear_rename_is_refused(#[case] before: &str, #[case] after: &str) {
-    let result = ExamplePatch::new(before, after, OtherValues::Keep);
+    let result = ExamplePatch::new(before, after, OtherValues::Keep, EqualValues::MovedOrCopied);
     assert!(matches!(result, Err(ExampleError::UnclearOrigin(_))), "{result:?}");
+}
+
+#[test]
+fn value_of_a_removed_field_is_not_in_the_patch() {
+    let patch = ExamplePatch::new(
+        r#"{"card":"secret"}"#,
+        r#"{"v":2}"#,
+        OtherValues::Keep,
+        EqualValues::MovedOrCopied,
+    );
+    assert!(!patch.unwrap().to_text().unwrap().contains("secret"));
+}
+
+#[test]
+fn equal_values_are_constants_on_request() {
+    let patch = ExamplePatch::new(
+        r#"{"a":100,"debug":true}"#,
+        r#"{"a":100,"b":100,"ok":true}"#,
+        OtherValues::Overwrite,
+        EqualValues::Coincidence,
+    );
+    assert_eq!(apply(&patch.unwrap(), r#"{"a":7,"debug":false}"#), r#"{"a":7,"b":100,"ok":true}"#);
 }
 
 fn documents() -> impl Strategy<Value = Value> {
@@ -79,7 +101,7 @@ fn documents() -> impl Strategy<Value = Value> {
 proptest! {
     #[test]
     fn example_becomes_exactly_what_the_user_wrote(before in documents(), after in documents()) {
-        if let Ok(patch) = ExamplePatch::new(&format!("{before:#}"), &after.to_string(), OtherValues::Keep) {
+        if let Ok(patch) = ExamplePatch::new(&format!("{before:#}"), &after.to_string(), OtherValues::Keep, EqualValues::MovedOrCopied) {
             let patched = serde_json::from_str::<Value>(&apply(&patch, &before.to_string()));
             prop_assert_eq!(patched.ok(), Some(after), "{:?}", patch);
         }

@@ -88,6 +88,8 @@ spec:
         .map(allowed, 'set allowedTargets to no more than ' + allowed.join(' and '))
         + ('allowBody=false' in variables.entries && variables.allowsBody
         ? [variables.hasPreset ? 'set allowBody to false' : 'leave out allowBody'] : [])
+        + ('allowBody=false' in variables.entries && '*' in object.spec.?replayPolicy.?visibleHeaders.orValue([])
+        ? ['list visibleHeaders by name instead of *'] : [])
         + ('audit=Required' in variables.entries
         && object.spec.?replayPolicy.?audit.orValue('BestEffort') != 'Required'
         ? ['set audit to Required'] : [])

@@ -66,3 +66,20 @@ fn existing_queue_with_the_name_of_the_parking_lot_is_never_deleted() {
     lab.settle(&on_call());
     assert_eq!(deleted_with_the_pipeline(&lab), ["orders.return.replay"]);
 }
+
+#[test]
+fn parking_lot_of_another_pipeline_is_a_conflict_until_it_is_taken_over() {
+    let mut lab = with_queues(&["orders", "dead"]);
+    let mut other = on_call();
+    other.identity.cluster = "other".to_owned();
+    lab.settle(&other);
+    lab.inventory.clear();
+    let plan = lab.diff(&on_call()).plan;
+    assert!(plan.steps.is_empty() && plan.blocked[0].why.contains("take-over: \"other/"), "{plan}");
+
+    let mut successor = on_call();
+    successor.identity.previous_owners =
+        vec![[other.identity.cluster, other.identity.namespace, other.identity.name]];
+    lab.settle(&successor);
+    assert_eq!(lab.diff(&on_call()).plan.blocked, []);
+}

@@ -8,6 +8,7 @@ use super::super::ownership::{
     Inventory, MarkerOwnership, ObjectRecord, RecordState, marker, marker_ownership,
 };
 use super::super::plan::{Blocked, BlockedBy, Plan, Stage, Step};
+use super::super::spec::Identity;
 use super::{ComparisonInput, Diff};
 
 const MISSING: &str = "does not exist: let its application declare it, or correct its name in the spec";
@@ -66,7 +67,7 @@ pub(super) fn compare(context: &ComparisonInput<'_>) -> Diff {
     }
 }
 
-/// Declares the parking lot, and returns it if it was lost. A queue that this pipeline has not declared is used as it
+/// Declares the parking lot, and returns it if it was lost. An unmarked queue of that name is used as it
 /// is, and never deleted. A parking lot that was removed from the spec stays recorded, because it may have messages.
 fn compare_parking_lot(
     context: &ComparisonInput<'_>,
@@ -74,7 +75,8 @@ fn compare_parking_lot(
     plan: &mut Plan,
     recorded: &mut Inventory,
 ) -> Option<ObjectKey> {
-    let ComparisonInput { pipeline, observed, inventory, .. } = *context;
+    let ComparisonInput { observed, inventory, .. } = *context;
+    let pipeline = super::takeover::with_previous_owners(context);
     let object = Destination::Queue(pipeline.names().parking_lot());
     let key = object.key();
     let state = inventory.get(&key).map(|record| record.state);
@@ -88,6 +90,15 @@ fn compare_parking_lot(
             MarkerOwnership::Unmarked if state == Some(RecordState::Intended) => {
                 plan.push(Stage::DeadLetter, Step::Mark(marker))
             }
+            MarkerOwnership::Foreign { owners, .. } if pipeline.spec.dead_letter.parking_lot => {
+                plan.blocked.push(blocked(BlockedBy::Conflict, &key, describe_conflict(owners.first()?)));
+            }
+            MarkerOwnership::Inherited { stale, adopted: false, .. }
+                if !pipeline.identity.previous_owners.is_empty() =>
+            {
+                plan.push(Stage::DeadLetter, Step::Mark(marker));
+                stale.into_iter().for_each(|marker| plan.push(Stage::Unbind, Step::Unmark(marker)));
+            }
             ownership if ownership.is_owned() => {}
             _ => return None,
         }
@@ -98,6 +109,13 @@ fn compare_parking_lot(
     super::declare_owner_exchange(context, plan);
     recorded.insert(key.clone(), ObjectRecord { state: RecordState::Created, generation: 1 });
     (!exists && state == Some(RecordState::Created)).then_some(key)
+}
+
+fn describe_conflict(Identity { cluster, namespace, name, .. }: &Identity) -> String {
+    format!(
+        "belongs to the RetryPipeline {namespace}/{name}: delete that pipeline with deletionPolicy Retain, and take \
+         over the queue with the annotation redrive.dev/take-over: \"{cluster}/{namespace}/{name}\""
+    )
 }
 
 /// Refuses the edit if the pipeline has declared queues or routes: they would remain without an owner.

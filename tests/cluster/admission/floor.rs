@@ -73,6 +73,8 @@ fn under_all_entries() -> Vec<Row> {
 fn with_the_preset() -> Vec<Row> {
     vec![
         (Value::Null, None),
+        (json!({"visibleHeaders": ["tenant"]}), None),
+        (json!({"visibleHeaders": ["*"]}), Some("list visibleHeaders by name instead of *")),
         (json!({"preset": "OnCall", "allowedTargets": ["WorkQueue"]}), Some("set allowBody to false")),
         (
             json!({"preset": "OnCall", "allowBody": false}),

@@ -245,9 +245,10 @@ spec:
       .filter(allowed, !variables.targets.all(target, target in allowed)) .map(allowed,
       ''set allowedTargets to no more than '' + allowed.join('' and '')) + (''allowBody=false''
       in variables.entries && variables.allowsBody ? [variables.hasPreset ? ''set allowBody
-      to false'' : ''leave out allowBody''] : []) + (''audit=Required'' in variables.entries
-      && object.spec.?replayPolicy.?audit.orValue(''BestEffort'') != ''Required'' ?
-      [''set audit to Required''] : [])'
+      to false'' : ''leave out allowBody''] : []) + (''allowBody=false'' in variables.entries
+      && ''*'' in object.spec.?replayPolicy.?visibleHeaders.orValue([]) ? [''list visibleHeaders
+      by name instead of *''] : []) + (''audit=Required'' in variables.entries && object.spec.?replayPolicy.?audit.orValue(''BestEffort'')
+      != ''Required'' ? [''set audit to Required''] : [])'
     name: weaker
   - expression: authorizer.group('redrive.dev').resource('retrypipelines').namespace(object.metadata.namespace)
       .name(object.metadata.name).check('guard').allowed()

@@ -35,6 +35,10 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - description: Whether the replay edits its messages
+      jsonPath: .status.plan.edit
+      name: Edit
+      type: boolean
     - jsonPath: .spec.pipelineRef.name
       name: Pipeline
       priority: 1
@@ -1027,6 +1031,9 @@ spec:
                     format: date-time
                     maxLength: 64
                     type: string
+                  edit:
+                    description: Whether the replay edits its messages.
+                    type: boolean
                   exact:
                     description: Present if the plan names each of its messages. The replay touches no other message.
                     properties:

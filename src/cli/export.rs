@@ -11,6 +11,7 @@ use super::replay::text::{clean, is_invisible};
 use super::{CommandError, CommandOutcome, fail};
 use crate::actions::export::{ExportSummary, MessageExport};
 use crate::api::PolicyNeed;
+use crate::brokers::interface::ScanError;
 use crate::replay::coverage::CoverageGap;
 use crate::replay::export::ExportedMessage;
 
@@ -58,14 +59,18 @@ pub(super) fn run(arguments: &ExportArguments) -> CommandOutcome {
 async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandError> {
     let select = arguments.select.to_selection()?;
     let chosen = arguments.queue.choose(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
-    let suggest_settings =
-        || chosen.suggest_settings(&[PolicyNeed::Bodies, PolicyNeed::AllHeaders], &arguments.cluster);
+    let mut needs = vec![PolicyNeed::Bodies, PolicyNeed::AllHeaders];
+    needs.extend(arguments.select.to_search().as_ref().and_then(PolicyNeed::key_for));
+    let suggest_settings = || chosen.suggest_settings(&needs, &arguments.cluster);
     if select.reads_bodies() && !chosen.queue.allows_bodies {
         suggest_settings();
     }
     let export =
         MessageExport::new(&chosen.queue, &select, write_line)?.with_search(arguments.select.to_search());
     let summary = export.run(scan_limit(&select), &*chosen.broker.client(), &chosen.stop).await;
+    if matches!(summary, Err(ScanError::Unsafe(_))) {
+        suggest_settings();
+    }
     let summary = summary.map_err(|error| chosen.explain(error, &arguments.broker))?;
     eprintln!("{}: {}", clean(&chosen.queue.name), totals(&summary));
     if summary.of_other_queues > 0 {

@@ -20,6 +20,7 @@ use super::{CommandError, CommandOutcome};
 use crate::actions::inspect::{self, InspectReport, InspectRequest};
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::PolicyNeed;
+use crate::brokers::interface::ScanError;
 use crate::replay::cause::cause_of_id;
 use crate::replay::search::{TextSearch, TextSearchError};
 use crate::replay::trace_link::TraceUrl;
@@ -152,7 +153,12 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, CommandError> {
     let is_short =
         arguments.output == OutputFormat::Text && !arguments.details && std::io::stdout().is_terminal();
     let request = arguments.to_request(&chosen, is_short)?;
+    let mut needs = vec![PolicyNeed::Bodies, PolicyNeed::AllHeaders];
+    needs.extend(request.search.as_ref().and_then(PolicyNeed::key_for));
     let report = inspect::inspect(&chosen.queue, request, &*chosen.broker.client(), &chosen.stop).await;
+    if arguments.search.is_some() && matches!(report, Err(ScanError::Unsafe(_))) {
+        chosen.suggest_settings(&needs, &arguments.cluster);
+    }
     let mut report = report.map_err(|error| chosen.explain(error, &arguments.broker))?;
     for warning in report.redelivery_warning.iter().chain(&report.requeue_warning) {
         eprintln!("warning: {warning}");
@@ -164,7 +170,7 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, CommandError> {
         eprintln!("note: {}", clean(note));
     }
     if report.search.is_some() && report.shown() == 0 {
-        chosen.suggest_settings(&[PolicyNeed::Bodies, PolicyNeed::AllHeaders], &arguments.cluster);
+        chosen.suggest_settings(&needs, &arguments.cluster);
     }
     arguments.require_match(&report)?;
     let commands = arguments.to_commands(&chosen, &report);

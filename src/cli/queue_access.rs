@@ -223,10 +223,11 @@ impl ChosenQueue {
         Ok(Self { queue, broker, stop, pipeline })
     }
 
-    /// Prints the patch that meets these needs, unless the pipeline meets them.
+    /// Prints the patch that meets these needs, unless the pipeline meets them. The command's own read reports other
+    /// obstacles, and is more recent than the status.
     pub(super) fn suggest_settings(&self, needs: &[PolicyNeed], cluster: &Cluster) {
         if let Some(missing) = self.queue.missing_settings(needs) {
-            eprintln!("note: {}", cluster.with_kubectl_flags(missing));
+            eprintln!("note: {}", cluster.with_kubectl_flags(missing.describe_patch()));
         }
     }
 

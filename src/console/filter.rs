@@ -220,7 +220,7 @@ impl MessageFilter {
 
     /// The matching rows that may be selected. A message of an unknown work queue needs an explicit id or fingerprint,
     /// because selecting it claims it for this pipeline.
-    fn selectable_rows<'a>(
+    pub(super) fn selectable_rows<'a>(
         &self,
         index: &'a MessageIndex,
         now: Timestamp,

@@ -46,6 +46,8 @@ async fn apply_printed_patch(world: &World, text: &str) {
 #[case::search("inspect orders --search ERU")]
 #[case::header_and_body("inspect orders --show-header tenant's --show-bodies")]
 #[case::edit("replay orders --dry-run --set-header a=b --rate 500 --expression has(body.currency)")]
+#[case::key_and_discard("replay orders --dry-run --search currency=ERU --to discard")]
+#[case::key("inspect orders --search currency=ERU")]
 #[case::search_and_discard("replay orders --dry-run --search ERU --to discard")]
 #[tokio::test]
 async fn refused_command_works_after_the_one_patch_that_it_prints(#[case] words: &str) {
@@ -68,6 +70,9 @@ async fn condition_and_check_each_have_one_patch_and_the_prompt_names_the_approv
     apply_printed_patch(&world, &text_of(&refused, "Succeeded")).await;
     world.replay("allowed", edit()).await;
     world.until_phase("allowed", "Completed").await;
+    let table =
+        Command::new("kubectl").args(["get", "dlqreplay", "allowed", "-n", &world.namespace]).output();
+    assert!(table.unwrap().stdout.ends_with(b" true\n"), "the last column marks an edit");
 
     let jobs = "export whole messages, set aside, discard.";
     assert!(redrive(&world, "check").await.1.contains(jobs));
@@ -80,6 +85,24 @@ async fn condition_and_check_each_have_one_patch_and_the_prompt_names_the_approv
     let (_, text) = on_terminal(&world, "replay orders --to discard -j load-test", "n\n").await;
     let before_question = text.split_once("permanently?").expect(&text).0;
     assert!(before_question.contains("Another user must approve this plan"), "{text}");
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn plan_of_a_replay_names_only_the_cause_that_still_fails() {
+    let world = World::with_dead_letters("failing", json!({"preset": "OnCall"}), 0).await;
+    let wire = Wire::open(&world).await;
+    for (error, hours) in [("OldError", 1), ("NewError", 0)] {
+        let time = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(hours);
+        let mut headers = FieldTable::default();
+        headers.insert("x-error-type".into(), AMQPValue::LongString(error.into()));
+        headers.insert("x-error-time".into(), AMQPValue::LongString(time.to_string().into()));
+        wire.publish_with_body("", DLQ, vec![BasicProperties::default().with_headers(headers)], BODY).await;
+    }
+    let text = redrive(&world, "replay orders --dry-run").await.1;
+    assert!(text.contains("still failing: NewError") && text.contains("). 1 of the selected"), "{text}");
+    let text = redrive(&world, "replay orders --dry-run --to discard").await.1;
+    assert!(text.contains("NewError") && !text.contains("still failing"), "{text}");
     world.leave().await;
 }
 

@@ -76,6 +76,24 @@ async function pagesFollowTheQueue(page, fail) {
 }
 
 /**
+ * @param {Page} page
+ * @param {Fail} fail
+ */
+async function formNamesLaterMessages(page, fail) {
+  await link(page, /^orders$/).click();
+  await link(page, /^LookupError$/).click();
+  const oldForm = await link(page, "Replay 1 message…").getAttribute("href");
+  await fail(DLQ, "LookupError");
+  await link(page, "Replay 2 messages…").waitFor();
+  await page.goto(new URL(String(oldForm), page.url()).href);
+  await see(page, "This form leaves out 1 matching message");
+  await check(page, "live-later-messages");
+  await link(page, "Start again with all of them").click();
+  await see(page, "2 messages, read");
+  assert.equal(await page.locator(".later-messages").count(), 0);
+}
+
+/**
  * Two other tabs keep following the queue.
  * @param {Page} page
  */
@@ -128,6 +146,7 @@ export async function live(address, brokerAddress, publishAddress, credentials) 
     const page = await open(address);
     await overviewShowsNewCause(page, fail);
     await pagesFollowTheQueue(page, fail);
+    await formNamesLaterMessages(page, fail);
     await replayGetsTheLock(page);
     await brokerOverviewShowsNewCause(await open(brokerAddress), fail);
   } finally {

@@ -46,7 +46,7 @@ async function incident(requesterAddress, approverAddress) {
   await lookAround(page);
 
   await click(page.getByRole("row", { name: /UniqueViolation/ }).getByRole("link", { name: "Replay…" }));
-  await see(page, "320 messages at the last read");
+  await see(page, "320 messages, read");
   await page.getByLabel("Messages per second").fill("100");
   await page.getByLabel("Justification").fill("orders are idempotent since 4.2.1");
   await check(page, "new-replay");

@@ -35,6 +35,7 @@ impl From<PlannedReplay> for ReplayPlan {
             settings_hash: None,
             framework_hash: None,
             operation: None,
+            is_edit: false,
             exact: None,
             cut_off: None,
             for_review: false,
@@ -45,7 +46,7 @@ impl From<PlannedReplay> for ReplayPlan {
             route_count: i64::try_from(plan.routes.len()).unwrap_or(i64::MAX),
             routes: plan.routes.iter().take(MAX_PLAN_ITEMS).map(|route| cut(route, MAX_PLAN_VALUE)).collect(),
             colliding_ids: count(summary.colliding),
-            causes: summary.histogram.causes.iter().map(CauseCount::from).collect(),
+            causes: cause_counts(&summary.histogram.causes),
             variants: summary.variants.iter().map(VariantCount::from).collect(),
             histogram: (summary.matching > 0).then(|| histogram(&summary)),
             findings: plan.findings.iter().take(MAX_PLAN_ITEMS).map(finding).collect(),
@@ -100,6 +101,18 @@ impl ReplayPlan {
         );
         self.findings.push(Finding { severity: Severity::Warning, check: "CutOff".to_owned(), message });
     }
+}
+
+/// Causes with equal summaries get their routing keys, which the plan's histogram shows anyway.
+fn cause_counts(causes: &[CauseSummary]) -> Vec<CauseCount> {
+    let to_count = |one: &CauseSummary| {
+        let mut count = CauseCount::from(one);
+        if causes.iter().any(|other| other.id != one.id && other.cause.summary() == one.cause.summary()) {
+            count.summary = cut(&one.cause.summary_with_key(), MAX_SUMMARY);
+        }
+        count
+    };
+    causes.iter().map(to_count).collect()
 }
 
 impl From<&CauseSummary> for CauseCount {
@@ -177,6 +190,7 @@ pub(crate) fn buckets(top: &TopValues) -> Vec<Bucket> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::replay::cause::{Cause, CauseExample};
 
     fn bound(operation: &str, messages: Option<&[u8]>) -> ReplayPlan {
         let plan = serde_json::json!({
@@ -186,6 +200,32 @@ mod tests {
         let mut plan: ReplayPlan = serde_json::from_value(plan).unwrap();
         plan.bind_to(messages.map(PlannedMessages::from_bytes).as_ref());
         plan
+    }
+
+    #[test]
+    fn causes_with_equal_summaries_show_their_routing_keys_but_no_message_type() {
+        let causes =
+            [("rejected", "paid"), ("rejected", "sent"), ("expired", "paid")].map(|(reason, key)| {
+                let cause = Cause::Unreported {
+                    reason: Some(reason.to_owned()),
+                    routing_key: key.to_owned(),
+                    message_type: Some("Order".to_owned()),
+                };
+                CauseSummary {
+                    id: cause.id(),
+                    cause,
+                    count: 1,
+                    times: None,
+                    attempts: None,
+                    example: CauseExample::default(),
+                    shared_values: Vec::new(),
+                }
+            });
+        let summaries = Vec::from_iter(cause_counts(&causes).into_iter().map(|count| count.summary));
+        assert_eq!(
+            summaries,
+            ["rejected, routing key \"paid\"", "rejected, routing key \"sent\"", "expired"]
+        );
     }
 
     #[test]

@@ -68,7 +68,7 @@ impl InvalidRun {
         let message = self.to_string();
         match self {
             Self::Forbidden { missing, .. } if message.len() > MAX_MESSAGE => {
-                let remedy = format!("… {missing}");
+                let remedy = format!("… {}", missing.describe_patch());
                 let end = message.floor_char_boundary(MAX_MESSAGE.saturating_sub(remedy.len()));
                 format!("{}{remedy}", &message[..end])
             }

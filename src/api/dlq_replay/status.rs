@@ -124,6 +124,9 @@ pub struct ReplayPlan {
     /// Replay, SetAside or Discard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operation: Option<ReplayOperation>,
+    /// Whether the replay edits its messages.
+    #[serde(default, rename = "edit", skip_serializing_if = "is_false")]
+    pub is_edit: bool,
     /// Present if the plan names each of its messages. The replay touches no other message.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exact: Option<ExactPlan>,

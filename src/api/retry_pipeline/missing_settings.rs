@@ -6,7 +6,11 @@ use kube::ResourceExt;
 use serde_json::{Value, json};
 
 use super::{ALL_HEADERS, ReplayPolicy, ReplayPreset, RetryPipeline, RetryPipelineSpec, TargetKind};
+use crate::api::conditions::PipelineCondition;
+use crate::replay::key::KeyLocation;
+use crate::replay::search::TextSearch;
 use crate::topology::names::shell_word;
+use crate::topology::read_safety::UNREADABLE_WARNING;
 
 /// Something that a job needs from its pipeline.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,6 +23,19 @@ pub(crate) enum PolicyNeed {
     OriginalsQueue,
     Target(TargetKind),
     Rate(i32),
+    /// A message key, with its probable JSON Pointer.
+    Key(String),
+}
+
+impl PolicyNeed {
+    /// The key for a search of the form `NAME=VALUE`.
+    pub(crate) fn key_for(search: &TextSearch) -> Option<Self> {
+        let name =
+            search.text().split_once('=').filter(|(_, value)| !value.trim_matches('=').is_empty())?.0.trim();
+        let pointer = format!("/{}", name.trim_start_matches('/'));
+        let is_name = name.chars().all(|letter| letter.is_alphanumeric() || "/_-".contains(letter));
+        (is_name && KeyLocation::Body(pointer.clone()).validate().is_ok()).then_some(Self::Key(pointer))
+    }
 }
 
 /// The everyday jobs that a policy can forbid.
@@ -38,6 +55,10 @@ pub(crate) struct MissingSettings {
     namespace: String,
     /// The merge patch of the whole resource.
     pub(crate) patch: Value,
+    /// Whether the patch allows edits without the approvals of the preset.
+    allows_unapproved_edits: bool,
+    /// A problem in the pipeline's status that the patch does not solve.
+    pub(crate) obstacle: Option<String>,
 }
 
 impl RetryPipeline {
@@ -47,8 +68,20 @@ impl RetryPipeline {
         (!spec.is_null()).then(|| MissingSettings {
             pipeline: self.name_any(),
             namespace: self.namespace().unwrap_or_default(),
+            allows_unapproved_edits: spec["replayPolicy"]["allowEdit"] == true
+                && !self.spec.replay_policy.as_ref().is_some_and(ReplayPolicy::edits_need_approval),
             patch: json!({"spec": spec}),
+            obstacle: self.reported_obstacle(),
         })
+    }
+
+    fn reported_obstacle(&self) -> Option<String> {
+        let conditions = &self.status.as_ref()?.conditions;
+        let ready = conditions.iter().find(|one| one.type_ == PipelineCondition::Ready.as_str())?;
+        let unusable = self.why_unusable().filter(|_| self.spec.suspend || ready.status == "False");
+        let unreadable =
+            ready.message.find(UNREADABLE_WARNING).map(|start| ready.message[start..].to_owned());
+        unusable.into_iter().chain(unreadable).reduce(|first, second| format!("{first}; {second}"))
     }
 
     pub(crate) fn forbidden_on_call_jobs(&self) -> Vec<&'static str> {
@@ -66,6 +99,7 @@ impl RetryPipeline {
             missing.patch["spec"]["replayPolicy"] = Value::Null;
         }
         missing.patch["spec"]["replayPolicy"]["preset"] = json!(ReplayPreset::OnCall);
+        missing.allows_unapproved_edits = false;
         Some(missing)
     }
 }
@@ -93,6 +127,13 @@ fn spec_patch(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Value {
     }
     if let Some(headers) = extended_headers(&policy, needs) {
         set("visibleHeaders", json!(headers));
+    }
+    for need in needs {
+        if let PolicyNeed::Key(pointer) = need
+            && spec.message_key.is_none()
+        {
+            patch["messageKey"]["body"] = json!(pointer);
+        }
     }
     let needs_parking_lot = needs.contains(&PolicyNeed::Target(TargetKind::ParkingLot))
         || (needs.contains(&PolicyNeed::Edit) && policy.originals_queue.is_none());
@@ -139,18 +180,36 @@ impl MissingSettings {
     pub(crate) fn queue_to_declare(&self) -> Option<&str> {
         self.patch["spec"]["replayPolicy"]["originalsQueue"].as_str()
     }
+
+    pub(crate) fn approval_note(&self) -> Option<&'static str> {
+        self.allows_unapproved_edits.then_some("With this patch, edits need no more approval than other replays; preset OnCall requires one for each edit.")
+    }
+
+    /// The text without the obstacle.
+    pub(crate) fn describe_patch(&self) -> String {
+        let queue = self
+            .queue_to_declare()
+            .map(|queue| format!("Declare the durable queue {queue:?} for the originals. "));
+        let key = self.patch["spec"]["messageKey"]["body"].as_str().map(|pointer| {
+            format!("The patch assumes that the key is at {pointer} in the body: correct messageKey if it is nested or a header. ")
+        });
+        format!(
+            "{}{}{}`redrive check` lists all jobs that the pipeline forbids. This patch adds the settings that this job needs: {}",
+            queue.unwrap_or_default(),
+            key.unwrap_or_default(),
+            self.approval_note().map(|note| format!("{note} ")).unwrap_or_default(),
+            self.command_in_namespace()
+        )
+    }
 }
 
 impl fmt::Display for MissingSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(queue) = self.queue_to_declare() {
-            write!(f, "Declare the durable queue {queue:?} for the originals. ")?;
+        if let Some(obstacle) = &self.obstacle {
+            // It can end with a command of its own.
+            writeln!(f, "In addition, {obstacle}")?;
         }
-        write!(
-            f,
-            "`redrive check` lists all jobs that the pipeline forbids. This patch adds everything that this job needs: {}",
-            self.command_in_namespace()
-        )
+        f.write_str(&self.describe_patch())
     }
 }
 

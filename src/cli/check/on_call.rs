@@ -17,18 +17,27 @@ pub(super) struct OnCallReport {
     /// The command that allows them all.
     #[serde(skip_serializing_if = "Option::is_none")]
     command: Option<String>,
+    has_message_key: bool,
 }
 
 impl OnCallReport {
     pub(super) fn new(pipeline: &RetryPipeline, cluster: &Cluster) -> Self {
         let missing = pipeline.missing_on_call_settings();
         Self {
+            has_message_key: pipeline.spec.message_key.is_some(),
             forbidden_jobs: pipeline.forbidden_on_call_jobs(),
             command: missing.map(|missing| cluster.with_kubectl_flags(missing.command_in_namespace())),
         }
     }
 
     pub(super) fn write(&self, out: &mut String) {
+        if !self.has_message_key {
+            write_finding(
+                out,
+                "No message key: ",
+                "a search such as orderId=4711 needs spec.messageKey, for example {body: /orderId}.",
+            );
+        }
         let Some(command) = &self.command else {
             return write_finding(
                 out,

@@ -42,9 +42,12 @@ pub(super) enum ManifestWriteError {
 const PRESET_COMMENT: &str =
     "  # To allow search, export, edit and discard, uncomment the next line. It adds a parking lot.
   # replayPolicy: {preset: OnCall}
+  # To search for orderId=4711, name the field that identifies your messages:
+  # messageKey: {body: /orderId}
 ";
 const PRESET_COMMENT_FOR_JSON: &str =
-    "# To allow search, export, edit and discard, add to spec: \"replayPolicy\": {\"preset\": \"OnCall\"}\n";
+    "# To allow search, export, edit and discard, add to spec: \"replayPolicy\": {\"preset\": \"OnCall\"}
+# To search for orderId=4711, name the field: \"messageKey\": {\"body\": \"/orderId\"}\n";
 
 #[derive(Debug)]
 pub(super) struct ImportedManifest {

@@ -94,6 +94,13 @@ fn ending(replay: &DlqReplay, until: Until) -> Option<Ending> {
     (until == Until::EndedOrAwaitsApproval && is_waiting).then_some(Ending::AwaitingApproval)
 }
 
+/// Whether the status still asks for an approval that the operator has not seen yet.
+fn is_approval_unseen(replay: &DlqReplay) -> bool {
+    replay.spec.approval.is_some()
+        && replay.phase() == Some(ReplayReason::AwaitingApproval)
+        && replay.succeeded().is_some_and(|phase| phase.observed_generation != replay.metadata.generation)
+}
+
 /// Shows the progress, as a bar on a terminal and as lines otherwise.
 pub(super) struct Screen {
     bar: Option<ProgressBar>,
@@ -195,6 +202,9 @@ impl Screen {
         if let Some(plan) = replay.plan() {
             bar.set_length(text::most(replay, plan).max(0).unsigned_abs());
         }
+        if is_approval_unseen(replay) {
+            return bar.set_message("waiting for the operator");
+        }
         let mut message = text::phase(replay);
         let is_current =
             replay.succeeded().is_some_and(|phase| phase.observed_generation == replay.metadata.generation);
@@ -291,7 +301,7 @@ impl ProgressLines {
             return lines;
         }
         let phase = text::phase(replay);
-        if phase != self.phase {
+        if phase != self.phase && !is_approval_unseen(replay) {
             lines.push(phase.clone());
             self.phase = phase;
         }
@@ -334,6 +344,15 @@ mod tests {
             },
         }))
         .unwrap()
+    }
+
+    #[test]
+    fn request_for_approval_is_printed_only_if_the_operator_has_seen_the_approval() {
+        let approval = json!({"approvedBy": "ben", "planHash": "a", "maxMessages": 1});
+        let mut approved = replay("AwaitingApproval", None, approval);
+        assert_eq!(ProgressLines::default().next(&approved, false, Duration::ZERO), ["AwaitingApproval"]);
+        approved.metadata.generation = Some(2);
+        assert_eq!(ProgressLines::default().next(&approved, false, Duration::ZERO), [""; 0]);
     }
 
     #[test]

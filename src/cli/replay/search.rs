@@ -10,6 +10,7 @@ use crate::actions::error::ActionError;
 use crate::actions::export::{ExportSummary, MessageExport};
 use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
 use crate::api::{DlqReplay, DlqReplaySpec, MAX_SELECTED_FINGERPRINTS, PolicyNeed, Selection};
+use crate::brokers::interface::ScanError;
 use crate::cli::CommandError;
 use crate::cli::cluster::get_pipeline;
 use crate::cli::escape::lines;
@@ -86,6 +87,9 @@ pub(super) async fn select_matches(
     let scan =
         MessageExport::new(&chosen.queue, &select, |_: &ExportedMessage| Ok(()))?.with_search(Some(search));
     let summary = scan.run(scan_limit(&select), &*chosen.broker.client(), &chosen.stop).await;
+    if matches!(summary, Err(ScanError::Unsafe(_))) {
+        suggest_settings(arguments, &spec, chosen, true);
+    }
     let summary =
         summary.map_err(|error| ReplayStartError::Scan(chosen.explain(error, &arguments.broker)))?;
     selection_gaps(&summary, "selected").iter().for_each(|gap| eprintln!("warning: --search: {gap}"));
@@ -93,7 +97,7 @@ pub(super) async fn select_matches(
         eprintln!("note: {}", lines(&advice));
     }
     if summary.exported == 0 {
-        suggest_settings(arguments, &spec, chosen, &summary);
+        suggest_settings(arguments, &spec, chosen, summary.search_gaps.hidden_headers > 0);
     }
     let fingerprints = fingerprints(&summary)?;
     eprintln!("--search selects {} of {} messages", summary.exported, summary.read);
@@ -105,12 +109,13 @@ fn suggest_settings(
     arguments: &ReplayArguments,
     spec: &DlqReplaySpec,
     chosen: &ChosenQueue,
-    summary: &ExportSummary,
+    needs_headers: bool,
 ) {
     let Some(pipeline) = &chosen.pipeline else { return };
     let mut needs = spec.policy_needs(pipeline);
     needs.push(PolicyNeed::Bodies);
-    needs.extend((summary.search_gaps.hidden_headers > 0).then_some(PolicyNeed::AllHeaders));
+    needs.extend(needs_headers.then_some(PolicyNeed::AllHeaders));
+    needs.extend(arguments.select.to_search().as_ref().and_then(PolicyNeed::key_for));
     chosen.suggest_settings(&needs, &arguments.cluster);
 }
 

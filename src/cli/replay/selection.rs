@@ -88,7 +88,7 @@ pub(in crate::cli) struct SelectionArguments {
     #[arg(long, value_name = "CEL", help_heading = "Selection")]
     expression: Option<String>,
 
-    /// Maximum number of selected messages to move, in queue order.
+    /// Maximum number of messages to select, in queue order.
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..), help_heading = "Selection")]
     limit: Option<i64>,
 

@@ -25,7 +25,7 @@ pub(super) fn policy_refusal(
     let missing = pipeline.missing_settings(&needs)?;
     Some(html! {
         section.card #refusal {
-            p { b { "The pipeline " (queue.name) " does not allow this." } " This patch adds everything that the job needs:" }
+            p { b { "The pipeline " (queue.name) " does not allow this." } " This patch adds the settings that the job needs:" }
             (patch(console, queue, &missing))
         }
         (forbidden_jobs(console, queue))
@@ -46,7 +46,9 @@ fn patch(console: &Console, queue: &ShownQueue, missing: &MissingSettings) -> Ma
     html! {
         (command(&(missing.command() + &console.flags(&queue.scope))))
         @if let Some(name) = missing.queue_to_declare() { p { "Also declare the durable queue " code { (name) } ", which keeps the originals." } }
+        @if let Some(note) = missing.approval_note() { p { (note) } }
         p.muted { "With GitOps, merge these lines into the manifest instead:" }
         pre { (serde_yaml::to_string(&missing.patch).unwrap_or_default()) }
+        @if let Some(obstacle) = &missing.obstacle { p.notice.warn { "In addition, " (obstacle) } }
     }
 }

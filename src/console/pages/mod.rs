@@ -11,6 +11,7 @@ mod edit;
 pub(super) mod export;
 mod header_values;
 pub(super) mod history;
+mod later_messages;
 mod layout;
 mod lists;
 pub(super) mod message;

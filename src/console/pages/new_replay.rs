@@ -13,10 +13,10 @@ use serde_json::json;
 use super::edit::{EditFields, EditReview, MAX_CANDIDATES};
 use super::layout::PageLayout;
 use super::missing_settings::policy_refusal;
-use super::parts::{NO_REQUESTER, capitalized, command, counted, facts};
+use super::parts::{NO_REQUESTER, ago, capitalized, command, counted, facts};
 use super::replay_sections::selection;
 use super::search::from_flag;
-use super::{ConsoleState, PageResult, replay, rest};
+use super::{ConsoleState, PageResult, later_messages, replay, rest};
 use crate::actions::create::{self, generated_name};
 use crate::actions::error::ActionError;
 use crate::actions::rights::is_permitted;
@@ -45,6 +45,8 @@ pub(in crate::console) struct ReplayForm {
     select: String,
     /// The number of messages that the form has shown.
     shown: Option<usize>,
+    /// The query with which the form was opened.
+    opened_with: Option<String>,
     #[serde(default)]
     is_test: bool,
     rate: i32,
@@ -63,6 +65,28 @@ pub(in crate::console) struct ReplayForm {
 }
 
 impl ReplayForm {
+    /// The number of messages, the age of their read, and what the form leaves out.
+    async fn describe_messages(&self, console: &Console, queue: &ShownQueue) -> Result<Markup, PageError> {
+        let query = self.opened_with.as_deref().unwrap_or_default();
+        let filter: MessageFilter = serde_urlencoded::from_str(query).map_err(invalid_form)?;
+        let page = if self.edit.is_present() { "/edit" } else { "/replay" };
+        let notice = match self.shown {
+            Some(shown) => later_messages::notice(console, queue, &filter, shown, page).await,
+            None => Markup::default(),
+        };
+        let is_exact = !self.selection()?.fingerprints.is_empty();
+        let read = filter.scan.map(|millis| millis.unsigned_abs() / 1_000);
+        Ok(html! {
+            input type="hidden" name="opened_with" value=(query);
+            @if let Some(count) = self.shown {
+                b { (counted(count, "message")) }
+                @if !filter.after.is_empty() { " left by the test" } @else if read.is_some() { ", read " (ago(read)) } @else { " at the last read" }
+            }
+            small { @if is_exact { "The plan takes no other message." } @else { "The plan applies the selection to the queue, and counts the messages." } }
+            (notice)
+        })
+    }
+
     fn selection(&self) -> Result<Selection, PageError> {
         serde_json::from_str(&self.select).map_err(invalid_form)
     }
@@ -109,6 +133,7 @@ async fn show_new_form(
         name: generated_name(&queue.name, Timestamp::now()),
         select: json!(select).to_string(),
         shown: count,
+        opened_with: serde_urlencoded::to_string(filter).ok(),
         rate: policy(&queue).map_or(DEFAULT_RATE, |policy| policy.resolved().max_rate.min(DEFAULT_RATE)),
         edit: if is_edit { edit_fields(console, &queue, filter, &select) } else { tested },
         ..ReplayForm::default()
@@ -149,6 +174,7 @@ async fn render(
     let flags = filter.flags(&select).filter(|_| !is_direct && !is_edit);
     let address = MessageFilter { to: filter.to.clone(), ..filter.cleared() }
         .address(&format!("{}/replay", queue.path));
+    let messages = form.describe_messages(console, queue).await?;
     let content = html! {
         h1 { (title) }
         @if let Some(refusal) = policy_refusal(console, queue, filter, kind, is_edit) { (refusal) } @else { form.card.form method="post" action=(address) {
@@ -159,10 +185,7 @@ async fn render(
             input type="hidden" name="select" value=(form.select);
             @if let Some(count) = form.shown { input type="hidden" name="shown" value=(count); }
             (facts([
-                ("Messages", Some(html! {
-                    @if let Some(count) = form.shown { b { (counted(count, "message")) } @if filter.after.is_empty() { " at the last read" } @else { " left by the test" } }
-                    small { @if select.fingerprints.is_empty() { "The plan applies the selection to the queue, and counts the messages." } @else { "The plan takes no other message." } }
-                })),
+                ("Messages", Some(messages)),
                 ("Selection", Some(selection(Some(&select)))),
                 ("First message", example.map(|error| html! { span.error { (error) } })),
                 ("From", Some(html! { @if !is_direct { @if filter.from.is_empty() { "the dead-letter queue" } @else { (filter.from) } " of " } (queue.name) })),

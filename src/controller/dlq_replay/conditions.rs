@@ -85,7 +85,7 @@ pub(super) fn set_conditions(
     let text = if suspended {
         format!("{}: no messages are moved", FieldPhrase::Suspended)
     } else {
-        "spec.suspend is false".to_owned()
+        "no pause is requested".to_owned()
     };
     set(ReplayCondition::Suspended, truth(suspended), *reason, &text);
     let text = if ended && !is_good { message } else { "the replay has not failed" };

@@ -45,7 +45,7 @@ pub(super) fn of_state(state: &PipelineState) -> Vec<ConditionUpdate> {
         update(Ready, ready, reason, message.clone()),
         at_least_once(state),
         drifted(state),
-        update(Suspended, "False", PipelineReason::Reconciled, "spec.suspend is false"),
+        update(Suspended, "False", PipelineReason::Reconciled, "the pipeline is not suspended"),
         match stalled {
             true => update(Stalled, "True", reason, message),
             false => update(Stalled, "False", PipelineReason::Reconciled, "no change by a user is needed"),
@@ -262,7 +262,7 @@ pub(super) fn of_obstacle(
         update(Ready, "False", reason, message.clone()),
         update(AtLeastOnce, "Unknown", PipelineReason::Progressing, unknown),
         update(Drifted, "Unknown", PipelineReason::Progressing, unknown),
-        update(Suspended, "False", PipelineReason::Progressing, "spec.suspend is false"),
+        update(Suspended, "False", PipelineReason::Progressing, "the pipeline is not suspended"),
         match permanent {
             true => update(Stalled, "True", reason, message.clone()),
             false => update(Stalled, "False", PipelineReason::Progressing, "Redrive retries automatically"),
@@ -278,7 +278,7 @@ pub(super) fn of_obstacle(
 pub(super) fn of_suspended() -> Vec<ConditionUpdate> {
     use PipelineCondition::{AtLeastOnce, Drifted, Ready, Reconciling, Stalled, Suspended};
     let reason = PipelineReason::Suspended;
-    let unknown = "not checked: spec.suspend has been true since the pipeline was created";
+    let unknown = "not checked: the pipeline has been suspended since it was created";
     let suspended = format!("{}: Redrive changes nothing on the broker", FieldPhrase::Suspended);
     vec![
         update(Ready, "Unknown", reason, unknown),

@@ -1,5 +1,6 @@
 //! Plans a replay: finds out what it would do, without moving anything.
 
+mod failing_causes;
 pub(super) mod findings;
 mod worker_plan;
 
@@ -9,6 +10,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
 
+use self::failing_causes::check_failing_causes;
 pub(crate) use self::findings::INCOMPLETE_READ_CHECK;
 use self::findings::{
     add_route_findings, check_adaptive_reach, check_coverage, check_originals, routing_key_finding,
@@ -127,6 +129,8 @@ pub(crate) async fn complete_plan(
     let counts = counted.as_ref().map(|counted| counted.counter.counts());
     let outgoing = counted.as_ref().map(|counted| counted.counter.outgoing().clone()).unwrap_or_default();
     let found = check.findings(counts.as_ref(), &outgoing).await?;
+    let failing =
+        counts.as_ref().and_then(|counts| check_failing_causes(run, &counts.histogram.causes, made));
     let PlanFacts { ready, routes, .. } = check.facts();
     let is_discard = run.target == ReplayTarget::Discard;
     let read = PlannedRead { ready: *ready, max_header_size: queue.max_header_size(), is_discard };
@@ -137,6 +141,7 @@ pub(crate) async fn complete_plan(
         settings_hash: Some(settings_hash(run)),
         framework_hash: run.frameworks.custom_hash(),
         operation: Some(run.operation()),
+        is_edit: run.edit.is_some(),
         made: Time(made),
         ..PlannedReplay::with_findings(&input, *ready, routes.clone(), hashed, counts).into()
     };
@@ -152,6 +157,7 @@ pub(crate) async fn complete_plan(
     }
     shown.findings.splice(..0, check_originals(run, routes, found.originals_problem));
     shown.findings.splice(..0, check_adaptive_reach(run, shown.in_queue.unsigned_abs()));
+    shown.findings.extend(failing);
     shown.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
     shown.findings.extend(found.routing_key_problem.as_deref().map(routing_key_finding));
     let Some(CountedSelection { counter, coverage }) = counted else {

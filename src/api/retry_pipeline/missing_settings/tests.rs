@@ -69,3 +69,37 @@ fn long_refusal_keeps_its_whole_command_in_a_condition() {
     let message = error.to_condition_message();
     assert!(message.len() <= MAX_MESSAGE && message.ends_with(r#""Discard"]}}}' -n shop"#), "{message}");
 }
+
+#[rstest]
+#[case("orderId=4711", Some("/orderId"))]
+#[case("/order/id = 4711", Some("/order/id"))]
+#[case("4711", None)]
+#[case("=4711", None)]
+#[case("YQ==", None)]
+#[case("where id=1", None)]
+fn search_for_a_field_adds_a_key_but_replaces_none(#[case] text: &str, #[case] pointer: Option<&str>) {
+    let needs = Vec::from_iter(PolicyNeed::key_for(&TextSearch::new(text).unwrap()));
+    let patch = |spec| pipeline(&spec, &json!({})).missing_settings(&needs).map(|missing| missing.patch);
+    assert_eq!(patch(json!({})), pointer.map(|body| json!({"spec": {"messageKey": {"body": body}}})));
+    assert_eq!(patch(json!({"messageKey": {"header": "id"}})), None);
+}
+
+#[rstest]
+#[case("True", format!("all match, but {UNREADABLE_WARNING}: the remedy"))]
+#[case("False", "the remedy".to_owned())]
+fn refusal_names_the_obstacle_in_the_status(#[case] status: &str, #[case] message: String) {
+    let ready = json!({
+        "type": "Ready", "status": status, "reason": "Any", "message": message,
+        "lastTransitionTime": "2026-11-29T22:00:00Z",
+    });
+    let pipeline = pipeline(&json!({}), &json!({"status": {"conditions": [ready]}}));
+    let text = replay(json!({"to": {"discard": {}}})).to_settings(&pipeline).unwrap_err().to_string();
+    assert!(text.contains(": the remedy\n") && text.ends_with("-n shop"), "{text}");
+}
+
+#[test]
+fn patch_says_if_its_edits_need_no_approval() {
+    let pipeline = pipeline(&json!({}), &json!({}));
+    assert!(pipeline.missing_settings(&[PolicyNeed::Edit]).unwrap().to_string().contains("no more approval"));
+    assert_eq!(pipeline.missing_on_call_settings().unwrap().approval_note(), None);
+}

@@ -1,0 +1,41 @@
+//! The finding for selected causes that still fail. It depends on the time, so the hash of a plan leaves it out.
+
+use jiff::Timestamp;
+
+use crate::api::{CauseCount, Finding, ReplayOperation, Severity};
+use crate::replay::cause::CauseSummary;
+use crate::replay::cause::activity::{CauseActivity, CauseEvidence};
+use crate::replay::settings::RunSettings;
+
+const MAX_NAMES: usize = 3;
+
+/// An edit is meant to remove the cause, and recovery tests each cause itself.
+pub(super) fn check_failing_causes(
+    run: &RunSettings,
+    causes: &[CauseSummary],
+    made: Timestamp,
+) -> Option<Finding> {
+    if run.operation() != ReplayOperation::Replay || run.edit.is_some() || run.criteria.recovery.is_some() {
+        return None;
+    }
+    let is_failing = |cause: &&CauseSummary| {
+        let evidence =
+            CauseEvidence { times: cause.times, count: cause.count, is_complete: false, read: made };
+        CauseActivity::of(&evidence, made).is_failing()
+    };
+    let failing = Vec::from_iter(causes.iter().filter(is_failing).map(CauseCount::from));
+    let names = failing.iter().take(MAX_NAMES).map(|cause| format!("{} ({})", cause.summary, cause.id));
+    let mut names = Vec::from_iter(names);
+    if failing.len() > MAX_NAMES {
+        names.push(format!("and {} more", failing.len() - MAX_NAMES));
+    }
+    let count: i64 = failing.iter().map(|cause| cause.count).sum();
+    (count > 0).then(|| Finding {
+        severity: Severity::Warning,
+        check: "StillFailing".to_owned(),
+        message: format!(
+            "still failing: {}. {count} of the selected messages may fail again",
+            names.join(", ")
+        ),
+    })
+}

@@ -14,6 +14,7 @@ pub(crate) use self::report::{CountsBy, InspectReport};
 use self::sample::MatchedField;
 pub(crate) use self::sample::MessageSample;
 use super::readable_queue::ReadableQueue;
+use super::retries::{count_retries, may_hide_failures, unsearched_retries};
 use crate::api::timestamp;
 use crate::brokers::interface::{Broker, MessageVisitor, ScanError};
 use crate::replay::cause::{Cause, CauseVariant, cause_of_id};
@@ -66,7 +67,18 @@ pub(crate) async fn inspect(
     let scan = open.scan(counter.request.scan_limit, stop, counter).await;
     open.close().await;
     let scan = scan?;
-    let report = scan.visitor.into_report(scan.coverage);
+    let mut report = scan.visitor.into_report(scan.coverage);
+    if let Some(pipeline) = &readable.pipeline
+        && report.causes.iter().chain(&report.rows).any(|cause| cause.activity.has_ended())
+    {
+        let depths = stop.run_until_cancelled(broker.count_queues(&readable.vhost)).await;
+        let depths = depths.and_then(Result::ok).unwrap_or_default();
+        if may_hide_failures(count_retries(pipeline, &depths)) {
+            for cause in report.causes.iter_mut().chain(&mut report.rows) {
+                cause.activity = cause.activity.with_hidden_failures();
+            }
+        }
+    }
     Ok(InspectReport { requeue_warning: scan.counts.requeue_warning(), ..report })
 }
 
@@ -133,6 +145,9 @@ impl InspectionCounter {
         if self.request.search.is_some() {
             let mut not_searched = self.search_gaps.describe();
             not_searched.extend(report.not_read.iter().cloned());
+            if report.shown() == 0 {
+                not_searched.extend(self.queue.pipeline.as_deref().and_then(unsearched_retries));
+            }
             report.search =
                 Some(SearchReport { matches: report.shown(), not_searched, ..SearchReport::default() });
         }

@@ -26,6 +26,7 @@ pub(crate) mod readable_queue;
 pub(crate) mod recovery_label;
 pub(crate) mod replay_result;
 pub(crate) mod restore;
+pub(crate) mod retries;
 pub(crate) mod rights;
 
 /// Names the field manager of a user's change. Flux removes the fields of managers whose name begins with `kubectl`.

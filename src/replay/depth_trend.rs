@@ -9,6 +9,8 @@ use jiff::{SignedDuration, Timestamp};
 use serde::Serialize;
 
 const GROWTH_WINDOW: SignedDuration = SignedDuration::from_secs(60);
+/// A queue that has shrunk since its last rise is falling once that rise is this old.
+const DRAINING_AFTER: SignedDuration = SignedDuration::from_secs(15);
 const TREND_POINTS: i32 = 20;
 /// The time between two points of a trend. After a longer gap between counts, a series begins again.
 const TREND_STEP: SignedDuration = SignedDuration::from_secs(30);
@@ -132,8 +134,12 @@ impl DepthSeries {
         let rise =
             pairs().map(|pair| pair[1].depth.saturating_sub(pair[0].depth)).fold(0, u64::saturating_add);
         let has_fallen = pairs().any(|pair| pair[1].depth < pair[0].depth);
+        let last_rise = pairs().rfind(|pair| pair[1].depth > pair[0].depth).map(|pair| pair[1]);
+        let is_draining = last_rise.map_or(has_fallen, |peak| {
+            self.last.depth < peak.depth && self.last.time.duration_since(peak.time) >= DRAINING_AFTER
+        });
         let growth = match rise {
-            0 if has_fallen => QueueGrowth::Falling,
+            _ if is_draining => QueueGrowth::Falling,
             0 if start.is_some() || self.last.depth == 0 => QueueGrowth::Steady,
             0 => QueueGrowth::Unknown,
             _ if has_fallen || start.is_none() => QueueGrowth::RisingAtLeast(rise),
@@ -158,6 +164,7 @@ mod tests {
     #[case(&[0, 500, 500, 500, 500], "not growing")]
     #[case(&[500, 510, 200, 205], "at least +15/min")]
     #[case(&[500, 400, 300, 200], "falling")]
+    #[case(&[338, 358, 340, 314], "falling")]
     #[case(&[500, 510], "at least +10/min")]
     #[case(&[500, 500], "unknown")]
     #[case(&[0], "not growing")]

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use redrive::api::{QueueRole, RetryPipeline};
 use serde_json::{Value, json};
 
 use crate::inspect::{ids, run};
@@ -81,4 +82,22 @@ async fn status_lists_only_the_granted_queues_without_a_pipeline() {
     assert!(!status.to_string().contains("billing"), "{status}");
     world.leave().await;
     owner.leave().await;
+}
+
+#[tokio::test]
+async fn retrying_messages_are_counted_by_status_and_named_by_a_search() {
+    let mut world = World::new("status-retries").await;
+    world.start();
+    world.create_ready("orders", json!({"retry": {"delays": ["10m"]}})).await;
+    let retry_queue = |pipeline: &RetryPipeline| {
+        let mut queues = pipeline.status.iter().flat_map(|status| &status.queues);
+        queues.find(|queue| queue.role == QueueRole::Retry).map(|queue| queue.name.clone())
+    };
+    let pipeline = world.until("orders", "the retry queue is listed", |one| retry_queue(one).is_some()).await;
+    world.stop().await;
+    world.broker.fill(&world.vhost, &retry_queue(&pipeline).unwrap(), 3).await;
+    until_status(&world, "/pipelines/0/retrying", json!(3)).await;
+    let (_, _, err) = run(&["inspect", "orders", "--search", "4711", "-n", &world.namespace], &[]).await;
+    assert!(err.contains("Not searched: the retry queues"), "{err}");
+    world.leave().await;
 }

@@ -151,7 +151,8 @@ impl AssignedMessages {
     /// The causes with the ids of `redrive inspect --queue`, and with their error text, as no cluster stores this plan.
     pub(super) fn causes(&self) -> Vec<CauseCount> {
         let with_text = |found: &CauseSummary| {
-            let mut count = CauseCount::from(found);
+            let mut count =
+                CauseCount { summary: found.cause.summary_with_properties(), ..CauseCount::from(found) };
             if let Cause::Error { error_type, pattern: Some(text) } = &found.cause {
                 count.summary =
                     error_type.as_ref().map_or_else(|| text.clone(), |name| format!("{name}: {text}"));

@@ -20,7 +20,7 @@ use crate::actions::port_forward::ReachedBroker;
 use crate::api::{DeadLetterSurvey, RetryPipeline, timestamp};
 use crate::brokers::interface::{CoveredScan, DeadLetterQueue, OpenOptions, ScanError};
 use crate::replay::cause::activity::{CauseActivity, CauseEvidence};
-use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use crate::replay_worker::clock::now;
 use crate::replay_worker::survey::{SurveyCounter, count_causes};
 use crate::topology::read_safety::ReaderOptions;
@@ -83,14 +83,19 @@ pub(super) struct CauseRead {
 }
 
 impl CauseRead {
-    fn new(scan: &CoveredScan<SurveyCounter>, time: Timestamp, is_full: bool) -> Self {
+    fn new(scan: &CoveredScan<SurveyCounter>, time: Timestamp, is_full: bool, is_shared: bool) -> Self {
         let SurveyCounter { statistics, messages, .. } = &scan.visitor;
+        // A message of an unknown work queue can be another tenant's.
+        let shows_properties = !is_shared || scan.visitor.unknown == 0;
         let is_complete = scan.coverage.is_complete();
         let mut causes = Vec::from_iter(statistics.all_causes().into_iter().map(|summary| {
             let is_complete = is_complete && statistics.has_failure_times(std::slice::from_ref(&summary.id));
             let evidence =
                 CauseEvidence { times: summary.times, count: summary.count, is_complete, read: time };
-            let line = to_line(&summary.id, summary.cause.summary(), summary.count, *messages);
+            let cause = &summary.cause;
+            let label =
+                if shows_properties { cause.summary_with_properties() } else { cause.summary().to_owned() };
+            let line = to_line(&summary.id, &label, summary.count, *messages);
             (CauseLine { activity: CauseActivity::of(&evidence, time), ..line }, evidence)
         }));
         // The largest cause is always kept.
@@ -113,7 +118,14 @@ impl CauseRead {
         causes.sort_by_key(urgency);
         let age =
             if unchanged_until.is_some() { DataAge::of_answer(read, now) } else { DataAge::Earlier(read) };
-        CauseList { age, messages: self.messages, is_complete: self.is_complete, oldest: self.oldest, causes }
+        CauseList {
+            age,
+            messages: self.messages,
+            missing: 0,
+            is_complete: self.is_complete,
+            oldest: self.oldest,
+            causes,
+        }
     }
 }
 
@@ -122,7 +134,7 @@ pub(crate) fn urgency(line: &CauseLine) -> Reverse<(bool, bool, u64)> {
 }
 
 pub(crate) fn to_line(id: &str, summary: &str, count: u64, messages: u64) -> CauseLine {
-    let percent = count.saturating_mul(100) / messages.max(1);
+    let percent = Some(count.saturating_mul(100) / messages.max(1));
     CauseLine {
         id: id.to_owned(),
         summary: summary.to_owned(),
@@ -140,6 +152,7 @@ pub(super) fn list_of_survey(survey: &DeadLetterSurvey) -> Option<CauseList> {
     Some(CauseList {
         age: DataAge::Earlier(survey.surveyed.0),
         messages,
+        missing: 0,
         is_complete: survey.incomplete.is_none(),
         oldest: survey.oldest.as_ref().map(|time| time.0),
         causes: causes.collect(),
@@ -246,5 +259,6 @@ async fn scan(
     let queues = PipelineQueues::of(&pipeline.to_pipeline().map_err(|_| CauseReadError::NotReady)?);
     let time = now();
     let scan = count_causes(dlq, Some(bytes), &queues, pipeline.spec.frameworks(), stop).await?;
-    Ok(CauseRead::new(&scan, time, dlq.state().is_some_and(|state| state.is_full)))
+    let is_shared = queues.dead_letter_queue == DeadLetterQueueUse::ExternalShared;
+    Ok(CauseRead::new(&scan, time, dlq.state().is_some_and(|state| state.is_full), is_shared))
 }

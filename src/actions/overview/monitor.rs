@@ -18,6 +18,7 @@ use super::watched_broker::WatchedBroker;
 use super::{full_name, retain_open};
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
+use crate::actions::retries::RetryCountError;
 use crate::api::{DlqReplay, RetryPipeline};
 use crate::topology::routes::notes::list_names;
 
@@ -87,6 +88,7 @@ impl OverviewMonitor {
             let counted = self.count(&pipelines, &query, attempt, &mut overview);
             add_other_queues(&counted, attempt, &mut overview);
             overview.omissions.extend(describe_set_aside(&counted));
+            overview.omissions.extend(describe_unseen_retries(&counted));
             overview.pipelines = self.to_rows(&counted, attempt);
             overview
         };
@@ -114,6 +116,7 @@ impl OverviewMonitor {
             access: (query.access)(pipeline),
             connection: None,
             live: None,
+            retrying: Err(RetryCountError::NotCounted),
             has_replay: replayed.contains(&queue_of(pipeline)),
         }));
         // The number of brokers is limited, so the operator's counts decide which are asked.
@@ -152,6 +155,16 @@ impl OverviewMonitor {
         };
         counted.iter().map(to_row).collect()
     }
+}
+
+fn describe_unseen_retries(pipelines: &[CountedPipeline]) -> Vec<String> {
+    let mut reasons = OmissionReasons::default();
+    for one in pipelines {
+        if let Err(why) = one.retrying {
+            reasons.add(full_name(&one.pipeline), why.to_string());
+        }
+    }
+    reasons.to_sentences("Retrying messages are left out for")
 }
 
 fn describe_set_aside(pipelines: &[CountedPipeline]) -> Option<String> {

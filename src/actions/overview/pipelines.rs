@@ -12,8 +12,8 @@ use super::dead_letter_queue;
 use super::rows::{DataAge, PipelineRow};
 use super::watched_broker::{LiveDepth, value_of};
 use crate::actions::error::ActionError;
+use crate::actions::retries::{RetryCount, may_hide_failures};
 use crate::api::{QueueDepth, QueueRole, RetryPipeline};
-use crate::replay::cause::activity::CauseActivity;
 use crate::replay::depth_trend::DepthTrend;
 
 /// How old the count of a quorum queue can be.
@@ -24,6 +24,7 @@ pub(super) struct CountedPipeline {
     pub(super) access: LiveAccess,
     pub(super) connection: Option<PipelineConnection>,
     pub(super) live: Option<LiveDepth>,
+    pub(super) retrying: RetryCount,
     /// Whether a replay reads its DLQ, or is about to.
     pub(super) has_replay: bool,
 }
@@ -53,6 +54,9 @@ impl CountedPipeline {
             };
             live.with_limit(max_length)
         });
+        if self.live.is_some() {
+            self.retrying = broker.retries(&self.pipeline, attempt);
+        }
         self.connection = Some(connection);
         if self.live.is_some() { Ok(()) } else { Err(LiveCountError::NotCounted) }
     }
@@ -62,12 +66,12 @@ impl CountedPipeline {
         live.or_else(|| dead_letter_queue(&self.pipeline).map(QueueDepth::total))
     }
 
-    /// Growing pipelines come first, then those that are not Ready, then the largest.
+    /// Pipelines with growth or retries come first, then those that are not Ready, then the largest.
     pub(super) fn rank(&self) -> impl Ord + use<> {
         let growth = self.live.as_ref().map_or(0, |live| live.trend.growth.per_minute());
         let metadata = &self.pipeline.metadata;
         (
-            Reverse(growth),
+            Reverse(growth.saturating_add(self.retrying.unwrap_or(0))),
             self.pipeline.is_ready(),
             Reverse(self.depth()),
             metadata.namespace.clone(),
@@ -136,16 +140,18 @@ impl CountedPipeline {
         let read = read.filter(|read| error.is_none() || is_newer(read));
         let causes = read.map(|read| read.to_list(unchanged_until, now)).or_else(|| list_of_survey(survey?));
         let mut causes = causes.filter(|_| depth != Some(0));
-        // New dead letters may not reach the queue.
-        if is_full || !self.pipeline.is_ready() {
-            let quiet =
-                causes.iter_mut().flat_map(|list| &mut list.causes).filter(|one| !one.activity.is_failing());
-            quiet.for_each(|cause| cause.activity = CauseActivity::Unknown);
+        let read_depth = read.map(|read| read.depth.cast_signed()).or(survey.map(|survey| survey.depth));
+        if let Some(list) = &mut causes {
+            if is_full || !self.pipeline.is_ready() || may_hide_failures(self.retrying) {
+                list.allow_for_hidden_failures();
+            }
+            if let Some((read, current)) = read_depth.zip(depth) {
+                list.compare_depths(read.unsigned_abs(), current.unsigned_abs());
+            }
         }
 
         let is_shared =
             status.and_then(|status| status.effective.as_ref()).is_some_and(|one| one.dead_letter.shared);
-        let read_depth = read.map(|read| read.depth.cast_signed()).or(survey.map(|survey| survey.depth));
         let exact = causes.as_ref().filter(|causes| is_shared && causes.is_complete && read_depth == depth);
         let exact = exact.filter(|causes| self.live.is_none() || causes.age.is_live());
         let own_share = exact.map(|causes| causes.messages.cast_signed()).filter(|own| Some(*own) <= depth);
@@ -167,6 +173,7 @@ impl CountedPipeline {
             dead_letters: own_share.or(depth),
             shared_total: depth.filter(|_| is_shared),
             is_own_share: own_share.is_some(),
+            retrying: self.retrying,
             age,
             trend: self.trend(is_full),
             why_not_read: error.map(|error| error.to_string()).or_else(why_not_surveyed),

@@ -9,6 +9,7 @@ use kube::ResourceExt;
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
+use crate::actions::retries::RetryCount;
 use crate::api::{DlqReplay, RetryPipeline};
 use crate::brokers::interface::{BrokerError, DiscoveredQueue};
 use crate::replay::cause::activity::{CauseActivity, describe_age};
@@ -19,6 +20,8 @@ use crate::topology::routes::notes::list_names;
 const LIVE_FOR: SignedDuration = SignedDuration::from_secs(10);
 /// The maximum number of reasons that are listed for one kind of omission.
 const MAX_REASONS: usize = 3;
+/// Causes keep their shares up to this change of the depth, because a growing queue is always ahead of its last read.
+const MAX_CHANGE_PERCENT: u64 = 5;
 
 /// When a number was last known to be true.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -92,6 +95,7 @@ pub(crate) struct PipelineRow {
     pub(crate) shared_total: Option<i64>,
     /// Whether `dead_letters` excludes the messages of those queues.
     pub(crate) is_own_share: bool,
+    pub(crate) retrying: RetryCount,
     /// The age of the counts and of the trend.
     pub(crate) age: DataAge,
     pub(crate) trend: DepthTrend,
@@ -108,6 +112,8 @@ pub(crate) struct CauseList {
     pub(crate) age: DataAge,
     /// The base of the percentages.
     pub(crate) messages: u64,
+    /// By how many messages the queue exceeds what was read.
+    pub(crate) missing: u64,
     #[serde(rename = "complete")]
     pub(crate) is_complete: bool,
     pub(crate) oldest: Option<Timestamp>,
@@ -120,7 +126,34 @@ impl CauseList {
     /// The summary and the share of one of its causes.
     pub(crate) fn label(&self, cause: &CauseLine) -> String {
         let base = if self.is_complete { "" } else { " of those read" };
-        format!("{} ({}%{base})", cause.summary, cause.percent)
+        match cause.percent {
+            Some(percent) => format!("{} ({percent}%{base})", cause.summary),
+            None => cause.summary.clone(),
+        }
+    }
+
+    /// Removes the claims that don't hold for the depth that is shown beside the list.
+    pub(crate) fn compare_depths(&mut self, read: u64, current: u64) {
+        // A survey records a depth from before its read.
+        let read = read.max(self.messages);
+        self.missing = current.saturating_sub(read);
+        if let DataAge::Live(time) = self.age
+            && read != current
+        {
+            self.age = DataAge::Earlier(time);
+        }
+        if read.abs_diff(current) > current.saturating_mul(MAX_CHANGE_PERCENT) / 100 {
+            for cause in &mut self.causes {
+                cause.percent = None;
+            }
+        }
+    }
+
+    /// No cause has ended if the read may have missed new failures.
+    pub(crate) fn allow_for_hidden_failures(&mut self) {
+        for cause in &mut self.causes {
+            cause.activity = cause.activity.with_hidden_failures();
+        }
     }
 
     /// The messages that the first `shown` causes leave out.
@@ -129,13 +162,14 @@ impl CauseList {
     }
 }
 
-/// Like a pipeline's status, it contains no error text.
+/// It contains no error text.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct CauseLine {
     pub(crate) id: String,
     pub(crate) summary: String,
     pub(crate) count: u64,
-    pub(crate) percent: u64,
+    /// `None` if the list no longer covers the queue.
+    pub(crate) percent: Option<u64>,
     pub(crate) activity: CauseActivity,
 }
 
@@ -145,6 +179,9 @@ pub(crate) struct QueueOverviewRow {
     pub(crate) queue: DiscoveredQueue,
     /// The value for `--broker`, without credentials.
     pub(crate) broker: String,
+    /// Whether a retry queue of its work queues has messages.
+    #[serde(skip)]
+    pub(crate) has_retries: bool,
     #[serde(flatten)]
     pub(crate) age: DataAge,
     #[serde(flatten)]
@@ -177,6 +214,11 @@ impl DeadLetterOverview {
             let is_other = !queue.routes.role.keeps_messages();
             (is_other, Reverse(trend.growth.per_minute()), queue.messages == Some(0), Reverse(queue.messages))
         });
+        let names = list_names(self.queues.iter().filter(|row| row.has_retries).map(|row| &row.queue.name));
+        if !names.is_empty() {
+            self.omissions
+                .push(format!("Not counted: messages that are retrying now, and can still reach {names}."));
+        }
         let mut reasons = OmissionReasons::default();
         for UnlistedVhost { vhost, error } in &self.unlisted {
             let why = error.as_ref().map_or_else(|| NO_ANSWER.to_owned(), ToString::to_string);

@@ -16,7 +16,7 @@ use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::brokers::interface::{Broker, OpenOptions};
 use crate::brokers::memory::MemoryBroker;
-use crate::replay::message::{Outgoing, Properties};
+use crate::replay::message::{Message, Outgoing, Properties};
 use crate::topology::read_safety::ReaderOptions;
 
 const WAIT: Duration = Duration::from_secs(1);
@@ -154,8 +154,9 @@ async fn new_fault_comes_first_and_an_unchanged_queue_is_read_only_every_five_mi
     let row = &after.pipelines[0];
     assert_eq!((row.dead_letters, row.trend.growth.to_string().as_str()), (Some(3), "+1/min"));
     let causes = row.causes.iter().flat_map(|list| &list.causes);
-    let causes =
-        Vec::from_iter(causes.map(|one| format!("{}% {}", one.percent, one.activity.describe(after.now))));
+    let causes = Vec::from_iter(
+        causes.map(|one| format!("{}% {}", one.percent.unwrap(), one.activity.describe(after.now))),
+    );
     assert_eq!(causes, ["33% new", "66% ended 6 min ago"]);
     assert_eq!(["orders", "payments", "emails"].map(|queue| incident.deliveries(queue)), [20, 7, 0]);
 }
@@ -254,4 +255,48 @@ async fn broker_is_not_contacted_unless_the_operator_has_reached_it_with_this_sp
     incident.pipelines[2].status.as_mut().unwrap().conditions[0].reason = "BrokerUnreachable".to_owned();
     incident.overview().await;
     assert_eq!(incident.connector.connections.load(Ordering::Relaxed), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn retrying_pipeline_comes_first_and_its_causes_end_only_with_empty_retry_queues() {
+    let mut incident = Incident::new(&["carts", "orders"]);
+    let orders = &mut incident.pipelines[1];
+    orders.spec.retry = serde_json::from_value(json!({"delays": ["10m"]})).unwrap();
+    orders.status.as_mut().unwrap().effective.as_mut().unwrap().steps = 1;
+    let retry_queue = orders.to_pipeline().unwrap().tiers[0].name.clone();
+    let has_ended = |row: &PipelineRow| row.causes.as_ref().unwrap().causes[0].activity.has_ended();
+
+    let uncounted = incident.watch(370).await;
+    assert!(!has_ended(&uncounted.pipelines[1]));
+    assert!(uncounted.omissions.concat().contains("Retrying messages are left out for \"shop/orders\""));
+
+    incident.connector.broker.declare(&retry_queue, None);
+    assert!(has_ended(&incident.watch(5).await.pipelines[1]));
+
+    incident.connector.broker.publish(&retry_queue, Message::default());
+    let overview = incident.watch(5).await;
+    assert_eq!(overview.pipelines[0].retrying, Ok(1));
+    assert!(!has_ended(&overview.pipelines[0]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn causes_show_their_routing_keys_and_lose_their_shares_when_the_queue_outgrows_them() {
+    let incident = Incident::new(&["orders"]);
+    incident.fail("orders", "refund", 6);
+    let labels = |list: &CauseList| Vec::from_iter(list.causes.iter().map(|cause| list.label(cause)));
+    let mut list = incident.overview().await.pipelines.remove(0).causes.unwrap();
+    assert_eq!(
+        labels(&list),
+        ["rejected, routing key \"refund\" (75%)", "rejected, routing key \"old\" (25%)"]
+    );
+    list.compare_depths(6, 8);
+    assert_eq!(list.missing, 0);
+    list.compare_depths(8, 7);
+    assert!(!list.age.is_live());
+
+    let _consumer = incident.connector.broker.add_idle_consumer("orders.dlq");
+    incident.fail("orders", "fresh", 20);
+    let list = incident.watch(10).await.pipelines.remove(0).causes.unwrap();
+    assert_eq!(labels(&list), ["rejected, routing key \"refund\"", "rejected, routing key \"old\""]);
+    assert_eq!(list.missing, 20);
 }

@@ -1,6 +1,6 @@
 //! What one broker has reported to one broker user: its vhosts, and the counts, routes and trends of their queues.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -10,6 +10,8 @@ use tokio::sync::Semaphore;
 use super::cache::{AnswerCache, CachedAnswer, OverviewAttempt, lock};
 use super::rows::{DataAge, DeadLetterOverview, QueueOverviewRow, UnlistedVhost};
 use crate::actions::port_forward::ReachedBroker;
+use crate::actions::retries::{RetryCount, RetryCountError, count_retries, sum_depths};
+use crate::api::RetryPipeline;
 use crate::brokers::interface::{Broker, BrokerError, DiscoveredQueue, EarlierDepth};
 use crate::replay::depth_trend::{DepthSample, DepthSeries, DepthTrend};
 use crate::replay_worker::clock::now;
@@ -142,6 +144,27 @@ impl WatchedBroker {
         self.routes(vhost, attempt)?.value.as_ref().ok()?.get(queue)?.max_length
     }
 
+    /// The retry queues that an application has declared are found by their routes.
+    pub(super) fn retries(&self, pipeline: &RetryPipeline, attempt: &OverviewAttempt) -> RetryCount {
+        let spec = &pipeline.spec;
+        let counts = self.counts(spec.vhost(), attempt);
+        let counts = value_of(counts.as_deref()).map_err(|_| RetryCountError::NotCounted)?;
+        let own = count_retries(pipeline, counts);
+        if own != Err(RetryCountError::NoKnownQueue) {
+            return own;
+        }
+        let routes = self.routes(spec.vhost(), attempt);
+        let queues = value_of(routes.as_deref()).map_err(|_| RetryCountError::NotCounted)?;
+        let found = Vec::from_iter(
+            queues.values().filter(|queue| queue.routes.returns_to.contains(&spec.source.queue.name)),
+        );
+        let total = sum_depths(found.iter().map(|queue| &queue.name).collect(), counts)?;
+        if total > 0 && found.iter().any(|queue| queue.routes.returns_to.len() > 1) {
+            return Err(RetryCountError::SharedQueue);
+        }
+        if found.is_empty() { own } else { Ok(total) }
+    }
+
     /// Adds a row for each wanted queue of the vhost, or names the vhost as unlisted.
     pub(super) fn add_queues(
         &self,
@@ -157,14 +180,19 @@ impl WatchedBroker {
             overview.unlisted.push(UnlistedVhost { vhost: Some(vhost.to_owned()), error: error.cloned() });
         }
         let Some(CachedAnswer { value: Ok(queues), received }) = routes.as_deref() else { return };
+        let filled =
+            queues.values().filter(|queue| counts.is_ok_and(|counts| counts.get(&queue.name) > Some(&0)));
+        let retrying = BTreeSet::from_iter(filled.flat_map(|queue| &queue.routes.returns_to));
         for queue in queues.values().filter(|queue| is_wanted(queue)) {
-            overview.queues.push(self.queue_row(queue.clone(), *received, attempt));
+            let has_retries = queue.routes.work_queues.iter().any(|name| retrying.contains(name));
+            overview.queues.push(self.queue_row(queue.clone(), has_retries, *received, attempt));
         }
     }
 
     fn queue_row(
         &self,
         mut queue: DiscoveredQueue,
+        has_retries: bool,
         mut counted: Timestamp,
         attempt: &OverviewAttempt,
     ) -> QueueOverviewRow {
@@ -183,6 +211,7 @@ impl WatchedBroker {
         QueueOverviewRow {
             queue,
             broker: self.url.clone(),
+            has_retries,
             age: DataAge::of_answer(counted, attempt.now),
             trend,
         }

@@ -26,6 +26,7 @@ use crate::replay::depth_trend::DepthTrend;
 struct PipelineStatusRow<'a> {
     namespace: String,
     name: String,
+    retrying: Option<u64>,
     dead_letters: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     shared_total: Option<i64>,
@@ -84,6 +85,7 @@ fn pipeline_row(row: &PipelineRow, now: Timestamp) -> PipelineStatusRow<'_> {
     PipelineStatusRow {
         namespace: pipeline.namespace().unwrap_or_default(),
         name: pipeline.name_any(),
+        retrying: row.retrying.ok(),
         dead_letters: row.dead_letters,
         shared_total: row.shared_total,
         age: row.age,

@@ -22,7 +22,8 @@ const SHOWN_CAUSES: usize = 3;
 
 pub(super) fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview) -> String {
     let DeadLetterOverview { now, pipelines, queues, replays, .. } = overview;
-    let head = ["NAMESPACE", "PIPELINE", "DEAD LETTERS", "GROWTH", "LAST 10 MIN", "AS OF", "STATE"];
+    let head =
+        ["NAMESPACE", "PIPELINE", "DEAD LETTERS", "GROWTH", "LAST 10 MIN", "RETRYING", "AS OF", "STATE"];
     let first = match pipelines.len() {
         0 => "No pipeline was found.\n".to_owned(),
         _ => arguments.table(head, pipelines.iter().map(|row| pipeline_cells(row, *now))),
@@ -59,7 +60,7 @@ pub(super) fn replay_state(replay: &DlqReplay) -> &'static str {
     replay.phase().map_or(PENDING, |phase| phase.as_str())
 }
 
-fn pipeline_cells(row: &PipelineRow, now: Timestamp) -> [String; 7] {
+fn pipeline_cells(row: &PipelineRow, now: Timestamp) -> [String; 8] {
     let shared = match row.shared_total {
         Some(_) if row.is_own_share => format!(" of {} shared", count(row.shared_total)),
         Some(_) => " shared".to_owned(),
@@ -71,6 +72,7 @@ fn pipeline_cells(row: &PipelineRow, now: Timestamp) -> [String; 7] {
         count(row.dead_letters) + &shared,
         row.trend.growth.to_string(),
         sparkline(&row.trend.depths),
+        count(row.retrying.ok().map(u64::cast_signed)),
         row.age.describe(now),
         pipeline_state(&row.pipeline).to_owned(),
     ]
@@ -91,6 +93,17 @@ fn cause_cells(row: &PipelineRow, shows_all: bool, now: Timestamp) -> Vec<[Strin
     let rest = list.messages_beyond(shown);
     if rest > 0 {
         rows.push(cells("others", rest, "-".to_owned(), "-".to_owned()));
+    }
+    if list.missing > 0 {
+        let messages = count(Some(list.missing.cast_signed()));
+        rows.push([
+            full_name(&row.pipeline),
+            "not read".to_owned(),
+            messages,
+            "-".to_owned(),
+            row.age.describe(now),
+            "-".to_owned(),
+        ]);
     }
     rows
 }

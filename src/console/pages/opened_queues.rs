@@ -25,7 +25,10 @@ pub(super) async fn follow(console: &Console, overview: &DeadLetterOverview) -> 
             return None;
         }
         let scan = console.scans.follow(&source).await;
-        let list = cause_list(&scan.progress(), row.queue.messages, overview.now)?;
+        let mut list = cause_list(&scan.progress(), row.queue.messages, overview.now)?;
+        if row.has_retries {
+            list.allow_for_hidden_failures();
+        }
         Some(((vhost.clone(), queue.clone()), list))
     });
     join_all(lists).await.into_iter().flatten().collect()
@@ -39,21 +42,24 @@ fn cause_list(progress: &ScanProgress, depth: Option<i64>, now: Timestamp) -> Op
     let mut causes = Vec::from_iter(counts.into_iter().filter_map(|(id, count)| {
         Some(CauseLine {
             activity: progress.activity(&[id], now),
-            ..to_line(id, index.cause(id)?.summary(), count, messages)
+            ..to_line(id, &index.cause(id)?.summary_with_properties(), count, messages)
         })
     }));
     causes.sort_by_key(urgency);
     causes.truncate(MAX_CAUSES);
     let is_current = depth == Some(index.read.cast_signed());
-    Some(CauseList {
+    let mut list = CauseList {
         age: if is_current {
             DataAge::of_answer(progress.known_until, now)
         } else {
             DataAge::Earlier(progress.known_until)
         },
         messages,
+        missing: 0,
         is_complete: index.is_complete,
         oldest: index.rows.iter().filter_map(|row| row.time).min().and_then(timestamp),
         causes,
-    })
+    };
+    list.compare_depths(index.read, depth.map_or(index.read, i64::unsigned_abs));
+    Some(list)
 }

@@ -9,7 +9,7 @@ use maud::{Markup, html};
 
 use super::layout::{PageLayout, PageRefresh};
 use super::overview_rows::{self, ShownDlq};
-use super::parts::{command, figure, number, operation_badge, replay_phase};
+use super::parts::{badge, command, figure, number, operation_badge, replay_phase};
 use super::replay_sections::expected;
 use super::{ConsoleState, PageResult, direct_replay, opened_queues, replay};
 use crate::actions::overview::{
@@ -81,7 +81,7 @@ async fn read_overview(console: &Console) -> Result<DeadLetterOverview, PageErro
 
 fn figures(console: &Console, overview: &DeadLetterOverview, rows: &[ShownDlq<'_>]) -> Markup {
     let failing = rows.iter().filter(|row| row.is_failing()).count();
-    let unknown = rows.iter().filter(|row| row.has_unknown_growth()).count();
+    let unknown = rows.iter().filter(|row| row.may_be_failing()).count();
     let not_ready = overview.pipelines.iter().filter(|row| !row.pipeline.is_ready()).count();
     let awaiting = overview.replays.iter().filter(|replay| is_awaiting_approval(replay)).count();
     html! { div.figures {
@@ -144,7 +144,7 @@ pub(super) fn open_replays(replays: &[DlqReplay]) -> Markup {
                         (number(status.and_then(|status| status.progress.as_ref()).map_or(0, |progress| progress.replayed)))
                         @if let Some(plan) = status.and_then(|status| status.plan.as_ref()) { small { "of " (number(expected(one, plan))) " " (one.spec.operation().participle()) } }
                     }
-                    td { (operation_badge(one.spec.operation())) " " (replay_phase(one)) }
+                    td { (operation_badge(one.spec.operation())) " " @if one.spec.edit().is_some() { (badge("plain", "Edit")) " " } (replay_phase(one)) }
                 }
             } }
         } }

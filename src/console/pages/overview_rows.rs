@@ -12,6 +12,7 @@ use super::opened_queues::OpenedCauses;
 use super::parts::{badge, command, counted, number, plain_text, readiness};
 use super::recovery;
 use crate::actions::overview::{CauseList, DataAge, DeadLetterOverview, PipelineRow, QueueOverviewRow};
+use crate::actions::retries::may_hide_failures;
 use crate::console::state::Console;
 use crate::replay::cause::activity::describe_age;
 use crate::replay::depth_trend::DepthTrend;
@@ -27,6 +28,8 @@ pub(super) struct ShownDlq<'a> {
     path: String,
     is_ready: bool,
     messages: Option<i64>,
+    retrying: u64,
+    has_uncounted_retries: bool,
     /// How the count relates to a shared queue.
     share: Option<String>,
     age: DataAge,
@@ -48,7 +51,8 @@ impl<'a> ShownDlq<'a> {
         let mut rows =
             Vec::from_iter(pipelines.chain(queues.map(|row| Self::of_queue(console, row, opened))));
         rows.sort_by_key(|row| {
-            Reverse((row.trend.growth.per_minute(), row.is_failing(), !row.is_ready, row.messages))
+            let failures = row.trend.growth.per_minute().saturating_add(row.retrying);
+            Reverse((failures, row.is_failing(), !row.is_ready, row.messages))
         });
         rows
     }
@@ -72,6 +76,8 @@ impl<'a> ShownDlq<'a> {
             path,
             is_ready: pipeline.is_ready(),
             messages: row.dead_letters,
+            retrying: row.retrying.unwrap_or(0),
+            has_uncounted_retries: row.retrying.is_err() && may_hide_failures(row.retrying),
             share: row.shared_total.map(share),
             age: row.age,
             trend: &row.trend,
@@ -98,6 +104,8 @@ impl<'a> ShownDlq<'a> {
             path,
             is_ready: true,
             messages: queue.messages,
+            retrying: 0,
+            has_uncounted_retries: row.has_retries,
             share: None,
             age: row.age,
             trend: &row.trend,
@@ -108,19 +116,23 @@ impl<'a> ShownDlq<'a> {
 
     pub(super) fn is_failing(&self) -> bool {
         self.trend.growth.is_growing()
+            || self.retrying > 0
             || self.causes.is_some_and(|list| list.causes.iter().any(|cause| cause.activity.is_failing()))
     }
 
-    pub(super) fn has_unknown_growth(&self) -> bool {
-        self.trend.growth.is_unknown() && !self.is_failing()
+    pub(super) fn may_be_failing(&self) -> bool {
+        (self.trend.growth.is_unknown() || self.has_uncounted_retries) && !self.is_failing()
     }
 
     fn render(&self, now: Timestamp) -> Markup {
+        let growth = html! { @if self.trend.growth.is_unknown() { "rate " } (self.trend.growth) };
         html! { li.dlq.failing[self.is_failing()] {
             div.title { (self.title) }
             div.trend { (depth_trend(&self.trend.depths)) }
-            div.rate.number.alarm[self.trend.growth.is_growing()] {
-                @if self.trend.growth.is_unknown() { "rate " } (self.trend.growth)
+            div.rate.number.alarm[self.trend.growth.is_growing() || self.retrying > 0] {
+                @if self.retrying > 0 { div { (number(self.retrying)) " retrying" } }
+                @if self.retrying > 0 && !self.trend.growth.is_growing() { small { "DLQ " (growth) } } @else { (growth) }
+                @if self.has_uncounted_retries { small { "retries not counted" } }
             }
             div.count.number {
                 b { (self.messages.map_or_else(|| "–".to_owned(), number)) }
@@ -135,7 +147,7 @@ impl<'a> ShownDlq<'a> {
 pub(super) fn section(rows: &[ShownDlq<'_>], now: Timestamp) -> Markup {
     html! { section.card.dlqs {
         div.dlq-head.label {
-            h2.label { "Queues, growing first" }
+            h2.label { "Queues, failing first" }
             span { "Last 10 min " span.legend { "not seen" } }
             span.number { "Growth" }
             span.number { "Dead letters" }
@@ -148,15 +160,18 @@ fn causes(list: &CauseList, path: &str, now: Timestamp) -> Markup {
     let failing = list.causes.iter().filter(|cause| cause.activity.is_failing()).count();
     // The largest of the other causes follows those that still fail.
     let shown = SHOWN_CAUSES.max(failing + 1);
+    let is_ambiguous =
+        |summary: &str| list.causes.iter().filter(|cause| cause.summary == summary).count() > 1;
     let others = list.messages_beyond(shown);
     html! {
         ul { @for cause in list.causes.iter().take(shown) { li {
-            a href={ (path) "/causes/" (cause.id) } { (cause.summary) }
-            span.number { (number(cause.count)) " " small { (cause.percent) " %" } }
+            a href={ (path) "/causes/" (cause.id) } { (cause.summary) @if is_ambiguous(&cause.summary) { " " code { (cause.id) } } }
+            span.number { (number(cause.count)) " " small { @if let Some(percent) = cause.percent { (percent) " %" } } }
             span { (mark(cause.activity, now)) }
         } } }
         small {
             "Causes of " @if !list.is_complete { "only " } (counted(list.messages, "message")) ", " (list.age.describe(now))
+            @if list.missing > 0 { " · " (number(list.missing)) " more not read" }
             @if others > 0 { " · " (number(others)) " with other causes" }
             @if let Some(oldest) = list.oldest { " · oldest " (describe_age(oldest, now)) }
         }

@@ -11,6 +11,7 @@ use super::layout::PageRefresh;
 use super::parts::{NO_REQUESTER, ago, command, counted, link_button, number, plain_text};
 use super::replay::path_of;
 use crate::actions::readable_queue::ASK_FOR_BODIES;
+use crate::actions::retries::unsearched_retries;
 use crate::actions::rights::is_permitted;
 use crate::api::MessageKey;
 use crate::console::error::PageError;
@@ -253,7 +254,12 @@ impl QueueSearch {
             );
         }
         let advice = text.and_then(|text| index.queue.key_advice(&text));
-        let advice = advice.filter(|_| self.filter.rows(index, self.now).is_ok_and(|rows| rows.is_empty()));
+        let has_no_match =
+            self.filter.has_text() && self.filter.rows(index, self.now).is_ok_and(|rows| rows.is_empty());
+        let advice = advice.filter(|_| has_no_match);
+        if has_no_match {
+            gaps.extend(index.queue.pipeline.as_deref().and_then(unsearched_retries));
+        }
         html! {
             @if !gaps.is_empty() { p.notice.plain { b { "Not searched: " } (gaps.join("; ")) "." } }
             @if let Some(advice) = advice { p.notice.plain { (advice) } }

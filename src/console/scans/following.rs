@@ -3,6 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::{MAX_KEPT_BYTES, QueueChange, SCAN_LIMIT, ScanProgress};
+use crate::actions::retries::{count_retries, may_hide_failures};
 use crate::brokers::interface::QueueState;
 use crate::replay::cause::activity::CauseActivity;
 
@@ -87,7 +88,14 @@ impl ScanProgress {
         let evidence = self.index.as_ref().and_then(|index| {
             index.failure_times.evidence(ids, index.is_complete && !self.is_full, self.known_until)
         });
-        evidence.map_or(CauseActivity::Unknown, |evidence| CauseActivity::of(&evidence, now))
+        let activity = evidence.map_or(CauseActivity::Unknown, |evidence| CauseActivity::of(&evidence, now));
+        if activity.has_ended() && self.may_have_retries() { CauseActivity::Unknown } else { activity }
+    }
+
+    fn may_have_retries(&self) -> bool {
+        let pipeline = self.index.as_ref().and_then(|index| index.queue.pipeline.as_deref());
+        let depths = self.depths.iter().map(|(name, depth)| (name.clone(), depth.unsigned_abs())).collect();
+        pipeline.is_some_and(|pipeline| may_hide_failures(count_retries(pipeline, &depths)))
     }
 
     /// The time after which failures were not read, in seconds since 1970.

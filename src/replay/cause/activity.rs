@@ -63,6 +63,15 @@ impl CauseActivity {
         matches!(self, Self::New | Self::StillFailing)
     }
 
+    pub(crate) fn has_ended(self) -> bool {
+        matches!(self, Self::Ended { .. })
+    }
+
+    /// What remains known if new failures may not have reached the queue.
+    pub(crate) fn with_hidden_failures(self) -> Self {
+        if self.has_ended() { Self::Unknown } else { self }
+    }
+
     pub(crate) fn describe(self, now: Timestamp) -> String {
         match self {
             Self::New => "new".to_owned(),

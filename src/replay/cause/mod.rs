@@ -112,6 +112,26 @@ impl Cause {
             Self::Unreported { reason, .. } => reason.as_deref().unwrap_or("no error recorded"),
         }
     }
+
+    /// The summary, with the routing key if no error was reported.
+    pub(crate) fn summary_with_key(&self) -> String {
+        match self {
+            Self::Error { .. } => self.summary().to_owned(),
+            Self::Unreported { routing_key, .. } => {
+                format!("{}, routing key \"{routing_key}\"", self.summary())
+            }
+        }
+    }
+
+    /// Adds the message type too. Only for users who may read the properties of the messages.
+    pub(crate) fn summary_with_properties(&self) -> String {
+        match self {
+            Self::Unreported { message_type: Some(name), .. } => {
+                format!("{}, type {name}", self.summary_with_key())
+            }
+            _ => self.summary_with_key(),
+        }
+    }
 }
 
 fn hash_to_letters(parts: &[&str], length: usize) -> String {

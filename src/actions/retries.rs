@@ -1,0 +1,79 @@
+//! The messages of a pipeline that have failed, and wait for another attempt. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::api::{QueueRole, RetryMode, RetryPipeline};
+
+/// Why the number of retrying messages is unknown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum RetryCountError {
+    #[error("the broker's count is missing")]
+    NotCounted,
+    #[error("they wait among the other messages of the work queue")]
+    InWorkQueue,
+    #[error("other work queues use the same retry queue")]
+    SharedQueue,
+    #[error("no retry queue is known, but the application may retry by itself")]
+    NoKnownQueue,
+}
+
+pub(crate) type RetryCount = Result<u64, RetryCountError>;
+
+/// `depths` has the counted queues of the pipeline's vhost.
+pub(crate) fn count_retries(pipeline: &RetryPipeline, depths: &BTreeMap<String, u64>) -> RetryCount {
+    match pipeline.spec.mode() {
+        RetryMode::None if pipeline.spec.has_external_dlq() => Err(RetryCountError::NoKnownQueue),
+        RetryMode::Native if depths.get(&pipeline.spec.source.queue.name) != Some(&0) => {
+            Err(RetryCountError::InWorkQueue)
+        }
+        _ => {
+            let names = retry_queues(pipeline, depths).ok_or(RetryCountError::NotCounted)?;
+            sum_depths(names, depths)
+        }
+    }
+}
+
+pub(crate) fn sum_depths(names: BTreeSet<&String>, depths: &BTreeMap<String, u64>) -> RetryCount {
+    names.into_iter().map(|name| depths.get(name).copied().ok_or(RetryCountError::NotCounted)).sum()
+}
+
+/// `None` if the queue of a delay is not found.
+fn retry_queues<'a>(
+    pipeline: &'a RetryPipeline,
+    depths: &'a BTreeMap<String, u64>,
+) -> Option<BTreeSet<&'a String>> {
+    let status = pipeline.status.as_ref()?;
+    let effective = status.effective.as_ref()?;
+    let listed = status.queues.iter().filter(|queue| queue.role == QueueRole::Retry);
+    let mut names = BTreeSet::from_iter(listed.map(|queue| &queue.name));
+    if names.len() >= usize::try_from(effective.steps.saturating_mul(effective.shards)).ok()? {
+        return Some(names);
+    }
+    // The status lacks the queues that were new or unavailable at the operator's last poll.
+    for tier in &pipeline.to_pipeline().ok()?.tiers {
+        let prefix = format!("{}.", tier.name);
+        let found =
+            Vec::from_iter(depths.keys().filter(|name| **name == tier.name || name.starts_with(&prefix)));
+        if found.is_empty() {
+            return None;
+        }
+        names.extend(found);
+    }
+    Some(names)
+}
+
+/// Whether a cause can still fail although its dead letters have stopped.
+pub(crate) fn may_hide_failures(retries: RetryCount) -> bool {
+    !matches!(retries, Ok(0) | Err(RetryCountError::NoKnownQueue))
+}
+
+/// The retrying messages that a search of the pipeline's dead letters leaves out.
+pub(crate) fn unsearched_retries(pipeline: &RetryPipeline) -> Option<String> {
+    let place = match pipeline.spec.mode() {
+        RetryMode::Broker | RetryMode::Application => "the retry queues",
+        RetryMode::Native => "the work queue",
+        RetryMode::None if pipeline.spec.has_external_dlq() => "any retry queues of the application",
+        RetryMode::None => return None,
+    };
+    Some(format!("{place}, where a failed message waits for its next attempt"))
+}

@@ -1,6 +1,7 @@
 //! Reaches a broker that only pods can reach, through the API server, as `kubectl port-forward` does.
 
-use std::net::Ipv4Addr;
+use std::io::ErrorKind;
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -51,21 +52,44 @@ impl ReachedBroker {
 
     /// Forwards the ports of a broker whose host is a Service that this machine can't reach.
     pub(crate) async fn through(cluster: &Connected, endpoint: Endpoint) -> Result<Self, ActionError> {
+        Self::direct(endpoint).forward_unreachable(cluster).await
+    }
+
+    /// Like [`Self::through`], for an address that a tenant has chosen and the operator has reached. It contacts no
+    /// other host, and its name can't lead to this machine or to an unrelated Service.
+    pub(crate) async fn unasked(cluster: &Connected, mut endpoint: Endpoint) -> Result<Self, ActionError> {
+        if !endpoint.has_one_host() {
+            endpoint.amqp = endpoint.management.clone();
+        }
+        let address = endpoint.management.clone();
+        let guard = AddressGuard::new(is_explicitly_local(&address.host), []);
+        let mut reached = Self { guard, ..Self::direct(endpoint) };
+        if is_cluster_name(&address.host) {
+            reached = reached.forward_unreachable(cluster).await?;
+        }
+        // Each connection checks this again, but its error has advice for the operator.
+        match reached.guard.resolve(&address.host, address.port).await {
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => Err(ActionError::Forbidden(
+                format!("{address} is contacted only on request, so use redrive inspect ({error})"),
+            )),
+            _ => Ok(reached),
+        }
+    }
+
+    async fn forward_unreachable(self, cluster: &Connected) -> Result<Self, ActionError> {
+        let endpoint = self.endpoint.clone();
         let is_reachable = async |address: &BrokerAddress| {
             service_of(&address.host, &cluster.namespace).is_none()
-                || matches!(
-                    timeout(DIRECT_TIMEOUT, TcpStream::connect((&*address.host, address.port))).await,
-                    Ok(Ok(_))
-                )
+                || matches!(timeout(DIRECT_TIMEOUT, connect(&self.guard, address)).await, Ok(Ok(_)))
         };
         let (management, amqp) =
             tokio::join!(is_reachable(&endpoint.management), is_reachable(&endpoint.amqp));
         let hosts =
             [(!management).then_some(&*endpoint.management.host), (!amqp).then_some(&*endpoint.amqp.host)];
-        match Self::forward_hosts(cluster, endpoint.clone(), hosts).await {
+        match self.forward_hosts(cluster, hosts).await {
             // Some commands need only the management API.
             Err(error) if management => {
-                Ok(Self { failure: watch::Sender::new(Some(error.to_string())), ..Self::direct(endpoint) })
+                Ok(Self { failure: watch::Sender::new(Some(error.to_string())), ..self })
             }
             result => result,
         }
@@ -126,11 +150,12 @@ impl ReachedBroker {
 
     /// Forwards all ports of these hosts, because their names then resolve to this machine.
     async fn forward_hosts(
+        &self,
         cluster: &Connected,
-        mut endpoint: Endpoint,
         hosts: [Option<&str>; 2],
     ) -> Result<Self, ActionError> {
-        let mut reached = Self::direct(endpoint.clone());
+        let mut endpoint = Endpoint::clone(&self.endpoint);
+        let mut reached = Self { guard: self.guard.clone(), ..Self::direct(endpoint.clone()) };
         for address in [&mut endpoint.management, &mut endpoint.amqp] {
             if !hosts.contains(&Some(&address.host)) {
                 continue;
@@ -152,6 +177,27 @@ impl ReachedBroker {
             reached.forwarders.push(AbortOnDropHandle::new(tokio::spawn(forwarder)));
         }
         Ok(Self { endpoint: Arc::new(endpoint), ..reached })
+    }
+}
+
+async fn connect(guard: &AddressGuard, address: &BrokerAddress) -> std::io::Result<TcpStream> {
+    let allowed = guard.resolve(&address.host, address.port).await?;
+    TcpStream::connect(allowed.as_slice()).await
+}
+
+/// An operator reaches such a host only if it allows local brokers.
+fn is_explicitly_local(host: &str) -> bool {
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
+}
+
+/// Whether the cluster's DNS is asked for this name first. The owner of a domain answers for `a.b.svc.example.com`.
+fn is_cluster_name(host: &str) -> bool {
+    let labels = Vec::from_iter(host.split('.'));
+    match labels[..] {
+        [_, _, "svc", ref domain @ ..] | [_, _, _, "svc", ref domain @ ..] => {
+            matches!(domain, [] | ["cluster", "local"] | ["cluster", "local", ""])
+        }
+        _ => labels.len() <= 2,
     }
 }
 
@@ -272,6 +318,27 @@ mod tests {
     use rstest::rstest;
 
     use super::*;
+
+    #[rstest]
+    #[case("rabbit.shop", true)]
+    #[case("rabbit.shop.svc", true)]
+    #[case("server-0.rabbit.shop.svc.cluster.local", true)]
+    #[case("rabbit.shop.svc.example.com", false)]
+    #[case("rabbit.shop.svc.cluster.local.example.com", false)]
+    #[case("rabbit.shop.svc.other.svc", false)]
+    fn only_names_of_the_cluster_are_forwarded_unasked(#[case] host: &str, #[case] expected: bool) {
+        assert_eq!(is_cluster_name(host), expected);
+    }
+
+    #[rstest]
+    #[case("localhost", true)]
+    #[case("127.0.0.1", true)]
+    #[case("::1", true)]
+    #[case("localhost.example.com", false)]
+    #[case("10.0.0.1", false)]
+    fn only_an_explicitly_local_host_may_lead_to_this_machine(#[case] host: &str, #[case] expected: bool) {
+        assert_eq!(is_explicitly_local(host), expected);
+    }
 
     #[rstest]
     #[case("rabbit", Some(("shop", false)))]

@@ -90,7 +90,9 @@ impl AddressGuard {
     /// The resolver's error, or [`AddressRefused`] (inside the I/O error) when
     /// no address is left.
     pub async fn resolve(&self, host: &str, port: u16) -> std::io::Result<Vec<SocketAddr>> {
-        let host = if self.forwarded.iter().any(|name| name == host) { "127.0.0.1" } else { host };
+        if self.forwarded.iter().any(|name| name == host) {
+            return Ok(vec![(Ipv4Addr::LOCALHOST, port).into()]);
+        }
         let mut refused = None;
         let mut allowed = Vec::new();
         for address in tokio::net::lookup_host((host, port)).await? {

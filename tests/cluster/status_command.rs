@@ -12,7 +12,7 @@ use crate::support::replays::DLQ;
 use crate::support::world::World;
 
 /// The first output in which the JSON pointer has this value.
-async fn until_status(world: &World, pointer: &str, expected: Value) -> Value {
+pub(crate) async fn until_status(world: &World, pointer: &str, expected: Value) -> Value {
     eventually("the status has the value", async || {
         let (_, out, err) = run(&["status", "-ojson", "-n", &world.namespace], &[]).await;
         let status: Value = serde_json::from_str(&out).unwrap_or_default();
@@ -39,6 +39,35 @@ async fn status_is_live_with_the_secret_and_has_the_operators_age_without_it() {
     let status = until_status(&world, "/pipelines/0/live", json!(false)).await;
     assert_eq!(status["pipelines"][0]["deadLetters"], 0);
     assert_eq!(status["pipelines"][0]["asOf"], json!(pipeline.status.unwrap().dead_letters_counted.unwrap()));
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn status_contacts_no_address_that_the_operator_has_not_reached() {
+    let mut world = World::new("status-address").await;
+    world.start();
+    world.create_ready("orders", json!({})).await;
+    world.stop().await;
+    world.broker.fill(&world.vhost, DLQ, 3).await;
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    listener.set_nonblocking(true).unwrap();
+    let port = listener.local_addr().unwrap().port();
+
+    let mut secret = world.secret();
+    secret.insert("amqpUri", format!("amqp://localhost:{port}"));
+    world.write_secret(&secret).await;
+    let why = json!("the Secret names another host for messages, which is contacted only on request");
+    assert_eq!(until_status(&world, "/pipelines/0/notRead", why).await["pipelines"][0]["live"], true);
+
+    secret.insert("uri", format!("http://127.0.0.1:{port}"));
+    world.write_secret(&secret).await;
+    until_status(&world, "/pipelines/0/live", json!(false)).await;
+    assert!(listener.accept().is_err());
+
+    world.delete_secret().await;
+    world.start();
+    let has_no_hash = |one: &RetryPipeline| one.status.as_ref().unwrap().broker_address_hash.is_none();
+    world.until("orders", "the address is withdrawn", has_no_hash).await;
     world.leave().await;
 }
 

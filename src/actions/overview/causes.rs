@@ -3,6 +3,8 @@
 //! No user has asked for these reads, and a script may repeat them without end. So their rules are stricter than those
 //! of `redrive inspect`.
 
+mod shared_read;
+
 use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,6 +23,7 @@ use crate::api::{DeadLetterSurvey, RetryPipeline, timestamp};
 use crate::brokers::interface::{CoveredScan, DeadLetterQueue, OpenOptions, ScanError};
 use crate::replay::cause::activity::{CauseActivity, CauseEvidence};
 use crate::replay::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use crate::replay::queue_room::QueueRoom;
 use crate::replay_worker::clock::now;
 use crate::replay_worker::survey::{SurveyCounter, count_causes};
 use crate::topology::read_safety::ReaderOptions;
@@ -37,6 +40,8 @@ pub(super) enum CauseReadError {
     NotSurveyed,
     #[error("the pipeline is not Ready")]
     NotReady,
+    #[error("the Secret names another host for messages, which is contacted only on request")]
+    OtherHost,
     #[error("a replay needs the queue")]
     Replay,
     #[error("only the first {0} pipelines with dead letters are read")]
@@ -75,7 +80,7 @@ pub(super) struct CauseRead {
     pub(super) time: Timestamp,
     /// Includes the messages of other work queues.
     pub(super) depth: u64,
-    pub(super) is_full: bool,
+    pub(super) room: QueueRoom,
     messages: u64,
     is_complete: bool,
     oldest: Option<Timestamp>,
@@ -83,7 +88,7 @@ pub(super) struct CauseRead {
 }
 
 impl CauseRead {
-    fn new(scan: &CoveredScan<SurveyCounter>, time: Timestamp, is_full: bool, is_shared: bool) -> Self {
+    fn new(scan: &CoveredScan<SurveyCounter>, time: Timestamp, room: QueueRoom, is_shared: bool) -> Self {
         let SurveyCounter { statistics, messages, .. } = &scan.visitor;
         // A message of an unknown work queue can be another tenant's.
         let shows_properties = !is_shared || scan.visitor.unknown == 0;
@@ -105,7 +110,7 @@ impl CauseRead {
         causes.truncate(MAX_CAUSES);
         causes.shrink_to_fit();
         let oldest = statistics.histogram().oldest.and_then(timestamp);
-        Self { time, depth: scan.counts.read, is_full, messages: *messages, is_complete, oldest, causes }
+        Self { time, depth: scan.counts.read, room, messages: *messages, is_complete, oldest, causes }
     }
 
     /// `unchanged_until` is the time of the last count, if the queue has not changed since the read.
@@ -174,7 +179,8 @@ fn version_of(pipeline: &RetryPipeline) -> PipelineVersion {
     (pipeline.metadata.uid.clone(), pipeline.metadata.generation)
 }
 
-pub(super) struct CauseReader {
+#[derive(Clone)]
+pub(crate) struct CauseReader {
     outcomes: AnswerCache<PipelineVersion, CauseReadOutcome>,
     pub(super) turns: Arc<Semaphore>,
     /// Dropping a read can reorder its queue, so the process waits for them.
@@ -260,5 +266,5 @@ async fn scan(
     let time = now();
     let scan = count_causes(dlq, Some(bytes), &queues, pipeline.spec.frameworks(), stop).await?;
     let is_shared = queues.dead_letter_queue == DeadLetterQueueUse::ExternalShared;
-    Ok(CauseRead::new(&scan, time, dlq.state().is_some_and(|state| state.is_full), is_shared))
+    Ok(CauseRead::new(&scan, time, dlq.state().unwrap_or_default().room, is_shared))
 }

@@ -15,7 +15,6 @@ use crate::actions::cluster::Connected;
 use crate::actions::credentials::{self, BrokerEndpoint};
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
-use crate::api::conditions::{PipelineCondition, PipelineReason};
 use crate::api::{Broker, RetryPipeline};
 use crate::kubernetes::rabbitmq_cluster::{ClusterFacts, ClusterName, Clusters, check_names, resource_of};
 use crate::topology::rights::UsedName;
@@ -50,6 +49,12 @@ pub(crate) trait BrokerConnector: Send + Sync {
         endpoint: BrokerEndpoint,
     ) -> BoxFuture<'a, Result<ReachedBroker, ActionError>>;
 
+    /// Whether an administrator has listed the Secrets, and their addresses are checked as in the operator. Otherwise
+    /// only the address that the operator has reached is contacted.
+    fn trusts_addresses(&self) -> bool {
+        false
+    }
+
     /// The client that reads the grants of a RabbitmqCluster.
     fn client(&self) -> Client;
 }
@@ -66,16 +71,7 @@ impl BrokerConnector for UserConnector {
             Connected { client: self.client(), namespace: pipeline.namespace().unwrap_or_default() };
         Box::pin(async move {
             let broker = pipeline.spec.broker_for_replays();
-            let endpoint = credentials::of_broker(&cluster, pipeline, &broker).await?;
-            // The operator has checked only the address of spec.broker.
-            if broker != pipeline.spec.broker
-                && let Ok(checked) = credentials::of_broker(&cluster, pipeline, &pipeline.spec.broker).await
-                && checked.base_url() != endpoint.base_url()
-            {
-                let why = "replayPolicy.secretRef has another uri than spec.broker, so use redrive inspect";
-                return Err(ActionError::Invalid(why.to_owned()));
-            }
-            Ok(endpoint)
+            credentials::of_broker(&cluster, pipeline, &broker).await
         })
     }
 
@@ -85,7 +81,7 @@ impl BrokerConnector for UserConnector {
         endpoint: BrokerEndpoint,
     ) -> BoxFuture<'a, Result<ReachedBroker, ActionError>> {
         let cluster = Connected { client: self.client(), namespace: namespace.to_owned() };
-        Box::pin(async move { ReachedBroker::through(&cluster, endpoint).await })
+        Box::pin(async move { ReachedBroker::unasked(&cluster, endpoint).await })
     }
 
     fn client(&self) -> Client {
@@ -100,6 +96,10 @@ pub(super) enum LiveCountError {
     NoAnswer,
     #[error("the operator has not reached the broker with the current spec")]
     NotReached,
+    #[error(
+        "the operator has reached the broker at another address than the Secret has, so use redrive inspect"
+    )]
+    OtherAddress,
     #[error("one list uses at most {MAX_BROKERS} broker users, so choose a namespace")]
     TooManyBrokers,
     #[error("the dead-letter queue is new, missing or unavailable")]
@@ -159,6 +159,7 @@ pub(super) struct PipelineConnection {
     pub(super) source: CredentialSource,
     pub(super) broker: Arc<WatchedBroker>,
     pub(super) scope: TenantScope,
+    pub(super) may_read_messages: bool,
 }
 
 pub(super) struct BrokerConnections {
@@ -185,11 +186,11 @@ impl BrokerConnections {
         attempt: &OverviewAttempt,
     ) -> Result<PipelineConnection, LiveCountError> {
         // Only the operator checks the address and the grants.
-        let status = pipeline
-            .status
-            .as_ref()
-            .filter(|status| status.effective.is_some() && is_reached_by_operator(pipeline));
-        let status = status.ok_or(LiveCountError::NotReached)?;
+        let status = pipeline.status.as_ref().filter(|status| {
+            status.effective.is_some() && status.observed_generation == pipeline.metadata.generation
+        });
+        let status = status.filter(|_| !pipeline.spec.suspend).ok_or(LiveCountError::NotReached)?;
+        let address_hash = status.broker_address_hash.as_ref().ok_or(LiveCountError::NotReached)?;
         let namespace = pipeline.namespace().unwrap_or_default();
         let secret = match pipeline.spec.broker_for_replays() {
             Broker::SecretRef(secret) => Some(secret.name),
@@ -203,6 +204,11 @@ impl BrokerConnections {
             self.credentials.get(source.clone(), attempt, |last| last.is_older_than(SETTINGS_AGE), request);
         let answer = answer.ok_or(LiveCountError::NoAnswer)?;
         let credentials = answer.value.as_ref().map_err(ActionError::clone)?;
+        // A tenant chooses the address, and the user has not asked to connect to it.
+        if !connector.trusts_addresses() && credentials.endpoint.address_hash() != *address_hash {
+            return Err(LiveCountError::OtherAddress);
+        }
+        let may_read_messages = connector.trusts_addresses() || credentials.endpoint.has_one_host();
 
         let id_or_namespace = status.broker_id.clone().unwrap_or_else(|| namespace.clone());
         let login = BrokerLogin { fingerprint: credentials.fingerprint.clone(), id_or_namespace };
@@ -216,32 +222,8 @@ impl BrokerConnections {
         let broker =
             self.brokers.get(login, attempt, |last| !last.value.as_ref().is_ok_and(is_usable), request);
         let broker = broker.ok_or(LiveCountError::NoAnswer)?.value.clone()?;
-        Ok(PipelineConnection { source, broker, scope: credentials.scope.clone() })
+        Ok(PipelineConnection { source, broker, scope: credentials.scope.clone(), may_read_messages })
     }
-}
-
-/// A tenant chooses the address, and the user has not asked to connect to it.
-fn is_reached_by_operator(pipeline: &RetryPipeline) -> bool {
-    const NOT_REACHED: [PipelineReason; 11] = [
-        PipelineReason::BrokerUnreachable,
-        PipelineReason::Timeout,
-        PipelineReason::Unauthorized,
-        PipelineReason::Forbidden,
-        PipelineReason::TLSVerifyFailed,
-        PipelineReason::SecretNotFound,
-        PipelineReason::ClusterNotFound,
-        PipelineReason::NamespaceNotAllowed,
-        PipelineReason::BrokerChanged,
-        PipelineReason::UnsupportedBroker,
-        PipelineReason::InvalidSpec,
-    ];
-    let mut conditions = pipeline.status.iter().flat_map(|status| &status.conditions);
-    let ready = conditions.find(|condition| condition.type_ == PipelineCondition::Ready.as_str());
-    !pipeline.spec.suspend
-        && ready.is_some_and(|ready| {
-            ready.observed_generation == pipeline.metadata.generation
-                && NOT_REACHED.iter().all(|reason| reason.as_str() != ready.reason)
-        })
 }
 
 async fn read_credentials(

@@ -57,6 +57,11 @@ impl OverviewMonitor {
         self
     }
 
+    /// Lets other readers of a DLQ share their reads with the overview.
+    pub(crate) fn cause_reader(&self) -> CauseReader {
+        self.causes.clone()
+    }
+
     /// The queues of one vhost, or of all. Reads no message, and returns within `wait`.
     pub(crate) async fn of_broker(
         &self,
@@ -145,6 +150,9 @@ impl OverviewMonitor {
                 return one.to_row(None, None, attempt.now);
             };
             let result = one.check_readable().and_then(|()| {
+                if !connection.may_read_messages {
+                    return Err(CauseReadError::OtherHost);
+                }
                 reads += 1;
                 if reads > MAX_READ_PIPELINES {
                     return Err(CauseReadError::TooMany(MAX_READ_PIPELINES));

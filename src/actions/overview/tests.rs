@@ -17,6 +17,8 @@ use crate::actions::port_forward::ReachedBroker;
 use crate::brokers::interface::{Broker, OpenOptions};
 use crate::brokers::memory::MemoryBroker;
 use crate::replay::message::{Message, Outgoing, Properties};
+use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay_worker::survey::SurveyCounter;
 use crate::topology::read_safety::ReaderOptions;
 
 const WAIT: Duration = Duration::from_secs(1);
@@ -29,11 +31,26 @@ struct MemoryConnector {
     connections: AtomicUsize,
 }
 
+/// The Secrets `moved` and `split` each differ from the others in one address.
+fn endpoint(secret: &str) -> BrokerEndpoint {
+    let uri = if secret == "moved" { "http://rabbit.invalid:81" } else { "http://rabbit.invalid" };
+    let amqp = if secret == "split" { "amqp://other.invalid" } else { "amqp://rabbit.invalid" };
+    let keys = [("uri", uri), ("amqpUri", amqp), ("username", "ann"), ("password", secret)];
+    let data = keys.map(|(key, value)| (key.to_owned(), value.as_bytes().to_vec()));
+    BrokerEndpoint::from_secret(&data.into()).unwrap()
+}
+
+fn use_secret(pipeline: &mut RetryPipeline, name: &str) {
+    pipeline.spec.broker = serde_json::from_value(json!({"secretRef": {"name": name}})).unwrap();
+}
+
 impl BrokerConnector for MemoryConnector {
-    fn credentials<'a>(&'a self, _: &'a RetryPipeline) -> BoxFuture<'a, Result<BrokerEndpoint, ActionError>> {
-        let keys = [("uri", "http://rabbit.invalid"), ("username", "ann"), ("password", "secret")];
-        let secret = keys.map(|(key, value)| (key.to_owned(), value.as_bytes().to_vec()));
-        Box::pin(async move { Ok(BrokerEndpoint::from_secret(&secret.into()).unwrap()) })
+    fn credentials<'a>(
+        &'a self,
+        pipeline: &'a RetryPipeline,
+    ) -> BoxFuture<'a, Result<BrokerEndpoint, ActionError>> {
+        let broker = json!(pipeline.spec.broker);
+        Box::pin(async move { Ok(endpoint(broker["secretRef"]["name"].as_str().unwrap())) })
     }
 
     fn reach<'a>(
@@ -64,6 +81,7 @@ fn pipeline(namespace: &str, name: &str) -> RetryPipeline {
     });
     let status = json!({
         "brokerId": namespace,
+        "brokerAddressHash": endpoint("rabbit").address_hash(),
         "conditions": [{"type": "Ready", "status": "True", "reason": "", "message": "", "lastTransitionTime": time}],
         "effective": {
             "broker": "secret rabbit", "vhost": "/", "ownership": "Managed", "sourceType": "quorum", "mode": "Broker",
@@ -139,6 +157,36 @@ impl Incident {
         }
         self.overview().await
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn page_takes_over_the_reads_of_the_overview_until_it_is_closed() {
+    let monitor = OverviewMonitor::new(CancellationToken::new(), Duration::from_secs(30));
+    let reader = monitor.cause_reader();
+    let incident = Incident { monitor, ..Incident::new(&["orders"]) };
+    let pipeline = &incident.pipelines[0];
+    let queues = PipelineQueues::of(&pipeline.to_pipeline().unwrap());
+    let counted = |overview: DeadLetterOverview| overview.pipelines[0].causes.as_ref().unwrap().messages;
+    assert_eq!(counted(incident.overview().await), 2);
+    incident.fail("orders", "new", 1);
+    for _ in 0..6 {
+        assert!(!reader.reserve_read(pipeline), "the page waits for the overview's pause");
+        incident.watch(5).await;
+    }
+    for messages in [3, 4] {
+        assert!(reader.reserve_read(pipeline));
+        let options = OpenOptions::new("page", ReaderOptions::default());
+        let dlq = incident.connector.broker.open("/", "orders.dlq", options).await.unwrap();
+        assert!(CauseReader::can_share(pipeline, "orders.dlq", &*dlq));
+        assert!(!CauseReader::can_share(pipeline, "orders.parking-lot", &*dlq));
+        let page = SurveyCounter::new(queues.clone(), pipeline.spec.frameworks());
+        reader.share_read(pipeline, &*dlq, queues.clone(), 100, page).await.unwrap();
+        dlq.close().await;
+        incident.fail("orders", "new", 1);
+        assert_eq!(counted(incident.watch(35).await), messages);
+    }
+    assert_eq!(incident.deliveries("orders"), 2 + 3 + 4);
+    assert_eq!(counted(incident.watch(5).await), 5);
 }
 
 #[tokio::test(start_paused = true)]
@@ -249,12 +297,22 @@ async fn full_queue_has_unknown_growth_and_no_ended_cause() {
 
 #[tokio::test(start_paused = true)]
 async fn broker_is_not_contacted_unless_the_operator_has_reached_it_with_this_spec() {
-    let mut incident = Incident::new(&["edited", "suspended", "unreachable"]);
+    let mut incident = Incident::new(&["edited", "suspended", "unreachable", "moved"]);
     incident.pipelines[0].metadata.generation = Some(2);
     incident.pipelines[1].spec.suspend = true;
-    incident.pipelines[2].status.as_mut().unwrap().conditions[0].reason = "BrokerUnreachable".to_owned();
-    incident.overview().await;
+    incident.pipelines[2].status.as_mut().unwrap().broker_address_hash = None;
+    use_secret(&mut incident.pipelines[3], "moved");
+    assert!(incident.overview().await.omissions.concat().contains("at another address"));
     assert_eq!(incident.connector.connections.load(Ordering::Relaxed), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn messages_on_another_host_are_counted_and_not_read() {
+    let mut incident = Incident::new(&["orders"]);
+    use_secret(&mut incident.pipelines[0], "split");
+    let row = incident.overview().await.pipelines.remove(0);
+    assert!(row.age.is_live() && row.why_not_read.unwrap().contains("another host"));
+    assert_eq!(incident.deliveries("orders"), 0);
 }
 
 #[tokio::test(start_paused = true)]

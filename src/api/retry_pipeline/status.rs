@@ -45,6 +45,12 @@ pub struct RetryPipelineStatus {
     #[schemars(length(max = 255))]
     pub broker_id: Option<String>,
 
+    /// The SHA-256 of the address at which the operator has reached the broker. Absent after a failed attempt.
+    /// `redrive status` connects only to this address.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub broker_address_hash: Option<String>,
+
     /// The UID of the RabbitmqCluster on which the pipeline was declared, if spec.broker refers to one. If
     /// the cluster is recreated, Redrive declares all objects again.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -228,6 +228,16 @@ impl Endpoint {
         format!("{scheme}://{}{}", self.management, self.path_prefix)
     }
 
+    /// A SHA-256 in hex of the address that the operator polls. It covers no credentials, so a status may show it.
+    pub(crate) fn address_hash(&self) -> String {
+        Sha256::digest(self.base_url()).iter().map(|byte| format!("{byte:02x}")).collect()
+    }
+
+    /// Whether messages are read from the host that the operator polls.
+    pub(crate) fn has_one_host(&self) -> bool {
+        self.amqp.host.eq_ignore_ascii_case(&self.management.host)
+    }
+
     /// A SHA-256 in hex over all fields, including the password. Equal only for equal endpoints, and safe to print.
     #[must_use]
     pub fn fingerprint(&self) -> String {

@@ -43,7 +43,9 @@ impl TeamCluster {
         let access = |pipeline: &RetryPipeline| {
             granted.get(&pipeline.metadata.uid).cloned().unwrap_or_else(|| {
                 LiveAccess::Refused(
-                    usable_secret(self, pipeline).err().unwrap_or_else(|| NO_INSPECTOR.to_owned()),
+                    usable_secret(self, pipeline)
+                        .err()
+                        .map_or_else(|| NO_INSPECTOR.to_owned(), |refusal| refusal.to_string()),
                 )
             })
         };
@@ -120,7 +122,7 @@ impl BrokerConnector for TeamConnector {
         pipeline: &'a RetryPipeline,
     ) -> BoxFuture<'a, Result<BrokerEndpoint, ActionError>> {
         Box::pin(async move {
-            let secret = usable_secret(&self.0, pipeline).map_err(ActionError::Forbidden)?;
+            let secret = usable_secret(&self.0, pipeline)?;
             read_secret(&self.0, &pipeline.namespace().unwrap_or_default(), &secret).await
         })
     }
@@ -133,6 +135,10 @@ impl BrokerConnector for TeamConnector {
         let mut broker = ReachedBroker::direct(endpoint);
         broker.guard = self.0.guard.clone();
         Box::pin(ready(Ok(broker)))
+    }
+
+    fn trusts_addresses(&self) -> bool {
+        true
     }
 
     fn client(&self) -> Client {

@@ -191,6 +191,7 @@ fn pipeline_state(
         shares_dlq: is_external && has_other_senders(&pipeline.pipeline, &vhost.observed, &vhost.policies),
         has_paused_retries: diff::has_paused_retries(&pipeline.pipeline, &diff.desired, &vhost.observed),
         broker_id: vhost.broker.id.clone(),
+        broker_address_hash: None,
         cluster_uid: None,
         // With nothing to write, the comparison's inventory matches the vhost.
         inventory: if settled { diff.inventory.clone() } else { inventory.clone() },

@@ -226,6 +226,7 @@ async fn declare(
         detection,
         stretched_interval,
         unlisted,
+        broker_address_hash: Some(reconciliation.endpoint.address_hash()),
         cluster_uid: broker.cluster_uid(),
         ..result?
     };

@@ -195,6 +195,10 @@ pub(super) async fn report_obstacle(
     }
     let mut next = object.status.clone().unwrap_or_default();
     update_status::set_conditions(&mut next, object, conditions::of_obstacle(object, obstacle, permanent));
+    // These obstacles follow a successful read of the broker.
+    if !matches!(obstacle, Obstacle::Vhost(VhostError::Raced(_)) | Obstacle::Unrecorded(_)) {
+        next.broker_address_hash = None;
+    }
     if permanent {
         next.observed_generation = object.metadata.generation;
     }

@@ -18,6 +18,7 @@ use crate::topology::warnings::SpecWarning;
 #[derive(Debug)]
 pub(crate) struct PipelineState {
     pub(crate) broker_id: Option<String>,
+    pub(crate) broker_address_hash: Option<String>,
     /// The UID of the RabbitmqCluster, if the pipeline refers to one.
     pub(crate) cluster_uid: Option<String>,
     pub(crate) inventory: Inventory,

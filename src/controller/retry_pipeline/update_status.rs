@@ -63,6 +63,7 @@ pub(super) fn status_after(
     }
     status.take_over_hash = takeover::hash_after(object, found.is_applied());
     status.broker_id = found.broker_id.clone().or(status.broker_id);
+    status.broker_address_hash.clone_from(&found.broker_address_hash);
     status.cluster_uid = found.cluster_uid.clone().or(status.cluster_uid);
     // A spec that can't be applied does not become the effective one.
     if found.is_applied() || status.effective.is_none() {

@@ -1,8 +1,10 @@
-//! `inspect` and `check` reach a broker whose name resolves only inside the cluster.
+//! `inspect`, `check` and `status` reach a broker whose name resolves only inside the cluster.
 
 use serde_json::json;
+use sha2::{Digest, Sha256};
 
 use crate::inspect::{inspect, run};
+use crate::status_command::until_status;
 use crate::support::kubectl;
 use crate::support::world::World;
 
@@ -55,8 +57,33 @@ async fn cli_forwards_a_services_ports_if_the_user_has_permission() {
         if code == 1 && err.contains("pods/portforward") { Ok(()) } else { Err(err) }
     })
     .await;
+    world.stop().await;
+    assert_status_is_forwarded(&world).await;
     assert_only_amqp_is_forwarded(&world).await;
     world.leave().await;
+}
+
+async fn assert_status_is_forwarded(world: &World) {
+    let status = until_status(world, "/pipelines/0/live", json!(false)).await;
+    assert!(status["omissions"].to_string().contains("at another address"), "{status}");
+
+    // This operator runs outside the cluster, so the test records what one inside would.
+    let namespace = world.namespace.as_str();
+    let digest = Sha256::digest(format!("http://rabbit.{namespace}.svc:15672"));
+    let hash: String = digest.iter().map(|byte| format!("{byte:02x}")).collect();
+    let patch = format!("--patch={}", json!({"status": {"brokerAddressHash": hash}}));
+    kubectl::say(&[
+        "patch",
+        "retrypipeline/orders",
+        "-n",
+        namespace,
+        "--subresource=status",
+        "--type=merge",
+        &patch,
+    ]);
+    world.broker.fill(&world.vhost, "orders.queue.dlq", 2).await;
+    let status = until_status(world, "/pipelines/0/causes/messages", json!(5)).await;
+    assert_eq!(status["pipelines"][0]["live"], true);
 }
 
 async fn assert_only_amqp_is_forwarded(world: &World) {
@@ -67,7 +94,7 @@ async fn assert_only_amqp_is_forwarded(world: &World) {
         inspect(world, &[], &[]).await
     };
     let (code, out, err) = inspect_at(5672).await;
-    assert!(code == 0 && out.starts_with("orders.queue.dlq: 3 messages"), "{out}{err}");
+    assert!(code == 0 && out.starts_with("orders.queue.dlq: 5 messages"), "{out}{err}");
 
     // The socket reserves a port, and does not listen on it.
     let closed = tokio::net::TcpSocket::new_v4().unwrap();

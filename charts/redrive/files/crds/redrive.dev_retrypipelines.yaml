@@ -1234,6 +1234,10 @@ spec:
                 description: The parts of that spec that concern the broker, without the bindings, which the inventory lists. Redrive repairs this topology while a later edit waits.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              brokerAddressHash:
+                description: The SHA-256 of the address at which the operator has reached the broker. Absent after a failed attempt. `redrive status` connects only to this address.
+                maxLength: 64
+                type: string
               brokerId:
                 description: The broker's `internal_cluster_id`, recorded at the first contact. If the same reference leads to a broker with another id, Redrive stops all writes.
                 maxLength: 255

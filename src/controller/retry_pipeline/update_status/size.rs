@@ -169,6 +169,7 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
         warnings: Vec::new(),
         unlisted: Vec::new(),
         broker_id: Some(long("b", 255)),
+        broker_address_hash: Some(long("h", 64)),
         inventory: inventory([&before, &desired]),
         complete: true,
         has_markers: true,

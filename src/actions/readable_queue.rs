@@ -34,7 +34,7 @@ pub(crate) const ASK_FOR_BODIES: &str =
     "ask for the role redrive-body-reader, which has the verb read-bodies";
 
 /// Why a queue of a pipeline can't be read.
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ReadableQueueError {
     /// The pipeline has no such queue.
     #[error("{0}")]

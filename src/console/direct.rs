@@ -110,7 +110,7 @@ impl ConsoleReplay {
 
     /// Plans, waits for the user's confirmation, and runs. An error means that no message was touched.
     async fn run(&self, source: &QueueSource, directory: &Path) -> Result<ReplayReason, RefusalExplanation> {
-        let (queue, broker) = source.open().await?;
+        let (queue, broker) = source.open().await.map_err(|error| error.to_string())?;
         let direct = Box::pin(DirectReplay::plan(
             &queue,
             broker.client(),

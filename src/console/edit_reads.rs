@@ -65,8 +65,11 @@ impl EditReads {
                 let Some(source @ QueueSource::Pipeline { pipeline, .. }) = &granted else {
                     return read_examples(&cluster, &replay, &stop).await;
                 };
-                let (queue, broker) =
-                    stop.run_until_cancelled(source.open()).await.ok_or("interrupted")??;
+                let (queue, broker) = stop
+                    .run_until_cancelled(source.open())
+                    .await
+                    .ok_or("interrupted")?
+                    .map_err(|error| error.to_string())?;
                 scan_examples(&replay, pipeline, queue, &broker, &stop).await
             };
             result.set(Box::pin(read).await)

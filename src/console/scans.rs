@@ -1,7 +1,10 @@
 //! One scan of a queue serves all its pages. It runs in the background, and pages show it while it grows.
 
+mod error;
 mod following;
 mod memory;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,14 +16,17 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+pub(super) use self::error::QueueScanError;
 use self::following::ScanTrigger;
 use self::memory::ScanUse;
 use super::index::MessageIndex;
 use super::team::{QueueAccess, ScanLimits};
 use crate::actions::cluster::Connected;
-use crate::actions::overview::pause_after;
+use crate::actions::error::ActionError;
+use crate::actions::overview::{CauseReader, pause_after};
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
+use crate::actions::retries::ApplicationRetries;
 use crate::actions::{credentials, list};
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
@@ -29,6 +35,7 @@ use crate::replay::coverage::ReadCoverage;
 use crate::replay::framework::FrameworkTable;
 use crate::replay::key::KeyLocation;
 use crate::replay::message::Message;
+use crate::replay::queue_room::QueueRoom;
 
 /// The maximum number of messages that a scan reads. It exceeds what an index holds, because a partial read can reorder
 /// a quorum queue.
@@ -112,7 +119,7 @@ impl QueueSource {
     }
 
     /// Fails while a replay without an adaptive pace reads the queue.
-    pub(super) async fn open(&self) -> Result<(ReadableQueue, Arc<ReachedBroker>), String> {
+    pub(super) async fn open(&self) -> Result<(ReadableQueue, Arc<ReachedBroker>), QueueScanError> {
         match self {
             Self::Broker { broker, vhost, queue, allows_unknown, frameworks, key } => {
                 let mut queue = ReadableQueue::without_pipeline(vhost.clone(), queue.clone());
@@ -121,22 +128,18 @@ impl QueueSource {
                 queue.key.clone_from(key);
                 Ok((queue, broker.clone()))
             }
-            Self::Pipeline { access: QueueAccess::Refused(why), .. } => Err(why.clone()),
+            Self::Pipeline { access: QueueAccess::Refused(why), .. } => {
+                Err(ActionError::Forbidden(why.clone()).into())
+            }
             Self::Pipeline { cluster, pipeline, from, access } => {
-                let queue = ReadableQueue::of_pipeline(cluster, pipeline, from)
-                    .await
-                    .map_err(|error| error.to_string())?;
+                let queue = ReadableQueue::of_pipeline(cluster, pipeline, from).await?;
                 if let QueueAccess::Granted(grant) = access {
                     let (queue, broker) = grant.open(queue).await?;
                     return Ok((queue, Arc::new(broker)));
                 }
-                let reach = async {
-                    let endpoint =
-                        credentials::of_broker(cluster, pipeline, &pipeline.spec.broker_for_replays())
-                            .await?;
-                    ReachedBroker::through(cluster, endpoint).await
-                };
-                Ok((queue, Arc::new(reach.await.map_err(|error| error.to_string())?)))
+                let endpoint =
+                    credentials::of_broker(cluster, pipeline, &pipeline.spec.broker_for_replays()).await?;
+                Ok((queue, Arc::new(ReachedBroker::through(cluster, endpoint).await?)))
             }
         }
     }
@@ -176,7 +179,7 @@ impl QueueSource {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum NextScan {
     Waiting,
-    Failed(String),
+    Failed(QueueScanError),
 }
 
 /// What a scan has found so far.
@@ -191,7 +194,7 @@ pub(super) struct ScanProgress {
     /// Whether the scan reads without the queue's lock.
     pub(super) is_unlocked: bool,
     /// `None` while the scan runs.
-    pub(super) result: Option<Result<(), String>>,
+    pub(super) result: Option<Result<(), QueueScanError>>,
     /// The messages in the pipeline's queues, including those that a reader holds; empty if the broker doesn't answer.
     pub(super) depths: BTreeMap<String, i64>,
     pub(super) change: Option<QueueChange>,
@@ -204,12 +207,13 @@ pub(super) struct ScanProgress {
     pub(super) known_until: Timestamp,
     /// Whether messages can arrive without a change of the depth.
     hides_arrivals: bool,
-    /// A full queue does not show all failures.
-    pub(super) is_full: bool,
+    pub(super) room: QueueRoom,
+    application_retries: ApplicationRetries,
     /// The scan that pages show until this one starts reading, which a replay can delay for hours. An automatic read
     /// keeps it until its end, if both fit into memory.
     previous: Option<Arc<QueueScan>>,
     is_outdated: bool,
+    can_serve_overview: bool,
     /// The team console does not repeat the scan before this time.
     not_before: Option<Timestamp>,
     /// When a page last requested the scan.
@@ -358,9 +362,14 @@ impl QueueScan {
             broker
         };
         let check = tokio::spawn(async move {
-            let (depths, replays) = tokio::join!(scan.read_depths(&broker), source.replays());
+            let (depths, retries, replays) = tokio::join!(
+                scan.read_depths(&broker),
+                scan.read_application_retries(&broker),
+                source.replays()
+            );
             let mut progress = scan.progress();
             progress.depths = depths.unwrap_or_default();
+            progress.application_retries = retries;
             progress.checked = Some(Timestamp::now());
             let by_depth =
                 progress.depth_change().filter(|_| now.duration_since(scan.started) >= STATISTICS_DELAY);
@@ -368,6 +377,19 @@ impl QueueScan {
             progress.confirm_unchanged(scan.started, now);
         });
         let _ = tokio::time::timeout(CHECK_TIMEOUT, check).await;
+    }
+
+    async fn read_application_retries(&self, broker: &ReachedBroker) -> ApplicationRetries {
+        let mut retries = self.progress().application_retries.clone();
+        let client = broker.client();
+        match &self.source {
+            QueueSource::Broker { vhost, queue, .. } => retries.refresh(&*client, vhost, queue, None).await,
+            QueueSource::Pipeline { pipeline, .. } => {
+                let spec = &pipeline.spec;
+                retries.refresh(&*client, spec.vhost(), &spec.dead_letter_name(), Some(pipeline)).await;
+            }
+        }
+        retries
     }
 
     async fn read_depths(&self, broker: &ReachedBroker) -> Option<BTreeMap<String, i64>> {
@@ -390,9 +412,9 @@ impl QueueScan {
     }
 
     /// Reads the queue. If reading has a side effect, it does so only if the user has requested it.
-    async fn read(self: &Arc<Self>, scans: &Scans) -> Result<(), String> {
+    async fn read(self: &Arc<Self>, scans: &Scans) -> Result<(), QueueScanError> {
         let (mut queue, broker) =
-            scans.stop.run_until_cancelled(self.source.open()).await.ok_or("the console has stopped")??;
+            scans.stop.run_until_cancelled(self.source.open()).await.ok_or(QueueScanError::Stopped)??;
         self.progress().broker = Some(broker.clone());
         if self.trigger == ScanTrigger::DepthChange {
             queue.reader.is_periodic = true;
@@ -401,15 +423,18 @@ impl QueueScan {
         }
         let open = queue.open_with_routes(&*broker.client(), "redrive console", &scans.stop).await;
         let open = open.map_err(|error| match self.source.pipeline() {
-            Some(_) => broker.explain(error),
-            None => broker.explain_scan(&error, false),
+            Some(_) => QueueScanError::Broker(broker.explain(error)),
+            None => QueueScanError::Broker(broker.explain_scan(&error, false)),
         })?;
         let state = open.state().unwrap_or_default();
         if let Some(why) = self.trigger.refusal(state, open.has_lock()) {
             open.close().await;
-            return Err(format!("the queue {why}: choose Read again to read it anyway"));
+            return Err(QueueScanError::SideEffect(why));
         }
         let began = std::time::Instant::now();
+        let pipeline =
+            self.source.pipeline().filter(|pipeline| CauseReader::can_share(pipeline, &queue.name, &*open));
+        let queues = queue.queues.clone();
         scans.admit(self, self.new_index(queue, state.ready.unwrap_or_default()));
         {
             let mut progress = self.progress();
@@ -417,14 +442,22 @@ impl QueueScan {
             progress.is_unlocked = !open.has_lock();
             progress.why_not_followed = ScanTrigger::DepthChange.refusal(state, open.has_lock());
             progress.known_until = Timestamp::now();
-            progress.is_full = state.is_full;
+            progress.room = state.room;
             progress.hides_arrivals = state.may_push_out || state.consumers > Some(0);
         }
-        let scan = open.scan(SCAN_LIMIT, &scans.stop, self.clone()).await;
+        let coverage = match scans.overview.as_ref().zip(pipeline) {
+            Some((overview, pipeline)) => {
+                overview.share_read(pipeline, &*open, queues, SCAN_LIMIT, self.clone()).await
+            }
+            None => open.scan(SCAN_LIMIT, &scans.stop, self.clone()).await.map(|scan| scan.coverage),
+        };
         open.close().await;
-        self.progress().next_read =
+        let mut progress = self.progress();
+        progress.next_read =
             Some(Timestamp::now() + pause_after(began.elapsed(), CHECK_INTERVAL.unsigned_abs()));
-        scan.map(|scan| self.progress().coverage = scan.coverage).map_err(|error| error.to_string())
+        progress.coverage = coverage.map_err(|error| QueueScanError::Broker(error.to_string()))?;
+        progress.can_serve_overview = pipeline.is_some();
+        Ok(())
     }
 
     /// The index for `ready` messages. Drops the previous scan, unless an automatic read has memory for both.
@@ -441,7 +474,7 @@ impl QueueScan {
         index
     }
 
-    fn end(&self, result: Result<(), String>, limits: Option<ScanLimits>) {
+    fn end(&self, result: Result<(), QueueScanError>, limits: Option<ScanLimits>) {
         let progress = &mut *self.progress();
         progress.not_before =
             limits.filter(|_| progress.index.is_some()).map(|limits| Timestamp::now() + limits.interval);
@@ -456,6 +489,7 @@ impl QueueScan {
         progress.limit_following(Timestamp::now());
         if let Some(previous) = progress.previous.take_if(|_| result.is_ok()) {
             progress.depths.clone_from(&previous.progress().depths);
+            progress.application_retries.clone_from(&previous.progress().application_retries);
         }
         if let Some(previous) = &progress.previous {
             previous.progress().next = result.clone().err().map(NextScan::Failed);
@@ -483,6 +517,8 @@ pub(super) struct Scans {
     pub(super) other_turns: Arc<Semaphore>,
     /// `None` in the local console.
     limits: Option<ScanLimits>,
+    /// The reader of the team console's first page, with which scans share their reads.
+    pub(super) overview: Option<CauseReader>,
     /// Reads run as tracked tasks, because dropping one with its request would reorder the queue.
     pub(super) reads: TaskTracker,
     pub(super) stop: CancellationToken,
@@ -497,6 +533,7 @@ impl Scans {
             turn: Arc::new(Semaphore::new(scans)),
             other_turns: Arc::new(Semaphore::new(others)),
             limits,
+            overview: None,
             reads: TaskTracker::new(),
             stop,
         }
@@ -512,7 +549,7 @@ impl Scans {
     pub(super) fn current(self: &Arc<Self>, source: &QueueSource, is_requested: bool) -> Arc<QueueScan> {
         if let Some(why) = source.access().refusal() {
             let scan = QueueScan::new(source.clone(), Timestamp::now(), None, ScanTrigger::Page);
-            scan.end(Err(why.to_owned()), None);
+            scan.end(Err(ActionError::Forbidden(why.to_owned()).into()), None);
             return scan;
         }
         let mut recent = self.lock();
@@ -521,6 +558,7 @@ impl Scans {
             // The team console runs for weeks, and a link in an alert must not show the scan of the previous incident.
             let is_abandoned = self.limits.is_some() && scan.progress().is_idle(now);
             scan.next_trigger(is_requested, is_abandoned || source.was_replayed_since(scan.started), now)
+                .filter(|trigger| *trigger != ScanTrigger::DepthChange || self.reserve_read(scan))
         };
         let last = recent
             .iter()
@@ -544,6 +582,14 @@ impl Scans {
         let first_excess = recent.len().min(MAX_SCANS);
         recent.extract_if(first_excess.., |scan| scan.progress().result.is_some()).for_each(drop);
         scan.shown()
+    }
+
+    /// Whether an automatic read may follow `last`. It waits for the pause after a read of the first page.
+    fn reserve_read(&self, last: &QueueScan) -> bool {
+        let overview = self.overview.as_ref().filter(|_| last.progress().can_serve_overview);
+        overview
+            .zip(last.source.pipeline())
+            .is_none_or(|(overview, pipeline)| overview.reserve_read(pipeline))
     }
 
     /// The queues without a pipeline that have rows, most recently used first.
@@ -585,8 +631,7 @@ impl Scans {
             for other in dropped.into_iter().map(|position| others[position].shown()) {
                 let mut progress = other.progress();
                 if progress.index.take().is_some() {
-                    let why = "their memory was needed for another queue. The console will read them again";
-                    progress.result = Some(Err(why.to_owned()));
+                    progress.result = Some(Err(QueueScanError::EvictedUntilNextRead));
                     progress.is_outdated = true;
                 }
             }
@@ -604,8 +649,7 @@ impl Scans {
             let mut progress = scan.progress();
             bytes += progress.index.as_ref().map_or(0, MessageIndex::bytes);
             if progress.index.take_if(|_| bytes > max_bytes).is_some() {
-                progress.result =
-                    Some(Err("their memory was needed for another queue: choose Read again".to_owned()));
+                progress.result = Some(Err(QueueScanError::EvictedUntilRequest));
             }
         }
     }
@@ -618,99 +662,5 @@ impl Scans {
 
     fn lock(&self) -> MutexGuard<'_, Vec<Arc<QueueScan>>> {
         self.recent.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use rstest::rstest;
-    use serde_json::json;
-
-    use super::*;
-    use crate::api::{ReplayProgress, Time};
-    use crate::brokers::rabbitmq::connection::{Endpoint, EndpointParts};
-
-    #[test]
-    fn last_rows_are_shown_and_marked_while_later_scans_wait_or_fail() {
-        let parts = EndpointParts {
-            uri: "http://rabbit.invalid",
-            username: "a",
-            password: "b",
-            ..EndpointParts::default()
-        };
-        let broker = Arc::new(ReachedBroker::direct(Endpoint::new(parts).expect("an endpoint")));
-        let vhost = "/".to_owned();
-        let queue = "q".to_owned();
-        let index = MessageIndex::new(ReadableQueue::without_pipeline(vhost.clone(), queue.clone()), 0);
-        let source = QueueSource::Broker {
-            broker,
-            vhost,
-            queue,
-            allows_unknown: false,
-            frameworks: Default::default(),
-            key: None,
-        };
-        let mut first = QueueScan::new(source.clone(), Timestamp::UNIX_EPOCH, None, ScanTrigger::Page);
-        first.progress().index = Some(index);
-        first.visit(Message::default());
-        first.end(Ok(()), None);
-        let mut last = first.clone();
-        for why in ["a replay is reading", "the broker is down"] {
-            last = QueueScan::new(source.clone(), Timestamp::UNIX_EPOCH, Some(&last), ScanTrigger::Page);
-            assert!(first.progress().is_pending());
-            last.end(Err(why.to_owned()), None);
-            assert!(Arc::ptr_eq(&last.shown(), &first));
-            assert_eq!(first.progress().next, Some(NextScan::Failed(why.to_owned())));
-        }
-        let automatic = QueueScan::new(source, Timestamp::UNIX_EPOCH, Some(&last), ScanTrigger::DepthChange);
-        automatic.new_index(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), 2);
-        assert!(Arc::ptr_eq(&automatic.shown(), &first) && !first.progress().is_pending());
-        automatic.new_index(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), SCAN_LIMIT);
-        assert!(Arc::ptr_eq(&automatic.shown(), &automatic), "two large scans don't fit");
-    }
-
-    #[rstest]
-    #[case(7, Some(7), None, false)]
-    #[case(7, Some(30), Some(QueueChange::Depth { before: 7, now: 30 }), false)]
-    #[case(0, Some(30), Some(QueueChange::Depth { before: 0, now: 30 }), true)]
-    #[case(7, None, Some(QueueChange::Unknown), false)]
-    fn depth_change_is_reported_and_repeats_only_an_empty_scan(
-        #[case] in_queue: u64,
-        #[case] depth: Option<i64>,
-        #[case] change: Option<QueueChange>,
-        #[case] is_repeated: bool,
-    ) {
-        let index =
-            Some(MessageIndex::new(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), 0));
-        let depths = depth.map(|depth| ("q".to_owned(), depth)).into_iter().collect();
-        let progress =
-            ScanProgress { index, in_queue, depths, result: Some(Ok(())), ..ScanProgress::default() };
-        assert_eq!(progress.depth_change(), change);
-        assert_eq!(ScanProgress { change, ..progress }.needs_repeat(Timestamp::UNIX_EPOCH), is_repeated);
-    }
-
-    #[rstest]
-    #[case(false, QueueChange::OpenReplay("fix".to_owned()))]
-    #[case(true, QueueChange::EndedReplay)]
-    fn replay_outdates_only_earlier_scans(
-        #[case] has_ended: bool,
-        #[case] change: QueueChange,
-    ) -> serde_json::Result<()> {
-        let [before, time, after] = [1, 2, 3].map(|second| Timestamp::constant(second, 0));
-        let progress = ReplayProgress { last_checkpoint: Some(Time(time)), ..ReplayProgress::default() };
-        let summary = json!({
-            "result": "Completed", "message": "", "finished": time,
-            "matched": 7, "replayed": 7, "failed": 0, "skipped": 0, "duplicatesPossible": 0,
-        });
-        let replays = [serde_json::from_value(json!({
-            "metadata": {"name": "fix"},
-            "spec": {"pipelineRef": {"name": "orders"}, "justification": ""},
-            "status": {"progress": progress, "summary": has_ended.then_some(summary)},
-        }))?];
-        assert_eq!(
-            [before, after].map(|scanned| QueueChange::by_replays(&replays, scanned)),
-            [Some(change), None]
-        );
-        Ok(())
     }
 }

@@ -87,16 +87,17 @@ pub(super) struct ShownQueue {
 impl Console {
     pub(super) fn new(source: ConsoleSource, stop: CancellationToken) -> Self {
         let limits = if let ConsoleSource::Team(team) = &source { Some(team.limits) } else { None };
-        let scans = Arc::new(Scans::new(stop.clone(), limits));
+        let mut scans = Scans::new(stop.clone(), limits);
         let monitor = match limits {
             Some(limits) => {
                 OverviewMonitor::new(stop, limits.interval.unsigned_abs()).with_read_turns(scans.turn.clone())
             }
             None => OverviewMonitor::new(stop, std::time::Duration::ZERO),
         };
+        scans.overview = limits.map(|_| monitor.cause_reader());
         Self {
             source,
-            scans,
+            scans: Arc::new(scans),
             monitor,
             edit_reads: EditReads::default(),
             restores: ConsoleRestores::default(),

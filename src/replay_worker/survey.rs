@@ -11,7 +11,7 @@ use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::statistics::MessageStatistics;
 
 /// The largest queue that is read. `docs/reference/benchmarks.md` has the cost for the broker.
-const MAX_MESSAGES: u64 = 20_000;
+pub(crate) const MAX_MESSAGES: u64 = 20_000;
 const MAX_MEBIBYTES: i64 = 128;
 
 pub(crate) struct SurveyCounter {
@@ -39,10 +39,16 @@ pub(crate) async fn count_causes(
         return Err(ScanError::Unsafe(why));
     }
     let queues = dlq.with_routes(queues).await?;
-    let context = FailureContext { queues: &queues, frameworks: &frameworks };
-    let statistics = MessageStatistics::for_queue(context, &[], epoch_millis());
-    let counter = SurveyCounter { queues, frameworks, statistics, messages: 0, unknown: 0 };
-    dlq.scan(2 * MAX_MESSAGES, stop, counter).await
+    dlq.scan(2 * MAX_MESSAGES, stop, SurveyCounter::new(queues, frameworks)).await
+}
+
+impl SurveyCounter {
+    /// `queues` must include the routes.
+    pub(crate) fn new(queues: PipelineQueues, frameworks: FrameworkTable) -> Self {
+        let context = FailureContext { queues: &queues, frameworks: &frameworks };
+        let statistics = MessageStatistics::for_queue(context, &[], epoch_millis());
+        Self { queues, frameworks, statistics, messages: 0, unknown: 0 }
+    }
 }
 
 impl MessageVisitor for SurveyCounter {

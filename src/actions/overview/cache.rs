@@ -16,6 +16,8 @@ const PAUSE_FACTOR: u32 = 4;
 const MAX_PAUSE: Duration = Duration::from_secs(60);
 /// An answer is dropped if no overview has used it for this long.
 const KEPT_FOR: Duration = Duration::from_secs(300);
+/// Longer than the time between two refreshes of a page.
+const RESERVED_FOR: Duration = Duration::from_secs(8);
 
 /// One attempt to build an overview from the answers that have arrived.
 pub(super) struct OverviewAttempt {
@@ -65,6 +67,8 @@ struct CacheEntry<V> {
     last: Option<Arc<CachedAnswer<V>>>,
     requested: Option<Instant>,
     not_before: Instant,
+    /// Until then the answer is expected from `put`, and is not requested.
+    reserved_until: Instant,
     used: Instant,
 }
 
@@ -73,6 +77,12 @@ pub(super) struct AnswerCache<K, V> {
     min_pause: Duration,
     /// The part of a request's duration that does not lengthen its pause.
     pub(super) idle_time: fn(&V) -> Duration,
+}
+
+impl<K, V> Clone for AnswerCache<K, V> {
+    fn clone(&self) -> Self {
+        Self { entries: self.entries.clone(), ..*self }
+    }
 }
 
 impl<K: Clone + Eq + Hash + Send + 'static, V: Send + Sync + 'static> AnswerCache<K, V> {
@@ -85,6 +95,45 @@ impl<K: Clone + Eq + Hash + Send + 'static, V: Send + Sync + 'static> AnswerCach
         lock(&self.entries).get(key)?.last.clone()
     }
 
+    /// Holds back requests for a short time. Returns whether the last request and its pause have ended.
+    pub(super) fn reserve(&self, key: K) -> bool {
+        let mut entries = lock(&self.entries);
+        let time = Instant::now();
+        let entry = self.use_entry(&mut entries, key, time);
+        entry.reserved_until = entry.reserved_until.max(time + RESERVED_FOR);
+        entry.requested.is_none() && entry.not_before <= time
+    }
+
+    /// Stores an answer of the caller, who then has the first turn after the pause.
+    pub(super) fn put(&self, key: K, value: V) {
+        let mut entries = lock(&self.entries);
+        let time = Instant::now();
+        let entry = self.use_entry(&mut entries, key, time);
+        entry.last = Some(Arc::new(CachedAnswer { value, received: now() }));
+        entry.reserved_until = time + self.min_pause + RESERVED_FOR;
+    }
+
+    fn use_entry<'a>(
+        &self,
+        entries: &'a mut HashMap<K, CacheEntry<V>>,
+        key: K,
+        asked: Instant,
+    ) -> &'a mut CacheEntry<V> {
+        let used = Instant::now();
+        // Before the map grows, so that the cost for each entry is constant.
+        if entries.len() == entries.capacity() && !entries.contains_key(&key) {
+            entries.retain(|_, entry| entry.requested.is_some() || used - entry.used < KEPT_FOR);
+        }
+        let empty =
+            CacheEntry { last: None, requested: None, not_before: asked, reserved_until: asked, used };
+        let entry = entries.entry(key).or_insert(empty);
+        entry
+            .last
+            .take_if(|_| used - entry.used >= KEPT_FOR.max(self.min_pause) && entry.reserved_until <= used);
+        entry.used = used;
+        entry
+    }
+
     /// The last answer. Spawns `request` if there is none, or if it is outdated and its pause has ended.
     pub(super) fn get(
         &self,
@@ -95,15 +144,9 @@ impl<K: Clone + Eq + Hash + Send + 'static, V: Send + Sync + 'static> AnswerCach
     ) -> Option<Arc<CachedAnswer<V>>> {
         let mut entries = lock(&self.entries);
         let began = Instant::now();
-        // Before the map grows, so that the cost for each entry is constant.
-        if entries.len() == entries.capacity() && !entries.contains_key(&key) {
-            entries.retain(|_, entry| entry.requested.is_some() || began - entry.used < KEPT_FOR);
-        }
-        let empty = CacheEntry { last: None, requested: None, not_before: attempt.asked, used: began };
-        let entry = entries.entry(key.clone()).or_insert(empty);
-        entry.last.take_if(|_| began - entry.used >= KEPT_FOR.max(self.min_pause));
-        entry.used = began;
-        let may_request = entry.requested.is_none() && entry.not_before <= attempt.asked;
+        let entry = self.use_entry(&mut entries, key.clone(), attempt.asked);
+        let may_request =
+            entry.requested.is_none() && entry.not_before.max(entry.reserved_until) <= attempt.asked;
         if may_request && entry.last.as_deref().is_none_or(is_outdated) {
             entry.requested = Some(began);
             let entries = self.entries.clone();

@@ -52,7 +52,8 @@ pub(in crate::console) async fn download(
         .clone()
         .try_acquire_owned()
         .map_err(|_| ActionError::Conflict(busy.to_owned()))?;
-    let (mut queue, broker) = source.open().await.map_err(ActionError::Conflict)?;
+    let (mut queue, broker) =
+        source.open().await.map_err(|error| ActionError::Conflict(error.to_string()))?;
     queue.lock_timeout = LOCK_TIMEOUT;
     let (sender, receiver) = mpsc::channel::<ExportChunk>(BUFFERED_LINES);
     let lines = sender.clone();

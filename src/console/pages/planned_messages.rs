@@ -71,7 +71,7 @@ impl PlannedSection {
         match (&progress.result, &progress.next) {
             _ if listing.missing.is_empty() => Self::Listed(listing),
             _ if progress.is_pending() => Self::Reading,
-            (Some(Err(why)), _) | (_, Some(NextScan::Failed(why))) => Self::Unavailable(why.clone()),
+            (Some(Err(why)), _) | (_, Some(NextScan::Failed(why))) => Self::Unavailable(why.to_string()),
             _ => Self::Listed(listing),
         }
     }

@@ -20,6 +20,7 @@ use crate::console::index::MessageIndex;
 use crate::console::scans::{NextScan, QueueChange, QueueScan, QueueSource, ScanProgress};
 use crate::console::state::{Console, READ_ONLY, ShownQueue};
 use crate::replay::body_traits::TraitCount;
+use crate::replay::queue_room::QueueRoom;
 use crate::replay::search::SearchGaps;
 use crate::replay::setting_names::SettingNames;
 use crate::topology::names::shell_word;
@@ -151,7 +152,7 @@ impl QueueSearch {
             p.notice.warn {
                 b { "This page may be out of date: " }
                 "it shows the last read (" (self.age()) "), and some of its messages may have left the queue."
-                @if let NextScan::Failed(why) = next { " The queue can't be read now: " (plain_text(why)) }
+                @if let NextScan::Failed(why) = next { " The queue can't be read now: " (plain_text(&why.to_string())) }
             }
         } @else if let Some(change) = progress.change.as_ref().filter(|_| progress.result == Some(Ok(())) && self.followed_change(progress).is_none()) {
             p.notice.warn { b { "This page may be out of date: " } @match change {
@@ -217,7 +218,7 @@ impl QueueSearch {
             @for note in progress.index.iter().flat_map(|index| index.routes.notes(&index.queue.name)) {
                 p.notice.warn[note.is_warning].plain[!note.is_warning] { (note.message) "." }
             }
-            @if progress.is_full { p.notice.warn { b { "The queue is full, " } "so it does not show all failures. Raise its length limit, or make room." } }
+            @if progress.room == QueueRoom::Full { p.notice.warn { b { "The queue is full or nearly full, " } "so it may not show all failures. Raise its limit, or make room." } }
             @if progress.is_unlocked { p.notice.plain { "The broker user has no configure permission on redrive.lock.*, so messages that a replay holds may be missing." } }
             @if let Some(index) = &progress.index { (unknown_queues(index)) (self.search_gaps(index)) }
         }

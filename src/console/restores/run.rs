@@ -16,7 +16,7 @@ use crate::actions::restore::upload::{UploadError, UploadedExport};
 use crate::actions::restore::{CheckedExport, QueueRestore, RestoreContext, RestoreError, RestoreEvent};
 use crate::brokers::interface::QueueWriteError;
 use crate::console::access::secret;
-use crate::console::scans::{QueueSource, Scans};
+use crate::console::scans::{QueueScanError, QueueSource, Scans};
 use crate::console::team::TeamUser;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::{Message, truncate};
@@ -33,7 +33,7 @@ pub(in crate::console) enum ConsoleRestoreError {
     #[error(transparent)]
     Upload(#[from] UploadError),
     #[error("{0}")]
-    OpenQueue(String),
+    OpenQueue(QueueScanError),
     #[error(transparent)]
     Check(#[from] RestoreError),
     #[error(transparent)]
@@ -48,7 +48,7 @@ impl ConsoleRestoreError {
     pub(in crate::console) fn describe(&self) -> String {
         let text = self.to_string();
         let text = truncate(&text, MAX_ERROR).trim_end_matches('.');
-        let flags = if text.contains(" --") { " Flags need the command line." } else { "" };
+        let flags = if text.contains(" --") { " For that, run redrive restore with this file." } else { "" };
         let is_untouched = !matches!(self, Self::Stopped { .. } | Self::QueueDeleted);
         format!("{text}.{flags}{}", if is_untouched { " No message was restored." } else { "" })
     }
@@ -162,7 +162,7 @@ impl ConsoleRestore {
             let result = Box::pin(self.publish(&export, restored_by, &task_scans.stop)).await;
             self.log(if result.is_ok() { "completed" } else { "stopped" });
             task_scans.mark_outdated(&self.source);
-            self.state().phase = RestorePhase::Ended(result.map_err(|error| error.describe()));
+            self.state().phase = RestorePhase::Ended(result.map_err(Arc::new));
         });
     }
 

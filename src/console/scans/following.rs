@@ -3,9 +3,10 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::{MAX_KEPT_BYTES, QueueChange, SCAN_LIMIT, ScanProgress};
-use crate::actions::retries::{count_retries, may_hide_failures};
+use crate::actions::retries::{RetryCount, count_retries, shows_all_failures};
 use crate::brokers::interface::QueueState;
 use crate::replay::cause::activity::CauseActivity;
+use crate::replay::queue_room::QueueRoom;
 
 /// The pause after a scan that does not fit into memory twice. Its pages have no buttons while it is repeated.
 const LARGE_SCAN_PAUSE: SignedDuration = SignedDuration::from_mins(5);
@@ -36,7 +37,7 @@ impl ScanTrigger {
             }
             Self::Page => None,
             _ if queue.has_limited_reads => Some("has a delivery limit, which repeated reads would use up"),
-            _ if queue.is_full => Some("is full"),
+            _ if queue.room == QueueRoom::Full => Some("is full"),
             _ if queue.is_stream => Some("is a stream"),
             _ if !has_lock => {
                 Some("can't be locked by this user, so a read could hide messages from a replay")
@@ -86,22 +87,30 @@ impl ScanProgress {
     /// Whether these causes or variants still fail.
     pub(in crate::console) fn activity(&self, ids: &[&str], now: Timestamp) -> CauseActivity {
         let evidence = self.index.as_ref().and_then(|index| {
-            index.failure_times.evidence(ids, index.is_complete && !self.is_full, self.known_until)
+            index.failure_times.evidence(
+                ids,
+                index.is_complete && self.room != QueueRoom::Full,
+                self.known_until,
+            )
         });
         let activity = evidence.map_or(CauseActivity::Unknown, |evidence| CauseActivity::of(&evidence, now));
-        if activity.has_ended() && self.may_have_retries() { CauseActivity::Unknown } else { activity }
+        if activity.has_ended() && !shows_all_failures(self.room, self.retries()) {
+            CauseActivity::Unknown
+        } else {
+            activity
+        }
     }
 
-    fn may_have_retries(&self) -> bool {
+    fn retries(&self) -> RetryCount {
         let pipeline = self.index.as_ref().and_then(|index| index.queue.pipeline.as_deref());
         let depths = self.depths.iter().map(|(name, depth)| (name.clone(), depth.unsigned_abs())).collect();
-        pipeline.is_some_and(|pipeline| may_hide_failures(count_retries(pipeline, &depths)))
+        count_retries(pipeline, &depths, || self.application_retries.count)
     }
 
     /// The time after which failures were not read, in seconds since 1970.
     pub(in crate::console) fn read_until(&self) -> u64 {
         match &self.index {
-            Some(index) if !index.is_complete || self.is_full => {
+            Some(index) if !index.is_complete || self.room == QueueRoom::Full => {
                 index.rows.iter().filter_map(|row| row.time).max().unwrap_or_default()
             }
             _ => self.known_until.as_second().unsigned_abs(),
@@ -145,9 +154,11 @@ mod tests {
             depths: [("q".to_owned(), 1)].into(),
             known_until: READ,
             next_read: Some(READ),
-            is_full,
+            room: if is_full { QueueRoom::Full } else { QueueRoom::Free },
             ..ScanProgress::default()
         };
+        assert_eq!(progress.activity(&[&cause], READ), CauseActivity::Unknown, "retries are not counted yet");
+        progress.application_retries.count = Ok(0);
         let after = |seconds| READ + SignedDuration::from_secs(seconds);
         (0..=seconds).step_by(step).for_each(|second| progress.confirm_unchanged(READ, after(second)));
         assert_eq!(progress.activity(&[&cause], after(seconds)) != CauseActivity::Unknown, has_ended);
@@ -159,6 +170,10 @@ mod tests {
     #[case(QueueState::default(), false, [true, true, false])]
     #[case(QueueState { has_limited_reads: true, ..QueueState::default() }, true, [true, true, false])]
     #[case(QueueState { consumers: Some(1), ..QueueState::default() }, true, [true, false, false])]
+    #[case(QueueState { room: QueueRoom::Full, ..QueueState::default() }, true, [true, true, false])]
+    #[case(QueueState { is_stream: true, ..QueueState::default() }, true, [true, true, false])]
+    #[case(QueueState { ready: Some(SCAN_LIMIT), ..QueueState::default() }, true, [true, true, true])]
+    #[case(QueueState { ready: Some(SCAN_LIMIT + 1), ..QueueState::default() }, true, [true, false, false])]
     fn queue_is_followed_only_without_side_effects(
         #[case] queue: QueueState,
         #[case] has_lock: bool,

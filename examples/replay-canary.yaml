@@ -1,5 +1,5 @@
-# Ten messages first, then the rest. Apply both. The second replay makes its plan, and waits because of `suspend`.
-# Resume it when the ten messages have succeeded:
+# Ten messages first, then the rest. Apply both. The second replay makes its plan after the first has ended, and waits
+# because of `suspend`. Resume it when the ten messages have succeeded:
 #
 #   kubectl wait --for=condition=Succeeded dlqreplay/orders-ten
 #   redrive resume orders-rest

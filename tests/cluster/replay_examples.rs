@@ -133,7 +133,7 @@ async fn canary_example_moves_ten_messages_and_the_rest_after_resume() {
     // The second replay is planned, and stays suspended until a user resumes it.
     let held = world.until_phase("orders-rest", "Paused").await;
     assert_eq!(text_of(&held, "Succeeded"), "paused on request; no messages were moved");
-    assert!(held.status.unwrap().plan.is_some());
+    assert_eq!(held.status.unwrap().plan.unwrap().matching, 15);
     world.until_messages(&[(DLQ, 15), (SOURCE, 0)]).await;
     redrive(&world, &["resume", "orders-rest"]).await;
     world.until_phase("orders-rest", "Completed").await;

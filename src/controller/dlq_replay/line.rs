@@ -85,8 +85,27 @@ fn turn(replay: &DlqReplay, claim: Option<&Option<String>>, all: &[&DlqReplay]) 
             Turn::Taken { by: other.name_any(), ahead }
         }
         None if claim == Some(&replay.metadata.uid) => Turn::Ours,
-        None => Turn::Free,
+        None => match others(replay, all)
+            .filter(|other| yields_to(replay, other))
+            .min_by_key(|other| place(other))
+        {
+            Some(other) => Turn::Taken { by: other.name_any(), ahead: 0 },
+            None => Turn::Free,
+        },
     }
+}
+
+/// A suspended replay keeps its plan, so the plan must not count messages that an earlier replay is about to move.
+/// Replays of one manifest are reconciled in any order, and can have the same creation time.
+fn yields_to(replay: &DlqReplay, other: &DlqReplay) -> bool {
+    let has_had_turn = other.admission().is_some()
+        || other.plan().is_some()
+        || other.status.as_ref().is_some_and(|status| status.accepted.is_some());
+    let is_over =
+        other.summary().is_some() || other.spec.cancel || other.metadata.deletion_timestamp.is_some();
+    let is_held = other.spec.suspend || other.spec.dry_run || other.spec.not_before.is_some();
+    let is_about_to_start = !has_had_turn && !is_over && !is_held;
+    replay.spec.suspend && is_about_to_start && other.creation_timestamp() <= replay.creation_timestamp()
 }
 
 /// The first other replay of the same pipeline that waits for its turn.
@@ -183,6 +202,24 @@ mod tests {
         assert_eq!(claims.turn(&b, &[&b]), Turn::Free, "a user has removed the finalizer and the replay");
         claims.release(&a);
         assert_eq!(claims.turn(&b, &all), Turn::Free);
+    }
+
+    #[test]
+    fn suspended_replay_is_planned_after_an_earlier_one_that_is_about_to_start() {
+        let claims = TurnClaims::default();
+        let ten = new("ten");
+        let mut rest = new("rest");
+        rest.spec.suspend = true;
+        let all = [&rest, &ten];
+        claims.claim(&rest, &all);
+        assert_eq!(all.map(|one| claims.plan_turn(one, &all)), [taken_by("ten"), Turn::Free]);
+
+        let mut suspended = new("suspended");
+        suspended.spec.suspend = true;
+        let mut later = new("later");
+        later.metadata.creation_timestamp = Some(Time(Timestamp::MAX));
+        let failed_plan = replay("failed", "orders", json!({"accepted": "2026-01-01T00:00:00Z"}));
+        assert_eq!(claims.plan_turn(&rest, &[&suspended, &later, &failed_plan]), Turn::Free);
     }
 
     #[test]

@@ -12,6 +12,7 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 
 pub(super) use self::rights::{require_body_reader, require_confirmer, require_restorer};
+use self::run::ConsoleRestoreError;
 use super::scans::QueueSource;
 use super::team::TeamUser;
 use crate::actions::error::ActionError;
@@ -29,7 +30,7 @@ pub(super) enum RestorePhase {
     /// It was cancelled, has expired, or was replaced by its user's next upload.
     Withdrawn,
     Running,
-    Ended(Result<(), String>),
+    Ended(Result<(), Arc<ConsoleRestoreError>>),
 }
 
 impl RestorePhase {

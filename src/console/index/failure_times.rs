@@ -1,4 +1,4 @@
-//! When the messages of each cause and variant have failed, whatever a page's filter shows of them.
+//! When the messages of each cause and variant have failed, including those that a page's filter hides.
 
 use std::collections::HashMap;
 use std::sync::Arc;

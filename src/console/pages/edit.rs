@@ -1,10 +1,12 @@
 //! The fields that edit messages in the form for a replay, and the edit on a replay's page.
 
+mod error;
 mod review;
 
 use maud::{Markup, html};
 use serde::Deserialize;
 
+use self::error::EditFormError;
 pub(super) use self::review::EditReview;
 use super::body::FormattedBody;
 use super::parts::capitalized;
@@ -14,7 +16,6 @@ use crate::console::edit_trial::ScannedBodies;
 use crate::console::team::{MessageData, QueueAccess};
 use crate::replay::edit::by_example::{EqualValues, ExamplePatch, OtherValues};
 use crate::replay::json_difference::{differences, to_patch};
-use crate::replay::setting_names::SettingNames;
 
 const EXAMPLE_PATCH: &str = r#"[{"op": "replace", "path": "/currency", "value": "EUR"}]"#;
 
@@ -76,7 +77,7 @@ impl EditFields {
     }
 
     /// The changes to the example, for other messages.
-    fn example_patch(&self) -> Result<ExamplePatch, String> {
+    fn example_patch(&self) -> Result<ExamplePatch, EditFormError> {
         if self.original.is_empty() {
             return Ok(ExamplePatch::default());
         }
@@ -84,16 +85,16 @@ impl EditFields {
         let equal_values =
             if self.constants.is_some() { EqualValues::Coincidence } else { EqualValues::MovedOrCopied };
         ExamplePatch::new(&self.original, &self.body, other_values, equal_values)
-            .map_err(|error| error.to_string())
+            .map_err(EditFormError::Example)
     }
 
     /// The edit of a single message needs no tests, which would reveal its old values.
-    fn to_single_edit(&self) -> Result<Option<ReplayEdit>, String> {
+    fn to_single_edit(&self) -> Result<Option<ReplayEdit>, EditFormError> {
         if self.original.is_empty() {
             return self.to_edit(None);
         }
         let found = differences(self.original.as_bytes(), self.body.as_bytes());
-        let found = found.map_err(|error| format!("the body is not valid JSON: {error}"))?;
+        let found = found.map_err(EditFormError::InvalidBody)?;
         self.to_edit((!found.is_empty()).then(|| to_patch(&found)))
     }
 
@@ -105,20 +106,22 @@ impl EditFields {
         self.set_headers.is_some() || !self.tested_edit.is_empty()
     }
 
-    fn to_edit(&self, body_patch: Option<String>) -> Result<Option<ReplayEdit>, String> {
+    fn to_edit(&self, body_patch: Option<String>) -> Result<Option<ReplayEdit>, EditFormError> {
         if !self.tested_edit.is_empty() {
-            return serde_json::from_str(&self.tested_edit).map(Some).map_err(|error| error.to_string());
+            return serde_json::from_str(&self.tested_edit)
+                .map(Some)
+                .map_err(EditFormError::InvalidTestedEdit);
         }
         let Some(set_headers) = &self.set_headers else { return Ok(None) };
         let header = |line: &str| match line.split_once('=') {
             Some((name, value)) => {
                 Ok(EditedHeader { name: name.trim().to_owned(), value: value.trim().to_owned() })
             }
-            None => Err(format!("write each header to set as NAME=VALUE, not as {line:?}")),
+            None => Err(EditFormError::InvalidHeader(line.to_owned())),
         };
         let written = Some(self.patch.trim().replace("\r\n", "\n")).filter(|patch| !patch.is_empty());
         if written.is_some() && body_patch.is_some() {
-            return Err("the form has both a changed body and a JSON Patch: undo one of them".to_owned());
+            return Err(EditFormError::BodyAndPatch);
         }
         let patch = written.or(body_patch);
         let edit = ReplayEdit {
@@ -128,12 +131,10 @@ impl EditFields {
             patch,
         };
         if edit == ReplayEdit::default() {
-            return Err("the form changes nothing: change a value of the body, or name a header".to_owned());
+            return Err(EditFormError::Unchanged);
         }
-        match edit.compile() {
-            Ok(_) => Ok(Some(edit)),
-            Err(problems) => Err(SettingNames::Form.describe_problems(&problems)),
-        }
+        edit.compile().map_err(EditFormError::InvalidEdit)?;
+        Ok(Some(edit))
     }
 
     /// `policy` is `None` without a cluster.
@@ -247,7 +248,7 @@ mod tests {
 
     use super::*;
 
-    fn parse(form: &str) -> Result<Option<ReplayEdit>, String> {
+    fn parse(form: &str) -> Result<Option<ReplayEdit>, EditFormError> {
         serde_urlencoded::from_str::<EditFields>(form).unwrap().to_single_edit()
     }
 
@@ -259,7 +260,7 @@ mod tests {
     #[case("set_headers=&original=[1]&body=[2]&patch=[]", "both")]
     #[case("tested_edit=null", "invalid type")]
     fn invalid_edit_is_refused_instead_of_replaying_unchanged(#[case] form: &str, #[case] wanted: &str) {
-        let error = parse(form).unwrap_err();
+        let error = parse(form).unwrap_err().to_string();
         assert!(error.contains(wanted), "{error}");
     }
 

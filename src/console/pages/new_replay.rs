@@ -357,8 +357,8 @@ pub(in crate::console) async fn create(
         EditReview::Preview(preview) => {
             render(&console, &queue, &filter, &ReplayForm { preview, ..form }, None, None).await
         }
-        EditReview::Invalid(problem) => {
-            let page = render(&console, &queue, &filter, &form, None, Some(problem)).await?;
+        EditReview::Invalid(error) => {
+            let page = render(&console, &queue, &filter, &form, None, Some(error.to_string())).await?;
             Ok((StatusCode::BAD_REQUEST, page).into_response())
         }
     }

@@ -20,6 +20,34 @@ use crate::replay::fingerprint::Fingerprint;
 
 const MAX_RECENT_READS: usize = 4_096;
 
+/// Why the team console does not read a pipeline's queue for a user.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ReadRefusal {
+    #[error("you need the verb {right} in the namespace {namespace}: ask for the role redrive-inspector")]
+    MissingRight { right: &'static str, namespace: String },
+    #[error(
+        "the team console may not use the Secret {secret}: list it in the chart value console.secrets.{namespace}"
+    )]
+    UnlistedSecret { namespace: String, secret: String },
+    #[error(
+        "the team console does not use the default user of a RabbitmqCluster: set replayPolicy.secretRef, and list \
+         that Secret in the chart value console.secrets"
+    )]
+    DefaultUser,
+    #[error("{0}")]
+    UnusablePipeline(String),
+    #[error("the pipeline's spec is invalid")]
+    InvalidSpec,
+    #[error("{0}")]
+    MissingQueue(String),
+}
+
+impl From<ReadRefusal> for ActionError {
+    fn from(refusal: ReadRefusal) -> Self {
+        Self::Forbidden(refusal.to_string())
+    }
+}
+
 /// How one request may read the queue of a pipeline.
 #[derive(Clone)]
 pub(in crate::console) enum QueueAccess {
@@ -82,18 +110,13 @@ impl QueueAccess {
             is_permitted(&cluster, "list", None),
             has_verb("read-bodies")
         )?;
-        let missing = |right| {
-            format!(
-                "you need the verb {right} in the namespace {}: ask for the role redrive-inspector",
-                cluster.namespace
-            )
-        };
+        let missing = |right| ReadRefusal::MissingRight { right, namespace: cluster.namespace.clone() };
         let grant = match rights {
             (false, ..) => Err(missing("inspect on retrypipelines")),
             (_, false, _) => Err(missing("list on dlqreplays")),
             (true, true, may_read_bodies) => ReadGrant::new(team, user.name, pipeline, from, may_read_bodies),
         };
-        Ok(grant.map(Arc::new).map_or_else(Self::Refused, Self::Granted))
+        Ok(grant.map(Arc::new).map_or_else(|refusal| Self::Refused(refusal.to_string()), Self::Granted))
     }
 
     pub(in crate::console) fn refusal(&self) -> Option<&str> {
@@ -132,25 +155,21 @@ impl QueueAccess {
     }
 }
 
-fn require_listed_secret(team: &TeamCluster, namespace: &str, secret: &str) -> Result<(), String> {
+fn require_listed_secret(team: &TeamCluster, namespace: &str, secret: &str) -> Result<(), ReadRefusal> {
     if team.secrets.get(namespace).into_iter().flatten().any(|listed| listed == secret) {
         return Ok(());
     }
-    Err(format!(
-        "the team console may not use the Secret {secret}: list it in the chart value console.secrets.{namespace}"
-    ))
+    Err(ReadRefusal::UnlistedSecret { namespace: namespace.to_owned(), secret: secret.to_owned() })
 }
 
 /// The Secret with which the console may reach the broker of a pipeline.
-pub(super) fn usable_secret(team: &TeamCluster, pipeline: &RetryPipeline) -> Result<String, String> {
+pub(super) fn usable_secret(team: &TeamCluster, pipeline: &RetryPipeline) -> Result<String, ReadRefusal> {
     let Broker::SecretRef(secret) = pipeline.spec.broker_for_replays() else {
-        return Err("the team console does not use the default user of a RabbitmqCluster: set \
-                    replayPolicy.secretRef, and list that Secret in the chart value console.secrets"
-            .to_owned());
+        return Err(ReadRefusal::DefaultUser);
     };
     require_listed_secret(team, &pipeline.namespace().unwrap_or_default(), &secret.name)?;
     // A spec can name any queue. Only the operator checks grants and ownership.
-    pipeline.why_unusable().map_or(Ok(secret.name), Err)
+    pipeline.why_unusable().map(ReadRefusal::UnusablePipeline).map_or(Ok(secret.name), Err)
 }
 
 /// Reads a usable Secret as the console.
@@ -160,7 +179,7 @@ pub(super) async fn read_secret(
     secret: &str,
 ) -> Result<credentials::BrokerEndpoint, ActionError> {
     let own = Connected { client: team.own_client.clone(), namespace: namespace.to_owned() };
-    let check = |second: &str| require_listed_secret(team, namespace, second).map_err(ActionError::Forbidden);
+    let check = |second: &str| require_listed_secret(team, namespace, second).map_err(ActionError::from);
     credentials::from_checked_secret(&own, secret, check).await
 }
 
@@ -171,16 +190,16 @@ impl ReadGrant {
         pipeline: &RetryPipeline,
         from: &ReplayFrom,
         may_read_bodies: bool,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, ReadRefusal> {
         let namespace = pipeline.namespace().unwrap_or_default();
         let secret = usable_secret(team, pipeline)?;
-        let checked = pipeline.to_pipeline().map_err(|_| "the pipeline's spec is invalid")?;
+        let checked = pipeline.to_pipeline().map_err(|_| ReadRefusal::InvalidSpec)?;
         let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
         let allows_all_headers = policy.shown_headers().is_none();
         let scope = ReadScope {
             pipeline_uid: pipeline.uid(),
             generation: pipeline.metadata.generation,
-            queue: from.queue(&checked, &pipeline.dead_letter_queues())?,
+            queue: from.queue(&checked, &pipeline.dead_letter_queues()).map_err(ReadRefusal::MissingQueue)?,
             is_shared: checked.shares_dlq,
             with_bodies: policy.allow_body && may_read_bodies,
             with_all_headers: allows_all_headers && may_read_bodies,

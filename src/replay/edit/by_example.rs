@@ -122,7 +122,7 @@ impl ExamplePatch {
         if let Some(value) = expected {
             self.statements.push(format!("Remove {path} where it is {value}."));
         } else {
-            self.statements.push(format!("Remove {path}, whatever its value is."));
+            self.statements.push(format!("Remove {path} regardless of its value."));
         }
         self.operations.push(format!(r#"{{"op":"remove","path":{}}}"#, json!(path)));
     }
@@ -198,7 +198,7 @@ impl PatchWriter {
                 self.patch.push_value("test", path, old);
                 format!(" where it is {old}")
             }
-            OtherValues::Overwrite => ", whatever its value is".to_owned(),
+            OtherValues::Overwrite => " regardless of its value".to_owned(),
         };
         let was_empty = ["null", "\"\""].contains(&old) && !self.is_item(path);
         if was_empty && let Some(origin) = self.copied_field(new)? {

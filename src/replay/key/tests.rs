@@ -1,5 +1,3 @@
-#![allow(clippy::unwrap_used)] // a test fails by panicking
-
 use rstest::rstest;
 use serde_json::json;
 

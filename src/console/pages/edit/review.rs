@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use sha2::{Digest, Sha256};
 
-use super::{EditFields, NEXT_EXAMPLE, PREVIEW, examples, statements};
+use super::{EditFields, EditFormError, NEXT_EXAMPLE, PREVIEW, examples, statements};
 use crate::api::{MAX_SELECTED_FINGERPRINTS, ReplayEdit, Selection};
 use crate::console::edit_trial::{EditTrial, ScannedBodies};
 use crate::console::error::PageError;
@@ -19,11 +19,11 @@ pub(in crate::console::pages) enum EditReview {
         fingerprints: Option<Vec<String>>,
     },
     Preview(Markup),
-    Invalid(String),
+    Invalid(EditFormError),
 }
 
-impl From<Result<Option<ReplayEdit>, String>> for EditReview {
-    fn from(edit: Result<Option<ReplayEdit>, String>) -> Self {
+impl From<Result<Option<ReplayEdit>, EditFormError>> for EditReview {
+    fn from(edit: Result<Option<ReplayEdit>, EditFormError>) -> Self {
         edit.map_or_else(Self::Invalid, |edit| Self::Accepted { edit, fingerprints: None })
     }
 }
@@ -56,7 +56,7 @@ impl EditFields {
     }
 
     /// `selected` is empty for a selection that is too large to list.
-    fn try_on(&self, selected: &[String], bodies: &ScannedBodies) -> Result<EditReview, String> {
+    fn try_on(&self, selected: &[String], bodies: &ScannedBodies) -> Result<EditReview, EditFormError> {
         let example = self.example_patch()?;
         let edit = self.to_edit(example.to_text())?;
         if example.statements.is_empty() && self.step != PREVIEW {
@@ -70,11 +70,7 @@ impl EditFields {
         };
         let is_listed = (1..=MAX_SELECTED_FINGERPRINTS).contains(&selected.len());
         if !is_listed && !example.conflicts.is_empty() {
-            return Err(format!(
-                "for a new field or a change in a list, the console checks each message first: select at most {} \
-                 messages, for example by their age, or write a JSON Patch",
-                number(MAX_SELECTED_FINGERPRINTS)
-            ));
+            return Err(EditFormError::TooManyMessages);
         }
         let tried = if is_listed { selected.to_vec() } else { self.candidates() };
         let trial = EditTrial::run(&patch, &example.conflicts, &tried, bodies.read(&tried));
@@ -119,7 +115,7 @@ fn results(example: &ExamplePatch, trial: &EditTrial, is_listed: bool) -> Markup
 mod tests {
     use super::*;
 
-    fn review(body: &str, previewed: &str, selected: &[String]) -> Result<EditReview, String> {
+    fn review(body: &str, previewed: &str, selected: &[String]) -> Result<EditReview, EditFormError> {
         let form = format!(r#"set_headers=&original={{"a":1}}&body={body}&previewed={previewed}"#);
         serde_urlencoded::from_str::<EditFields>(&form).unwrap().try_on(selected, &ScannedBodies::new(None))
     }
@@ -142,6 +138,6 @@ mod tests {
     #[test]
     fn rename_without_checked_messages_makes_no_plan() {
         assert!(!is_accepted(r#"{"b":1}"#, r#"{"b":1}"#));
-        assert!(review(r#"{"b":1}"#, "", &[]).is_err_and(|why| why.contains("at most 10,000")));
+        assert!(review(r#"{"b":1}"#, "", &[]).is_err_and(|why| why.to_string().contains("at most 10,000")));
     }
 }

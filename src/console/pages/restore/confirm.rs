@@ -134,7 +134,7 @@ pub(in crate::console) async fn show(
         }
         RestorePhase::Running => html! { p.notice.busy { "So far: " (count) } },
         RestorePhase::Ended(Ok(())) => html! { p.notice.good { (count) } },
-        RestorePhase::Ended(Err(why)) => html! { p.notice.bad { (capitalized(why)) } },
+        RestorePhase::Ended(Err(error)) => html! { p.notice.bad { (capitalized(&error.describe())) } },
     };
     let back = page.filter.cleared().address(&queue.path);
     let content = html! {

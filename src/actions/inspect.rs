@@ -14,7 +14,7 @@ pub(crate) use self::report::{CountsBy, InspectReport};
 use self::sample::MatchedField;
 pub(crate) use self::sample::MessageSample;
 use super::readable_queue::ReadableQueue;
-use super::retries::{count_retries, may_hide_failures, unsearched_retries};
+use super::retries::{ApplicationRetries, RetryCount, count_retries, shows_all_failures, unsearched_retries};
 use crate::api::timestamp;
 use crate::brokers::interface::{Broker, MessageVisitor, ScanError};
 use crate::replay::cause::{Cause, CauseVariant, cause_of_id};
@@ -68,18 +68,24 @@ pub(crate) async fn inspect(
     open.close().await;
     let scan = scan?;
     let mut report = scan.visitor.into_report(scan.coverage);
-    if let Some(pipeline) = &readable.pipeline
-        && report.causes.iter().chain(&report.rows).any(|cause| cause.activity.has_ended())
-    {
-        let depths = stop.run_until_cancelled(broker.count_queues(&readable.vhost)).await;
-        let depths = depths.and_then(Result::ok).unwrap_or_default();
-        if may_hide_failures(count_retries(pipeline, &depths)) {
+    if report.causes.iter().chain(&report.rows).any(|cause| cause.activity.has_ended()) {
+        let room = queue.unwrap_or_default().room;
+        let retries = stop.run_until_cancelled(read_retries(&readable, broker)).await;
+        if !retries.is_some_and(|retries| shows_all_failures(room, retries)) {
             for cause in report.causes.iter_mut().chain(&mut report.rows) {
                 cause.activity = cause.activity.with_hidden_failures();
             }
         }
     }
     Ok(InspectReport { requeue_warning: scan.counts.requeue_warning(), ..report })
+}
+
+async fn read_retries(queue: &ReadableQueue, broker: &dyn Broker) -> RetryCount {
+    let pipeline = queue.pipeline.as_deref();
+    let mut application = ApplicationRetries::default();
+    application.refresh(broker, &queue.vhost, &queue.name, pipeline).await;
+    let depths = broker.count_queues(&queue.vhost).await.unwrap_or_default();
+    count_retries(pipeline, &depths, || application.count)
 }
 
 /// Counts messages, and keeps the permitted parts of the first ones.

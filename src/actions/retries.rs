@@ -1,8 +1,14 @@
-//! The messages of a pipeline that have failed, and wait for another attempt. Pure.
+//! The messages that have failed, and wait for another attempt. Pure, except for `application`.
+
+mod application;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(crate) use self::application::{ApplicationRetries, ApplicationRetryQueues};
 use crate::api::{QueueRole, RetryMode, RetryPipeline};
+use crate::replay::queue_room::QueueRoom;
 
 /// Why the number of retrying messages is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -19,10 +25,19 @@ pub(crate) enum RetryCountError {
 
 pub(crate) type RetryCount = Result<u64, RetryCountError>;
 
-/// `depths` has the counted queues of the pipeline's vhost.
-pub(crate) fn count_retries(pipeline: &RetryPipeline, depths: &BTreeMap<String, u64>) -> RetryCount {
+/// Whether any retry queues are the application's, so that only the routes show them.
+fn needs_routes(pipeline: &RetryPipeline) -> bool {
+    pipeline.spec.mode() == RetryMode::None && pipeline.spec.has_external_dlq()
+}
+
+/// `depths` has the counted queues of the pipeline's vhost. `by_routes` counts the application's retry queues.
+pub(crate) fn count_retries(
+    pipeline: Option<&RetryPipeline>,
+    depths: &BTreeMap<String, u64>,
+    by_routes: impl FnOnce() -> RetryCount,
+) -> RetryCount {
+    let Some(pipeline) = pipeline.filter(|pipeline| !needs_routes(pipeline)) else { return by_routes() };
     match pipeline.spec.mode() {
-        RetryMode::None if pipeline.spec.has_external_dlq() => Err(RetryCountError::NoKnownQueue),
         RetryMode::Native if depths.get(&pipeline.spec.source.queue.name) != Some(&0) => {
             Err(RetryCountError::InWorkQueue)
         }
@@ -33,7 +48,7 @@ pub(crate) fn count_retries(pipeline: &RetryPipeline, depths: &BTreeMap<String, 
     }
 }
 
-pub(crate) fn sum_depths(names: BTreeSet<&String>, depths: &BTreeMap<String, u64>) -> RetryCount {
+fn sum_depths<'a>(names: impl IntoIterator<Item = &'a String>, depths: &BTreeMap<String, u64>) -> RetryCount {
     names.into_iter().map(|name| depths.get(name).copied().ok_or(RetryCountError::NotCounted)).sum()
 }
 
@@ -65,6 +80,11 @@ fn retry_queues<'a>(
 /// Whether a cause can still fail although its dead letters have stopped.
 pub(crate) fn may_hide_failures(retries: RetryCount) -> bool {
     !matches!(retries, Ok(0) | Err(RetryCountError::NoKnownQueue))
+}
+
+/// Whether a new failure would be in the DLQ by now. No cause counts as ended otherwise.
+pub(crate) fn shows_all_failures(room: QueueRoom, retries: RetryCount) -> bool {
+    room == QueueRoom::Free && !may_hide_failures(retries)
 }
 
 /// The retrying messages that a search of the pipeline's dead letters leaves out.

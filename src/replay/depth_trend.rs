@@ -30,7 +30,7 @@ pub(crate) enum QueueGrowth {
     RisingAtLeast(u64),
     Steady,
     Falling,
-    /// The queue is at its length limit, so its depth can't show arrivals.
+    /// The queue is at its limit, so its depth can't show arrivals.
     Full,
     #[default]
     Unknown,
@@ -53,7 +53,7 @@ impl QueueGrowth {
         matches!(self, Self::Full | Self::Unknown)
     }
 
-    /// What remains known if the queue is at its length limit.
+    /// What remains known if the queue is at its limit.
     pub(crate) fn at_limit(self) -> Self {
         if self.is_growing() { Self::RisingAtLeast(self.per_minute()) } else { Self::Full }
     }

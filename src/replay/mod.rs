@@ -46,6 +46,7 @@ pub mod origin;
 pub mod outcome;
 pub mod pipeline_queues;
 pub mod plan;
+pub(crate) mod queue_room;
 pub mod rate;
 pub mod recovery;
 pub mod relocate;

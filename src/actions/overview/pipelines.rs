@@ -12,9 +12,10 @@ use super::dead_letter_queue;
 use super::rows::{DataAge, PipelineRow};
 use super::watched_broker::{LiveDepth, value_of};
 use crate::actions::error::ActionError;
-use crate::actions::retries::{RetryCount, may_hide_failures};
+use crate::actions::retries::{RetryCount, shows_all_failures};
 use crate::api::{QueueDepth, QueueRole, RetryPipeline};
 use crate::replay::depth_trend::DepthTrend;
+use crate::replay::queue_room::QueueRoom;
 
 /// How old the count of a quorum queue can be.
 const COUNT_DELAY: SignedDuration = SignedDuration::from_secs(5);
@@ -44,15 +45,11 @@ impl CountedPipeline {
         }
         let name = spec.dead_letter_name();
         self.live = broker.depth(spec.vhost(), &name, attempt).map(|live| {
-            let max_length = if spec.has_external_dlq() && live.sample.depth > 0 {
-                broker.max_length(spec.vhost(), &name, attempt)
-            } else {
-                self.pipeline
-                    .status
-                    .as_ref()
-                    .and_then(|status| status.effective.as_ref()?.dead_letter.max_length)
-            };
-            live.with_limit(max_length)
+            let status = self.pipeline.status.as_ref();
+            let declared = status.and_then(|status| status.effective.as_ref()?.dead_letter.max_length);
+            let found =
+                if live.sample.depth > 0 { broker.capacity(spec.vhost(), &name, attempt) } else { None };
+            live.with_limit(found.or(declared))
         });
         if self.live.is_some() {
             self.retrying = broker.retries(&self.pipeline, attempt);
@@ -108,9 +105,13 @@ impl CountedPipeline {
         (!self.has_replay && read.time > counted).then_some(read.depth.cast_signed())
     }
 
-    fn is_full(&self, read: Option<&CauseRead>) -> bool {
-        let Some(live) = &self.live else { return false };
-        live.is_full || read.is_some_and(|read| read.is_full && read.depth <= live.sample.depth)
+    fn room(&self, read: Option<&CauseRead>) -> QueueRoom {
+        let Some(live) = &self.live else { return QueueRoom::Unknown };
+        match read {
+            _ if live.is_full => QueueRoom::Full,
+            Some(read) if read.room == QueueRoom::Free || read.depth <= live.sample.depth => read.room,
+            _ => QueueRoom::Unknown,
+        }
     }
 
     fn trend(&self, is_full: bool) -> DepthTrend {
@@ -132,7 +133,7 @@ impl CountedPipeline {
         let status = self.pipeline.status.as_ref();
         let survey = status.and_then(|status| status.dead_letters.as_ref());
         let depth = self.depth().max(read.and_then(|read| self.newer_depth(read)));
-        let is_full = self.is_full(read);
+        let room = self.room(read);
         let unchanged_until = read.zip(self.live.as_ref()).and_then(|(read, live)| {
             (!self.has_replay && self.last_change(live) <= read.time).then_some(live.sample.time)
         });
@@ -142,7 +143,7 @@ impl CountedPipeline {
         let mut causes = causes.filter(|_| depth != Some(0));
         let read_depth = read.map(|read| read.depth.cast_signed()).or(survey.map(|survey| survey.depth));
         if let Some(list) = &mut causes {
-            if is_full || !self.pipeline.is_ready() || may_hide_failures(self.retrying) {
+            if !self.pipeline.is_ready() || !shows_all_failures(room, self.retrying) {
                 list.allow_for_hidden_failures();
             }
             if let Some((read, current)) = read_depth.zip(depth) {
@@ -175,7 +176,7 @@ impl CountedPipeline {
             is_own_share: own_share.is_some(),
             retrying: self.retrying,
             age,
-            trend: self.trend(is_full),
+            trend: self.trend(room == QueueRoom::Full),
             why_not_read: error.map(|error| error.to_string()).or_else(why_not_surveyed),
             causes,
         }

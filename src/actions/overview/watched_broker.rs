@@ -10,7 +10,7 @@ use tokio::sync::Semaphore;
 use super::cache::{AnswerCache, CachedAnswer, OverviewAttempt, lock};
 use super::rows::{DataAge, DeadLetterOverview, QueueOverviewRow, UnlistedVhost};
 use crate::actions::port_forward::ReachedBroker;
-use crate::actions::retries::{RetryCount, RetryCountError, count_retries, sum_depths};
+use crate::actions::retries::{ApplicationRetryQueues, RetryCount, RetryCountError, count_retries};
 use crate::api::RetryPipeline;
 use crate::brokers::interface::{Broker, BrokerError, DiscoveredQueue, EarlierDepth};
 use crate::replay::depth_trend::{DepthSample, DepthSeries, DepthTrend};
@@ -51,8 +51,8 @@ pub(super) struct LiveDepth {
 }
 
 impl LiveDepth {
-    pub(super) fn with_limit(mut self, max_length: Option<i64>) -> Self {
-        if max_length.is_some_and(|limit| self.sample.depth.cast_signed() >= limit) {
+    pub(super) fn with_limit(mut self, capacity: Option<i64>) -> Self {
+        if capacity.is_some_and(|limit| self.sample.depth.cast_signed() >= limit) {
             self.is_full = true;
             self.trend.growth = self.trend.growth.at_limit();
         }
@@ -140,8 +140,8 @@ impl WatchedBroker {
         self.routes.get(vhost.to_owned(), attempt, is_outdated, request)
     }
 
-    pub(super) fn max_length(&self, vhost: &str, queue: &str, attempt: &OverviewAttempt) -> Option<i64> {
-        self.routes(vhost, attempt)?.value.as_ref().ok()?.get(queue)?.max_length
+    pub(super) fn capacity(&self, vhost: &str, queue: &str, attempt: &OverviewAttempt) -> Option<i64> {
+        self.routes(vhost, attempt)?.value.as_ref().ok()?.get(queue)?.capacity
     }
 
     /// The retry queues that an application has declared are found by their routes.
@@ -149,20 +149,12 @@ impl WatchedBroker {
         let spec = &pipeline.spec;
         let counts = self.counts(spec.vhost(), attempt);
         let counts = value_of(counts.as_deref()).map_err(|_| RetryCountError::NotCounted)?;
-        let own = count_retries(pipeline, counts);
-        if own != Err(RetryCountError::NoKnownQueue) {
-            return own;
-        }
-        let routes = self.routes(spec.vhost(), attempt);
-        let queues = value_of(routes.as_deref()).map_err(|_| RetryCountError::NotCounted)?;
-        let found = Vec::from_iter(
-            queues.values().filter(|queue| queue.routes.returns_to.contains(&spec.source.queue.name)),
-        );
-        let total = sum_depths(found.iter().map(|queue| &queue.name).collect(), counts)?;
-        if total > 0 && found.iter().any(|queue| queue.routes.returns_to.len() > 1) {
-            return Err(RetryCountError::SharedQueue);
-        }
-        if found.is_empty() { own } else { Ok(total) }
+        count_retries(Some(pipeline), counts, || {
+            let routes = self.routes(spec.vhost(), attempt);
+            let queues = value_of(routes.as_deref()).map_err(|_| RetryCountError::NotCounted)?;
+            let work_queues = std::slice::from_ref(&spec.source.queue.name);
+            ApplicationRetryQueues::find(work_queues, queues.values()).count(counts)
+        })
     }
 
     /// Adds a row for each wanted queue of the vhost, or names the vhost as unlisted.
@@ -206,7 +198,7 @@ impl WatchedBroker {
         if queue.routes.role.keeps_messages()
             && let Some(live) = self.depth(&queue.vhost, &queue.name, attempt)
         {
-            trend = live.with_limit(queue.max_length).trend;
+            trend = live.with_limit(queue.capacity).trend;
         }
         QueueOverviewRow {
             queue,

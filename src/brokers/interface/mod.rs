@@ -222,8 +222,9 @@ pub(crate) struct DiscoveredQueue {
     /// Whether the broker shows that an operator's pipeline uses it, in any namespace or cluster.
     #[serde(skip)]
     pub(crate) has_pipeline: bool,
+    /// The depth at which it is full. For a limit in bytes, this is an estimate.
     #[serde(skip)]
-    pub(crate) max_length: Option<i64>,
+    pub(crate) capacity: Option<i64>,
     #[serde(flatten)]
     pub(crate) routes: QueueRoutes,
 }

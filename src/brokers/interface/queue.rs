@@ -11,6 +11,7 @@ use super::plan_check::PlanCheck;
 use super::scan::{CoveredScan, MessageVisitor, ReadResult, ScanSink, VisitorSink};
 use super::scan_error::ScanError;
 use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::queue_room::QueueRoom;
 use crate::replay::settings::RunSettings;
 use crate::topology::read_safety::ReaderOptions;
 
@@ -136,8 +137,7 @@ pub(crate) struct QueueState {
     pub(crate) has_limited_reads: bool,
     /// Whether a new message may push out an old one, which leaves the depth the same.
     pub(crate) may_push_out: bool,
-    /// Whether it has its maximum number of messages, so that it rejects new ones or drops old ones.
-    pub(crate) is_full: bool,
+    pub(crate) room: QueueRoom,
 }
 
 /// What a replay without a pipeline must know about the other queues.

@@ -88,7 +88,7 @@ impl Broker for MemoryBroker {
                         messages: Some(state.queues[name].depth().cast_signed()),
                         is_dead_letter_queue: !work_queues.is_empty(),
                         has_pipeline: false,
-                        max_length: state.queues[name].max_length.map(u64::cast_signed),
+                        capacity: state.queues[name].max_length.map(u64::cast_signed),
                         routes: QueueRoutes { role, work_queues, ..QueueRoutes::default() },
                     }
                 };

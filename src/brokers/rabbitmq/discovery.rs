@@ -9,6 +9,7 @@ use super::management::IN_FLIGHT;
 use super::reading::CONSUMER_TAG_PREFIX;
 use super::replay::has_pipeline;
 use crate::brokers::interface::{BrokerError, DiscoveredQueue};
+use crate::replay::queue_room::QueueUsage;
 use crate::topology::effective::PolicyIndex;
 use crate::topology::names::is_replay_lock;
 use crate::topology::observed::Observed;
@@ -25,17 +26,35 @@ impl Management {
         let queues = observed.queues.iter().filter(|(name, _)| !is_replay_lock(name));
         let discovered = queues.map(|(name, queue)| {
             let routes = roles.of(name);
-            DiscoveredQueue {
+            let settings = QueueSettings::new(name, queue, &policies, None);
+            let usage = QueueUsage {
+                max_length: settings.lowest("max-length"),
+                max_bytes: settings.lowest("max-length-bytes"),
+                messages: queue.totals.messages.unwrap_or_default(),
+                bytes: None,
+            };
+            let found = DiscoveredQueue {
                 vhost: vhost.to_owned(),
                 name: name.clone(),
                 messages: queue.totals.messages,
                 is_dead_letter_queue: roles.role(name) == RouteRole::DeadLetter,
-                max_length: QueueSettings::new(name, queue, &policies, None).lowest("max-length"),
+                capacity: None,
                 has_pipeline: has_pipeline(&observed, &policies, name, &routes.work_queues),
                 routes,
-            }
+            };
+            (found, usage)
         });
-        Ok(discovered.collect())
+        let discovered = Vec::from_iter(discovered);
+        let reads = stream::iter(discovered).map(|(queue, usage)| self.with_capacity(queue, usage));
+        Ok(reads.buffered(IN_FLIGHT).collect().await)
+    }
+
+    /// Each size is a request, so it is read only for dead letters under a limit in bytes.
+    async fn with_capacity(&self, queue: DiscoveredQueue, mut usage: QueueUsage) -> DiscoveredQueue {
+        if usage.max_bytes.is_some() && usage.messages > 0 && queue.routes.role.keeps_messages() {
+            usage.bytes = self.message_bytes(&queue.vhost, &queue.name).await.ok().flatten();
+        }
+        DiscoveredQueue { capacity: usage.capacity(), ..queue }
     }
 
     /// The consumers of applications. If they can't be read, routes and names decide the roles alone.

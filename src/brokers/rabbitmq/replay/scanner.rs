@@ -25,6 +25,7 @@ use crate::replay::coverage::{ReadCounts, ReadCoverage};
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::facts::{QueueFacts, QueueKind};
+use crate::replay::queue_room::QueueUsage;
 use crate::replay::settings::RunSettings;
 use crate::topology::observed::BrokerFacts;
 use crate::topology::read_safety::UNREACHABLE_DELIVERY_LIMIT;
@@ -101,6 +102,20 @@ impl Scanner {
         self.from.preflight(&self.management, &self.connection)
     }
 
+    fn usage(&self, queue: &QueueFacts) -> QueueUsage {
+        let mut facts = self.read_facts.clone();
+        // The size of a queue that drops messages is extrapolated already.
+        if facts.max_bytes.is_none() {
+            facts.extrapolate_to(self.read_facts.messages);
+        }
+        QueueUsage {
+            max_length: queue.max_length,
+            max_bytes: queue.max_length_bytes.filter(|_| queue.kind != QueueKind::Stream),
+            messages: facts.messages,
+            bytes: facts.bytes,
+        }
+    }
+
     fn check_safety(&self) -> Result<(), ScanError> {
         let delivery_count = self.delivery_count.get().max(self.read_facts.delivery_count);
         let refusal = ReadFacts { delivery_count, ..self.read_facts.clone() }.refusal(self.reader);
@@ -175,7 +190,7 @@ impl DeadLetterQueue for Scanner {
                 .delivery_limit
                 .as_ref()
                 .is_some_and(|limit| limit.deliveries < UNREACHABLE_DELIVERY_LIMIT),
-            is_full: queue.max_length.is_some_and(|limit| queue.ready >= Some(limit.unsigned_abs())),
+            room: self.usage(queue).room(),
             may_push_out: !queue.rejects
                 && (queue.max_length_bytes.is_some()
                     || queue.max_length.is_some_and(|limit| queue.ready >= Some(limit.unsigned_abs()))),

@@ -53,9 +53,25 @@ async fn console(world: &World, user: &str, verbs: &[&str]) -> Started {
     .await
 }
 
+/// Declares the work queue `emails` and its DLQ `emails.dead`, which have no pipeline.
+async fn declare_emails(world: &World) {
+    let route = json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "emails.dead"});
+    for (queue, arguments) in [("emails.dead", json!({})), ("emails", route)] {
+        world
+            .broker
+            .put(&["queues", &world.vhost, queue], json!({"durable": true, "arguments": arguments}))
+            .await;
+    }
+}
+
 fn without_cluster(world: &World) -> Command {
-    let (mut command, secret) = (Command::new(env!("CARGO_BIN_EXE_redrive")), world.secret());
-    command.args(["console", "--broker", &secret["uri"], "--amqp", &secret["amqpUri"]]);
+    broker_command(world, "console", &world.secret()["amqpUri"])
+}
+
+fn broker_command(world: &World, subcommand: &str, amqp_uri: &str) -> Command {
+    let secret = world.secret();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
+    command.args([subcommand, "--broker", &secret["uri"], "--amqp", amqp_uri]);
     command.args(["--username", &secret["username"]]).env("REDRIVE_BROKER_PASSWORD", &secret["password"]);
     command
 }

@@ -1,7 +1,7 @@
 // Exports three messages, and restores them with and without a cluster. tests/cluster/console/restore.rs checks the queues.
 
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { gzipSync } from "node:zlib";
 
 import { button, check, link, open, see } from "./browser.mjs";
@@ -75,4 +75,20 @@ export async function restore(requester, viewer, writing, reading, vhost) {
   await unusableFilesAreRefused(page, text);
   await restoreOnce(page, text);
   await restoreWithoutCluster(writing, vhost, text);
+}
+
+// The test cuts the connection to the broker, and compares the queue with the numbers in the report.
+export async function interruptedRestore(address, vhost, exportFile, reportFile) {
+  const page = await open(address);
+  await visit(page, `/queues/${vhost}/copy/restore`);
+  await upload(page, await readFile(exportFile));
+  await button(page, "Restore 5,000 messages").click();
+  await see(page, /^Stopped$/);
+  await see(page, "run redrive restore");
+  await check(page, "restore-stopped");
+  const text = await page.innerText("#restore");
+  const [, restored, fromLine] = text.match(/(\d+) of 5000 messages restored\. To continue, use --from-line (\d+)\./);
+  const [, first, last = first] = text.match(/Lines? (\d+)(?: to (\d+))? may have arrived/) ?? [];
+  const inDoubt = first ? Number(last) - Number(first) + 1 : 0;
+  await writeFile(reportFile, JSON.stringify({ restored: Number(restored), inDoubt, fromLine }));
 }

@@ -12,7 +12,7 @@ import { live } from "./live.mjs";
 import { notes } from "./notes.mjs";
 import { onCall, refusals } from "./on-call.mjs";
 import { team } from "./team.mjs";
-import { restore } from "./restore.mjs";
+import { interruptedRestore, restore } from "./restore.mjs";
 import { triage } from "./triage.mjs";
 
 const MARKUP = `"'><img src=x onerror=alert(1)>`;
@@ -358,7 +358,7 @@ async function outage(address) {
 
 const [scenario, ...addresses] = process.argv.slice(2);
 try {
-  await { arrivals, causes, direct, example, incident, keycloak, live, markup, notes, onCall, operations, outage, refusals, restore, team, triage }[scenario](...addresses);
+  await { arrivals, causes, direct, example, incident, interruptedRestore, keycloak, live, markup, notes, onCall, operations, outage, refusals, restore, team, triage }[scenario](...addresses);
   assert.deepEqual(incidents, []);
 } catch (error) {
   const pages = browser.contexts().flatMap((context) => context.pages());

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{console, without_cluster};
+use super::{console, declare_emails, without_cluster};
 use crate::support::amqp::Wire;
 use crate::support::browser::{Started, browse};
 use crate::support::replays::SOURCE;
@@ -15,13 +15,7 @@ async fn console_shows_a_new_cause_within_fifteen_seconds_and_leaves_the_lock_to
     let spec =
         json!({"deadLetter": {"parkingLot": true}, "replayPolicy": {"visibleHeaders": ["app-version"]}});
     world.create_ready("orders", spec).await;
-    let route = json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "emails.dead"});
-    for (queue, arguments) in [("emails.dead", json!({})), ("emails", route)] {
-        world
-            .broker
-            .put(&["queues", &world.vhost, queue], json!({"durable": true, "arguments": arguments}))
-            .await;
-    }
+    declare_emails(&world).await;
     let wire = Wire::open(&world).await;
     let _application = wire.succeed(SOURCE).await;
     let owner = console(&world, "owner", &["get", "list", "create", "patch"]).await;

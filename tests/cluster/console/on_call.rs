@@ -14,7 +14,7 @@ use lapin::types::{AMQPValue, FieldTable};
 use redrive::controller::OperatorSettings;
 use serde_json::{Value, json};
 
-use super::{Started, browse, console};
+use super::{Started, browse, console, declare_emails};
 use crate::admission::place::Place;
 use crate::support::amqp::{Wire, header};
 use crate::support::replays::{DLQ, SOURCE, moved};
@@ -112,14 +112,8 @@ fn readme_manifest(world: &World) -> Value {
 }
 
 /// A DLQ without a pipeline, which is larger than that of the orders, but does not grow.
-async fn declare_emails(world: &World) {
-    let route = json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "emails.dead"});
-    for (queue, arguments) in [("emails.dead", json!({})), ("emails", route)] {
-        world
-            .broker
-            .put(&["queues", &world.vhost, queue], json!({"durable": true, "arguments": arguments}))
-            .await;
-    }
+async fn fill_emails_dlq(world: &World) {
+    declare_emails(world).await;
     Wire::open(world).await.publish("", "emails.dead", vec![BasicProperties::default(); 900]).await;
 }
 
@@ -189,7 +183,7 @@ async fn eight_jobs_on_the_readme_manifest_move_exactly_the_chosen_orders() {
     world.settings.survey_interval = defaults.survey_interval;
     let policies = Place::new("on-call-policies").await;
     policies.cover_namespace(&world.namespace).await;
-    declare_emails(&world).await;
+    fill_emails_dlq(&world).await;
     world.start();
     world.create(readme_manifest(&world)).await;
     world.ready("orders").await;

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use redrive::topology::model::QueueType::Classic;
+use redrive::topology::model::QueueType::{self, Classic, Quorum};
 use rstest::rstest;
 use serde_json::{Value, json};
 
@@ -121,6 +121,58 @@ async fn single_status_shows_growth_from_the_brokers_samples(#[values(V43, V40)]
         assert_eq!(first["name"], "small.dead", "{printed}");
         assert_eq!(first["growth"], json!({"state": "RisingAtLeast", "perMinute": 3}));
         assert_eq!(first["trend"][0], Value::Null);
+    })
+    .await;
+}
+
+/// Offers `orders.dlq` a message of 1,000 bytes that has failed long ago.
+async fn add_old_failure(v: &Vhost) {
+    let properties = json!({"headers": {"x-error-time": "2026-01-01T00:00:00Z"}});
+    let message = json!({
+        "properties": properties, "routing_key": "orders.dlq", "payload": "x".repeat(1_000), "payload_encoding": "string",
+    });
+    v.raw("POST", &format!("/exchanges/{}/amq.default/publish", encode(&v.name)), Some(message)).await;
+}
+
+fn inspect_shows(v: &Vhost, text: &str) -> bool {
+    let amqp = v.version.variable("AMQP_URI");
+    let address = format!("amqp://{}", amqp.rsplit_once('@').unwrap().1);
+    run(v, &["inspect", "--queue", "orders.dlq", "--amqp", &address]).out.contains(text)
+}
+
+#[rstest]
+#[tokio::test(flavor = "multi_thread")]
+async fn no_cause_ends_in_a_queue_at_its_limit_in_bytes(#[values(Classic, Quorum)] kind: QueueType) {
+    in_vhost(V43, &format!("full-bytes-{kind:?}"), async |v| {
+        let limit = ("x-max-length-bytes", 4_500.into());
+        let overflow = ("x-overflow", "reject-publish".into());
+        if kind == Quorum {
+            v.queue("orders.dlq", kind, [limit, overflow, ("x-delivery-limit", (-1).into())]).await;
+        } else {
+            v.queue("orders.dlq", kind, [limit, overflow]).await;
+        }
+        add_old_failure(&v).await;
+        eventually("the cause has ended", async || inspect_shows(&v, ", ended ")).await;
+        for _ in 0..4 {
+            add_old_failure(&v).await;
+        }
+        assert!(inspect_shows(&v, "unknown whether it has ended"));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_cause_ends_while_a_retry_queue_of_the_application_has_messages() {
+    in_vhost(V43, "own-retries", async |v| {
+        let exchange = || ("x-dead-letter-exchange", "".into());
+        let to = |queue: &str| ("x-dead-letter-routing-key", queue.into());
+        v.queue("orders", Classic, [exchange(), to("orders.dlq")]).await;
+        v.queue("orders.wait", Classic, [exchange(), to("orders"), ("x-message-ttl", 600_000.into())]).await;
+        v.queue("orders.dlq", Classic, []).await;
+        add_old_failure(&v).await;
+        eventually("the cause has ended", async || inspect_shows(&v, ", ended ")).await;
+        v.publish("", "orders.wait").await;
+        assert!(inspect_shows(&v, "unknown whether it has ended"));
     })
     .await;
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) use self::application::{ApplicationRetries, ApplicationRetryQueues};
 use crate::api::{QueueRole, RetryMode, RetryPipeline};
-use crate::replay::queue_room::QueueRoom;
+use crate::replay::fill_level::FillLevel;
 
 /// Why the number of retrying messages is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -83,8 +83,8 @@ pub(crate) fn may_hide_failures(retries: RetryCount) -> bool {
 }
 
 /// Whether a new failure would be in the DLQ by now. No cause counts as ended otherwise.
-pub(crate) fn shows_all_failures(room: QueueRoom, retries: RetryCount) -> bool {
-    room == QueueRoom::Free && !may_hide_failures(retries)
+pub(crate) fn shows_all_failures(room: FillLevel, retries: RetryCount) -> bool {
+    room == FillLevel::Free && !may_hide_failures(retries)
 }
 
 /// The retrying messages that a search of the pipeline's dead letters leaves out.

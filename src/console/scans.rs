@@ -32,10 +32,10 @@ use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
 use crate::brokers::interface::MessageVisitor;
 use crate::replay::coverage::ReadCoverage;
+use crate::replay::fill_level::FillLevel;
 use crate::replay::framework::FrameworkTable;
 use crate::replay::key::KeyLocation;
 use crate::replay::message::Message;
-use crate::replay::queue_room::QueueRoom;
 
 /// The maximum number of messages that a scan reads. It exceeds what an index holds, because a partial read can reorder
 /// a quorum queue.
@@ -207,7 +207,7 @@ pub(super) struct ScanProgress {
     pub(super) known_until: Timestamp,
     /// Whether messages can arrive without a change of the depth.
     hides_arrivals: bool,
-    pub(super) room: QueueRoom,
+    pub(super) room: FillLevel,
     application_retries: ApplicationRetries,
     /// The scan that pages show until this one starts reading, which a replay can delay for hours. An automatic read
     /// keeps it until its end, if both fit into memory.

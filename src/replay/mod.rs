@@ -31,6 +31,7 @@ pub mod error_type;
 pub(crate) mod exits;
 pub mod export;
 pub mod failure;
+pub(crate) mod fill_level;
 pub mod fingerprint;
 pub mod framework;
 #[cfg(any(test, fuzzing))]
@@ -46,7 +47,6 @@ pub mod origin;
 pub mod outcome;
 pub mod pipeline_queues;
 pub mod plan;
-pub(crate) mod queue_room;
 pub mod rate;
 pub mod recovery;
 pub mod relocate;

@@ -22,8 +22,8 @@ use crate::actions::port_forward::ReachedBroker;
 use crate::api::{DeadLetterSurvey, RetryPipeline, timestamp};
 use crate::brokers::interface::{CoveredScan, DeadLetterQueue, OpenOptions, ScanError};
 use crate::replay::cause::activity::{CauseActivity, CauseEvidence};
+use crate::replay::fill_level::FillLevel;
 use crate::replay::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
-use crate::replay::queue_room::QueueRoom;
 use crate::replay_worker::clock::now;
 use crate::replay_worker::survey::{SurveyCounter, count_causes};
 use crate::topology::read_safety::ReaderOptions;
@@ -80,7 +80,7 @@ pub(super) struct CauseRead {
     pub(super) time: Timestamp,
     /// Includes the messages of other work queues.
     pub(super) depth: u64,
-    pub(super) room: QueueRoom,
+    pub(super) room: FillLevel,
     messages: u64,
     is_complete: bool,
     oldest: Option<Timestamp>,
@@ -88,7 +88,7 @@ pub(super) struct CauseRead {
 }
 
 impl CauseRead {
-    fn new(scan: &CoveredScan<SurveyCounter>, time: Timestamp, room: QueueRoom, is_shared: bool) -> Self {
+    fn new(scan: &CoveredScan<SurveyCounter>, time: Timestamp, room: FillLevel, is_shared: bool) -> Self {
         let SurveyCounter { statistics, messages, .. } = &scan.visitor;
         // A message of an unknown work queue can be another tenant's.
         let shows_properties = !is_shared || scan.visitor.unknown == 0;

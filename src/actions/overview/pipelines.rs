@@ -15,7 +15,7 @@ use crate::actions::error::ActionError;
 use crate::actions::retries::{RetryCount, shows_all_failures};
 use crate::api::{QueueDepth, QueueRole, RetryPipeline};
 use crate::replay::depth_trend::DepthTrend;
-use crate::replay::queue_room::QueueRoom;
+use crate::replay::fill_level::FillLevel;
 
 /// How old the count of a quorum queue can be.
 const COUNT_DELAY: SignedDuration = SignedDuration::from_secs(5);
@@ -105,12 +105,12 @@ impl CountedPipeline {
         (!self.has_replay && read.time > counted).then_some(read.depth.cast_signed())
     }
 
-    fn room(&self, read: Option<&CauseRead>) -> QueueRoom {
-        let Some(live) = &self.live else { return QueueRoom::Unknown };
+    fn room(&self, read: Option<&CauseRead>) -> FillLevel {
+        let Some(live) = &self.live else { return FillLevel::Unknown };
         match read {
-            _ if live.is_full => QueueRoom::Full,
-            Some(read) if read.room == QueueRoom::Free || read.depth <= live.sample.depth => read.room,
-            _ => QueueRoom::Unknown,
+            _ if live.is_full => FillLevel::Full,
+            Some(read) if read.room == FillLevel::Free || read.depth <= live.sample.depth => read.room,
+            _ => FillLevel::Unknown,
         }
     }
 
@@ -176,7 +176,7 @@ impl CountedPipeline {
             is_own_share: own_share.is_some(),
             retrying: self.retrying,
             age,
-            trend: self.trend(room == QueueRoom::Full),
+            trend: self.trend(room == FillLevel::Full),
             why_not_read: error.map(|error| error.to_string()).or_else(why_not_surveyed),
             causes,
         }

@@ -69,6 +69,6 @@ fn external_retries_are_counted_by_their_routes(
     for pipeline in [Some(&pipeline), None] {
         assert_eq!(count_retries(pipeline, &depths, || found.count(&depths)), expected);
     }
-    assert_eq!(shows_all_failures(QueueRoom::Free, expected), can_end);
-    assert!(!shows_all_failures(QueueRoom::Unknown, expected));
+    assert_eq!(shows_all_failures(FillLevel::Free, expected), can_end);
+    assert!(!shows_all_failures(FillLevel::Unknown, expected));
 }

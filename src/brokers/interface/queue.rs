@@ -10,8 +10,8 @@ use super::error::BrokerError;
 use super::plan_check::PlanCheck;
 use super::scan::{CoveredScan, MessageVisitor, ReadResult, ScanSink, VisitorSink};
 use super::scan_error::ScanError;
+use crate::replay::fill_level::FillLevel;
 use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::queue_room::QueueRoom;
 use crate::replay::settings::RunSettings;
 use crate::topology::read_safety::ReaderOptions;
 
@@ -137,7 +137,7 @@ pub(crate) struct QueueState {
     pub(crate) has_limited_reads: bool,
     /// Whether a new message may push out an old one, which leaves the depth the same.
     pub(crate) may_push_out: bool,
-    pub(crate) room: QueueRoom,
+    pub(crate) room: FillLevel,
 }
 
 /// What a replay without a pipeline must know about the other queues.

@@ -9,7 +9,7 @@ use super::management::IN_FLIGHT;
 use super::reading::CONSUMER_TAG_PREFIX;
 use super::replay::has_pipeline;
 use crate::brokers::interface::{BrokerError, DiscoveredQueue};
-use crate::replay::queue_room::QueueUsage;
+use crate::replay::fill_level::QueueUsage;
 use crate::topology::effective::PolicyIndex;
 use crate::topology::names::is_replay_lock;
 use crate::topology::observed::Observed;

@@ -20,7 +20,7 @@ use crate::console::index::MessageIndex;
 use crate::console::scans::{NextScan, QueueChange, QueueScan, QueueSource, ScanProgress};
 use crate::console::state::{Console, READ_ONLY, ShownQueue};
 use crate::replay::body_traits::TraitCount;
-use crate::replay::queue_room::QueueRoom;
+use crate::replay::fill_level::FillLevel;
 use crate::replay::search::SearchGaps;
 use crate::replay::setting_names::SettingNames;
 use crate::topology::names::shell_word;
@@ -218,7 +218,7 @@ impl QueueSearch {
             @for note in progress.index.iter().flat_map(|index| index.routes.notes(&index.queue.name)) {
                 p.notice.warn[note.is_warning].plain[!note.is_warning] { (note.message) "." }
             }
-            @if progress.room == QueueRoom::Full { p.notice.warn { b { "The queue is full or nearly full, " } "so it may not show all failures. Raise its limit, or make room." } }
+            @if progress.room == FillLevel::Full { p.notice.warn { b { "The queue is full or nearly full, " } "so it may not show all failures. Raise its limit, or make room." } }
             @if progress.is_unlocked { p.notice.plain { "The broker user has no configure permission on redrive.lock.*, so messages that a replay holds may be missing." } }
             @if let Some(index) = &progress.index { (unknown_queues(index)) (self.search_gaps(index)) }
         }

@@ -6,7 +6,7 @@ use super::{MAX_KEPT_BYTES, QueueChange, SCAN_LIMIT, ScanProgress};
 use crate::actions::retries::{RetryCount, count_retries, shows_all_failures};
 use crate::brokers::interface::QueueState;
 use crate::replay::cause::activity::CauseActivity;
-use crate::replay::queue_room::QueueRoom;
+use crate::replay::fill_level::FillLevel;
 
 /// The pause after a scan that does not fit into memory twice. Its pages have no buttons while it is repeated.
 const LARGE_SCAN_PAUSE: SignedDuration = SignedDuration::from_mins(5);
@@ -37,7 +37,7 @@ impl ScanTrigger {
             }
             Self::Page => None,
             _ if queue.has_limited_reads => Some("has a delivery limit, which repeated reads would use up"),
-            _ if queue.room == QueueRoom::Full => Some("is full"),
+            _ if queue.room == FillLevel::Full => Some("is full"),
             _ if queue.is_stream => Some("is a stream"),
             _ if !has_lock => {
                 Some("can't be locked by this user, so a read could hide messages from a replay")
@@ -89,7 +89,7 @@ impl ScanProgress {
         let evidence = self.index.as_ref().and_then(|index| {
             index.failure_times.evidence(
                 ids,
-                index.is_complete && self.room != QueueRoom::Full,
+                index.is_complete && self.room != FillLevel::Full,
                 self.known_until,
             )
         });
@@ -110,7 +110,7 @@ impl ScanProgress {
     /// The time after which failures were not read, in seconds since 1970.
     pub(in crate::console) fn read_until(&self) -> u64 {
         match &self.index {
-            Some(index) if !index.is_complete || self.room == QueueRoom::Full => {
+            Some(index) if !index.is_complete || self.room == FillLevel::Full => {
                 index.rows.iter().filter_map(|row| row.time).max().unwrap_or_default()
             }
             _ => self.known_until.as_second().unsigned_abs(),
@@ -154,7 +154,7 @@ mod tests {
             depths: [("q".to_owned(), 1)].into(),
             known_until: READ,
             next_read: Some(READ),
-            room: if is_full { QueueRoom::Full } else { QueueRoom::Free },
+            room: if is_full { FillLevel::Full } else { FillLevel::Free },
             ..ScanProgress::default()
         };
         assert_eq!(progress.activity(&[&cause], READ), CauseActivity::Unknown, "retries are not counted yet");
@@ -170,7 +170,7 @@ mod tests {
     #[case(QueueState::default(), false, [true, true, false])]
     #[case(QueueState { has_limited_reads: true, ..QueueState::default() }, true, [true, true, false])]
     #[case(QueueState { consumers: Some(1), ..QueueState::default() }, true, [true, false, false])]
-    #[case(QueueState { room: QueueRoom::Full, ..QueueState::default() }, true, [true, true, false])]
+    #[case(QueueState { room: FillLevel::Full, ..QueueState::default() }, true, [true, true, false])]
     #[case(QueueState { is_stream: true, ..QueueState::default() }, true, [true, true, false])]
     #[case(QueueState { ready: Some(SCAN_LIMIT), ..QueueState::default() }, true, [true, true, true])]
     #[case(QueueState { ready: Some(SCAN_LIMIT + 1), ..QueueState::default() }, true, [true, false, false])]

@@ -146,9 +146,9 @@ async fn kubectl_get_fits_100_columns_with_long_names_and_reasons() {
     cluster.leave().await;
     for table in tables {
         let lines: Vec<&str> = table.lines().collect();
-        let before_age = lines[0].strip_suffix("AGE").unwrap().len();
+        let without_age = lines[0].len() - "AGE".len();
         let name = lines[1].split(' ').next().unwrap();
-        assert!(before_age - name.len() + NAME_COLUMNS + AGE_COLUMNS <= 100, "{table}");
+        assert!(without_age - name.len() + NAME_COLUMNS + AGE_COLUMNS <= 100, "{table}");
     }
 }
 

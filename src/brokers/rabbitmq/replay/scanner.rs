@@ -22,10 +22,10 @@ use crate::brokers::interface::{
 };
 use crate::brokers::rabbitmq::{Management, MessageSink, Overview, ReadingConnection, amqp, stream};
 use crate::replay::coverage::{ReadCounts, ReadCoverage};
+use crate::replay::fill_level::QueueUsage;
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::facts::{QueueFacts, QueueKind};
-use crate::replay::queue_room::QueueUsage;
 use crate::replay::settings::RunSettings;
 use crate::topology::observed::BrokerFacts;
 use crate::topology::read_safety::UNREACHABLE_DELIVERY_LIMIT;

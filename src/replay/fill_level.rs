@@ -1,7 +1,7 @@
 //! Whether the limits of a queue can keep new dead letters from showing in it.
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum QueueRoom {
+pub(crate) enum FillLevel {
     /// Each of its messages would fit once more.
     #[default]
     Free,
@@ -32,16 +32,16 @@ impl QueueUsage {
         Some((fitting - fitting / 10).max(1))
     }
 
-    pub(crate) fn room(self) -> QueueRoom {
+    pub(crate) fn room(self) -> FillLevel {
         if self.capacity().is_some_and(|capacity| self.messages >= capacity) {
-            return QueueRoom::Full;
+            return FillLevel::Full;
         }
         // No message is larger than all together. A size of 0 can be older than the messages.
         let fits_twice = |limit: i64| self.bytes.is_some_and(|bytes| (1..=limit / 2).contains(&bytes));
         if self.messages == 0 || self.max_bytes.is_none_or(fits_twice) {
-            QueueRoom::Free
+            FillLevel::Free
         } else {
-            QueueRoom::Unknown
+            FillLevel::Unknown
         }
     }
 }
@@ -53,22 +53,22 @@ mod tests {
     use super::*;
 
     #[rstest]
-    #[case::empty(0, None, QueueRoom::Free)]
-    #[case::half(50, Some(500), QueueRoom::Free)]
-    #[case::large_message_may_not_fit(50, Some(600), QueueRoom::Unknown)]
-    #[case::no_statistics(50, None, QueueRoom::Unknown)]
-    #[case::old_statistics(50, Some(0), QueueRoom::Unknown)]
-    #[case::nearly_full(95, Some(950), QueueRoom::Full)]
-    #[case::third_does_not_fit(2, Some(700), QueueRoom::Full)]
-    #[case::above_the_limit(1, Some(5_000), QueueRoom::Full)]
-    #[case::length_limit(200, Some(200), QueueRoom::Full)]
+    #[case::empty(0, None, FillLevel::Free)]
+    #[case::half(50, Some(500), FillLevel::Free)]
+    #[case::large_message_may_not_fit(50, Some(600), FillLevel::Unknown)]
+    #[case::no_statistics(50, None, FillLevel::Unknown)]
+    #[case::old_statistics(50, Some(0), FillLevel::Unknown)]
+    #[case::nearly_full(95, Some(950), FillLevel::Full)]
+    #[case::third_does_not_fit(2, Some(700), FillLevel::Full)]
+    #[case::above_the_limit(1, Some(5_000), FillLevel::Full)]
+    #[case::length_limit(200, Some(200), FillLevel::Full)]
     fn room_is_free_only_below_both_limits(
         #[case] messages: i64,
         #[case] bytes: Option<i64>,
-        #[case] expected: QueueRoom,
+        #[case] expected: FillLevel,
     ) {
         let usage = QueueUsage { max_length: Some(200), max_bytes: Some(1_000), messages, bytes };
         assert_eq!(usage.room(), expected);
-        assert_eq!(QueueUsage { max_length: None, max_bytes: None, ..usage }.room(), QueueRoom::Free);
+        assert_eq!(QueueUsage { max_length: None, max_bytes: None, ..usage }.room(), FillLevel::Free);
     }
 }

@@ -10,8 +10,8 @@ export CARGO_TARGET_DIR := $(or $(CARGO_TARGET_DIR),$(shell hack/target))
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 17
 
-demo: ## show retries and replays, with Kubernetes and RabbitMQ on this machine
-	@hack/demo
+demo: ## show retries and replays, with Kubernetes and RabbitMQ on this machine (BROKER=kafka: an incident on Kafka)
+	@hack/demo $(if $(filter command line,$(origin BROKER)),--broker "$(BROKER)")
 
 screenshots: demo ## make the pictures of the console in docs/images
 	@hack/demo screenshots
@@ -19,7 +19,7 @@ screenshots: demo ## make the pictures of the console in docs/images
 demo-down: ## delete what the demo has created, and stop what it has started
 	@hack/demo down
 
-test: ## run lint, the tests without services, and the main tests on RabbitMQ and Kubernetes
+test: ## run lint, the tests without services, and the main tests on RabbitMQ, Kafka and Kubernetes
 	@hack/test main
 
 test-fast: ## run lint and the tests that need neither cluster nor broker

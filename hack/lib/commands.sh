@@ -13,11 +13,12 @@ cmd_up() {
                 ;;
             broker-43 | broker-40) parts+=("${what/-/_}") ;;
             brokers) parts+=(broker_43 broker_40) ;;
+            kafka) parts+=(kafka) ;;
             all)
                 if is_rootless; then parts+=(kubernetes); else parts+=(node); fi
                 parts+=(broker_43 broker_40)
                 ;;
-            *) die "usage: hack/dev up [control-plane|kube|node] [broker-43|broker-40|brokers], or hack/dev up all" ;;
+            *) die "usage: hack/dev up [control-plane|kube|node] [broker-43|broker-40|brokers] [kafka], or hack/dev up all" ;;
         esac
     done
     start=$(now_ms)
@@ -33,7 +34,8 @@ cmd_up() {
         say "nothing is left to start"
         return 0
     fi
-    machine_require
+    [ "${ours[*]}" = kafka ] || machine_require
+    [[ ${ours[*]} != *kafka* ]] || "$HACK/check-machine" kafka
     lock_name
     settings_claim_slot
     mkdir -p "$LOGS" "$STATE/run" "$CACHE"
@@ -74,6 +76,7 @@ up_node() {
 }
 up_broker_43() { broker_up 43; }
 up_broker_40() { broker_up 40; }
+up_kafka() { kafka_up; }
 
 up_together() {
     local pipeline pids=() pid failed=0
@@ -105,6 +108,7 @@ packages_together() {
             control_plane | kubernetes | node) machine_packages_kube ;;&
             node) machine_packages_node ;;
             broker_*) machine_packages_brokers ;;
+            kafka) machine_packages openssl=openssl javac=default-jdk-headless mvn=maven ;;
         esac
     done
 }
@@ -119,6 +123,8 @@ cmd_down() {
     start=$(now_ms)
     # What hack/demo may have left running would be out of reach after a `clean`.
     daemon_stop demo-operator
+    daemon_stop demo-kafka-console
+    daemon_stop demo-kafka-application
     (
         step "node stopped" node_down
         step "Kubernetes stopped" kube_down
@@ -129,6 +135,8 @@ cmd_down() {
         pids+=("$!")
     done
     upgraded_down &
+    pids+=("$!")
+    kafka_down &
     pids+=("$!")
     trio_down &
     pids+=("$!")
@@ -212,6 +220,7 @@ cmd_status() {
                 "$node" rabbit_is_ready "$node"
         done
     fi
+    kafka_status
     [ "$STATUS_ALL_RUN" = 1 ]
 }
 
@@ -241,6 +250,11 @@ cmd_env() {
             any=1
         fi
     done
+    if daemon_runs kafka; then
+        export_line REDRIVE_KAFKA "$(kafka_address kafka)"
+        export_line REDRIVE_KAFKA_PKI "$(kafka_pki)"
+        any=1
+    fi
     export_line REDRIVE_DEV_OURS "${ours[*]:-}"
     if [ -n "$SLOT" ] && trio_version >/dev/null; then
         env_trio

@@ -4,8 +4,9 @@
 
 readonly CERTIFICATE_DAYS=3650
 
+# Kafka has an authority of its own, in PKI_DIRECTORY.
 pki() {
-    echo "$STATE/kube/pki"
+    echo "${PKI_DIRECTORY:-$STATE/kube/pki}"
 }
 
 pki_key() {

@@ -52,6 +52,7 @@ settings_addresses() {
     API_ADDRESS=127.96.$SLOT.1
     API_PORT=443
     ! is_rootless || API_PORT=$(port 6)
+    SCHEMA_REGISTRY_PORT=$(port 7)
     NODE_NAME=redrive-$NAME
     KUBECONFIG_ADMIN=$STATE/kube/admin.kubeconfig
 }
@@ -82,6 +83,27 @@ broker_port() {
         dist) port $((base + 3)) ;;
         epmd) port $((base + 4)) ;;
         *) die "a broker has no $what port" ;;
+    esac
+}
+
+# tests/support/kafka.rs relies on the order of the listeners.
+kafka_port() {
+    local node=$1 listener=$2 base
+    case $node in
+        kafka) base=15 ;;
+        kafka-other) base=25 ;;
+        kafka-trio1) base=35 ;;
+        kafka-trio2) base=45 ;;
+        kafka-trio3) base=55 ;;
+        *) die "no Kafka node is called $node" ;;
+    esac
+    case $listener in
+        plaintext) port $base ;;
+        sasl-tls) port $((base + 1)) ;;
+        mutual-tls) port $((base + 2)) ;;
+        sasl-plaintext) port $((base + 3)) ;;
+        controller) port $((base + 4)) ;;
+        *) die "Kafka has no listener $listener" ;;
     esac
 }
 
@@ -155,10 +177,11 @@ external_broker() {
     [ -n "${!uri:-}" ] && [[ " ${REDRIVE_DEV_OURS:-} " != *" ${!uri} "* ]]
 }
 
-# part_is_external control_plane|kubernetes|node|broker_VERSION
+# part_is_external control_plane|kubernetes|node|broker_VERSION|kafka
 part_is_external() {
     case $1 in
         broker_*) external_broker "${1#broker_}" ;;
+        kafka) return 1 ;;
         *) external_kube ;;
     esac
 }

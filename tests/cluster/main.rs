@@ -42,6 +42,11 @@ mod import;
 mod import_advice;
 mod inspect;
 mod interrupted;
+#[path = "../support/kafka.rs"]
+mod kafka;
+#[cfg(feature = "kafka")]
+mod kafka_pipeline;
+mod kafka_replays;
 mod kill;
 mod leftovers;
 mod listening;

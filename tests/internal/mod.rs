@@ -11,6 +11,8 @@ mod framework_messages;
 #[path = "../support/full.rs"]
 pub(crate) mod full;
 mod harness;
+#[path = "../support/kafka.rs"]
+pub(crate) mod kafka;
 #[path = "../support/lab.rs"]
 mod lab;
 mod plans;

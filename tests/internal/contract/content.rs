@@ -82,8 +82,8 @@ pub(super) async fn replay_that_selects_by_decoded_bodies_publishes_the_original
     assert_eq!(bodies(DLQ).await, left);
 }
 
-pub(super) async fn restored_export_keeps_body_and_typed_headers(fixture: &impl BrokerFixture) {
-    fixture.dead_letter(vec![message_with_every_type()]).await;
+/// Exports the only dead letter, takes it, and restores it.
+pub(super) async fn export_and_restore(fixture: &impl BrokerFixture) {
     let broker = fixture.client();
     let queue = ReadableQueue::without_pipeline(fixture.vhost().to_owned(), DLQ.to_owned());
     let (file, lines) = mpsc::channel();
@@ -100,8 +100,14 @@ pub(super) async fn restored_export_keeps_body_and_typed_headers(fixture: &impl 
     writer.check(&properties).unwrap();
     let receipt = writer.append(&[AppendedMessage { properties, body: message.body }]).await;
     writer.close().await;
-
     assert_eq!(receipt.outcomes, [WriteOutcome::Confirmed]);
+}
+
+pub(super) async fn restored_export_keeps_body_and_typed_headers(fixture: &impl BrokerFixture) {
+    fixture.dead_letter(vec![message_with_every_type()]).await;
+
+    export_and_restore(fixture).await;
+
     let [restored] = fixture.take_ready(DLQ).await.try_into().unwrap();
     assert_unchanged(restored);
 }

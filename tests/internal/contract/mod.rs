@@ -1,13 +1,15 @@
-//! The contract of `brokers::interface`. Each test runs on the in-memory broker and on RabbitMQ.
+//! The contract of `brokers::interface`, on the in-memory broker, RabbitMQ and Kafka.
 //!
 //! A new broker implements `BrokerFixture`, and gets a module in [`contract!`].
 
 mod content;
+#[cfg(feature = "kafka")]
+mod logs;
 mod moves;
 mod reads;
 mod results;
 
-macro_rules! contract {
+macro_rules! on_queues {
     ($($module:ident::$test:ident,)*) => {
         mod in_memory {
             use crate::internal_tests::harness::MemoryFixture;
@@ -38,21 +40,54 @@ macro_rules! contract {
     };
 }
 
+macro_rules! on_logs {
+    ($($module:ident::$test:ident,)*) => {
+        #[cfg(feature = "kafka")]
+        mod on_kafka {
+            use crate::internal_tests::harness::KafkaFixture;
+
+            $(
+                #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+                async fn $test() {
+                    Box::pin(super::$module::$test(&KafkaFixture::new().await)).await;
+                }
+            )*
+        }
+    };
+}
+
+macro_rules! contract {
+    (all { $($all:tt)* } queues { $($queues:tt)* } logs { $($logs:tt)* }) => {
+        on_queues! { $($all)* $($queues)* }
+        on_logs! { $($all)* $($logs)* }
+    };
+}
+
 contract! {
-    reads::scan_changes_nothing_even_if_it_is_dropped,
-    reads::scan_is_partial_while_another_reader_holds_a_message,
-    reads::missing_permission_is_named_and_never_gives_an_empty_result,
-    reads::discovery_finds_the_dlq_and_its_work_queue,
-    reads::lock_of_a_writer_keeps_readers_out_until_it_is_released,
-    moves::only_planned_messages_move_and_only_once,
-    moves::replay_that_ends_at_its_limit_keeps_the_order_of_the_rest,
-    moves::kill_at_each_step_loses_nothing_and_duplicates_at_most_a_window,
-    moves::two_replays_at_once_move_no_message_twice,
-    moves::target_with_a_length_limit_loses_nothing,
-    content::replay_keeps_body_key_and_typed_headers,
-    content::replay_that_selects_by_decoded_bodies_publishes_the_original_bytes,
-    content::restored_export_keeps_body_and_typed_headers,
-    results::consumer_that_fails_everything_stops_the_replay,
-    results::counters_include_rejected_deliveries_and_counts_include_held_messages,
-    results::every_count_equals_the_ledger_of_the_test,
+    all {
+        reads::scan_changes_nothing_even_if_it_is_dropped,
+        reads::missing_permission_is_named_and_never_gives_an_empty_result,
+        reads::discovery_finds_the_dlq_and_its_work_queue,
+        moves::only_planned_messages_move_and_only_once,
+        moves::replay_that_ends_at_its_limit_keeps_the_order_of_the_rest,
+        moves::kill_at_each_step_loses_nothing_and_duplicates_at_most_a_window,
+        moves::two_replays_at_once_move_no_message_twice,
+        content::replay_that_selects_by_decoded_bodies_publishes_the_original_bytes,
+        results::consumer_that_fails_everything_stops_the_replay,
+        results::every_count_equals_the_ledger_of_the_test,
+    }
+    // A log has no held messages, locks for readers, length limits or typed headers.
+    queues {
+        reads::scan_is_partial_while_another_reader_holds_a_message,
+        reads::lock_of_a_writer_keeps_readers_out_until_it_is_released,
+        moves::target_with_a_length_limit_loses_nothing,
+        content::replay_keeps_body_key_and_typed_headers,
+        content::restored_export_keeps_body_and_typed_headers,
+        results::counters_include_rejected_deliveries_and_counts_include_held_messages,
+    }
+    logs {
+        logs::replay_keeps_keys_nulls_and_repeated_headers,
+        logs::restored_export_keeps_keys_nulls_and_repeated_headers,
+        logs::counters_follow_the_commits_of_the_consumer_group,
+    }
 }

@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{
-    BrokerFixture, DLQ, TestReplay, WORK_QUEUE, number_of, numbers_of, orders, wait_until,
+    BrokerFixture, DLQ, QueueFixture, TestReplay, WORK_QUEUE, number_of, numbers_of, orders, wait_until,
 };
 
 pub(super) async fn only_planned_messages_move_and_only_once(fixture: &impl BrokerFixture) {
@@ -77,7 +77,7 @@ pub(super) async fn two_replays_at_once_move_no_message_twice(fixture: &impl Bro
     assert_eq!(first.progress().replayed + second.progress().replayed, 40);
 }
 
-pub(super) async fn target_with_a_length_limit_loses_nothing(fixture: &impl BrokerFixture) {
+pub(super) async fn target_with_a_length_limit_loses_nothing(fixture: &impl QueueFixture) {
     fixture.dead_letter(orders(0..30)).await;
     fixture.limit_work_queue(10).await;
     let replay = TestReplay::plan(fixture, json!({})).await;

@@ -11,7 +11,7 @@ use crate::brokers::interface::{
     ScanSink,
 };
 use crate::internal_tests::harness::{
-    BrokerFixture, DLQ, TestReplay, WORK_QUEUE, number_of, numbers_of, orders, wait_until,
+    BrokerFixture, DLQ, QueueFixture, TestReplay, WORK_QUEUE, number_of, numbers_of, orders, wait_until,
 };
 use crate::replay::message::Message;
 use crate::topology::read_safety::ReaderOptions;
@@ -73,7 +73,7 @@ pub(super) async fn scan_changes_nothing_even_if_it_is_dropped(fixture: &impl Br
     assert_eq!(left, all);
 }
 
-pub(super) async fn scan_is_partial_while_another_reader_holds_a_message(fixture: &impl BrokerFixture) {
+pub(super) async fn scan_is_partial_while_another_reader_holds_a_message(fixture: &impl QueueFixture) {
     fixture.dead_letter(orders(0..5)).await;
     let _held = fixture.hold_one(DLQ).await;
     let broker = fixture.client();
@@ -115,7 +115,7 @@ pub(super) async fn discovery_finds_the_dlq_and_its_work_queue(fixture: &impl Br
     assert_eq!(queues[0].routes.work_queues, [WORK_QUEUE]);
 }
 
-pub(super) async fn lock_of_a_writer_keeps_readers_out_until_it_is_released(fixture: &impl BrokerFixture) {
+pub(super) async fn lock_of_a_writer_keeps_readers_out_until_it_is_released(fixture: &impl QueueFixture) {
     fixture.dead_letter(orders(0..2)).await;
     let broker = fixture.client();
     let options = || OpenOptions {

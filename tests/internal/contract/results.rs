@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{
-    BrokerFixture, DLQ, TestReplay, WORK_QUEUE, number_of, numbers_of, orders, wait_until,
+    BrokerFixture, DLQ, QueueFixture, TestReplay, WORK_QUEUE, number_of, numbers_of, orders, wait_until,
 };
 
 pub(super) async fn consumer_that_fails_everything_stops_the_replay(fixture: &impl BrokerFixture) {
@@ -30,7 +30,7 @@ pub(super) async fn consumer_that_fails_everything_stops_the_replay(fixture: &im
 
 /// Recovery and the adaptive pace draw all their evidence from these numbers.
 pub(super) async fn counters_include_rejected_deliveries_and_counts_include_held_messages(
-    fixture: &impl BrokerFixture,
+    fixture: &impl QueueFixture,
 ) {
     let broker = fixture.client();
     let activity = async |queue| broker.read_activity(fixture.vhost(), queue).await.unwrap();
@@ -60,7 +60,7 @@ pub(super) async fn counters_include_rejected_deliveries_and_counts_include_held
 
 pub(super) async fn every_count_equals_the_ledger_of_the_test(fixture: &impl BrokerFixture) {
     fixture.dead_letter(orders(0..30)).await;
-    let first_twenty = Vec::from_iter((0..20).map(|number| format!("order-{number}")));
+    let first_twenty = Vec::from_iter((0..20).map(|number| fixture.message_id(number)));
     let spec = json!({"select": {"messageIds": first_twenty}, "guard": {"waitForReturns": "3s"}});
     let replay = TestReplay::plan(fixture, spec).await;
     let fail_three = |message: &_| match number_of(message) {

@@ -27,19 +27,27 @@ pub(crate) trait BrokerFixture {
     /// Publishes each message with [`ROUTING_KEY`], rejects it, and returns when it is in the DLQ.
     async fn dead_letter(&self, messages: Vec<Message>);
 
-    /// Makes the work queue drop its oldest messages beyond this length.
-    async fn limit_work_queue(&self, length: u64);
+    /// The id of an [`order`], if the orders were dead-lettered by number, from 0.
+    fn message_id(&self, number: u32) -> String {
+        format!("order-{number}")
+    }
 
     async fn count_ready(&self, queue: &str) -> u64;
 
     /// Removes the ready messages, and returns them in their order.
     async fn take_ready(&self, queue: &str) -> Vec<Message>;
 
-    /// Holds the first ready message until the result is dropped.
-    async fn hold_one(&self, queue: &str) -> impl Sized;
-
     /// Consumes from the work queue until the result is dropped.
     async fn consume(&self, handle: impl FnMut(&Message) -> ConsumerVerdict + Send + 'static) -> impl Sized;
+}
+
+/// A broker that gives each message to one reader at a time, unlike a log.
+pub(crate) trait QueueFixture: BrokerFixture {
+    /// Makes the work queue drop its oldest messages beyond this length.
+    async fn limit_work_queue(&self, length: u64);
+
+    /// Holds the first ready message until the result is dropped.
+    async fn hold_one(&self, queue: &str) -> impl Sized;
 }
 
 /// A message whose body is its number.

@@ -1,7 +1,7 @@
 use std::future::ready;
 use std::sync::Arc;
 
-use super::fixture::{BrokerFixture, DLQ, EXCHANGE, ROUTING_KEY, WORK_QUEUE};
+use super::fixture::{BrokerFixture, DLQ, EXCHANGE, QueueFixture, ROUTING_KEY, WORK_QUEUE};
 use crate::brokers::interface::Broker;
 use crate::brokers::memory::{ConsumerVerdict, MemoryBroker};
 use crate::replay::message::{Message, Outgoing};
@@ -42,11 +42,6 @@ impl BrokerFixture for MemoryFixture {
         }
     }
 
-    fn limit_work_queue(&self, length: u64) -> impl Future<Output = ()> {
-        self.broker.set_max_length(WORK_QUEUE, length);
-        ready(())
-    }
-
     fn count_ready(&self, queue: &str) -> impl Future<Output = u64> {
         ready(self.broker.count_ready(queue))
     }
@@ -55,14 +50,21 @@ impl BrokerFixture for MemoryFixture {
         ready(self.broker.take_ready(queue))
     }
 
-    fn hold_one(&self, queue: &str) -> impl Future<Output = impl Sized> {
-        ready(self.broker.hold_one(queue))
-    }
-
     fn consume(
         &self,
         mut handle: impl FnMut(&Message) -> ConsumerVerdict + Send + 'static,
     ) -> impl Future<Output = impl Sized> {
         ready(self.broker.consume(WORK_QUEUE, move |message| handle(message)))
+    }
+}
+
+impl QueueFixture for MemoryFixture {
+    fn limit_work_queue(&self, length: u64) -> impl Future<Output = ()> {
+        self.broker.set_max_length(WORK_QUEUE, length);
+        ready(())
+    }
+
+    fn hold_one(&self, queue: &str) -> impl Future<Output = impl Sized> {
+        ready(self.broker.hold_one(queue))
     }
 }

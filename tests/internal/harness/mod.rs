@@ -2,6 +2,8 @@
 
 mod direct;
 mod fixture;
+#[cfg(feature = "kafka")]
+mod kafka_fixture;
 mod memory_fixture;
 mod rabbitmq_fixture;
 mod replay;
@@ -11,8 +13,10 @@ use std::time::Duration;
 
 pub(super) use self::direct::{EndedPart, TestDirectReplay};
 pub(super) use self::fixture::{
-    BrokerFixture, DLQ, ROUTING_KEY, WORK_QUEUE, number_of, numbers_of, order, orders,
+    BrokerFixture, DLQ, QueueFixture, ROUTING_KEY, WORK_QUEUE, number_of, numbers_of, order, orders,
 };
+#[cfg(feature = "kafka")]
+pub(super) use self::kafka_fixture::KafkaFixture;
 pub(super) use self::memory_fixture::MemoryFixture;
 pub(super) use self::rabbitmq_fixture::RabbitMqFixture;
 pub(super) use self::replay::{TestReplay, to_spec};

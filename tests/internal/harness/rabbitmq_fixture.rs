@@ -10,7 +10,7 @@ use lapin::types::FieldTable;
 use serde_json::json;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::fixture::{BrokerFixture, DLQ, EXCHANGE, ROUTING_KEY, WORK_QUEUE};
+use super::fixture::{BrokerFixture, DLQ, EXCHANGE, QueueFixture, ROUTING_KEY, WORK_QUEUE};
 use super::wait_until;
 use crate::brokers::interface::Broker;
 use crate::brokers::memory::ConsumerVerdict;
@@ -85,11 +85,6 @@ impl BrokerFixture for RabbitMqFixture {
         wait_until("the dead letters have arrived", async || self.count_ready(DLQ).await == expected).await;
     }
 
-    async fn limit_work_queue(&self, length: u64) {
-        let limit = [("max-length", length.cast_signed().into())];
-        self.vhost.policy("limit", &format!("^{WORK_QUEUE}$"), ApplyTo::Queues, limit).await;
-    }
-
     async fn count_ready(&self, queue: &str) -> u64 {
         self.vhost.ready(queue).await.into()
     }
@@ -101,12 +96,6 @@ impl BrokerFixture for RabbitMqFixture {
             messages.push(convert::message(taken.delivery));
         }
         messages
-    }
-
-    async fn hold_one(&self, queue: &str) -> impl Sized {
-        let (connection, channel) = open_channel(self.vhost.version, &self.vhost.name).await;
-        assert!(channel.basic_get(queue.into(), BasicGetOptions::default()).await.unwrap().is_some());
-        (connection, channel)
     }
 
     async fn consume(
@@ -128,5 +117,18 @@ impl BrokerFixture for RabbitMqFixture {
                 };
             }
         }))
+    }
+}
+
+impl QueueFixture for RabbitMqFixture {
+    async fn limit_work_queue(&self, length: u64) {
+        let limit = [("max-length", length.cast_signed().into())];
+        self.vhost.policy("limit", &format!("^{WORK_QUEUE}$"), ApplyTo::Queues, limit).await;
+    }
+
+    async fn hold_one(&self, queue: &str) -> impl Sized {
+        let (connection, channel) = open_channel(self.vhost.version, &self.vhost.name).await;
+        assert!(channel.basic_get(queue.into(), BasicGetOptions::default()).await.unwrap().is_some());
+        (connection, channel)
     }
 }

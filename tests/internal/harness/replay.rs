@@ -56,8 +56,9 @@ impl TestReplay {
     ) -> Result<Self, ScanError> {
         let uid = format!("{:016x}", getrandom::u64().unwrap());
         let name = RunName { namespace: "shop", name: &uid, uid: &uid };
-        let settings =
+        let mut settings =
             to_spec(&changes).to_direct_settings(name, DLQ, WORK_QUEUE, SettingNames::Fields).unwrap();
+        settings.replay_exchange.take_if(|_| !broker.capabilities().has_exchanges);
         Self::plan_run(broker, RunSettings { vhost: vhost.to_owned(), ..settings }).await
     }
 
@@ -168,7 +169,7 @@ impl TestReplay {
         let to_number = |record: &Vec<u8>| {
             let record: Value = serde_json::from_slice(record).unwrap();
             let id = record["messageId"].as_str().unwrap_or_else(|| panic!("no message id in {record}"));
-            id.trim_start_matches("order-").parse().unwrap()
+            id.rsplit(['-', ':']).next().unwrap().parse().unwrap()
         };
         self.storage.audit_records.lock().unwrap().iter().map(to_number).collect()
     }

@@ -1,0 +1,181 @@
+"""Compares `redrive inspect` with kcat's dump, and `redrive replay` with plain_replay.py, on the Kafka of hack/dev.
+
+The records have 1 KiB of JSON and Spring's headers without a trace, in twelve partitions. Times are medians of
+alternating runs. A replay includes its plan, archive and audit file. Fails if the largest size misses a target.
+"""
+
+import argparse
+import json
+import os
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from confluent_kafka import Producer, TopicPartition  # type: ignore[import-not-found]
+from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec  # type: ignore[import-not-found]
+
+ADDRESS = os.environ["REDRIVE_KAFKA"]
+WORK_TOPIC = f"bench-{os.getpid()}"
+DEAD_LETTER_TOPIC = f"{WORK_TOPIC}-dlt"
+PARTITIONS = 12
+BODY_BYTES = 1024
+ERRORS = ["java.net.ConnectException", "java.sql.SQLException", "shop.StockException", "shop.PriceException"]
+
+ANCHORS = {"inspect": "kcat", "replay": "script"}
+MAX_RATIO = 2
+MAX_MIB = 128
+
+admin = AdminClient({"bootstrap.servers": ADDRESS})
+
+
+@dataclass
+class Measurement:
+    seconds: float
+    cpu_seconds: float
+    peak_mib: float
+
+
+def delete_topic(name: str) -> None:
+    admin.delete_topics([name])[name].exception()
+
+
+@contextmanager
+def new_topic(name: str) -> Iterator[None]:
+    topic = NewTopic(name, PARTITIONS, config={"file.delete.delay.ms": "0"})
+    admin.create_topics([topic])[name].result()
+    try:
+        while name not in admin.list_topics().topics:
+            time.sleep(0.1)
+        yield
+    finally:
+        delete_topic(name)
+
+
+def require_count(topic: str, expected: int) -> None:
+    ends = admin.list_offsets({TopicPartition(topic, number): OffsetSpec.latest() for number in range(PARTITIONS)})
+    count = sum(end.result().offset for end in ends.values())
+    if count != expected:
+        sys.exit(f"{topic} has {count} records instead of {expected}")
+
+
+def body(number: int) -> str:
+    items = [{"sku": f"A-{number % 977 + item}", "quantity": item, "price": 9.5} for item in range(4)]
+    order = {"id": number, "tenant": f"t{number % 20}", "items": items, "note": ""}
+    room = BODY_BYTES - len(json.dumps(order))
+    return json.dumps(order | {"note": os.urandom(room // 2 + 1).hex()[:room]})
+
+
+def fill(count: int) -> None:
+    producer = Producer({"bootstrap.servers": ADDRESS, "enable.idempotence": True})
+    for number in range(count):
+        partition = number % PARTITIONS
+        headers = {
+            "kafka_dlt-exception-fqcn": ERRORS[number % 7 % len(ERRORS)],
+            "kafka_dlt-exception-message": f"order {number} was not reserved",
+            "kafka_dlt-original-topic": WORK_TOPIC,
+            "kafka_dlt-original-partition": partition.to_bytes(4, "big"),
+            "kafka_dlt-original-offset": (number // PARTITIONS).to_bytes(8, "big"),
+        }
+        producer.produce(DEAD_LETTER_TOPIC, body(number), f"order-{number}", partition, headers=headers)
+        while len(producer) > 50_000:
+            producer.poll(0.01)
+    producer.flush()
+    require_count(DEAD_LETTER_TOPIC, count)
+
+
+def measure(command: list[str], output: int = subprocess.DEVNULL) -> Measurement:
+    with tempfile.TemporaryDirectory() as directory:
+        timed = ["/usr/bin/time", "--format=%e %U %S %M", "--output=usage", *command]
+        ended = subprocess.run(timed, cwd=directory, stdout=output, stderr=subprocess.PIPE, text=True)
+        if ended.returncode:
+            sys.exit(f"{' '.join(command)} has ended with {ended.returncode}:\n{ended.stderr[-2000:]}")
+        seconds, user, system, peak_kib = map(float, Path(directory, "usage").read_text().split())
+    return Measurement(seconds, user + system, peak_kib / 1024)
+
+
+def measure_inspect(command: list[str], count: int) -> Measurement:
+    with tempfile.TemporaryFile() as report:
+        measurement = measure([*command, "--output=json"], report.fileno())
+        report.seek(0)
+        counted = sum(cause["count"] for cause in json.load(report)["causes"])
+    if counted != count:
+        sys.exit(f"inspect has counted {counted} records instead of {count}")
+    return measurement
+
+
+def measure_replay(command: list[str], count: int) -> Measurement:
+    with new_topic(WORK_TOPIC):
+        try:
+            measurement = measure(command)
+        finally:
+            delete_topic(f"{DEAD_LETTER_TOPIC}.redrive")
+        require_count(WORK_TOPIC, count)
+    return measurement
+
+
+def run_each_once(binary: str, count: int, replay_flags: list[str]) -> dict[str, Measurement]:
+    source = [f"--broker=kafka://{ADDRESS}", f"--queue={DEAD_LETTER_TOPIC}", f"--scan-limit={count}"]
+    unpaced = ["--yes", "--newer-than=24h", "--rate=1000000", "--without-consumers", "--wait-for-returns=0s"]
+    dump = ["kcat", "-C", "-b", ADDRESS, "-t", DEAD_LETTER_TOPIC, "-e", "-q", "-f", r"%p %o %k %h %s\n"]
+    script = [sys.executable, str(Path(__file__).resolve().with_name("plain_replay.py"))]
+    return {
+        "kcat": measure(dump),
+        "inspect": measure_inspect([binary, "inspect", *source], count),
+        "script": measure_replay([*script, ADDRESS, DEAD_LETTER_TOPIC, WORK_TOPIC, str(count)], count),
+        "replay": measure_replay([binary, "replay", *source, *unpaced, *replay_flags], count),
+    }
+
+
+def summarize(runs: list[Measurement]) -> Measurement:
+    return Measurement(
+        statistics.median(run.seconds for run in runs),
+        statistics.median(run.cpu_seconds for run in runs),
+        max(run.peak_mib for run in runs),
+    )
+
+
+def report_targets(results: dict[int, dict[str, Measurement]]) -> bool:
+    smallest = results[min(results)]
+    largest = results[max(results)]
+    are_met = True
+    for name, anchor in ANCHORS.items():
+        ratio = largest[name].seconds / largest[anchor].seconds
+        is_met = ratio <= MAX_RATIO and largest[name].peak_mib < MAX_MIB
+        are_met &= is_met
+        print(
+            f"\n{name} {'meets' if is_met else 'MISSES'} its targets: {ratio:.1f} times the time of {anchor} "
+            f"(at most {MAX_RATIO}), {largest[name].peak_mib:.0f} MiB (under {MAX_MIB}).\n"
+            f"From {min(results):,} to {max(results):,} records: "
+            f"{largest[name].seconds / smallest[name].seconds:.1f} times the time, "
+            f"{largest[name].peak_mib / smallest[name].peak_mib:.1f} times the memory."
+        )
+    return are_met
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, epilog="Other flags are passed to redrive replay.")
+    parser.add_argument("binary", type=os.path.abspath)
+    parser.add_argument("--records", type=int, nargs="+", default=[100_000, 1_000_000])
+    parser.add_argument("--runs", type=int, default=3)
+    options, replay_flags = parser.parse_known_args()
+    results = {}
+    print("| records | program | seconds | CPU seconds | peak memory, MiB |\n|---|---|---|---|---|", flush=True)
+    for count in options.records:
+        with new_topic(DEAD_LETTER_TOPIC):
+            fill(count)
+            runs = [run_each_once(options.binary, count, replay_flags) for _ in range(options.runs)]
+        results[count] = {name: summarize([run[name] for run in runs]) for name in runs[0]}
+        for name, result in results[count].items():
+            figures = f"{result.seconds:.1f} | {result.cpu_seconds:.1f} | {result.peak_mib:.0f}"
+            print(f"| {count:,} | {name} | {figures} |", flush=True)
+    sys.exit(0 if report_targets(results) else 1)
+
+
+if __name__ == "__main__":
+    main()

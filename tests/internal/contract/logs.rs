@@ -1,0 +1,57 @@
+//! What a log promises in place of the tests that only queues run.
+
+use serde_json::json;
+
+use super::content::export_and_restore;
+use crate::brokers::memory::ConsumerVerdict;
+use crate::internal_tests::harness::{
+    BrokerFixture, DLQ, KafkaFixture, TestReplay, WORK_QUEUE, orders, wait_until,
+};
+use crate::internal_tests::kafka::TestRecord;
+
+/// Has a binary key, no value, and headers that are repeated, empty, null and not sorted.
+fn unusual_record() -> TestRecord {
+    let record = TestRecord { headers: vec![("null".to_owned(), None)], ..TestRecord::default() };
+    record.key([0, 255]).header("twice", "größe").header("empty", "").header("twice", [255, 0])
+}
+
+/// Compares everything except the headers that Redrive adds.
+fn assert_unchanged(mut received: TestRecord) {
+    received.headers.retain(|(name, _)| !name.starts_with("x-"));
+    assert_eq!(TestRecord { offset: 0, timestamp: None, ..received }, unusual_record());
+}
+
+pub(super) async fn replay_keeps_keys_nulls_and_repeated_headers(fixture: &KafkaFixture) {
+    fixture.kafka.produce(DLQ, &[unusual_record()]).await;
+
+    TestReplay::plan(fixture, json!({})).await.finish().await;
+
+    let [received] = fixture.kafka.records(WORK_QUEUE).await.try_into().unwrap();
+    assert_unchanged(received);
+}
+
+pub(super) async fn restored_export_keeps_keys_nulls_and_repeated_headers(fixture: &KafkaFixture) {
+    fixture.kafka.produce(DLQ, &[unusual_record()]).await;
+
+    export_and_restore(fixture).await;
+
+    let [restored] = fixture.kafka.records(DLQ).await.try_into().unwrap();
+    assert_eq!(restored.offset, 1);
+    assert_unchanged(restored);
+}
+
+/// Recovery and the adaptive pace draw their evidence from these numbers.
+pub(super) async fn counters_follow_the_commits_of_the_consumer_group(fixture: &KafkaFixture) {
+    let broker = fixture.client();
+    fixture.dead_letter(orders(0..5)).await;
+    let _consumer = fixture.consume(|_| ConsumerVerdict::Acknowledge).await;
+
+    TestReplay::plan(fixture, json!({"select": {"limit": 3}})).await.finish().await;
+
+    wait_until("the group has committed", async || {
+        let counted = broker.read_activity(fixture.vhost(), WORK_QUEUE).await.unwrap();
+        counted.delivered == 3 && counted.ready == 0
+    })
+    .await;
+    assert_eq!(broker.count_messages(fixture.vhost(), DLQ).await.unwrap(), Some(2));
+}

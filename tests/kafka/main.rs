@@ -1,0 +1,23 @@
+//! Tests of the commands on a real Kafka: `hack/dev up kafka`, then `eval "$(hack/dev env)"`.
+
+#![cfg(feature = "kafka")]
+#![allow(clippy::unwrap_used)] // a test fails by panicking
+
+#[path = "../support/command.rs"]
+mod command;
+mod frameworks;
+#[path = "../support/full.rs"]
+mod full;
+#[path = "../support/kafka.rs"]
+mod kafka;
+mod killed_leader;
+#[path = "../support/patience.rs"]
+mod patience;
+
+mod acls;
+mod commands;
+mod console;
+mod incident;
+mod orders;
+mod traps;
+mod schemas;

@@ -6,8 +6,10 @@
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 
 /// Instance metadata services outside the link-local ranges.
@@ -28,6 +30,16 @@ pub struct AddressRefused {
     pub kind: &'static str,
 }
 
+/// Opens local ports for brokers whose addresses a client only learns from the cluster.
+pub(crate) trait PortForwarder: std::fmt::Debug + Send + Sync {
+    /// The local address that leads to a broker, or `None` to connect directly.
+    fn local_address<'a>(
+        &'a self,
+        host: &'a str,
+        port: u16,
+    ) -> BoxFuture<'a, std::io::Result<Option<SocketAddr>>>;
+}
+
 /// Decides which addresses may be connected to; cheap to clone.
 #[derive(Clone, Debug)]
 pub struct AddressGuard {
@@ -35,6 +47,8 @@ pub struct AddressGuard {
     api_servers: Arc<BTreeSet<IpAddr>>,
     /// Host names that resolve to this machine.
     forwarded: Vec<String>,
+    /// The assertion keeps the guard unwind-safe, as it was released.
+    forwarder: Option<Arc<AssertUnwindSafe<Arc<dyn PortForwarder>>>>,
 }
 
 impl AddressGuard {
@@ -44,12 +58,30 @@ impl AddressGuard {
     #[must_use]
     pub fn new(allow_local: bool, api_servers: impl IntoIterator<Item = IpAddr>) -> Self {
         let api_servers = api_servers.into_iter().map(embedded_v4).collect();
-        Self { allow_local, api_servers: Arc::new(api_servers), forwarded: Vec::new() }
+        Self { allow_local, api_servers: Arc::new(api_servers), forwarded: Vec::new(), forwarder: None }
     }
 
     /// Resolves a host name to this machine, for a forwarded port. TLS still verifies the name.
     pub fn forward(&mut self, host: &str) {
         self.forwarded.push(host.to_owned());
+    }
+
+    /// Asks `forwarder` before each connection to an advertised broker. TLS still verifies the broker's name.
+    #[cfg_attr(not(feature = "kafka"), allow(dead_code))]
+    pub(crate) fn forward_with(&mut self, forwarder: Arc<dyn PortForwarder>) {
+        self.forwarder = Some(Arc::new(AssertUnwindSafe(forwarder)));
+    }
+
+    #[cfg_attr(not(feature = "kafka"), allow(dead_code))]
+    pub(crate) async fn forwarded_address(
+        &self,
+        host: &str,
+        port: u16,
+    ) -> std::io::Result<Option<SocketAddr>> {
+        match &self.forwarder {
+            Some(forwarder) => forwarder.local_address(host, port).await,
+            None => Ok(None),
+        }
     }
 
     /// Whether this address may be connected to.

@@ -40,7 +40,8 @@ impl LogFormat {
 /// A filter directive can't exclude these lines, because a span directive such as `[io_loop]=trace` takes precedence
 /// over every module directive.
 pub(super) fn start_logging(asked: EnvFilter, format: LogFormat, traces: Option<&Traces>) {
-    let shown = asked.and(filter_fn(is_loggable));
+    // The Kafka client's spans carry the keys of records, and its lines repeat errors that the callers report.
+    let shown = asked.and(filter_fn(|line| is_loggable(line) && !line.target().starts_with("krafka")));
     Registry::default().with(lines(format).with_filter(shown)).with(traces.map(Traces::layer)).init();
 }
 

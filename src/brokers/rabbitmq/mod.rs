@@ -43,7 +43,7 @@ pub(crate) mod replay;
 mod rows;
 mod snapshot;
 mod stream;
-mod tls;
+pub(super) mod tls;
 mod token_file;
 mod topology_client;
 mod traffic;

@@ -1,0 +1,143 @@
+//! Fetches from one partition.
+//!
+//! The library's consumer is not used. It stays silent without the Read ACL, continues in a recreated topic, and reports
+//! the producer's time on topics with `LogAppendTime`.
+
+use std::ops::Range;
+
+use krafka::__private::kafka_metadata;
+use krafka::__private::protocol::{
+    ApiKey, FetchPartitionRequest, FetchPartitionResponse, FetchRequest, FetchResponse, FetchTopicRequest,
+    VersionedDecode, VersionedEncode,
+};
+use krafka::error::ErrorCode;
+use krafka::{Kafka, KrafkaError};
+
+use super::batches::FetchedBatches;
+use super::connection::{KafkaClient, with_retries};
+use super::errors::{KafkaCall, Operation, check_code, unsupported_request};
+use super::metadata::{Topic, describe};
+use super::offsets::OffsetAt;
+use crate::brokers::interface::BrokerError;
+
+/// The broker exceeds it for a single larger batch.
+const FETCH_BYTES: i32 = 512 * 1024;
+const MAX_WAIT_MILLISECONDS: i32 = 500;
+const READ_COMMITTED: i8 = 1;
+const MIN_VERSION: i16 = 4;
+const LAST_VERSION_BY_NAME: i16 = 12;
+const VERSION_BY_ID: i16 = 13;
+
+pub(super) struct PartitionFetch {
+    pub(super) topic: Topic,
+    pub(super) partition: i32,
+    pub(super) offsets: Range<i64>,
+}
+
+enum FetchOutcome {
+    Batches(FetchedBatches),
+    OutOfRange,
+    TopicDeleted,
+}
+
+impl PartitionFetch {
+    /// The result covers at least the first offset.
+    pub(super) async fn run(self, client: KafkaClient) -> Result<FetchedBatches, BrokerError> {
+        let call = KafkaCall::Topic(Operation::Read, &self.topic.name);
+        let fetch = &self;
+        let outcome = client.call(call, |kafka| async move {
+            with_retries(&kafka, &[fetch.topic.name.as_str()], |_| fetch.attempt(&kafka)).await
+        });
+        match outcome.await? {
+            FetchOutcome::Batches(batches) => Ok(batches),
+            FetchOutcome::TopicDeleted => {
+                let reason = "the topic was deleted or recreated".to_owned();
+                Err(BrokerError::NotFound { action: call.action(), reason })
+            }
+            FetchOutcome::OutOfRange => {
+                let start = self.offsets.start;
+                match client.offsets(&self.topic, OffsetAt::Earliest).await?.remove(&self.partition) {
+                    Some(earliest) if earliest > start => {
+                        Ok(FetchedBatches::expired(self.partition, start..earliest))
+                    }
+                    _ => {
+                        let reason =
+                            format!("partition {} was truncated before offset {start}", self.partition);
+                        Err(call.refused(ErrorCode::OffsetOutOfRange, &reason))
+                    }
+                }
+            }
+        }
+    }
+
+    async fn attempt(&self, kafka: &Kafka) -> krafka::Result<FetchOutcome> {
+        let response = match self.send(kafka).await {
+            Ok(response) => response,
+            Err(KrafkaError::Broker { code: ErrorCode::OffsetOutOfRange, .. }) => {
+                return Ok(FetchOutcome::OutOfRange);
+            }
+            Err(error)
+                if matches!(error, KrafkaError::Broker { .. }) && self.is_topic_deleted(kafka).await =>
+            {
+                return Ok(FetchOutcome::TopicDeleted);
+            }
+            Err(error) => return Err(error),
+        };
+        let bytes = response.records.unwrap_or_default();
+        let batches =
+            FetchedBatches::new(self.partition, self.offsets.clone(), bytes, response.aborted_transactions)
+                .map_err(|error| KrafkaError::broker(ErrorCode::InvalidRecord, error.to_string()))?;
+        if batches.offsets.is_empty() {
+            // A quota applies, or a new leader has not yet reached the old one's high watermark.
+            return Err(KrafkaError::broker(ErrorCode::OffsetNotAvailable, ""));
+        }
+        Ok(FetchOutcome::Batches(batches))
+    }
+
+    async fn is_topic_deleted(&self, kafka: &Kafka) -> bool {
+        match describe(kafka, &self.topic.name).await {
+            Ok(current) => current.id != self.topic.id,
+            Err(error) => {
+                matches!(error, KrafkaError::Broker { code: ErrorCode::UnknownTopicOrPartition, .. })
+            }
+        }
+    }
+
+    async fn send(&self, kafka: &Kafka) -> krafka::Result<FetchPartitionResponse> {
+        let connection =
+            kafka_metadata(kafka).get_leader_connection(&self.topic.name, self.partition).await?;
+        let max_version = if self.topic.raw_id.is_some() { VERSION_BY_ID } else { LAST_VERSION_BY_NAME };
+        let version = connection
+            .negotiate_api_version(ApiKey::Fetch, max_version, MIN_VERSION)
+            .ok_or_else(unsupported_request)?;
+        let request = self.to_request();
+        let mut bytes = connection
+            .send_request(ApiKey::Fetch, version, |buffer| request.encode_versioned(version, buffer))
+            .await?;
+        let mut response = FetchResponse::decode_versioned(version, &mut bytes)?;
+        connection.notify_throttle(response.throttle_time_ms);
+        check_code(response.error_code)?;
+        let partition =
+            response.responses.pop().and_then(|mut topic| topic.partitions.pop()).unwrap_or_default();
+        check_code(partition.error_code)?;
+        Ok(partition)
+    }
+
+    fn to_request(&self) -> FetchRequest {
+        let mut partition = FetchPartitionRequest::default();
+        partition.partition = self.partition;
+        partition.fetch_offset = self.offsets.start;
+        partition.partition_max_bytes = FETCH_BYTES;
+        let mut topic = FetchTopicRequest::default();
+        topic.topic.clone_from(&self.topic.name);
+        topic.topic_id = self.topic.raw_id;
+        topic.partitions = vec![partition];
+        let mut request = FetchRequest::default();
+        request.max_wait_ms = MAX_WAIT_MILLISECONDS;
+        request.min_bytes = 1;
+        request.max_bytes = FETCH_BYTES;
+        request.isolation_level = READ_COMMITTED;
+        request.topics = vec![topic];
+        request
+    }
+}

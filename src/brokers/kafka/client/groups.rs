@@ -1,0 +1,120 @@
+//! Consumer groups, their members and their commits.
+
+use std::collections::BTreeSet;
+
+use krafka::KrafkaError;
+use krafka::admin::{
+    ConsumerGroupMember, DescribeClusterOptions, DescribeConsumerGroupsOptions,
+    DescribeShareGroupOffsetsOptions, ListConsumerGroupOffsetsOptions, ListConsumerGroupsOptions,
+    TopicPartition,
+};
+use krafka::error::ErrorCode;
+
+use super::connection::{KafkaClient, admin};
+use super::errors::{KafkaCall, Operation, incomplete_response};
+use super::metadata::Topic;
+use super::offsets::Offsets;
+use crate::brokers::interface::BrokerError;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct GroupList {
+    pub(crate) names: Vec<String>,
+    pub(crate) share_groups: Vec<String>,
+    /// Without Describe on the cluster, the brokers omit other groups and report no error.
+    pub(crate) is_complete: bool,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Group {
+    pub(crate) members: usize,
+    /// The subscriptions and assignments of the members.
+    pub(crate) topics: BTreeSet<String>,
+}
+
+impl KafkaClient {
+    pub(crate) async fn list_groups(&self) -> Result<GroupList, BrokerError> {
+        self.call(KafkaCall::DescribeCluster, |kafka| async move {
+            let admin = admin(&kafka);
+            let options = DescribeClusterOptions::default().include_authorized_operations(true);
+            let cluster = admin.describe_cluster(options).await.ok();
+            let operations = cluster.and_then(|cluster| cluster.authorized_operations).unwrap_or_default();
+            let mut list =
+                GroupList { is_complete: Operation::Describe.is_in(operations), ..GroupList::default() };
+            for of_broker in
+                admin.list_consumer_groups(ListConsumerGroupsOptions::default()).await?.into_values()
+            {
+                for group in of_broker? {
+                    match group.protocol_type.as_str() {
+                        "share" => list.share_groups.push(group.group_id),
+                        _ => list.names.push(group.group_id),
+                    }
+                }
+            }
+            for names in [&mut list.names, &mut list.share_groups] {
+                names.sort();
+                names.dedup();
+            }
+            Ok(list)
+        })
+        .await
+    }
+
+    /// Omits partitions without a commit.
+    pub(crate) async fn committed_offsets(&self, group: &str, topic: &Topic) -> Result<Offsets, BrokerError> {
+        let partitions =
+            (0..topic.partitions).map(|partition| TopicPartition::new(&topic.name, partition)).collect();
+        let options = ListConsumerGroupOffsetsOptions::default().partitions(partitions);
+        self.call(KafkaCall::DescribeGroup(group), |kafka| async move {
+            let mut offsets = Offsets::new();
+            let results = match admin(&kafka).list_consumer_group_offsets(group.to_owned(), options).await {
+                Err(KrafkaError::Broker { code: ErrorCode::GroupIdNotFound, .. }) => return Ok(offsets),
+                results => results?,
+            };
+            for (key, commit) in results {
+                if let Some(offset) = commit?.offset {
+                    offsets.insert(key.partition, offset);
+                }
+            }
+            Ok(offsets)
+        })
+        .await
+    }
+
+    /// Where the unfinished records of a share group start. Omits partitions that it does not read.
+    pub(crate) async fn share_group_offsets(
+        &self,
+        group: &str,
+        topic: &Topic,
+    ) -> Result<Offsets, BrokerError> {
+        self.call(KafkaCall::DescribeGroup(group), |kafka| async move {
+            let options = DescribeShareGroupOffsetsOptions::default();
+            let results = admin(&kafka).describe_share_group_offsets(group.to_owned(), options).await?;
+            let of_topic = results.into_iter().filter(|(key, _)| key.topic == topic.name);
+            // The offset is negative until the group has acknowledged a record.
+            of_topic.map(|(key, state)| Ok((key.partition, state?.start_offset.max(0)))).collect()
+        })
+        .await
+    }
+
+    /// A group that does not exist has no members.
+    pub(crate) async fn describe_group(&self, group: &str) -> Result<Group, BrokerError> {
+        self.call(KafkaCall::DescribeGroup(group), |kafka| async move {
+            let options = DescribeConsumerGroupsOptions::default();
+            let mut results = admin(&kafka).describe_consumer_groups([group.to_owned()], options).await?;
+            let members = match results.remove(group).ok_or_else(incomplete_response)? {
+                Err(KrafkaError::Broker { code: ErrorCode::GroupIdNotFound, .. }) => Vec::new(),
+                result => result?.members,
+            };
+            Ok(Group {
+                members: members.len(),
+                topics: members.into_iter().flat_map(member_topics).collect(),
+            })
+        })
+        .await
+    }
+}
+
+fn member_topics(member: ConsumerGroupMember) -> impl Iterator<Item = String> {
+    let assigned = member.assignment.into_iter().flatten().map(|assignment| assignment.topic_name);
+    assigned.chain(member.subscribed_topic_names.into_iter().flatten())
+}

@@ -1,0 +1,25 @@
+//! Requests to a Kafka cluster. No other module uses the client library, krafka.
+//!
+//! Guarantees: every connection passes the address guard; every call has a deadline; no request makes the broker create
+//! a topic by itself; no consumer group is joined; an error names the missing ACL, and never a password.
+
+mod batches;
+mod connection;
+mod errors;
+mod fetch;
+mod groups;
+mod metadata;
+mod offsets;
+mod producer;
+mod reader;
+mod token;
+mod topics;
+mod tunnel;
+
+pub(crate) use self::connection::KafkaClient;
+pub(crate) use self::errors::Operation;
+pub(crate) use self::groups::GroupList;
+pub(crate) use self::metadata::Topic;
+pub(crate) use self::offsets::{OffsetAt, OffsetRanges, Offsets};
+pub(crate) use self::producer::{PendingRecord, ProduceError, RecordProducer};
+pub(crate) use self::reader::RecordReader;

@@ -1,0 +1,199 @@
+//! Publishes records in order, and waits for all in-sync replicas.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use krafka::error::ErrorCode;
+use krafka::producer::{Acks, Producer};
+use krafka::{CloseOptions, KrafkaError, ProtocolErrorKind};
+use tokio::sync::Mutex;
+use tokio::time::Instant;
+
+use super::connection::KafkaClient;
+use super::errors::{KafkaCall, Operation};
+use super::metadata::describe;
+use crate::brokers::interface::BrokerError;
+use crate::replay::record::NewRecord;
+
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
+/// For each topic. It is also the size limit of a record.
+const BUFFER_BYTES: usize = 32 * 1024 * 1024;
+const MAX_BATCH_BYTES: usize = 256 * 1024;
+/// For a topic whose `max.message.bytes` the user may not read.
+const DEFAULT_BATCH_BYTES: usize = 32 * 1024;
+
+/// The record is sent even if this is not polled, as long as it or its producer exists.
+pub(crate) type PendingRecord = BoxFuture<'static, Result<Written, ProduceError>>;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Written {
+    pub(crate) partition: i32,
+    pub(crate) offset: i64,
+}
+
+#[derive(Clone, Debug, thiserror::Error)]
+pub(crate) enum ProduceError {
+    /// The record was not written, and others can be.
+    #[error("{0}")]
+    Rejected(String),
+    /// The record may have been written.
+    #[error(transparent)]
+    Broker(#[from] BrokerError),
+}
+
+impl From<ProduceError> for BrokerError {
+    fn from(error: ProduceError) -> Self {
+        match error {
+            ProduceError::Broker(error) => error,
+            ProduceError::Rejected(reason) => Self::Refused {
+                action: "publish a record".to_owned(),
+                status: ErrorCode::InvalidRecord.to_i16().unsigned_abs(),
+                reason,
+            },
+        }
+    }
+}
+
+/// An idempotent producer: its retries neither repeat nor reorder the records of a partition.
+#[derive(Clone)]
+pub(crate) struct RecordProducer {
+    client: KafkaClient,
+    topics: Arc<Mutex<BTreeMap<String, Arc<TopicProducer>>>>,
+}
+
+/// Each topic needs its own batch size: the library splits a batch above `max.message.bytes` only twice, and then fails
+/// all its records.
+struct TopicProducer {
+    client: KafkaClient,
+    topic: String,
+    producer: Arc<Producer>,
+    /// Some errors end the library's producer for good.
+    has_failed: AtomicBool,
+}
+
+impl KafkaClient {
+    /// Fails if the cluster can't be reached.
+    pub(crate) async fn producer(&self) -> Result<RecordProducer, BrokerError> {
+        self.cluster_id().await?;
+        Ok(RecordProducer { client: self.clone(), topics: Arc::default() })
+    }
+}
+
+impl RecordProducer {
+    /// Queues a record with the current time, and waits only if the buffer is full. Without a partition, the key
+    /// decides as in Java's client.
+    pub(crate) async fn enqueue(
+        &self,
+        topic: &str,
+        partition: Option<i32>,
+        record: NewRecord,
+    ) -> PendingRecord {
+        match self.try_enqueue(topic, partition, record).await {
+            Ok(pending) => pending,
+            Err(error) => Box::pin(std::future::ready(Err(error))),
+        }
+    }
+
+    async fn try_enqueue(
+        &self,
+        topic: &str,
+        partition: Option<i32>,
+        record: NewRecord,
+    ) -> Result<PendingRecord, ProduceError> {
+        if record.headers.iter().any(|header| header.name.contains(char::REPLACEMENT_CHARACTER)) {
+            return Err(ProduceError::Rejected("a header name is not UTF-8 and would be altered".to_owned()));
+        }
+        let mut outgoing = krafka::Record::new(topic.to_owned(), Bytes::new());
+        outgoing.partition = partition;
+        outgoing.key = record.key.map(Bytes::from);
+        outgoing.value = record.value.map(Bytes::from);
+        outgoing.headers =
+            record.headers.into_iter().map(|header| (header.name, header.value.map(Bytes::from))).collect();
+
+        let started = Instant::now();
+        let target = self.producer_for(topic).await?;
+        let delivery =
+            target.producer.enqueue(outgoing).await.map_err(|error| target.on_error(error, started))?;
+        Ok(Box::pin(async move {
+            let written = delivery.await.map_err(|error| target.on_error(error, started))?;
+            if written.offset < 0 {
+                let unknown = KrafkaError::broker(ErrorCode::OffsetNotAvailable, "");
+                return Err(target.on_error(unknown, started));
+            }
+            Ok(Written { partition: written.partition, offset: written.offset })
+        }))
+    }
+
+    async fn producer_for(&self, topic: &str) -> Result<Arc<TopicProducer>, BrokerError> {
+        let mut topics = self.topics.lock().await;
+        if let Some(producer) = topics.get(topic)
+            && !producer.has_failed.load(Ordering::Relaxed)
+        {
+            return Ok(Arc::clone(producer));
+        }
+        let producer = Arc::new(TopicProducer::start(&self.client, topic).await?);
+        topics.insert(topic.to_owned(), Arc::clone(&producer));
+        Ok(producer)
+    }
+}
+
+impl TopicProducer {
+    fn start<'a>(client: &'a KafkaClient, topic: &'a str) -> BoxFuture<'a, Result<Self, BrokerError>> {
+        Box::pin(client.call(KafkaCall::Topic(Operation::Write, topic), move |kafka| async move {
+            // The library would wait for a missing topic.
+            describe(&kafka, topic).await?;
+            let configs = client.topic_configs(topic).await.unwrap_or_default();
+            let limit = configs.get("max.message.bytes").and_then(|bytes| bytes.parse().ok());
+            let producer = kafka
+                .producer()
+                .acks(Acks::All)
+                .idempotent(true)
+                .batch_size(limit.unwrap_or(DEFAULT_BATCH_BYTES).clamp(1, MAX_BATCH_BYTES))
+                .linger(Duration::ZERO)
+                .buffer_memory(BUFFER_BYTES)
+                .max_block(DELIVERY_TIMEOUT)
+                .delivery_timeout(DELIVERY_TIMEOUT)
+                .metrics_push(false)
+                .build()
+                .await?;
+            Ok(Self {
+                client: client.clone(),
+                topic: topic.to_owned(),
+                producer: Arc::new(producer),
+                has_failed: AtomicBool::new(false),
+            })
+        }))
+    }
+
+    fn on_error(&self, error: KrafkaError, started: Instant) -> ProduceError {
+        let reason = match error {
+            KrafkaError::Broker { code: ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge, .. } => {
+                "it is larger than max.message.bytes".to_owned()
+            }
+            KrafkaError::Broker { code: ErrorCode::InvalidRecord, .. } => {
+                "it or another record of its batch is invalid, such as one without a key for a compacted topic".to_owned()
+            }
+            KrafkaError::Config { message } | KrafkaError::Protocol { kind: ProtocolErrorKind::InvalidLength, message } => message,
+            error => {
+                self.has_failed.store(true, Ordering::Relaxed);
+                return self.client.explain(KafkaCall::Topic(Operation::Write, &self.topic), error, started).into();
+            }
+        };
+        ProduceError::Rejected(format!("topic {:?} does not take the record: {reason}", self.topic))
+    }
+}
+
+impl Drop for TopicProducer {
+    fn drop(&mut self) {
+        // The library would go on sending records whose result nothing records.
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            let producer = Arc::clone(&self.producer);
+            runtime
+                .spawn(async move { producer.close_with(CloseOptions::new().timeout(Duration::ZERO)).await });
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! Reads ranges of offsets.
+
+use krafka::error::ErrorCode;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::batches::FetchedBatches;
+use super::connection::KafkaClient;
+use super::errors::{KafkaCall, Operation};
+use super::fetch::PartitionFetch;
+use super::metadata::Topic;
+use super::offsets::OffsetRanges;
+use crate::brokers::interface::BrokerError;
+use crate::replay::record::Record;
+
+/// Reads committed records, ordered by partition and offset. It holds two fetches and one decoded batch.
+pub(crate) struct RecordReader {
+    client: KafkaClient,
+    topic: Topic,
+    /// No range is empty.
+    unfetched: OffsetRanges,
+    next_fetch: Option<AbortOnDropHandle<Result<FetchedBatches, BrokerError>>>,
+    batches: FetchedBatches,
+    records: std::vec::IntoIter<Record>,
+}
+
+impl KafkaClient {
+    /// Sends no request. A range must not end after the last stable offset.
+    pub(crate) async fn read(
+        &self,
+        topic: &Topic,
+        mut ranges: OffsetRanges,
+    ) -> Result<RecordReader, BrokerError> {
+        if topic.allows(Operation::Read) == Some(false) {
+            return Err(self.missing_acl(Operation::Read, &topic.name));
+        }
+        ranges.retain(|_, offsets| !offsets.is_empty());
+        Ok(RecordReader {
+            client: self.clone(),
+            topic: topic.clone(),
+            unfetched: ranges,
+            next_fetch: None,
+            batches: FetchedBatches::default(),
+            records: Vec::new().into_iter(),
+        })
+    }
+}
+
+impl RecordReader {
+    /// `None` once all ranges are read. Expired records are skipped. Safe to cancel, and to repeat after an error.
+    pub(crate) async fn next(&mut self) -> Result<Option<Record>, BrokerError> {
+        loop {
+            if let Some(record) = self.records.next() {
+                return Ok(Some(record));
+            }
+            if let Some(records) = self.batches.decode_next().map_err(|error| self.unreadable(&error))? {
+                self.records = records.into_iter();
+                continue;
+            }
+            self.start_fetch();
+            let Some(fetch) = &mut self.next_fetch else { return Ok(None) };
+            let result = fetch.await;
+            self.next_fetch = None;
+            self.batches = result.map_err(|error| self.unreadable(&error))??;
+            if let Some(mut first) = self.unfetched.first_entry() {
+                first.get_mut().start = self.batches.offsets.end;
+                if first.get().is_empty() {
+                    first.remove();
+                }
+            }
+            self.start_fetch();
+        }
+    }
+
+    fn start_fetch(&mut self) {
+        if self.next_fetch.is_none()
+            && let Some((&partition, offsets)) = self.unfetched.first_key_value()
+        {
+            let fetch = PartitionFetch { topic: self.topic.clone(), partition, offsets: offsets.clone() };
+            self.next_fetch = Some(AbortOnDropHandle::new(tokio::spawn(fetch.run(self.client.clone()))));
+        }
+    }
+
+    fn unreadable(&self, cause: &dyn std::error::Error) -> BrokerError {
+        let reason = format!(
+            "the records from {}:{} on are unreadable: {cause}",
+            self.batches.partition, self.batches.offsets.start
+        );
+        KafkaCall::Topic(Operation::Read, &self.topic.name).refused(ErrorCode::CorruptMessage, &reason)
+    }
+}

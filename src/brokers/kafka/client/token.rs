@@ -1,0 +1,134 @@
+//! Tokens for OAUTHBEARER. The library's own HTTP client would bypass the address guard.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use krafka::KrafkaError;
+use krafka::auth::{AuthConfig, CredentialProvider, OAuthBearerToken};
+use reqwest::header::CONTENT_TYPE;
+use serde::Deserialize;
+use tokio_util::sync::CancellationToken;
+
+use crate::brokers::address_guard::{AddressGuard, AddressRefused};
+use crate::brokers::interface::BrokerError;
+use crate::brokers::kafka::config::{OAuthSettings, TokenEndpoint, TokenSource};
+use crate::brokers::rabbitmq::tls;
+
+const MAX_RESPONSE_BYTES: usize = 256 * 1024;
+/// The library renews a token 30 s before its end, and would do so without a pause if it were shorter.
+const MIN_LIFETIME_SECONDS: i64 = 40;
+const MAX_LIFETIME_SECONDS: i64 = 24 * 3600;
+const DEFAULT_LIFETIME_SECONDS: i64 = 120;
+
+/// No token is requested once `closed` is cancelled.
+pub(super) fn login(settings: &OAuthSettings, guard: &AddressGuard, closed: CancellationToken) -> AuthConfig {
+    match &settings.source {
+        TokenSource::Fixed(token) => {
+            AuthConfig::sasl_oauthbearer_token(bearer_token(token, &settings.extensions))
+        }
+        TokenSource::Endpoint(endpoint) => AuthConfig::sasl_oauthbearer_provider(TokenProvider {
+            endpoint: TokenEndpoint::clone(endpoint),
+            extensions: settings.extensions.clone(),
+            guard: guard.clone(),
+            closed,
+        }),
+    }
+}
+
+fn bearer_token(token: &str, extensions: &BTreeMap<String, String>) -> OAuthBearerToken {
+    extensions
+        .iter()
+        .fold(OAuthBearerToken::new(token), |token, (name, value)| token.with_extension(name, value))
+}
+
+struct TokenProvider {
+    endpoint: TokenEndpoint,
+    extensions: BTreeMap<String, String>,
+    guard: AddressGuard,
+    closed: CancellationToken,
+}
+
+#[derive(Deserialize)]
+struct IssuedToken {
+    access_token: String,
+    /// Some servers send a string.
+    #[serde(default)]
+    expires_in: serde_json::Value,
+}
+
+impl CredentialProvider<OAuthBearerToken> for TokenProvider {
+    async fn credentials(&self) -> krafka::Result<OAuthBearerToken> {
+        if self.closed.is_cancelled() {
+            // The library's task for renewals outlives a failed connect, and retries every error forever. Only
+            // unwinding ends it. Unlike a panic, this prints nothing.
+            std::panic::resume_unwind(Box::new(()));
+        }
+        let issued =
+            self.request().await.map_err(|error| KrafkaError::auth_with_source("no token", error))?;
+        let seconds = issued.expires_in.as_i64().or_else(|| issued.expires_in.as_str()?.parse().ok());
+        let seconds =
+            seconds.unwrap_or(DEFAULT_LIFETIME_SECONDS).clamp(MIN_LIFETIME_SECONDS, MAX_LIFETIME_SECONDS);
+        let expiry = jiff::Timestamp::now().as_millisecond() + seconds * 1000;
+        Ok(bearer_token(&issued.access_token, &self.extensions).with_lifetime_ms(expiry))
+    }
+}
+
+impl TokenProvider {
+    /// The client credentials grant of OAuth 2.
+    async fn request(&self) -> Result<IssuedToken, BrokerError> {
+        let endpoint = &self.endpoint;
+        let form = [("grant_type", Some("client_credentials")), ("scope", endpoint.scope.as_deref())];
+        let request = endpoint
+            .http_client(&self.guard)?
+            .post(endpoint.url.clone())
+            .basic_auth(&endpoint.client_id, Some(&endpoint.client_secret))
+            .header(CONTENT_TYPE, "application/x-www-form-urlencoded")
+            .body(serde_urlencoded::to_string(form).unwrap_or_default());
+        let mut response = request.send().await.map_err(|error| self.transport_error(error))?;
+        match response.status().as_u16() {
+            200 => {}
+            400 | 401 | 403 => {
+                return Err(BrokerError::Unauthorized {
+                    address: self.name(),
+                    username: endpoint.client_id.clone(),
+                });
+            }
+            status => {
+                return Err(BrokerError::ServerError {
+                    action: format!("get a token from {}", self.name()),
+                    status,
+                });
+            }
+        }
+        let mut body = Vec::new();
+        while body.len() < MAX_RESPONSE_BYTES
+            && let Some(chunk) = response.chunk().await.map_err(|error| self.transport_error(error))?
+        {
+            body.extend_from_slice(&chunk);
+        }
+        serde_json::from_slice(&body).map_err(|_| BrokerError::Unreachable {
+            address: self.name(),
+            why: "its response has no access token: check sasl.oauthbearer.token.endpoint.url",
+            source: None,
+        })
+    }
+
+    fn name(&self) -> String {
+        format!("the token endpoint {}", self.endpoint.url.authority())
+    }
+
+    fn transport_error(&self, error: reqwest::Error) -> BrokerError {
+        let address = self.name();
+        let error = error.without_url();
+        if let Some(refused) = tls::find::<AddressRefused>(&error) {
+            return BrokerError::AddressRefused { address, ip: refused.address, kind: refused.kind };
+        }
+        if tls::find::<rustls::Error>(&error).is_some() {
+            let why =
+                "check its certificate, and name a private authority in https.ca.location or https.ca.pem";
+            return BrokerError::Tls { address, why: why.into(), source: Some(Arc::new(error)) };
+        }
+        let why = tls::find::<std::io::Error>(&error).map_or("no answer", |cause| tls::why_io(cause.kind()));
+        BrokerError::Unreachable { address, why, source: Some(Arc::new(error)) }
+    }
+}

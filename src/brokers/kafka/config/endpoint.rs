@@ -1,0 +1,182 @@
+//! A validated client configuration.
+
+use std::collections::BTreeMap;
+use std::net::Ipv6Addr;
+use std::path::Path;
+
+use sha2::{Digest, Sha256};
+
+use super::error::ConfigError;
+use super::registry::RegistryEndpoint;
+use super::sasl::Sasl;
+use super::secret::SecretSource;
+use super::settings::{ClientSettings, SettingsOrigin};
+use super::tls::TlsSettings;
+use super::{file, jaas};
+use crate::brokers::rabbitmq::connection::BrokerAddress;
+
+const SERVERS: &str = "bootstrap.servers";
+const PROTOCOL: &str = "security.protocol";
+const CLIENT_ID: &str = "client.id";
+const TLS_PREFIX: &str = "ssl";
+
+/// A cluster's addresses, the credentials for it, and the trusted certificates. It refers to no file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct KafkaEndpoint {
+    pub(crate) servers: Vec<BrokerAddress>,
+    pub(crate) tls: Option<TlsSettings>,
+    pub(crate) sasl: Option<Sasl>,
+    pub(crate) client_id: String,
+    pub(crate) registry: Option<RegistryEndpoint>,
+}
+
+impl KafkaEndpoint {
+    /// `servers` and `overrides` replace the settings of the file.
+    pub(crate) fn from_file(
+        servers: Option<&str>,
+        config: Option<&Path>,
+        overrides: &[(&str, &str)],
+    ) -> Result<Self, ConfigError> {
+        let mut settings = ClientSettings::new(SettingsOrigin::LocalFile);
+        if let Some(path) = config {
+            let content = file::read(path).map_err(|error| ConfigError::Unreadable {
+                file: path.display().to_string(),
+                reason: error.to_string(),
+            })?;
+            settings.add_file(&content)?;
+        }
+        jaas::expand(&mut settings)?;
+        if let Some(servers) = servers {
+            settings.replace(SERVERS, "--broker", servers);
+        }
+        for (name, value) in overrides {
+            settings.replace(name, name, value);
+        }
+        Self::from_settings(settings)
+    }
+
+    /// Never reads a file.
+    pub(crate) fn from_secret(source: SecretSource<'_>) -> Result<Self, ConfigError> {
+        let mut settings = source.to_settings()?;
+        if !settings.has_prefix(SERVERS) {
+            return Err(ConfigError::missing(
+                "the key bootstrapServers",
+                "write HOST:PORT of one or more brokers",
+            ));
+        }
+        jaas::expand(&mut settings)?;
+        Self::from_settings(settings)
+    }
+
+    fn from_settings(mut settings: ClientSettings) -> Result<Self, ConfigError> {
+        let protocol = settings.take(PROTOCOL);
+        let mut has_tls = settings.has_prefix("ssl.");
+        let mut has_sasl = settings.has_prefix("sasl.");
+        if let Some(protocol) = &protocol {
+            has_tls = protocol.is_one_of(&["SSL", "SASL_SSL"]);
+            has_sasl = protocol.is_one_of(&["SASL_PLAINTEXT", "SASL_SSL"]);
+            if !has_tls && !has_sasl && !protocol.is_one_of(&["PLAINTEXT"]) {
+                return Err(protocol.invalid("is unknown", "use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"));
+            }
+        }
+        let endpoint = Self {
+            servers: take_servers(&mut settings, has_tls)?,
+            tls: has_tls.then(|| TlsSettings::take(&mut settings, TLS_PREFIX)).transpose()?,
+            sasl: has_sasl.then(|| Sasl::take(&mut settings)).transpose()?,
+            client_id: settings.take(CLIENT_ID).map_or_else(|| "redrive".to_owned(), |id| id.value),
+            registry: RegistryEndpoint::take(&mut settings)?,
+        };
+        settings.refuse_remaining()?;
+        if protocol.is_none() && !has_tls && endpoint.sasl.as_ref().is_some_and(Sasl::sends_secret) {
+            let advice = "write SASL_SSL, or SASL_PLAINTEXT to send the credentials unencrypted";
+            return Err(ConfigError::missing(PROTOCOL, advice));
+        }
+        Ok(endpoint)
+    }
+
+    /// The data from which [`Self::from_secret`] makes an equal endpoint.
+    pub(crate) fn to_secret(&self) -> BTreeMap<String, Vec<u8>> {
+        let protocol = match (&self.sasl, &self.tls) {
+            (None, None) => "PLAINTEXT",
+            (None, Some(_)) => "SSL",
+            (Some(_), None) => "SASL_PLAINTEXT",
+            (Some(_), Some(_)) => "SASL_SSL",
+        };
+        let mut data = BTreeMap::from([
+            ("bootstrapServers".to_owned(), self.address().into_bytes()),
+            (PROTOCOL.to_owned(), protocol.into()),
+            (CLIENT_ID.to_owned(), self.client_id.as_str().into()),
+        ]);
+        if let Some(tls) = &self.tls {
+            tls.write(&mut data, TLS_PREFIX);
+        }
+        if let Some(sasl) = &self.sasl {
+            sasl.write(&mut data);
+        }
+        if let Some(registry) = &self.registry {
+            registry.write(&mut data);
+        }
+        data
+    }
+
+    /// The bootstrap servers, separated by commas.
+    pub(crate) fn address(&self) -> String {
+        self.servers.iter().map(BrokerAddress::to_string).collect::<Vec<_>>().join(",")
+    }
+
+    pub(crate) fn url(&self) -> String {
+        format!("kafka://{}", self.address())
+    }
+
+    /// The name in the credentials. The broker may map it to another, and has no request that tells.
+    pub(crate) fn user(&self) -> String {
+        let name = self.sasl.as_ref().map(Sasl::user).or_else(|| self.tls.as_ref()?.subject());
+        name.unwrap_or_else(|| "ANONYMOUS".to_owned())
+    }
+
+    /// A SHA-256 in hex over all fields. Equal only for equal endpoints.
+    pub(crate) fn fingerprint(&self) -> String {
+        let mut digest = Sha256::new();
+        for field in self.to_secret().into_iter().flat_map(|(key, value)| [key.into_bytes(), value]) {
+            digest.update((field.len() as u64).to_be_bytes());
+            digest.update(field);
+        }
+        format!("{:x}", digest.finalize())
+    }
+
+    /// It covers no credentials, so a status may show it.
+    pub(crate) fn address_hash(&self) -> String {
+        format!("{:x}", Sha256::digest(self.url()))
+    }
+}
+
+fn take_servers(settings: &mut ClientSettings, tls: bool) -> Result<Vec<BrokerAddress>, ConfigError> {
+    let setting = settings.require(SERVERS, "set it, or pass --broker kafka://HOST:PORT")?;
+    if setting.value.contains('@') {
+        return Err(setting.invalid("contains credentials", "move them to sasl.username and sasl.password"));
+    }
+    if !tls && setting.value.to_ascii_uppercase().contains("SSL://") {
+        return Err(setting.invalid("names a listener with TLS", "set security.protocol to SSL or SASL_SSL"));
+    }
+    let servers = setting.value.split(',').map(|server| parse_server(server.trim(), tls));
+    servers.collect::<Option<_>>().ok_or_else(|| {
+        setting.invalid("is not a list of brokers", "give each broker as HOST:PORT, with commas between them")
+    })
+}
+
+fn parse_server(server: &str, tls: bool) -> Option<BrokerAddress> {
+    const SCHEMES: [&str; 5] = ["kafka", "plaintext", "ssl", "sasl_plaintext", "sasl_ssl"];
+    let server = match server.split_once("://") {
+        Some((scheme, rest)) => SCHEMES.contains(&scheme.to_ascii_lowercase().as_str()).then_some(rest)?,
+        None => server,
+    };
+    let (host, port) = server.trim_end_matches('/').rsplit_once(':')?;
+    let is_name =
+        !host.is_empty() && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte));
+    let host = if is_name {
+        host.to_owned()
+    } else {
+        host.strip_prefix('[')?.strip_suffix(']')?.parse::<Ipv6Addr>().ok()?.to_string()
+    };
+    Some(BrokerAddress { tls, host, port: port.parse().ok().filter(|port| *port != 0)? })
+}

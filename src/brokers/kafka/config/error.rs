@@ -1,0 +1,33 @@
+//! Errors in the settings of a client.
+
+/// Each message names the setting and the remedy, and never a value that could be secret.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum ConfigError {
+    #[error("{setting} is missing: {advice}")]
+    Missing { setting: String, advice: &'static str },
+    #[error("{setting} {problem}: {advice}")]
+    Invalid { setting: String, problem: &'static str, advice: &'static str },
+    #[error("{setting} and {other} contradict each other: remove one")]
+    Conflict { setting: String, other: String },
+    #[error(
+        "Redrive can't honour {}: correct the name, check security.protocol and sasl.mechanism, or remove the setting",
+        .0.join(", ")
+    )]
+    Unsupported(Vec<String>),
+    #[error(
+        "line {0} of the client configuration is not a setting: write NAME=VALUE, and end a continued line with \\"
+    )]
+    Syntax(usize),
+    #[error("{file} can't be read: {reason}")]
+    Unreadable { file: String, reason: String },
+}
+
+impl ConfigError {
+    pub(super) fn missing(setting: impl Into<String>, advice: &'static str) -> Self {
+        Self::Missing { setting: setting.into(), advice }
+    }
+
+    pub(super) fn invalid(setting: &str, problem: &'static str, advice: &'static str) -> Self {
+        Self::Invalid { setting: setting.to_owned(), problem, advice }
+    }
+}

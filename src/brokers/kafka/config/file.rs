@@ -1,0 +1,73 @@
+//! The formats of client configurations: Java's properties, and kcat's lines.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::Path;
+
+use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
+use java_properties::{LineContent, PropertiesIter};
+
+use super::error::ConfigError;
+
+const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
+
+/// Settings that only kcat has, and whose values can contain a backslash. kcat has no escapes.
+const KCAT_SETTINGS: [&str; 7] = [
+    "sasl.username",
+    "sasl.password",
+    "sasl.oauthbearer.client.secret",
+    "ssl.ca.location",
+    "ssl.certificate.location",
+    "ssl.key.location",
+    "https.ca.location",
+];
+
+pub(super) fn read(path: &Path) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    File::open(path)?.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > MAX_FILE_BYTES {
+        return Err(io::Error::other("it is larger than 4 MiB"));
+    }
+    Ok(bytes)
+}
+
+/// UTF-8, UTF-16 with a byte order mark, or else Latin-1, which is Java's encoding for properties.
+pub(super) fn to_text(bytes: &[u8]) -> String {
+    let encoding: &'static Encoding = if str::from_utf8(bytes).is_ok() { UTF_8 } else { WINDOWS_1252 };
+    encoding.decode(bytes).0.into_owned()
+}
+
+/// The last of repeated settings counts, as in both clients.
+pub(super) fn parse(text: &str) -> Result<BTreeMap<String, String>, ConfigError> {
+    let lines: Vec<_> = text.lines().map(escape_kcat_line).collect();
+    let text = lines.join("\n");
+    let mut values = BTreeMap::new();
+    for line in PropertiesIter::new_with_encoding(text.as_bytes(), UTF_8) {
+        let line = line.map_err(|error| ConfigError::Syntax(error.line_number().unwrap_or(1)))?;
+        let number = line.line_number();
+        if let LineContent::KVPair(name, value) = line.consume_content() {
+            // A stray line can be part of a password, so it must not become a name in an error.
+            let has_separator =
+                !value.is_empty() || lines.get(number - 1).is_some_and(|line| line.contains('='));
+            if !has_separator || !is_setting_name(&name) {
+                return Err(ConfigError::Syntax(number));
+            }
+            values.insert(name, value.trim().to_owned());
+        }
+    }
+    Ok(values)
+}
+
+fn escape_kcat_line(line: &str) -> String {
+    match line.split_once('=') {
+        Some((name, _)) if KCAT_SETTINGS.contains(&name.trim()) => line.replace('\\', r"\\"),
+        _ => line.to_owned(),
+    }
+}
+
+fn is_setting_name(name: &str) -> bool {
+    let is_part = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"._-".contains(&byte);
+    name.bytes().all(is_part)
+        && (name.contains('.') || ["acks", "debug", "partitioner", "retries"].contains(&name))
+}

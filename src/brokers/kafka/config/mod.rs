@@ -1,0 +1,23 @@
+//! The addresses and credentials of a Kafka cluster, from a file for Java's tools or kcat, or from a Secret.
+//!
+//! Each part takes the settings that it honours, and what is left is refused by name. No error contains a value.
+
+mod certificates;
+mod endpoint;
+mod error;
+mod file;
+mod http;
+mod jaas;
+mod registry;
+mod sasl;
+mod secret;
+mod settings;
+#[cfg(test)]
+mod tests;
+mod tls;
+
+pub(crate) use self::endpoint::KafkaEndpoint;
+pub(crate) use self::registry::RegistryEndpoint;
+pub(crate) use self::sasl::{OAuthSettings, PasswordMechanism, Sasl, TokenEndpoint, TokenSource};
+pub(crate) use self::secret::SecretSource;
+pub(crate) use self::tls::TlsSettings;

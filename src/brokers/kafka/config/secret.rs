@@ -1,0 +1,56 @@
+//! The keys of a Secret, including those that Strimzi writes.
+
+use std::collections::BTreeMap;
+
+use super::error::ConfigError;
+use super::file;
+use super::settings::{ClientSettings, SettingsOrigin};
+
+#[derive(Clone, Copy)]
+pub(crate) struct SecretSource<'a> {
+    pub(crate) data: &'a BTreeMap<String, Vec<u8>>,
+    /// The certificates to trust instead of `ca.crt`.
+    pub(crate) ca: Option<&'a [u8]>,
+}
+
+impl<'a> SecretSource<'a> {
+    pub(crate) fn new(data: &'a BTreeMap<String, Vec<u8>>) -> Self {
+        Self { data, ca: None }
+    }
+
+    pub(super) fn to_settings(self) -> Result<ClientSettings, ConfigError> {
+        let mut settings = ClientSettings::new(SettingsOrigin::Secret);
+        for (key, value) in self.data.iter().filter(|(_, value)| !value.is_empty()) {
+            if key == "client.properties" {
+                settings.add_file(value)?;
+            } else if let Some(name) = self.setting_of(key) {
+                settings.add(name, &format!("the key {key}"), file::to_text(value))?;
+            }
+        }
+        if let Some(ca) = self.ca {
+            settings.replace("ssl.ca.pem", "the key ca.crt", &file::to_text(ca));
+        }
+        Ok(settings)
+    }
+
+    /// `None` for a key that other programs use.
+    fn setting_of(self, key: &str) -> Option<&str> {
+        match key {
+            "bootstrapServers" => Some("bootstrap.servers"),
+            "securityProtocol" => Some("security.protocol"),
+            "saslMechanism" => Some("sasl.mechanism"),
+            "username" => Some("sasl.username"),
+            "password" => Some("sasl.password"),
+            "token" => Some("sasl.oauthbearer.token"),
+            // In a KafkaUser's Secret it is the CA of the clients, which did not sign the brokers' certificates.
+            "ca.crt" if self.data.contains_key("user.crt") => None,
+            "ca.crt" | "ssl.truststore.crt" => Some("ssl.ca.pem"),
+            "user.crt" | "tls.crt" | "ssl.keystore.crt" => Some("ssl.certificate.pem"),
+            "user.key" | "tls.key" => Some("ssl.key.pem"),
+            // Strimzi's copies of the same certificates for Java.
+            "user.p12" | "user.password" if self.data.contains_key("user.crt") => None,
+            "ca.p12" | "ca.password" if self.data.contains_key("ca.crt") => None,
+            _ => key.contains('.').then_some(key),
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//! The settings that no part of the configuration has taken yet.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use super::error::ConfigError;
+use super::file;
+
+/// Other names of a setting, in kcat, Java's client and Confluent's serializers.
+const ALIASES: [(&str, &str); 13] = [
+    ("metadata.broker.list", "bootstrap.servers"),
+    ("sasl.mechanisms", "sasl.mechanism"),
+    ("ssl.truststore.certificates", "ssl.ca.pem"),
+    ("ssl.keystore.certificate.chain", "ssl.certificate.pem"),
+    ("ssl.keystore.key", "ssl.key.pem"),
+    ("sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.id"),
+    ("sasl.oauthbearer.client.credentials.client.secret", "sasl.oauthbearer.client.secret"),
+    ("schema.registry.basic.auth.user.info", "basic.auth.user.info"),
+    ("schema.registry.basic.auth.credentials.source", "basic.auth.credentials.source"),
+    ("schema.registry.ssl.truststore.certificates", "schema.registry.ssl.ca.pem"),
+    ("schema.registry.ssl.keystore.certificate.chain", "schema.registry.ssl.certificate.pem"),
+    ("schema.registry.ssl.keystore.key", "schema.registry.ssl.key.pem"),
+    ("https.truststore.certificates", "https.ca.pem"),
+];
+
+/// Prefixes of settings for the consumers and producers of the application that shares the file, and of their timing.
+/// None decides where a client connects, whom it trusts or who it is.
+const APPLICATION_SETTINGS: [&str; 36] = [
+    "acks",
+    "allow.auto.create.topics",
+    "api.version.",
+    "auto.",
+    "batch.",
+    "broker.version.fallback",
+    "buffer.memory",
+    "client.dns.lookup",
+    "client.rack",
+    "compression.",
+    "connections.max.idle.ms",
+    "default.api.timeout.ms",
+    "delivery.timeout.ms",
+    "enable.auto.",
+    "enable.idempotence",
+    "fetch.",
+    "group.",
+    "heartbeat.interval.ms",
+    "isolation.level",
+    "key.deserializer",
+    "key.serializer",
+    "linger.ms",
+    "max.",
+    "message.",
+    "metadata.max.",
+    "partition.assignment.strategy",
+    "queue.buffering.",
+    "reconnect.backoff.",
+    "request.",
+    "retries",
+    "retry.backoff.",
+    "session.timeout.ms",
+    "socket.",
+    "specific.avro.reader",
+    "value.deserializer",
+    "value.serializer",
+];
+
+pub(super) struct ClientSetting {
+    /// As the user wrote it.
+    pub(super) name: String,
+    pub(super) value: String,
+}
+
+impl ClientSetting {
+    pub(super) fn invalid(&self, problem: &'static str, advice: &'static str) -> ConfigError {
+        ConfigError::invalid(&self.name, problem, advice)
+    }
+
+    pub(super) fn is_one_of(&self, values: &[&str]) -> bool {
+        values.iter().any(|value| self.value.trim().eq_ignore_ascii_case(value))
+    }
+
+    pub(super) fn into_credential(self) -> Result<String, ConfigError> {
+        if self.value.contains(['\n', '\r', '\0']) {
+            return Err(self.invalid("contains a line break or a zero byte", "store it without one"));
+        }
+        Ok(self.value)
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SettingsOrigin {
+    LocalFile,
+    /// Its author must not read the files of this machine, or choose the cost of a key derivation.
+    Secret,
+}
+
+pub(super) struct ClientSettings {
+    pub(super) origin: SettingsOrigin,
+    values: BTreeMap<String, ClientSetting>,
+}
+
+impl ClientSettings {
+    pub(super) fn new(origin: SettingsOrigin) -> Self {
+        Self { origin, values: BTreeMap::new() }
+    }
+
+    pub(super) fn add_file(&mut self, content: &[u8]) -> Result<(), ConfigError> {
+        for (name, value) in file::parse(&file::to_text(content))? {
+            self.add(&name, &name, value)?;
+        }
+        Ok(())
+    }
+
+    /// Adds a setting that the user wrote under the name `written`.
+    pub(super) fn add(&mut self, name: &str, written: &str, value: String) -> Result<(), ConfigError> {
+        let name = ALIASES.iter().find(|(alias, _)| *alias == name).map_or(name, |(_, name)| name);
+        if let Some(other) = self.values.get(name).filter(|other| other.value != value) {
+            return Err(ConfigError::Conflict { setting: written.to_owned(), other: other.name.clone() });
+        }
+        self.values.insert(name.to_owned(), ClientSetting { name: written.to_owned(), value });
+        Ok(())
+    }
+
+    pub(super) fn replace(&mut self, name: &str, written: &str, value: &str) {
+        self.values
+            .insert(name.to_owned(), ClientSetting { name: written.to_owned(), value: value.to_owned() });
+    }
+
+    pub(super) fn has_prefix(&self, prefix: &str) -> bool {
+        self.values.iter().any(|(name, setting)| name.starts_with(prefix) && !setting.value.is_empty())
+    }
+
+    /// An empty setting counts as absent.
+    pub(super) fn take(&mut self, name: &str) -> Option<ClientSetting> {
+        self.values.remove(name).filter(|setting| !setting.value.is_empty())
+    }
+
+    pub(super) fn require(&mut self, name: &str, advice: &'static str) -> Result<ClientSetting, ConfigError> {
+        self.take(name).ok_or_else(|| ConfigError::missing(name, advice))
+    }
+
+    /// Takes a setting that can only confirm what Redrive does anyway.
+    pub(super) fn allow_only(
+        &mut self,
+        name: &str,
+        values: &[&str],
+        advice: &'static str,
+    ) -> Result<(), ConfigError> {
+        match self.values.remove(name) {
+            Some(setting) if !setting.is_one_of(values) => {
+                Err(setting.invalid("has an unsupported value", advice))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) fn read_file(&self, setting: &ClientSetting, path: &Path) -> Result<Vec<u8>, ConfigError> {
+        if self.origin == SettingsOrigin::Secret {
+            return Err(setting.invalid(
+                "names a file, which a Secret must not",
+                "put the content into the key ca.crt, tls.crt, tls.key or token",
+            ));
+        }
+        file::read(path).map_err(|error| ConfigError::Unreadable {
+            file: format!("the file in {}", setting.name),
+            reason: error.to_string(),
+        })
+    }
+
+    pub(super) fn refuse_remaining(mut self) -> Result<(), ConfigError> {
+        self.values.retain(|name, _| !APPLICATION_SETTINGS.iter().any(|prefix| name.starts_with(prefix)));
+        let remaining = self.values.into_values().filter(|setting| !setting.value.is_empty());
+        let names: Vec<_> = remaining.map(|setting| setting.name).collect();
+        if names.is_empty() { Ok(()) } else { Err(ConfigError::Unsupported(names)) }
+    }
+}

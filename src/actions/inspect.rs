@@ -14,9 +14,12 @@ pub(crate) use self::report::{CountsBy, InspectReport};
 use self::sample::MatchedField;
 pub(crate) use self::sample::MessageSample;
 use super::readable_queue::ReadableQueue;
-use super::retries::{ApplicationRetries, RetryCount, count_retries, shows_all_failures, unsearched_retries};
+use super::retries::{
+    ApplicationRetries, RetryCount, count_retries, needs_routes, shows_all_failures, unsearched_retries,
+};
 use crate::api::timestamp;
 use crate::brokers::interface::{Broker, MessageVisitor, ScanError};
+use crate::replay::body::schema;
 use crate::replay::cause::{Cause, CauseVariant, cause_of_id};
 use crate::replay::coverage::ReadCoverage;
 use crate::replay::export::ExportRules;
@@ -62,11 +65,12 @@ pub(crate) async fn inspect(
     let open = readable.open_with_routes(broker, "redrive inspect", stop).await?;
     let queue = open.state().filter(|queue| !queue.is_stream);
     let mut counter = InspectionCounter::new(&readable, request, epoch_millis());
-    counter.report.messages = queue.and_then(|queue| queue.ready);
     counter.report.is_unlocked = queue.is_some() && !open.has_lock();
     let scan = open.scan(counter.request.scan_limit, stop, counter).await;
+    let messages = queue.and(open.ready());
     open.close().await;
-    let scan = scan?;
+    let mut scan = scan?;
+    scan.visitor.report.messages = messages;
     let mut report = scan.visitor.into_report(scan.coverage);
     if report.causes.iter().chain(&report.rows).any(|cause| cause.activity.has_ended()) {
         let room = queue.unwrap_or_default().room;
@@ -84,6 +88,9 @@ async fn read_retries(queue: &ReadableQueue, broker: &dyn Broker) -> RetryCount 
     let pipeline = queue.pipeline.as_deref();
     let mut application = ApplicationRetries::default();
     application.refresh(broker, &queue.vhost, &queue.name, pipeline).await;
+    if pipeline.is_none_or(needs_routes) {
+        return application.count;
+    }
     let depths = broker.count_queues(&queue.vhost).await.unwrap_or_default();
     count_retries(pipeline, &depths, || application.count)
 }
@@ -242,6 +249,12 @@ impl MessageVisitor for InspectionCounter {
         {
             self.report.without_match += 1;
             return;
+        }
+        if self.rules.with_bodies
+            && let Err(failure) = schema::decode(&message)
+            && !context.has_unknown_queue(&message)
+        {
+            *self.report.undecoded_bodies.entry(failure.to_string()).or_default() += 1;
         }
         let matched = match search.as_ref().map(|search| self.queue.search(search, &message)).transpose() {
             Ok(matched) => matched,

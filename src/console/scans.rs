@@ -30,7 +30,7 @@ use crate::actions::retries::ApplicationRetries;
 use crate::actions::{credentials, list};
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
-use crate::brokers::interface::MessageVisitor;
+use crate::brokers::interface::{LedgerState, MessageVisitor};
 use crate::replay::coverage::ReadCoverage;
 use crate::replay::fill_level::FillLevel;
 use crate::replay::framework::FrameworkTable;
@@ -193,6 +193,7 @@ pub(super) struct ScanProgress {
     pub(super) coverage: ReadCoverage,
     /// Whether the scan reads without the queue's lock.
     pub(super) is_unlocked: bool,
+    pub(super) ledger: Option<LedgerState>,
     /// `None` while the scan runs.
     pub(super) result: Option<Result<(), QueueScanError>>,
     /// The messages in the pipeline's queues, including those that a reader holds; empty if the broker doesn't answer.
@@ -426,11 +427,14 @@ impl QueueScan {
             Some(_) => QueueScanError::Broker(broker.explain(error)),
             None => QueueScanError::Broker(broker.explain_scan(&error, false)),
         })?;
+        // The index needs the number of messages in advance. The read reports an error again.
+        let _ = scans.stop.run_until_cancelled(open.count_ready()).await;
         let state = open.state().unwrap_or_default();
         if let Some(why) = self.trigger.refusal(state, open.has_lock()) {
             open.close().await;
             return Err(QueueScanError::SideEffect(why));
         }
+        let ledger = broker.client().ledger(&queue.name).await.unwrap_or_default();
         let began = std::time::Instant::now();
         let pipeline =
             self.source.pipeline().filter(|pipeline| CauseReader::can_share(pipeline, &queue.name, &*open));
@@ -439,6 +443,7 @@ impl QueueScan {
         {
             let mut progress = self.progress();
             progress.in_queue = state.ready.unwrap_or_default();
+            progress.ledger = ledger;
             progress.is_unlocked = !open.has_lock();
             progress.why_not_followed = ScanTrigger::DepthChange.refusal(state, open.has_lock());
             progress.known_until = Timestamp::now();

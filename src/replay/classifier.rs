@@ -6,6 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::compatibility::{CompatibilityRules, ConsumerPreparation, IncompatibleFormat, check_amqp10};
 use super::edit::{AppliedChanges, AppliedEdit, EditFailure, MessageEdit};
+use super::end_offsets::EndOffsets;
 use super::failure::FailureContext;
 use super::fingerprint::Fingerprint;
 use super::header_types::{HeaderTypes, read_integer};
@@ -111,6 +112,7 @@ pub struct ReplayClassifier {
     replay_exchange: Option<String>,
     compatibility: CompatibilityRules,
     scope: Option<PlanScope>,
+    end_offsets: Option<EndOffsets>,
     /// The incompatibility of the last incompatible message.
     incompatibility: Cell<Option<IncompatibleFormat>>,
     edit: Option<MessageEdit>,
@@ -138,6 +140,7 @@ impl ReplayClassifier {
             replay_exchange: None,
             compatibility: Default::default(),
             scope: None,
+            end_offsets: None,
             incompatibility: Default::default(),
             edit: None,
             applied_edit: Cell::default(),
@@ -159,6 +162,15 @@ impl ReplayClassifier {
 
     pub(crate) fn with_edit(self, edit: Option<MessageEdit>) -> Self {
         Self { edit, ..self }
+    }
+
+    pub(crate) fn ending_at(self, end_offsets: Option<EndOffsets>) -> Self {
+        Self { end_offsets, ..self }
+    }
+
+    /// Whether a record has arrived after the plan. False in a queue, which has no offsets.
+    pub(crate) fn is_beyond_end(&self, message: &Message) -> bool {
+        self.end_offsets.as_ref().is_some_and(|end| end.includes(message) != Some(true))
     }
 
     pub(crate) fn with_recovery(self, recovery: RecoveryContext) -> Self {
@@ -453,9 +465,12 @@ impl MessageClassifier for ReplayClassifier {
         let (answer, made) = match (self.scope, later) {
             (Some(PlanScope::Exact(made)), _) => (SelectionAnswer::Yes, made),
             (_, Some(left)) => return MessageDecision::Leave(left),
+            // It may have arrived before the start, and the fence has then counted it.
+            _ if self.is_beyond_end(&message) => return MessageDecision::Leave(KeptReason::NotSelected),
             (None, _) => return self.apply_answer(self.selection.answer(&message, fence), message, fence),
             (Some(PlanScope::CutOff(made)), _)
-                if arrived_between(&message, self.failure_context(), made, fence.timestamp()) =>
+                if self.end_offsets.is_none()
+                    && arrived_between(&message, self.failure_context(), made, fence.timestamp()) =>
             {
                 return MessageDecision::Leave(KeptReason::BehindFence);
             }

@@ -5,10 +5,12 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use super::classifier::was_moved_by;
 use super::count::Count;
+use super::end_offsets::EndOffsets;
 use super::failure::{Failure, FailureContext};
 use super::framework::{self, FrameworkTable, php};
 use super::message::{HeaderValue, Message};
 use super::pipeline_queues::PipelineQueues;
+use super::record::RecordView;
 use super::rewrite::header;
 use super::run::RunFence;
 use super::{death, envelope};
@@ -34,12 +36,16 @@ impl ReturnKey {
         let properties = content.as_ref().map_or(&message.properties, |content| &content.properties);
         let body = content.as_ref().and_then(|content| content.body.as_ref()).unwrap_or(&message.body);
         let by_framework = framework::values(message, |row| row.id).next();
-        let id = by_framework.as_ref().and_then(HeaderValue::as_text).or(properties.message_id.as_deref());
+        // The id of a record is its position, which changes.
+        let record = RecordView::of(properties);
+        let own_id = properties.message_id.as_deref().filter(|_| record.is_none());
+        let id = by_framework.as_ref().and_then(HeaderValue::as_text).or(own_id);
         let id = id.filter(|id| !id.is_empty());
         let hash = match id {
             Some(id) => hasher.hash_one(id),
             None => hasher.hash_one((
                 &properties.correlation_id,
+                record.and_then(|record| record.key),
                 php::application_message(body).as_ref().unwrap_or(body),
             )),
         };
@@ -69,6 +75,8 @@ pub(crate) struct ReturnCriteria {
     pub(crate) frameworks: FrameworkTable,
     /// Whether the application handles failures itself. Otherwise it rejects messages, which keeps their headers.
     pub(crate) may_drop_headers: bool,
+    /// Where the replayed topic ended before the first record moved.
+    pub(crate) earlier_records: Option<EndOffsets>,
 }
 
 /// The messages of a queue that were there before the run.
@@ -189,14 +197,21 @@ impl ReturnCounter {
 
     fn count(&mut self, letter: IdentifiedMessage<'_>) {
         let IdentifiedMessage { message, key, has_id, has_replay_headers } = letter;
-        let ReturnCriteria { request, queues, frameworks, may_drop_headers } = &self.criteria;
+        let ReturnCriteria { request, queues, frameworks, may_drop_headers, earlier_records } =
+            &self.criteria;
         let context = FailureContext { queues, frameworks };
-        let is_new = self.earlier.count == 0 || (self.earlier.were_read && !message.redelivered);
+        // Partitions have no common order, and a read leaves no mark on a record.
+        let is_earlier_record = earlier_records.as_ref().and_then(|end| end.includes(message));
+        let is_new = match is_earlier_record {
+            Some(is_earlier) => !is_earlier,
+            None => self.earlier.count == 0 || (self.earlier.were_read && !message.redelivered),
+        };
         self.earlier.count = self.earlier.count.saturating_sub(1);
         let has_own_headers = was_moved_by(message, request, self.fence);
         let missing = self.missing.get_mut(&key).filter(|count| **count > 0);
         let is_other = || {
             has_replay_headers
+                || is_earlier_record == Some(true)
                 || (!is_new && death::last_time(message).is_some_and(|time| time < self.fence.time / 1_000))
                 || Failure::read(message, context).is_foreign(queues)
         };
@@ -238,6 +253,7 @@ mod tests {
             queues,
             frameworks: Default::default(),
             may_drop_headers: true,
+            earlier_records: None,
         };
         let mut fingerprints = MovedKeys::default();
         for (body, time) in moved {

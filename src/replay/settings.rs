@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::adaptive::FailureTime;
 use super::compatibility::CompatibilityRules;
 use super::edit::MessageEdit;
+use super::end_offsets::EndOffsets;
 use super::exits::{ExitKind, ExitQuery, TargetUse};
 use super::fingerprint::Fingerprint;
 use super::framework::FrameworkTable;
@@ -52,6 +53,8 @@ pub(crate) struct RunSettings {
     pub(crate) recovery: RecoveryContext,
     /// The messages that the plan leaves to other replays.
     pub(crate) withheld: Arc<HashSet<Fingerprint>>,
+    /// Where a topic ended when the plan was made. The worker sets it.
+    pub(crate) end_offsets: Option<EndOffsets>,
     /// The settings of the replay guard.
     pub(crate) guard: RunGuard,
     /// The limits on messages, time and resources.

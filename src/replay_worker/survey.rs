@@ -32,7 +32,7 @@ pub(crate) async fn count_causes(
     frameworks: FrameworkTable,
     stop: &CancellationToken,
 ) -> Result<CoveredScan<SurveyCounter>, ScanError> {
-    if dlq.ready() > Some(MAX_MESSAGES) || bytes > Some(MAX_MEBIBYTES << 20) {
+    if dlq.count_ready().await? > Some(MAX_MESSAGES) || bytes > Some(MAX_MEBIBYTES << 20) {
         let why = format!(
             "the queue has more than {MAX_MESSAGES} messages or {MAX_MEBIBYTES} MiB: use redrive inspect"
         );

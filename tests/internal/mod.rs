@@ -15,6 +15,10 @@ mod harness;
 pub(crate) mod kafka;
 #[path = "../support/lab.rs"]
 mod lab;
+#[cfg(feature = "kafka")]
+mod ledger;
+#[cfg(feature = "kafka")]
+mod on_kafka;
 mod plans;
 mod preflight;
 mod rabbitmq;

@@ -18,6 +18,7 @@ mod acls;
 mod commands;
 mod console;
 mod incident;
+mod ledger;
 mod orders;
-mod traps;
 mod schemas;
+mod traps;

@@ -12,6 +12,7 @@ use crate::actions::readable_queue::ReadableQueue;
 use crate::api::conditions::cut;
 use crate::api::{CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity, VariantCount};
 use crate::brokers::interface::MessageVisitor;
+use crate::replay::body::schema::{self, SchemaFailure};
 use crate::replay::cause::{Cause, CauseStatistics, CauseSummary, CauseValues};
 use crate::replay::coverage::{CoverageGap, ReadCoverage};
 use crate::replay::edit::EditFailure;
@@ -36,6 +37,8 @@ const MAX_NAMED_QUEUES: usize = 5;
 pub(crate) struct UnplannedMessages {
     /// Messages whose work queue is unknown or no longer exists.
     pub(crate) without_queue: u64,
+    /// Whether their work queue may be hidden from the user.
+    pub(super) may_lack_acl: bool,
     /// Messages that an alternate exchange has collected, in a replay to the work queue.
     collected: u64,
     /// All other messages, in a replay to the origin.
@@ -43,7 +46,9 @@ pub(crate) struct UnplannedMessages {
     still_unroutable: u64,
     /// Messages to which the selection can't be applied.
     pub(crate) unjudged: u64,
-    /// Messages beyond `MAX_EXACT_PLAN`.
+    /// Why the first of them with a schema is not decoded.
+    pub(crate) schema_failure: Option<SchemaFailure>,
+    /// Messages beyond the largest plan.
     pub(crate) too_many: u64,
     /// Messages beyond the scan limit.
     pub(crate) unread: u64,
@@ -77,11 +82,12 @@ impl UnplannedMessages {
             false => "select these with --cause, and then use --to queue:NAME",
         };
         let repeat = if is_form { "make another plan afterwards" } else { "run the command again" };
+        let or_hidden = if self.may_lack_acl { ", or the user lacks the ACL Write on it" } else { "" };
         let reasons: [(u64, &str); _] = [
             (
                 without_queue,
                 &format!(
-                    "stay, because their work queue is unknown or deleted: replay the others first, or {choose_target}"
+                    "stay, because their work queue is unknown or deleted{or_hidden}: replay the others first, or {choose_target}"
                 ),
             ),
             (unjudged, "stay, because they lack the time, reason or value that the selection needs"),
@@ -98,6 +104,7 @@ impl UnplannedMessages {
         });
         reasons
             .map(|(count, why)| format!("some messages {why} ({count} in all)"))
+            .chain(self.schema_failure.map(|why| format!("some bodies are not decoded, because {why}")))
             .chain(uneditable)
             .collect()
     }
@@ -127,6 +134,7 @@ type CounterFactory = Box<dyn Fn(&str) -> Result<SelectionCounter, DirectReplayE
 pub(super) struct AssignedMessages {
     /// Counts them for the plan of their part.
     pub(super) counter: SelectionCounter,
+    /// The first [`MAX_EXACT_PLAN`], as the part's selection. A worker goes by the list of the plan, which is complete.
     pub(super) fingerprints: Vec<Fingerprint>,
     /// This target's share of the replay's message limit.
     pub(super) within_limit: usize,
@@ -204,6 +212,8 @@ pub(super) struct TargetAssignment {
     pub(super) work_queues: BTreeSet<Option<String>>,
     pub(super) edit: Option<EditExampleCollector>,
     pub(super) draft: Option<ArchiveDraft>,
+    /// The maximum number of messages in all parts.
+    pub(super) capacity: usize,
     /// Why the messages of a target can't be counted.
     pub(super) error: Option<DirectReplayError>,
     /// The messages that a small plan can have: the first ones of each target, and its first ones that can move.
@@ -236,6 +246,7 @@ impl TargetAssignment {
             work_queues: Default::default(),
             edit: None,
             draft: None,
+            capacity: MAX_EXACT_PLAN,
             error: None,
             first_messages: Vec::new(),
             queue,
@@ -250,11 +261,11 @@ impl TargetAssignment {
         }
     }
 
-    pub(super) fn unplanned(&self, coverage: &ReadCoverage) -> UnplannedMessages {
+    pub(super) fn unplanned(&self, coverage: &ReadCoverage, unread: u64) -> UnplannedMessages {
         let mut unplanned = self.unplanned;
         for gap in coverage.gaps().iter().filter(|_| self.assigned < self.limit) {
             match *gap {
-                CoverageGap::BeyondScanLimit(count) => unplanned.unread = count.unwrap_or_default(),
+                CoverageGap::BeyondScanLimit(count) => unplanned.unread = count.unwrap_or(unread),
                 CoverageGap::Held(count) => unplanned.held = count,
                 CoverageGap::ExpiredOrTaken(count) => unplanned.gone = count,
                 // The plan has a finding for other consumers.
@@ -262,7 +273,7 @@ impl TargetAssignment {
             }
         }
         UnplannedMessages {
-            too_many: self.assigned.min(self.limit).saturating_sub(MAX_EXACT_PLAN as u64),
+            too_many: self.assigned.min(self.limit).saturating_sub(self.capacity as u64),
             missing_fingerprints: self.selection.missing_fingerprints(),
             ..unplanned
         }
@@ -288,7 +299,7 @@ impl TargetAssignment {
         self.assigned += 1;
         // The plan of a discard lists no messages beyond its limit.
         let is_surplus = self.assigned > self.limit && matches!(self.to, ReplayTo::Discard {});
-        if self.assigned <= MAX_EXACT_PLAN as u64 && !is_surplus {
+        if self.assigned <= self.capacity as u64 && !is_surplus {
             self.add_to_target(target.clone(), message, fingerprint, recorded);
             if let Some(CurrentRoute::Reaches { others, .. }) = collected
                 && let Some(messages) = self.targets.get_mut(&target)
@@ -331,14 +342,16 @@ impl TargetAssignment {
         let messages = match self.targets.entry(target) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => match (self.new_counter)(new.key()) {
-                Ok(counter) => new.insert(AssignedMessages::new(counter)),
+                Ok(counter) => new.insert(AssignedMessages::new(counter.with_capacity(self.capacity))),
                 Err(error) => {
                     self.error = Some(error);
                     return;
                 }
             },
         };
-        messages.fingerprints.push(fingerprint);
+        if messages.fingerprints.len() < MAX_EXACT_PLAN {
+            messages.fingerprints.push(fingerprint);
+        }
         let context = self.selection.failure_context();
         let values = CauseValues::read(&message, context).with_variant(&message, context.frameworks);
         messages.within_limit += usize::from(self.assigned <= self.limit);
@@ -366,7 +379,11 @@ impl MessageVisitor for TargetAssignment {
         let fingerprint = Fingerprint::of(&message);
         match self.selection.select_next(&message, fingerprint, self.fence) {
             SelectionAnswer::Yes => self.assign(message, fingerprint),
-            SelectionAnswer::Unjudged(_) => self.unplanned.unjudged += 1,
+            SelectionAnswer::Unjudged(_) => {
+                self.unplanned.unjudged += 1;
+                self.unplanned.schema_failure =
+                    self.unplanned.schema_failure.or_else(|| schema::decode(&message).err());
+            }
             SelectionAnswer::No | SelectionAnswer::OtherQueue => {}
         }
     }

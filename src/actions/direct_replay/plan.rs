@@ -20,6 +20,7 @@ use crate::brokers::interface::{
 };
 use crate::replay::coverage::ReadCoverage;
 use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::plan::messages::MAX_LOCAL_TOPIC_PLAN;
 use crate::replay::plan::preflight::NO_CONSUMER_CHECK;
 use crate::replay::rewrite::header;
 use crate::replay::run::{ReplayTarget, RunFence};
@@ -64,6 +65,7 @@ impl DirectReplay {
                 spec: DlqReplaySpec { requested_by: Some(broker.user().await?), ..spec.clone() },
                 readable,
                 names,
+                has_exchanges: broker.capabilities().has_exchanges,
                 surroundings: open.surroundings().await?,
                 made: plan_time(clock::now()),
             };
@@ -106,6 +108,7 @@ struct PartPlanner {
     spec: DlqReplaySpec,
     readable: ReadableQueue,
     names: SettingNames,
+    has_exchanges: bool,
     surroundings: QueueSurroundings,
     made: Timestamp,
 }
@@ -121,17 +124,22 @@ impl PartPlanner {
     ) -> Result<DirectReplay, DirectReplayError> {
         let dlq = &self.readable.name;
         pipelines::refuse_managed_queue(&self.surroundings, dlq)?;
-        let in_queue = open.ready().unwrap_or_default();
         let scan_limit = whole.limits.scan;
-        let mut assignment = self.clone().start_assignment(whole, in_queue, open.max_header_size())?;
+        let mut assignment = self.clone().start_assignment(whole, open.max_header_size())?;
         assignment.draft = draft;
+        if open.end_offsets().is_some() {
+            assignment.capacity = MAX_LOCAL_TOPIC_PLAN;
+        }
         let CoveredScan { visitor: mut assignment, coverage, counts } =
             open.scan(scan_limit, stop, assignment).await?;
         if let Some(error) = assignment.error.take() {
             return Err(error);
         }
         pipelines::refuse_external_queue(&self.surroundings, dlq, &assignment)?;
-        let unplanned = assignment.unplanned(&coverage);
+        let counted = stop.run_until_cancelled(open.count_ready()).await.ok_or(ScanError::Cancelled)?;
+        let in_queue = counted.map_err(ScanError::from)?.unwrap_or_default();
+        let mut unplanned = assignment.unplanned(&coverage, in_queue.saturating_sub(counts.read));
+        unplanned.may_lack_acl = self.surroundings.may_hide_queues;
         let mut parts = Vec::new();
         for (target, mut messages) in assignment.targets.into_iter().filter(|(_, all)| all.within_limit > 0) {
             messages.counter.add_unlisted(counts.read);
@@ -156,7 +164,6 @@ impl PartPlanner {
     fn start_assignment(
         self: Arc<Self>,
         whole: RunSettings,
-        in_queue: u64,
         max_header_size: u32,
     ) -> Result<TargetAssignment, DirectReplayError> {
         let criteria = Criteria { queues: self.surroundings.attribution.clone(), ..whole.criteria };
@@ -166,7 +173,7 @@ impl PartPlanner {
         let existing = self.surroundings.other_queues.clone();
         let to = self.spec.to();
         let edit = EditExampleCollector::new(&self.spec, &self.readable);
-        let fence = RunFence::at(in_queue, self.made);
+        let fence = RunFence::at(0, self.made);
         let queue = ReadableQueue { queues: self.surroundings.attribution.clone(), ..self.readable.clone() };
         let new_counter = move |target: &str| {
             let mut settings = self.part_settings(&self.spec, &self.name, "", target)?;
@@ -194,6 +201,7 @@ impl PartPlanner {
         target: &str,
     ) -> Result<RunSettings, InvalidRun> {
         let mut settings = to_settings(spec, name, uid, &self.readable, target, self.names)?;
+        settings.replay_exchange = settings.replay_exchange.filter(|_| self.has_exchanges);
         if let ReplayTarget::Origin { exchanges } = &mut settings.target {
             *exchanges = self.surroundings.attribution.queue_routes().unroutable_of;
         }

@@ -1,6 +1,5 @@
 //! Exported messages in a file, with an index by which they are copied without being parsed.
 
-use std::collections::HashMap;
 use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Read as _, Seek as _, Write as _};
 use std::path::Path;
@@ -34,7 +33,7 @@ struct LineEnd<'a> {
 
 /// The messages of one file, in its order.
 #[derive(Clone)]
-pub(super) struct SavedMessageIndex(Arc<[SavedMessage]>);
+pub(super) struct SavedMessageIndex(Arc<Vec<SavedMessage>>);
 
 pub(super) struct SavedMessages {
     pub(super) file: Arc<File>,
@@ -54,18 +53,22 @@ impl SavedMessages {
 
     /// The messages with these fingerprints, each as often as it is listed.
     pub(super) fn select(&self, fingerprints: impl IntoIterator<Item = Fingerprint>) -> Self {
-        let mut wanted = HashMap::<Fingerprint, u32>::new();
-        for fingerprint in fingerprints {
-            *wanted.entry(fingerprint).or_default() += 1;
+        let mut wanted = Vec::from_iter(fingerprints);
+        wanted.sort_unstable();
+        // At the first entry of each fingerprint: how many of its entries have a message.
+        let mut used = vec![0_u32; wanted.len() + 1];
+        let is_wanted = Vec::from_iter(self.index.0.iter().map(|message| {
+            let first = wanted.partition_point(|other| *other < message.fingerprint);
+            let is_wanted = wanted.get(first + used[first] as usize) == Some(&message.fingerprint);
+            used[first] += u32::from(is_wanted);
+            is_wanted
+        }));
+        let mut index = self.index.clone();
+        if is_wanted.contains(&false) {
+            let kept = self.index.0.iter().zip(is_wanted).filter(|(_, is_wanted)| *is_wanted);
+            index = SavedMessageIndex(Arc::new(kept.map(|(message, _)| *message).collect()));
         }
-        let mut index = Vec::new();
-        for message in self.index.0.iter() {
-            if let Some(count @ 1..) = wanted.get_mut(&message.fingerprint) {
-                *count -= 1;
-                index.push(*message);
-            }
-        }
-        Self { file: self.file.clone(), index: SavedMessageIndex(index.into()) }
+        Self { file: self.file.clone(), index }
     }
 
     /// Writes the messages to an empty file as a complete export, and syncs it. Returns the copy.
@@ -79,6 +82,7 @@ impl SavedMessages {
         input.rewind()?;
         let mut position = 0;
         let mut output = SavedMessageWriter::new(file);
+        output.index.reserve_exact(self.index.0.len());
         let mut line = Vec::new();
         for (sequence, message) in (1..).zip(self.index.0.iter()) {
             if stop.is_cancelled() {

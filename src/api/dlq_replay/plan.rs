@@ -3,11 +3,13 @@
 use k8s_openapi::jiff::Timestamp;
 
 use super::{
-    Bucket, CauseCount, ExactPlan, Finding, HeaderBuckets, Histogram, ReplayPlan, Severity, VariantCount,
+    Bucket, CauseCount, ExactPlan, Finding, HeaderBuckets, Histogram, PlannedOffsets, ReplayPlan, Severity,
+    VariantCount,
 };
 use crate::api::conditions::{cut, now};
 use crate::api::{Duration, ReplayOperation, Time};
 use crate::replay::cause::{CauseSummary, VariantSummary, cause_of_id};
+use crate::replay::end_offsets::EndOffsets;
 use crate::replay::plan::PlannedReplay;
 use crate::replay::plan::counts::SelectionCounts;
 use crate::replay::plan::hash;
@@ -38,6 +40,7 @@ impl From<PlannedReplay> for ReplayPlan {
             is_edit: false,
             exact: None,
             cut_off: None,
+            end_offsets: None,
             for_review: false,
             made: now(),
             in_queue: count(plan.in_queue),
@@ -55,6 +58,18 @@ impl From<PlannedReplay> for ReplayPlan {
                 Duration::from_secs(i64::try_from(time.as_secs().max(1)).unwrap_or(i64::MAX))
             }),
         }
+    }
+}
+
+impl From<EndOffsets> for PlannedOffsets {
+    fn from(EndOffsets { topic_id, ledger_id, offsets }: EndOffsets) -> Self {
+        Self { topic_id, ledger_id, offsets }
+    }
+}
+
+impl From<PlannedOffsets> for EndOffsets {
+    fn from(PlannedOffsets { topic_id, ledger_id, offsets }: PlannedOffsets) -> Self {
+        Self { topic_id, ledger_id, offsets }
     }
 }
 

@@ -3,6 +3,7 @@
 pub(super) mod numbers;
 pub(super) mod originals;
 mod places;
+mod topics;
 
 use kube::ResourceExt;
 
@@ -84,6 +85,7 @@ fn joined(problems: &[Problem]) -> String {
 impl DlqReplay {
     pub(crate) fn to_settings(&self, pipeline: &RetryPipeline) -> Result<RunSettings, InvalidRun> {
         let checked = pipeline.to_pipeline().map_err(InvalidRun::Pipeline)?;
+        pipeline.spec.refuse_inapplicable_fields(&self.spec).map_err(InvalidRun::Replay)?;
         let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
         let namespace = self.namespace().unwrap_or_default();
         let uid = self.uid().unwrap_or_default();
@@ -99,6 +101,7 @@ impl DlqReplay {
         })?;
         pipeline.spec.vhost().clone_into(&mut settings.vhost);
         settings.reader.allows_unknown = pipeline.spec.reader_options().allows_unknown;
+        pipeline.spec.adapt_to_topics(&self.spec, &checked, &mut settings);
         pipeline.complete_settings(&self.spec, &checked, &mut settings);
         Ok(settings)
     }
@@ -218,6 +221,7 @@ impl DlqReplaySpec {
             failure_time: Default::default(),
             recovery: Default::default(),
             withheld: Default::default(),
+            end_offsets: None,
             guard,
             limits,
             asked,

@@ -134,6 +134,9 @@ pub struct ReplayPlan {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub cut_off: Option<Time>,
+    /// Present for a topic. The replay touches no record that has arrived later, whatever its timestamp.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub end_offsets: Option<PlannedOffsets>,
     /// Whether the replay was suspended when it was planned. Such a plan is not made again when the replay starts.
     #[serde(default, skip_serializing_if = "is_false")]
     pub for_review: bool,
@@ -178,6 +181,22 @@ pub struct ReplayPlan {
     /// The expected duration at the configured pace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_duration: Option<Duration>,
+}
+
+/// Where the partitions of a topic ended when the plan was made.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PlannedOffsets {
+    /// The id of the topic. The replay fails if it changes.
+    #[schemars(length(max = 64))]
+    pub topic_id: String,
+    /// The id of the ledger topic. The replay fails if it changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub ledger_id: Option<String>,
+    /// The last stable offset of each partition, beginning with partition 0.
+    #[schemars(length(max = 10_000), extend("x-kubernetes-list-type" = "atomic"))]
+    pub offsets: Vec<i64>,
 }
 
 /// The list of a plan's fingerprints, which is stored outside the status.

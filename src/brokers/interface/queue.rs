@@ -10,6 +10,7 @@ use super::error::BrokerError;
 use super::plan_check::PlanCheck;
 use super::scan::{CoveredScan, MessageVisitor, ReadResult, ScanSink, VisitorSink};
 use super::scan_error::ScanError;
+use crate::replay::end_offsets::EndOffsets;
 use crate::replay::fill_level::FillLevel;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::settings::RunSettings;
@@ -21,6 +22,22 @@ pub(crate) trait DeadLetterQueue: Send + Sync {
 
     /// The queue when the lock was taken; `None` if it does not exist.
     fn state(&self) -> Option<QueueState>;
+
+    /// The ready messages. A topic is counted by reading it, so its state may lack them until this call or a complete
+    /// read. To read it only once, count afterwards.
+    fn count_ready(&self) -> BoxFuture<'_, Result<Option<u64>, BrokerError>> {
+        Box::pin(async { Ok(self.state().and_then(|state| state.ready)) })
+    }
+
+    /// Where its reads end, if it is a topic.
+    fn end_offsets(&self) -> Option<EndOffsets> {
+        None
+    }
+
+    /// Since when a ledger records its replays. Older messages may have been replayed by other means.
+    fn history_since(&self) -> Option<jiff::Timestamp> {
+        None
+    }
 
     /// False only with [`LockPolicy::IfPermitted`].
     fn has_lock(&self) -> bool;
@@ -146,6 +163,8 @@ pub(crate) struct QueueSurroundings {
     /// Attributes messages as `redrive inspect --queue` does, so that its cause ids apply.
     pub(crate) attribution: PipelineQueues,
     pub(crate) other_queues: BTreeSet<String>,
+    /// Whether the broker lists only the queues on which the user has an ACL.
+    pub(crate) may_hide_queues: bool,
     /// The other queues that have a replay exchange.
     pub(crate) with_replay_exchange: BTreeSet<String>,
     /// The operator's pipeline that has declared this queue.

@@ -63,13 +63,14 @@ pub(crate) async fn count(
     let replay = pipeline.spec.automatic_replay("", false).map(|spec| DlqReplay::new("", spec));
     // The decision reports an invalid rule.
     let mut run = replay.and_then(|replay| replay.to_settings(pipeline).ok()).ok_or(ScanError::Cancelled)?;
-    if dlq.ready() > Some(run.limits.scan) {
+    if dlq.count_ready().await? > Some(run.limits.scan) {
         let why =
             format!("the queue has more than {} messages: raise recovery.select.scanLimit", run.limits.scan);
         return Err(ScanError::Unsafe(why));
     }
     run.criteria.recovery_scope.excused_since = request.excused_since;
     run.criteria.queues = dlq.with_routes(&run.criteria.queues).await?;
+    run.recovery.ledger_start = dlq.history_since();
     run.withheld = request.withheld;
     run.recovery.old_undated = request.old_undated.map(|old| old.messages).or(run.recovery.old_undated);
     let mut stored = pipeline.recovery_status().and_then(|status| status.undated.clone()).unwrap_or_default();

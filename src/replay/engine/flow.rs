@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::event::{CommandNumber, EngineCommand, Tag};
-use super::ledger::{AcknowledgedMessages, MessageState};
+use super::ledger::{AcknowledgedMessages, MAX_SINGLE_ACKS, MessageState};
 use super::options::EngineOptions;
 use super::outbox::Outbox;
 use super::pass::{ConsumerState, Pass};
@@ -170,7 +170,14 @@ impl Flow {
 
     /// Acknowledges recorded messages in batches, because each acknowledgement is a Raft command of a quorum queue.
     /// Waits while a consumer is being cancelled: an acknowledgement would let the broker deliver another message.
-    pub(super) fn acknowledge(&mut self, window: u32, pass: &mut Pass, outbox: &mut Outbox, now: Duration) {
+    pub(super) fn acknowledge(
+        &mut self,
+        window: u32,
+        options: &EngineOptions,
+        pass: &mut Pass,
+        outbox: &mut Outbox,
+        now: Duration,
+    ) {
         let Some(since) = self.recorded_since else { return };
         if self.flushing.is_some() || pass.consumer.state == ConsumerState::Cancelling {
             return;
@@ -179,7 +186,8 @@ impl Flow {
         if pass.ledger.recorded() < batch && !outbox.is_due(since + ACK_DELAY, now) {
             return;
         }
-        let acked = pass.ledger.acks(&mut outbox.commands);
+        let singles = if options.batches_single_acks { usize::MAX } else { MAX_SINGLE_ACKS };
+        let acked = pass.ledger.acks(singles, &mut outbox.commands);
         // The total is 0 if all recorded messages are behind one that is still in flight.
         if acked.total() > 0 {
             self.recorded_since = (pass.ledger.recorded() > 0).then_some(now);

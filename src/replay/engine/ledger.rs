@@ -6,7 +6,7 @@ use super::event::{EngineCommand, Tag};
 
 /// A channel sends 32 commands to a quorum queue and buffers further ones. Buffered acknowledgements are lost if the
 /// channel closes, so one flush must stay below that number.
-const MAX_SINGLE_ACKS: usize = 16;
+pub(super) const MAX_SINGLE_ACKS: usize = 16;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum MessageState {
@@ -128,11 +128,14 @@ impl Ledger {
     }
 
     /// Acknowledges recorded messages. A contiguous prefix takes one acknowledgement with `multiple`. Messages behind a
-    /// held or refused message are acknowledged individually, a few at a time: the refused message may need the space
+    /// held or refused message are acknowledged individually, `singles` at a time: the refused message may need the space
     /// that they occupy. Messages behind one that is still in flight wait for it.
-    pub(super) fn acks(&mut self, commands: &mut Vec<EngineCommand>) -> AcknowledgedMessages {
+    pub(super) fn acks(
+        &mut self,
+        mut singles: usize,
+        commands: &mut Vec<EngineCommand>,
+    ) -> AcknowledgedMessages {
         let mut acked = AcknowledgedMessages::default();
-        let mut singles = MAX_SINGLE_ACKS;
         for (index, channel) in (0u16..).zip(&mut self.channels) {
             let count = acked.total();
             channel.acks(index, &mut singles, &mut acked, commands);

@@ -539,7 +539,13 @@ impl Engine {
             self.checkpoints.revoke();
         }
         self.flow.record(self.controls.pace.window, &mut self.outbox, now);
-        self.flow.acknowledge(self.controls.pace.window, &mut self.pass, &mut self.outbox, now);
+        self.flow.acknowledge(
+            self.controls.pace.window,
+            &self.options,
+            &mut self.pass,
+            &mut self.outbox,
+            now,
+        );
     }
 
     fn backoffs(&self) -> [&RetryBackoff; 3] {

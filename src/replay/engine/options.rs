@@ -14,6 +14,8 @@ pub(crate) struct EngineOptions {
     /// Whether the run is one round of an adaptive replay, and takes turns with other readers.
     pub(crate) is_round: bool,
     pub(crate) extent: ReadExtent,
+    /// Whether one flush can carry any number of acknowledgements.
+    pub(crate) batches_single_acks: bool,
     /// The messages that a read before the run has requeued, at most. A pass receives all of them before it ends.
     pub(crate) requeued: u64,
     pub(crate) pending_test: Option<PendingTest>,

@@ -12,6 +12,7 @@ use crate::replay::exits::OutgoingMessages;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::framework;
 use crate::replay::message::Message;
+use crate::replay::record::is_record;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
 use crate::replay::size;
 use crate::replay::statistics::{MessageHistogram, MessageStatistics};
@@ -76,10 +77,14 @@ pub struct SelectionCounter {
     classifier: ReplayClassifier,
     fence: RunFence,
     counts: SelectionCounts,
+    /// Whether the messages are the records of a topic.
+    pub(crate) has_records: bool,
     ids: HashSet<Fingerprint>,
     /// The first selected messages that can move. `staying` has the first that can't.
     movable: Vec<Fingerprint>,
     staying: Vec<Fingerprint>,
+    /// The size of the largest exact plan.
+    capacity: usize,
     statistics: MessageStatistics,
     failure_route: Option<FailureRoute>,
     outgoing: OutgoingMessages,
@@ -96,8 +101,10 @@ impl SelectionCounter {
             fence,
             counts: Default::default(),
             ids: Default::default(),
+            has_records: false,
             movable: Default::default(),
             staying: Default::default(),
+            capacity: MAX_EXACT_PLAN,
             statistics,
             failure_route: None,
             outgoing: Default::default(),
@@ -108,6 +115,10 @@ impl SelectionCounter {
     #[must_use]
     pub fn checking(self, failure_route: Option<FailureRoute>) -> Self {
         Self { failure_route, ..self }
+    }
+
+    pub(crate) fn with_capacity(self, capacity: usize) -> Self {
+        Self { capacity, ..self }
     }
 
     /// Counts a message.
@@ -141,6 +152,7 @@ impl SelectionCounter {
         let body = message.body.len();
         let expires = properties.expiration.is_some()
             || framework::values(&message, |row| row.deadline).any(|time| time.as_time().is_some());
+        self.has_records = is_record(properties);
         let is_amqp10 = is_amqp10(properties);
         let is_stale =
             properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));
@@ -167,7 +179,7 @@ impl SelectionCounter {
                 list = &mut self.staying;
             }
         }
-        if list.len() < MAX_EXACT_PLAN {
+        if list.len() < self.capacity {
             list.push(id);
         }
         if let Some(format) = self.classifier.take_incompatibility() {
@@ -179,9 +191,10 @@ impl SelectionCounter {
         counts.expiring += u64::from(expires);
         counts.stale_replies += u64::from(is_stale);
         counts.largest_headers = counts.largest_headers.max(headers);
+        // Records never collide: their fingerprints cover their offsets.
         if self.ids.contains(&id) {
             counts.colliding += 1;
-        } else if self.ids.len() < MAX_IDS {
+        } else if !self.has_records && self.ids.len() < MAX_IDS {
             self.ids.insert(id);
         }
         self.statistics.add(values);
@@ -190,7 +203,7 @@ impl SelectionCounter {
     /// The selected messages, or the first `limit` if they exceed an exact plan. `None` if `limit` exceeds it too.
     pub(crate) fn planned_messages(&self, limit: Option<u64>) -> Option<PlannedMessages> {
         let sizes = [self.counts.matching].into_iter().chain(limit);
-        let size = sizes.flat_map(usize::try_from).find(|size| *size <= MAX_EXACT_PLAN)?;
+        let size = sizes.flat_map(usize::try_from).find(|size| *size <= self.capacity)?;
         Some(PlannedMessages(self.movable.iter().chain(&self.staying).take(size).copied().collect()))
     }
 

@@ -12,6 +12,8 @@ use crate::replay::fingerprint::Fingerprint;
 
 /// The largest exact plan. Its 800,000 bytes fit into one Kubernetes object.
 pub(crate) const MAX_EXACT_PLAN: usize = 100_000;
+/// The largest plan for a topic without a cluster. It is never stored, and a read of a topic holds no records.
+pub(crate) const MAX_LOCAL_TOPIC_PLAN: usize = 1_000_000;
 /// The largest plan whose messages are listed for the user.
 pub(crate) const MAX_LISTED_MESSAGES: usize = 10;
 

@@ -110,6 +110,7 @@ async fn count_selection(
     stop: &CancellationToken,
 ) -> Result<CountedSelection, ScanError> {
     let mut run = RunSettings { replay_exchange: facts.replay_exchange.clone(), ..run.clone() };
+    run.recovery.ledger_start = queue.history_since();
     run.criteria.queues = queue.with_routes(&run.criteria.queues).await?;
     let fence = RunFence::at(facts.ready.unwrap_or_default(), as_of);
     let counter = build_counter(&run, queue.max_header_size(), fence)?;
@@ -133,7 +134,9 @@ pub(crate) async fn complete_plan(
         counts.as_ref().and_then(|counts| check_failing_causes(run, &counts.histogram.causes, made));
     let PlanFacts { ready, routes, .. } = check.facts();
     let is_discard = run.target == ReplayTarget::Discard;
-    let read = PlannedRead { ready: *ready, max_header_size: queue.max_header_size(), is_discard };
+    let has_records = counted.as_ref().is_some_and(|counted| counted.counter.has_records);
+    let read =
+        PlannedRead { has_records, ready: *ready, max_header_size: queue.max_header_size(), is_discard };
     let hashed = with_message_findings(found.hashed, read, run.asked, counts.as_ref(), run.names);
     let RunSettings { immutable, pace, guard, asked, limits, .. } = run;
     let input = plan::PlanInput { spec: immutable, pace, guard, asked: *asked, limit: limits.messages };
@@ -143,6 +146,7 @@ pub(crate) async fn complete_plan(
         operation: Some(run.operation()),
         is_edit: run.edit.is_some(),
         made: Time(made),
+        end_offsets: queue.end_offsets().map(Into::into),
         ..PlannedReplay::with_findings(&input, *ready, routes.clone(), hashed, counts).into()
     };
     // Recovery does not wait for a consumer.
@@ -195,6 +199,7 @@ pub(crate) fn build_classifier(
     Ok(classifier
         .through(run.replay_exchange.clone())
         .with_compatibility(run.compatibility)
+        .ending_at(run.end_offsets.clone())
         .with_recovery(run.recovery.clone())
         .with_edit(run.edit.clone()))
 }

@@ -94,7 +94,8 @@ async fn find_remaining(
         let mut is_complete = true;
         if queue.state().is_some() {
             let scan = queue.scan(limit, stop, remaining).await?;
-            is_complete = queue.ready() <= Some(limit) && !scan.coverage.may_miss_held_messages();
+            is_complete =
+                queue.count_ready().await? <= Some(limit) && !scan.coverage.may_miss_held_messages();
             remaining = scan.visitor;
         }
         Ok(remaining.into_iter().map(|one| FoundMessages { by_reason: one.by_reason, is_complete }).collect())

@@ -51,13 +51,14 @@ impl RoundReader {
         let moved = last.map_or(0, |last| last.counts.replayed + last.counts.quarantined);
         let mut checklist = task.checklist.as_ref().map(|shared| shared.lock().clone());
         checklist.iter_mut().for_each(PlanChecklist::rewind);
+        let knows_its_messages = checklist.is_some() || task.plan.run.end_offsets.is_some();
         Ok(Self {
             pace,
             poison: Vec::new(),
             headers_dropped: false,
             returned: Count::Complete(0),
             classifier: task.classifier(frame_max)?,
-            before_fence: if checklist.is_some() { u64::MAX } else { fence.count.saturating_sub(moved) },
+            before_fence: if knows_its_messages { u64::MAX } else { fence.count.saturating_sub(moved) },
             below_limit: task.plan.run.limits.messages.unwrap_or(u64::MAX).saturating_sub(moved),
             checklist,
             fence,
@@ -84,6 +85,7 @@ impl RoundReader {
         let is_possible = self.before_fence > 0 && self.below_limit > 0;
         self.before_fence = self.before_fence.saturating_sub(1);
         is_possible
+            && !self.classifier.is_beyond_end(message)
             && self.checklist.as_mut().is_none_or(|checklist| {
                 let position = checklist.find(Fingerprint::of(message), 0);
                 position.is_some_and(|position| checklist.is_within_limit(position))

@@ -37,7 +37,8 @@ pub(super) struct ReplayTask {
 }
 
 impl ReplayTask {
-    pub(super) fn new(plan: WorkerPlan, saved: &ReplayProgress) -> Self {
+    pub(super) fn new(mut plan: WorkerPlan, saved: &ReplayProgress) -> Self {
+        plan.run.end_offsets = plan.shown.end_offsets.clone().map(Into::into);
         let WorkerPlan { run, shown, messages, .. } = &plan;
         let moved = saved.moved_positions.as_ref().map_or(&[][..], |moved| &moved.0);
         let checklist = messages.as_ref().map(|all| {
@@ -53,6 +54,7 @@ impl ReplayTask {
             queues: run.criteria.queues.clone(),
             frameworks: run.frameworks.clone(),
             may_drop_headers: plan.may_drop_headers,
+            earlier_records: run.end_offsets.clone(),
         };
         let returns = ReturnTracker::new(criteria, run.limits.scan, run.names);
         Self {
@@ -92,6 +94,15 @@ impl ReplayTask {
     }
 
     pub(super) async fn read_depths_before(&mut self, is_first: bool) {
+        let WorkerPlan { broker, run, .. } = &self.plan;
+        // Otherwise the plan's offsets apply, and the records since then count as possible returns.
+        if is_first
+            && run.end_offsets.is_some()
+            && let Ok(open) = broker.open(&run.vhost, &run.from, self.check_options()).await
+        {
+            self.returns.criteria.earlier_records = open.end_offsets();
+            open.close().await;
+        }
         for other in self.failure_queues() {
             if other == self.plan.run.from {
                 continue;
@@ -153,8 +164,21 @@ impl ReplayTask {
         target
     }
 
+    /// Only an automatic replay needs it.
+    async fn read_ledger_start(&self) -> Result<Option<jiff::Timestamp>, BrokerError> {
+        let WorkerPlan { broker, run, .. } = &self.plan;
+        if run.criteria.recovery.is_none() || !broker.capabilities().has_ledger {
+            return Ok(None);
+        }
+        let queue = broker.open(&run.vhost, &run.from, self.check_options()).await?;
+        let start = queue.history_since();
+        queue.close().await;
+        Ok(start)
+    }
+
     /// Lets the broker repeat its checks, and takes over its current routes and limits.
     pub(super) async fn prepare_transfer(&mut self) -> Result<Arc<dyn Transfer>, ScanError> {
+        self.plan.run.recovery.ledger_start = self.read_ledger_start().await?;
         let WorkerPlan { broker, run, shown, .. } = &mut self.plan;
         let transfer = broker.prepare_transfer(run).await?;
         let facts = transfer.facts();
@@ -208,14 +232,16 @@ impl ReplayTask {
         controls: ReplayControls,
     ) -> Result<TransferRun, ExpressionError> {
         let WorkerPlan { run, shown, .. } = &self.plan;
+        let is_topic = run.end_offsets.is_some();
         let extent = match (&shown.exact, &shown.cut_off) {
+            _ if is_topic => ReadExtent::WholeQueue,
             (Some(_), _) => ReadExtent::WholeQueue,
             (None, Some(_)) => ReadExtent::AtPlan,
             (None, None) => ReadExtent::AtStart,
         };
         // The plan has requeued these messages. To read them all would make each round slow, and each pause of a
         // replay that is too large for an exact plan.
-        let keeps_order = shown.exact.is_some() && round.is_none();
+        let keeps_order = shown.exact.is_some() && round.is_none() && !is_topic;
         let moved = progress.update(|saved| saved.moved()).unsigned_abs();
         let requeued = shown.in_queue.unsigned_abs().min(run.limits.scan).saturating_sub(moved);
         let pending_test = progress.update(|saved| {
@@ -238,6 +264,7 @@ impl ReplayTask {
                 wakes_consumers: run.criteria.recovery.is_some(),
                 is_round: round.is_some(),
                 extent,
+                batches_single_acks: is_topic,
                 requeued: if keeps_order { requeued } else { 0 },
                 pending_test,
                 originals_queue: run.originals_queue().cloned(),

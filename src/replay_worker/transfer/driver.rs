@@ -177,6 +177,7 @@ impl Driver {
                 self.send_events([EngineEvent::Unblocked, EngineEvent::Opened { ready }]);
             }
             OpeningResult::Retrying(error) => self.send_events([EngineEvent::OpenFailed(error.to_string())]),
+            OpeningResult::Impossible(why) => self.send_event(EngineEvent::Failed(why)),
             OpeningResult::Failed(error) => self.give_up(error),
         }
     }

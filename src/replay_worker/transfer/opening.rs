@@ -39,6 +39,8 @@ pub(super) enum OpeningResult {
     Retrying(ScanError),
     /// Another attempt with the same credentials is unlikely to succeed.
     Failed(BrokerError),
+    /// The run can never continue, for this reason.
+    Impossible(String),
 }
 
 pub(super) struct SessionOpening {
@@ -112,6 +114,7 @@ impl SessionOpening {
                 return OpeningResult::Opened(opened);
             }
             Err(ScanError::Broker(error)) if !self.is_retried(&error) => return OpeningResult::Failed(error),
+            Err(ScanError::Failed(why)) => return OpeningResult::Impossible(why),
             Err(error) => error,
         };
         self.delay = (self.delay * 2).clamp(FIRST_DELAY, MAX_DELAY);

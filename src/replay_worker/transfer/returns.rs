@@ -42,7 +42,8 @@ impl ReturnTracker {
                 format!("another client reads {name}")
             }
         });
-        self.unreachable_end(queue).or(other_client)
+        let is_uncounted = coverage.has_reached_scan_limit() && queue.ready().is_none();
+        self.unreachable_end(queue).or(other_client).or(coverage.describe_gaps().filter(|_| is_uncounted))
     }
 
     /// Why a read of the queue can't reach its end, where the returns are.
@@ -71,6 +72,7 @@ impl ReturnTracker {
         counters: Vec<ReturnCounter>,
         stop: &CancellationToken,
     ) -> Result<Vec<ReturnObservation>, ScanError> {
+        queue.count_ready().await?;
         if let Some(why) = self.unreachable_end(queue) {
             return Ok(vec![ReturnObservation::unknown(why); counters.len()]);
         }

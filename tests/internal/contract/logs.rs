@@ -12,6 +12,7 @@ use crate::internal_tests::kafka::TestRecord;
 /// Has a binary key, no value, and headers that are repeated, empty, null and not sorted.
 fn unusual_record() -> TestRecord {
     let record = TestRecord { headers: vec![("null".to_owned(), None)], ..TestRecord::default() };
+    let record = record.header("kafka_dlt-original-topic", WORK_QUEUE);
     record.key([0, 255]).header("twice", "größe").header("empty", "").header("twice", [255, 0])
 }
 

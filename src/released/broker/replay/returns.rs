@@ -41,6 +41,7 @@ impl ReturnSearch {
             queues: PipelineQueues::default(),
             frameworks: Default::default(),
             may_drop_headers: false,
+            earlier_records: None,
         };
         ReturnTracker::new(criteria, self.scan_limit, SettingNames::Fields)
     }

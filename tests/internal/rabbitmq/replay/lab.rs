@@ -245,6 +245,7 @@ impl Start {
             queues,
             frameworks: Default::default(),
             may_drop_headers: false,
+            earlier_records: None,
         };
         let checklist = self.planned.map(|planned| PlanChecklist::new(&planned, self.limits.messages, &[]));
         let extent = if checklist.is_some() { ReadExtent::WholeQueue } else { ReadExtent::AtStart };

@@ -1,0 +1,287 @@
+//! The right to settle the records of a topic, which one replay has at a time.
+//!
+//! The holder renews its claim in the ledger topic. Another replay takes over after it has itself seen no renewal for
+//! [`LEASE`], so no clocks are compared. A holder that was frozen finds that out with its next entry, and has by then
+//! repeated at most one window.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::{Mutex, OwnedMutexGuard};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::dead_letters::{DeadLetterTopic, identify};
+use super::entry::{LedgerEntry, LedgerEvent, SettledRanges, TopicIdentity};
+use super::error::LedgerError;
+use super::file::LockedFile;
+use super::shared::SharedLedger;
+use super::snapshot::TopicSnapshot;
+use super::status::LedgerAccess;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::kafka::client::{OffsetRanges, Operation, RecordProducer};
+use crate::replay::end_offsets::EndOffsets;
+use crate::replay::record::{NewRecord, RecordPosition};
+
+pub(crate) const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
+const LEASE: Duration = Duration::from_secs(12);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// An entry is extended and written again under its key until it has this many gaps. Compaction thus leaves one entry of
+/// a replay that has taken all records.
+const MAX_REWRITTEN_GAPS: usize = 16;
+
+/// Entries are merged once that saves this many.
+const MAX_SURPLUS_ENTRIES: usize = 64;
+
+pub(crate) struct LedgerClaim {
+    topic: Arc<DeadLetterTopic>,
+    about: TopicIdentity,
+    producer: RecordProducer,
+    /// A random name, which also makes the keys of its entries unique.
+    name: String,
+    /// The id of the ledger topic; `None` if only the file is written.
+    pub(crate) ledger_id: Option<String>,
+    file: Option<LockedFile>,
+    last_entry: Mutex<OpenEntry>,
+    last_holder: OwnedMutexGuard<Option<String>>,
+}
+
+#[derive(Default)]
+struct OpenEntry {
+    number: u64,
+    ranges: SettledRanges,
+}
+
+impl LedgerClaim {
+    /// Creates the ledger if necessary, and waits for `wait` if another replay is running.
+    pub(crate) async fn take(
+        topic: Arc<DeadLetterTopic>,
+        producer: RecordProducer,
+        planned: Option<&EndOffsets>,
+        wait: Duration,
+    ) -> Result<Self, LedgerError> {
+        let deadline = Instant::now() + wait;
+        let last_holder = timeout(wait.max(POLL_INTERVAL), topic.last_holder.clone().lock_owned()).await;
+        let last_holder = last_holder.map_err(|_| LedgerError::in_use(topic.name()))?;
+        let snapshot = topic.snapshot().await?;
+        let about = identify(&snapshot.source.topic);
+        check_unchanged(&snapshot, planned)?;
+        let status = topic.create_ledger().await?;
+        if let Some(why) = status.refusal() {
+            return Err(LedgerError::Unusable(why));
+        }
+        let ledger_id = status.topic_id.filter(|_| status.access == LedgerAccess::Writable);
+        let file = lock_file(&topic, &about, deadline).await?;
+        if ledger_id.is_none() && file.is_none() {
+            return Err(LedgerError::Unusable(format!(
+                "the new topic {:?} is not visible yet",
+                status.topic
+            )));
+        }
+        let random = getrandom::u64().map_err(|error| LedgerError::Unusable(error.to_string()))?;
+        let name = format!("{random:016x}");
+        let mut claim =
+            Self { topic, about, producer, name, ledger_id, file, last_entry: Mutex::default(), last_holder };
+        if claim.ledger_id.is_some() {
+            claim.take_in_topic(deadline).await?;
+            claim.append_file().await?;
+            claim.merge_entries(&snapshot.ranges).await?;
+        }
+        Ok(claim)
+    }
+
+    async fn take_in_topic(&mut self, deadline: Instant) -> Result<(), LedgerError> {
+        let mut claimed_at = self.topic.shared.lock().await.contents.claimed_at;
+        let mut silent_since = Instant::now();
+        loop {
+            let mut shared = self.topic.shared.lock().await;
+            shared.refresh(&self.about).await?;
+            self.check_ledger(&shared)?;
+            let contents = &shared.contents;
+            let is_free = contents.holder.is_none() || contents.holder == *self.last_holder;
+            if !is_free && contents.claimed_at != claimed_at {
+                claimed_at = contents.claimed_at;
+                silent_since = Instant::now();
+                if silent_since >= deadline {
+                    return Err(LedgerError::in_use(self.topic.name()));
+                }
+            }
+            if is_free || silent_since.elapsed() >= LEASE {
+                *self.last_holder = Some(self.name.clone());
+                shared.write_claim(&self.producer, Some(self.name.clone())).await?;
+                if self.check_held(&shared).is_ok() {
+                    return Ok(());
+                }
+            }
+            drop(shared);
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    fn check_ledger(&self, shared: &SharedLedger) -> Result<(), LedgerError> {
+        match &shared.access {
+            _ if shared.contents.about != self.about => {
+                Err(LedgerError::TopicReplaced(self.about.topic.clone()))
+            }
+            LedgerAccess::Hidden => Err(self.topic.client.missing_acl(Operation::Read, &shared.name).into()),
+            _ if shared.id() != self.ledger_id => Err(LedgerError::LedgerReplaced(shared.name.clone())),
+            LedgerAccess::Unsafe(why) => {
+                Err(LedgerError::Unusable(format!("the topic {:?} {why}", shared.name)))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn check_held(&self, shared: &SharedLedger) -> Result<(), LedgerError> {
+        self.check_ledger(shared)?;
+        if shared.contents.holder.as_ref() != Some(&self.name) {
+            return Err(LedgerError::in_use(self.topic.name()));
+        }
+        Ok(())
+    }
+
+    /// Shares the entries that only the file has.
+    async fn append_file(&self) -> Result<(), LedgerError> {
+        let Some(file) = &self.file else { return Ok(()) };
+        let local = file.ledger.read(self.about.clone()).await?.settled;
+        let mut shared = self.topic.shared.lock().await;
+        let entries = SettledRanges::default().extended(local.without(&shared.contents.settled).positions());
+        self.append(&mut shared, "file", 0, entries).await
+    }
+
+    /// Replaces many entries by few, without the offsets that have expired. The old ones are removed last.
+    async fn merge_entries(&self, ranges: &OffsetRanges) -> Result<(), LedgerError> {
+        let mut shared = self.topic.shared.lock().await;
+        shared.contents.settled.remove_expired(ranges);
+        let keys = shared.contents.replaceable_keys.clone();
+        let surplus = if shared.contents.settled.count() == 0 { 0 } else { MAX_SURPLUS_ENTRIES };
+        if keys.len() <= surplus {
+            return Ok(());
+        }
+        let merged = SettledRanges::default().extended(shared.contents.settled.positions());
+        if keys.len() <= merged.len() + surplus {
+            return Ok(());
+        }
+        self.append(&mut shared, "merged", 0, merged).await?;
+        let tombstones =
+            keys.into_iter().map(|key| NewRecord { key: Some(key), ..NewRecord::default() }).collect();
+        Ok(shared.append(&self.producer, tombstones).await?)
+    }
+
+    /// The keys of the entries are those of a `series`, from the number `first` on.
+    async fn append(
+        &self,
+        shared: &mut SharedLedger,
+        series: &str,
+        first: u64,
+        entries: Vec<SettledRanges>,
+    ) -> Result<(), LedgerError> {
+        // The offsets of a deleted topic must not be recorded for its successor.
+        self.check_ledger(shared)?;
+        let mut records = Vec::new();
+        for (number, ranges) in (first..).zip(entries) {
+            records.push(
+                shared.to_record(&format!("{}/{series}/{number}", self.name), LedgerEvent::Settled(ranges)),
+            );
+        }
+        let written = shared.append(&self.producer, records).await;
+        if matches!(written, Err(BrokerError::NotFound { .. })) {
+            return Err(LedgerError::LedgerReplaced(shared.name.clone()));
+        }
+        written?;
+        self.check_held(shared)
+    }
+
+    /// Returns when the positions are durable in the ledger.
+    ///
+    /// # Errors
+    /// [`BrokerError::InUse`] if another replay has taken over. The positions are recorded nevertheless.
+    pub(crate) async fn settle(&self, mut positions: Vec<RecordPosition>) -> Result<(), LedgerError> {
+        positions.sort_unstable();
+        if let Some(file) = &self.file {
+            let to_entry =
+                |ranges| LedgerEntry { about: self.about.clone(), event: LedgerEvent::Settled(ranges) };
+            let entries =
+                SettledRanges::default().extended(positions.clone()).into_iter().map(to_entry).collect();
+            file.append(entries).await?;
+        }
+        if self.ledger_id.is_none() {
+            return Ok(());
+        }
+        let mut last = self.last_entry.lock().await;
+        let first = last.number;
+        let entries = std::mem::take(&mut last.ranges).extended(positions);
+        last.number += entries.len() as u64;
+        if let Some(open) = entries.last().filter(|entry| entry.count_gaps() < MAX_REWRITTEN_GAPS) {
+            *last = OpenEntry { number: last.number - 1, ranges: open.clone() };
+        }
+        self.append(&mut *self.topic.shared.lock().await, "settled", first, entries).await
+    }
+
+    /// The topic now. The holder knows the ledger without reading it.
+    pub(crate) async fn snapshot(&self) -> Result<TopicSnapshot, LedgerError> {
+        let topic = self.topic.describe().await?;
+        if identify(&topic) != self.about {
+            return Err(LedgerError::TopicReplaced(topic.name));
+        }
+        self.topic.snapshot_of(topic).await
+    }
+
+    pub(crate) async fn renew(&self) -> Result<(), LedgerError> {
+        self.replace_holder(Some(self.name.clone())).await
+    }
+
+    pub(crate) async fn release(&self) -> Result<(), LedgerError> {
+        self.replace_holder(None).await
+    }
+
+    async fn replace_holder(&self, holder: Option<String>) -> Result<(), LedgerError> {
+        if self.ledger_id.is_none() {
+            return Ok(());
+        }
+        let mut shared = self.topic.shared.lock().await;
+        shared.refresh(&self.about).await?;
+        // An entry is void after an interrupted one that has still arrived.
+        loop {
+            self.check_held(&shared)?;
+            shared.write_claim(&self.producer, holder.clone()).await?;
+            if shared.contents.holder == holder {
+                return Ok(());
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+}
+
+/// A plan is valid only for the topic and the ledger from which it was made.
+fn check_unchanged(snapshot: &TopicSnapshot, planned: Option<&EndOffsets>) -> Result<(), LedgerError> {
+    let Some(planned) = planned else { return Ok(()) };
+    let now = snapshot.end_offsets();
+    if planned.topic_id != now.topic_id {
+        return Err(LedgerError::TopicReplaced(snapshot.source.topic.name.clone()));
+    }
+    if let Some(why) = snapshot.ledger.refusal() {
+        return Err(LedgerError::Unusable(why));
+    }
+    if planned.ledger_id.is_some() && planned.ledger_id != now.ledger_id {
+        return Err(LedgerError::LedgerReplaced(snapshot.ledger.topic.clone()));
+    }
+    Ok(())
+}
+
+async fn lock_file(
+    topic: &DeadLetterTopic,
+    about: &TopicIdentity,
+    deadline: Instant,
+) -> Result<Option<LockedFile>, LedgerError> {
+    let Some(file) = &topic.file else { return Ok(None) };
+    loop {
+        if let Some(locked) = file.try_lock(about.clone()).await? {
+            return Ok(Some(locked));
+        }
+        if Instant::now() >= deadline {
+            return Err(BrokerError::InUse { action: format!("lock the ledger file {:?}", file.path) }.into());
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}

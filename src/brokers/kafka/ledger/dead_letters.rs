@@ -1,0 +1,178 @@
+//! A dead-letter topic with its ledger, and with the caches that outlast a single read.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use jiff::Timestamp;
+use tokio::sync::Mutex as AsyncMutex;
+
+use super::entry::TopicIdentity;
+use super::error::LedgerError;
+use super::file::{FileContents, LedgerFile};
+use super::index::SharedIndex;
+use super::offset_set::OffsetSet;
+use super::reader::ReadSource;
+use super::shared::SharedLedger;
+use super::snapshot::TopicSnapshot;
+use super::status::LedgerStatus;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::kafka::client::{KafkaClient, Operation, Topic};
+use crate::brokers::kafka::registry::SchemaReader;
+use crate::brokers::kafka_options::KafkaOptions;
+
+pub(crate) const LEDGER_SUFFIX: &str = ".redrive";
+
+/// Beyond this number, the caches of topics that are not in use are dropped.
+const MAX_CACHED_TOPICS: usize = 4096;
+
+/// The dead-letter topics that one client has used.
+pub(crate) struct DeadLetterTopics {
+    client: KafkaClient,
+    options: KafkaOptions,
+    schemas: SchemaReader,
+    topics: Mutex<HashMap<String, Arc<DeadLetterTopic>>>,
+}
+
+impl DeadLetterTopics {
+    pub(crate) fn new(client: KafkaClient, options: &KafkaOptions, schemas: SchemaReader) -> Self {
+        Self { client, options: options.clone(), schemas, topics: Mutex::default() }
+    }
+
+    pub(crate) fn get(&self, name: &str) -> Arc<DeadLetterTopic> {
+        let mut topics = self.topics.lock().unwrap_or_else(PoisonError::into_inner);
+        if topics.len() > MAX_CACHED_TOPICS {
+            topics.retain(|_, topic| Arc::strong_count(topic) > 1);
+        }
+        topics.entry(name.to_owned()).or_insert_with(|| Arc::new(self.new_topic(name))).clone()
+    }
+
+    fn new_topic(&self, name: &str) -> DeadLetterTopic {
+        let ledger = self.options.ledger_topic.clone().unwrap_or_else(|| format!("{name}{LEDGER_SUFFIX}"));
+        DeadLetterTopic {
+            client: self.client.clone(),
+            schemas: self.schemas.clone(),
+            name: name.to_owned(),
+            group: self.options.consumer_group.clone(),
+            shared: AsyncMutex::new(SharedLedger::new(self.client.clone(), ledger)),
+            file: self.options.ledger_file.clone().map(LedgerFile::new),
+            last_holder: Arc::default(),
+            last_source: Mutex::default(),
+            counting: AsyncMutex::default(),
+        }
+    }
+}
+
+pub(crate) struct DeadLetterTopic {
+    pub(crate) client: KafkaClient,
+    pub(crate) schemas: SchemaReader,
+    name: String,
+    group: Option<String>,
+    pub(super) shared: AsyncMutex<SharedLedger>,
+    pub(super) file: Option<LedgerFile>,
+    /// The name in this client's last claim. It is locked for as long as that claim is in use.
+    pub(super) last_holder: Arc<AsyncMutex<Option<String>>>,
+    last_source: Mutex<Option<Arc<ReadSource>>>,
+    /// Keeps two counts from reading the same records.
+    counting: AsyncMutex<()>,
+}
+
+impl DeadLetterTopic {
+    pub(crate) fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// The unsettled records; `None` if the ledger can't be read. Safe to cancel: the next call continues.
+    pub(crate) async fn count(&self) -> Result<Option<u64>, BrokerError> {
+        let _turn = self.counting.lock().await;
+        let snapshot = self.snapshot().await?;
+        if snapshot.ledger.may_lack_entries() {
+            return Ok(None);
+        }
+        Ok(Some(snapshot.find_records().await?.count()))
+    }
+
+    /// The oldest timestamp among the first unsettled records of all partitions.
+    pub(crate) async fn oldest_time(&self) -> Result<Option<Timestamp>, BrokerError> {
+        let snapshot = self.snapshot().await?;
+        let oldest = snapshot.read(snapshot.unsettled.clone()).oldest_time().await?;
+        Ok(oldest.and_then(|time| Timestamp::from_millisecond(time).ok()))
+    }
+
+    pub(crate) async fn ledger_status(&self) -> Result<LedgerStatus, BrokerError> {
+        Ok(self.snapshot().await?.ledger)
+    }
+
+    /// Creates the ledger topic, unless it exists or the user may not.
+    pub(crate) async fn create_ledger(&self) -> Result<LedgerStatus, BrokerError> {
+        let topic = self.describe().await?;
+        let mut shared = self.shared.lock().await;
+        shared.refresh(&identify(&topic)).await?;
+        shared.create().await?;
+        let access = shared.access.clone();
+        drop(shared);
+        Ok(LedgerStatus { access, ..self.snapshot_of(topic).await?.ledger })
+    }
+
+    /// Reads no record of the dead-letter topic.
+    pub(crate) async fn snapshot(&self) -> Result<TopicSnapshot, LedgerError> {
+        let topic = self.describe().await?;
+        self.shared.lock().await.refresh(&identify(&topic)).await?;
+        self.snapshot_of(topic).await
+    }
+
+    pub(super) async fn describe(&self) -> Result<Topic, BrokerError> {
+        let topic = self.client.describe_topic(&self.name).await?;
+        if topic.allows(Operation::Read) == Some(false) {
+            return Err(self.client.missing_acl(Operation::Read, &self.name));
+        }
+        Ok(topic)
+    }
+
+    /// Uses the entries of the ledger topic that were read so far.
+    pub(super) async fn snapshot_of(&self, topic: Topic) -> Result<TopicSnapshot, LedgerError> {
+        let ranges = self.client.offset_ranges(&topic).await?;
+        let mut all = OffsetSet::default();
+        all.try_extend(ranges.clone())?;
+        let local = match &self.file {
+            Some(file) => file.read(identify(&topic)).await?,
+            None => FileContents::default(),
+        };
+        let shared = self.shared.lock().await;
+        if shared.contents.about != identify(&topic) {
+            return Err(LedgerError::TopicReplaced(topic.name));
+        }
+        let total = all.count();
+        let unsettled = all.without(&shared.contents.settled).without(&local.settled);
+        let ledger = LedgerStatus {
+            topic: shared.name.clone(),
+            access: shared.access.clone(),
+            topic_id: shared.id(),
+            file: self.file.as_ref().map(|file| file.path.clone()),
+            start: shared.contents.started.or(local.started),
+            settled: total - unsettled.count(),
+        };
+        let source = self.to_source(topic);
+        let mut index = source.index.lock();
+        index.examined.remove_expired(&ranges);
+        index.vacant.remove_expired(&ranges);
+        Ok(TopicSnapshot {
+            source: source.clone(),
+            ranges,
+            unsettled: unsettled.without(&index.vacant),
+            ledger,
+        })
+    }
+
+    /// Keeps the index for as long as the topic keeps its id.
+    fn to_source(&self, topic: Topic) -> Arc<ReadSource> {
+        let mut last = self.last_source.lock().unwrap_or_else(PoisonError::into_inner);
+        let same = last.as_ref().filter(|last| topic.id.is_some() && last.topic.id == topic.id);
+        let index = same.map_or_else(SharedIndex::default, |last| last.index.clone());
+        let source = ReadSource { client: self.client.clone(), topic, group: self.group.clone(), index };
+        last.insert(Arc::new(source)).clone()
+    }
+}
+
+pub(super) fn identify(topic: &Topic) -> TopicIdentity {
+    TopicIdentity { topic: topic.name.clone(), topic_id: topic.id.clone().unwrap_or_default() }
+}

@@ -1,0 +1,130 @@
+//! The stored format of the ledger: JSON, as a record of its topic or a line of its file.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use crate::replay::record::RecordPosition;
+
+/// How every entry begins.
+pub(super) const ENTRY_PREFIX: &[u8] = br#"{"topic":""#;
+
+/// Keeps an entry far below the size limit of a record.
+const MAX_RANGES: usize = 4096;
+
+/// A dead-letter topic. One that is created again has another id, and starts its offsets at 0.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct TopicIdentity {
+    pub(super) topic: String,
+    pub(super) topic_id: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct LedgerEntry {
+    #[serde(flatten)]
+    pub(super) about: TopicIdentity,
+    pub(super) event: LedgerEvent,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum LedgerEvent {
+    /// The ledger knows nothing about replays before this time.
+    Started(Timestamp),
+    /// Takes or renews the claim, or releases it if `holder` is `None`. The writer has `seen` the ledger below that
+    /// offset. The entry is void if the writer has missed a valid claim.
+    Claimed {
+        holder: Option<String>,
+        seen: i64,
+    },
+    Settled(SettledRanges),
+}
+
+impl LedgerEntry {
+    pub(super) fn to_json(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("an entry has only strings and integers")
+    }
+}
+
+/// The first and the last offset of each range, by partition.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct SettledRanges(BTreeMap<i32, Vec<[i64; 2]>>);
+
+impl SettledRanges {
+    /// Appends positions, and continues in further entries where one would grow too large.
+    pub(super) fn extended(mut self, positions: impl IntoIterator<Item = RecordPosition>) -> Vec<Self> {
+        let mut entries = Vec::new();
+        let mut count = self.count();
+        for RecordPosition { partition, offset } in positions {
+            if count >= MAX_RANGES {
+                entries.push(std::mem::take(&mut self));
+                count = 0;
+            }
+            let ranges = self.0.entry(partition).or_default();
+            match ranges.last_mut() {
+                Some([_, last]) if *last + 1 == offset => *last = offset,
+                _ => {
+                    ranges.push([offset, offset]);
+                    count += 1;
+                }
+            }
+        }
+        entries.extend((count > 0).then_some(self));
+        entries
+    }
+
+    fn count(&self) -> usize {
+        self.0.values().map(Vec::len).sum()
+    }
+
+    /// The number of gaps between the ranges of a partition, for all partitions.
+    pub(super) fn count_gaps(&self) -> usize {
+        self.count().saturating_sub(self.0.len())
+    }
+
+    pub(super) fn ranges(&self) -> impl Iterator<Item = (i32, Range<i64>)> {
+        self.0.iter().flat_map(|(&partition, ranges)| {
+            ranges.iter().map(move |&[first, last]| (partition, first..last.saturating_add(1)))
+        })
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)] // a test fails by panicking
+mod tests {
+    use super::*;
+
+    fn settle(offsets: impl IntoIterator<Item = i64>) -> Vec<SettledRanges> {
+        SettledRanges::default()
+            .extended(offsets.into_iter().map(|offset| RecordPosition { partition: 2, offset }))
+    }
+
+    #[test]
+    fn stored_format_stays_the_same() {
+        let events = [
+            (LedgerEvent::Started(Timestamp::UNIX_EPOCH), r#"{"started":"1970-01-01T00:00:00Z"}"#),
+            (LedgerEvent::Claimed { holder: None, seen: 4 }, r#"{"claimed":{"holder":null,"seen":4}}"#),
+            (LedgerEvent::Settled(settle([0, 1, 2, 7]).remove(0)), r#"{"settled":{"2":[[0,2],[7,7]]}}"#),
+        ];
+        for (event, json) in events {
+            let about = TopicIdentity { topic: "dlt".to_owned(), topic_id: "id".to_owned() };
+            let entry = LedgerEntry { about, event };
+            let json = format!(r#"{{"topic":"dlt","topicId":"id","event":{json}}}"#);
+            assert_eq!(entry.to_json(), json.as_bytes());
+            assert!(entry.to_json().starts_with(ENTRY_PREFIX));
+            assert_eq!(serde_json::from_str::<LedgerEntry>(&json).unwrap(), entry);
+        }
+    }
+
+    #[test]
+    fn scattered_offsets_are_split_into_entries_and_none_is_left_out() {
+        let entries = settle((0..20_000).step_by(2));
+        assert_eq!(entries.len(), 3);
+        let stored = entries.iter().flat_map(SettledRanges::ranges).flat_map(|(_, range)| range);
+        assert!(stored.eq((0..20_000).step_by(2)));
+        assert!(settle([]).is_empty());
+    }
+}

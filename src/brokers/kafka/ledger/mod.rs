@@ -1,0 +1,27 @@
+//! Makes a topic behave like a queue. Kafka can't delete a single record, so a ledger lists the *settled* ones: those
+//! that were replayed or discarded. Reads and counts leave them out.
+//!
+//! `offset_set`, `entry` and `state` are pure. `shared` and `file` store the entries, `claim` lets one replay at a time
+//! write them, and `dead_letters` combines them with the topic.
+
+mod claim;
+mod dead_letters;
+mod entry;
+mod error;
+mod file;
+mod index;
+mod offset_set;
+mod reader;
+mod shared;
+mod snapshot;
+mod state;
+mod status;
+
+pub(super) use self::claim::{LedgerClaim, RENEWAL_INTERVAL};
+pub(crate) use self::dead_letters::{DeadLetterTopic, DeadLetterTopics, LEDGER_SUFFIX};
+pub(super) use self::error::LedgerError;
+pub(super) use self::offset_set::OffsetSet;
+pub(super) use self::reader::{DeadLetter, MergedReader};
+pub(super) use self::snapshot::TopicSnapshot;
+pub(crate) use self::status::{LedgerAccess, LedgerStatus};
+pub(crate) use crate::brokers::kafka_options::LEDGER_CONFIGS;

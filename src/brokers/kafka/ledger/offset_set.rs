@@ -1,0 +1,150 @@
+//! Sets of offsets. Even a million scattered ones take less than a mebibyte.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use roaring::RoaringTreemap;
+
+use crate::replay::record::RecordPosition;
+
+/// Limits the memory that a range from a broker or from a ledger can take.
+const MAX_OFFSETS: u64 = 4_000_000_000;
+
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the topic or its ledger has more than {MAX_OFFSETS} offsets: shorten the topic's retention")]
+pub(crate) struct TooManyOffsets;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct OffsetSet(BTreeMap<i32, RoaringTreemap>);
+
+impl OffsetSet {
+    pub(crate) fn insert(&mut self, position: RecordPosition) {
+        self.0.entry(position.partition).or_default().insert(unsigned(position.offset));
+    }
+
+    /// For a part of a range that [`Self::try_extend`] has accepted.
+    pub(super) fn insert_range(&mut self, partition: i32, range: Range<i64>) {
+        self.0.entry(partition).or_default().insert_range(unsigned(range.start)..unsigned(range.end));
+    }
+
+    pub(super) fn try_extend(
+        &mut self,
+        ranges: impl IntoIterator<Item = (i32, Range<i64>)>,
+    ) -> Result<(), TooManyOffsets> {
+        let mut room = MAX_OFFSETS.saturating_sub(self.count());
+        for (partition, range) in ranges {
+            let length = unsigned(range.end).saturating_sub(unsigned(range.start));
+            room = room.checked_sub(length).ok_or(TooManyOffsets)?;
+            self.insert_range(partition, range);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn count(&self) -> u64 {
+        self.0.values().map(RoaringTreemap::len).sum()
+    }
+
+    pub(crate) fn without(mut self, other: &Self) -> Self {
+        for (partition, offsets) in &mut self.0 {
+            if let Some(removed) = other.0.get(partition) {
+                *offsets -= removed;
+            }
+        }
+        self
+    }
+
+    /// The offsets below the end of their partition.
+    pub(crate) fn before(mut self, end: impl Fn(i32) -> i64) -> Self {
+        for (partition, offsets) in &mut self.0 {
+            offsets.remove_range(unsigned(end(*partition))..);
+        }
+        self
+    }
+
+    /// Removes the offsets below the ranges that a topic still has.
+    pub(super) fn remove_expired(&mut self, ranges: &BTreeMap<i32, Range<i64>>) {
+        for (partition, offsets) in &mut self.0 {
+            offsets.remove_range(..ranges.get(partition).map_or(0, |range| unsigned(range.start)));
+        }
+    }
+
+    pub(super) fn positions(&self) -> impl Iterator<Item = RecordPosition> {
+        self.0.iter().flat_map(|(&partition, offsets)| {
+            offsets.iter().map(move |offset| RecordPosition { partition, offset: offset.cast_signed() })
+        })
+    }
+
+    /// The partitions that have offsets, in ascending order.
+    pub(super) fn into_partitions(self) -> impl Iterator<Item = PartitionOffsets> {
+        self.0.into_iter().filter_map(|(partition, offsets)| {
+            let end = offsets.max()?.cast_signed() + 1;
+            let mut later = offsets.into_iter();
+            Some(PartitionOffsets { partition, remaining: later.next()?.cast_signed()..end, later })
+        })
+    }
+}
+
+/// A cursor over the offsets of one partition.
+pub(super) struct PartitionOffsets {
+    pub(super) partition: i32,
+    /// From the current offset to the last one. Empty at the end.
+    pub(super) remaining: Range<i64>,
+    later: roaring::treemap::IntoIter,
+}
+
+impl PartitionOffsets {
+    /// Moves to the first offset that is at least `offset`.
+    pub(super) fn advance_to(&mut self, offset: i64) {
+        while self.remaining.start < offset.min(self.remaining.end) {
+            self.remaining.start = self.later.next().map_or(self.remaining.end, u64::cast_signed);
+        }
+    }
+}
+
+fn unsigned(offset: i64) -> u64 {
+    offset.max(0).unsigned_abs()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use proptest::prelude::*;
+
+    use super::*;
+
+    /// Ranges around 2^32, where the bitmap splits its values.
+    fn ranges() -> impl Strategy<Value = Vec<(i32, Range<i64>)>> {
+        let range = (-40..40_i64, 0..20_i64)
+            .prop_map(|(start, length)| (1 << 32) + start..(1 << 32) + start + length);
+        prop::collection::vec((0..2, range), 0..10)
+    }
+
+    fn to_set(ranges: &[(i32, Range<i64>)]) -> OffsetSet {
+        let mut set = OffsetSet::default();
+        assert_eq!(set.try_extend(ranges.to_vec()), Ok(()));
+        set
+    }
+
+    fn to_model(ranges: Vec<(i32, Range<i64>)>) -> BTreeSet<RecordPosition> {
+        let ranges = ranges.into_iter();
+        ranges
+            .flat_map(|(partition, range)| range.map(move |offset| RecordPosition { partition, offset }))
+            .collect()
+    }
+
+    proptest! {
+        #[test]
+        fn difference_equals_that_of_plain_sets(all in ranges(), settled in ranges()) {
+            let left = to_set(&all).without(&to_set(&settled));
+            let expected = &to_model(all) - &to_model(settled);
+            prop_assert_eq!(left.count(), expected.len() as u64);
+            prop_assert_eq!(BTreeSet::from_iter(left.positions()), expected);
+        }
+    }
+
+    #[test]
+    fn range_that_would_exhaust_the_memory_is_refused() {
+        assert_eq!(OffsetSet::default().try_extend([(0, i64::MIN..i64::MAX)]), Err(TooManyOffsets));
+    }
+}

@@ -1,0 +1,169 @@
+//! The ledger topic, which all users share. Each of its records is read once.
+
+use std::collections::BTreeMap;
+
+use super::entry::{LedgerEntry, LedgerEvent, TopicIdentity};
+use super::state::LedgerContents;
+use super::status::LedgerAccess;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::kafka::client::{KafkaClient, OffsetAt, Operation, RecordProducer, Topic};
+use crate::brokers::kafka_options::LEDGER_CONFIGS;
+use crate::replay::record::NewRecord;
+
+pub(super) struct SharedLedger {
+    client: KafkaClient,
+    pub(super) name: String,
+    /// `None` unless its entries can be read.
+    topic: Option<Topic>,
+    pub(super) access: LedgerAccess,
+    pub(super) contents: LedgerContents,
+    /// `contents` has all records below this offset.
+    position: i64,
+}
+
+impl SharedLedger {
+    pub(super) fn new(client: KafkaClient, name: String) -> Self {
+        let contents = LedgerContents::default();
+        Self { client, name, topic: None, access: LedgerAccess::default(), contents, position: 0 }
+    }
+
+    pub(super) fn id(&self) -> Option<String> {
+        self.topic.as_ref()?.id.clone()
+    }
+
+    /// Checks the topic, and reads its new records. Safe to cancel.
+    pub(super) async fn refresh(&mut self, about: &TopicIdentity) -> Result<(), BrokerError> {
+        let described = match self.client.describe_topic(&self.name).await {
+            _ if about.topic_id.is_empty() => Err(LedgerAccess::Unsafe(
+                "needs topic ids, which this broker lacks: use Kafka 3.6 or newer".to_owned(),
+            )),
+            Ok(topic) if topic.allows(Operation::Read) == Some(false) => Err(LedgerAccess::Hidden),
+            Ok(topic) => Ok(topic),
+            Err(BrokerError::NotFound { .. }) => Err(LedgerAccess::Creatable),
+            Err(BrokerError::Forbidden { .. }) => Err(LedgerAccess::Hidden),
+            Err(error) => return Err(error),
+        };
+        let id = described.as_ref().ok().and_then(|topic| topic.id.clone());
+        if id != self.id() || self.contents.about != *about {
+            self.contents = LedgerContents::new(about.clone());
+            self.position = 0;
+        }
+        self.topic = described.as_ref().ok().cloned();
+        self.access = match described {
+            Ok(topic) => self.check_and_read(&topic).await?,
+            Err(access) => access,
+        };
+        Ok(())
+    }
+
+    async fn check_and_read(&mut self, topic: &Topic) -> Result<LedgerAccess, BrokerError> {
+        if let Some(why) = self.check_settings(topic).await? {
+            return Ok(LedgerAccess::Unsafe(why));
+        }
+        let ends = self.client.offsets(topic, OffsetAt::LastStable).await?;
+        self.read_until(ends.get(&0).copied().unwrap_or_default()).await?;
+        if !self.contents.foreign_keys.is_empty() {
+            let why = "has records that this version of Redrive has not written: upgrade Redrive, remove them with tombstones, or name another topic";
+            return Ok(LedgerAccess::Unsafe(why.to_owned()));
+        }
+        Ok(match topic.allows(Operation::Write) {
+            Some(false) => LedgerAccess::ReadOnly,
+            _ => LedgerAccess::Writable,
+        })
+    }
+
+    /// Why the topic can't serve as a ledger.
+    async fn check_settings(&self, topic: &Topic) -> Result<Option<String>, BrokerError> {
+        if topic.partitions != 1 {
+            return Ok(Some(format!("has {} partitions: use a compacted topic with one", topic.partitions)));
+        }
+        let why = if topic.allows(Operation::DescribeConfigs) == Some(false) {
+            // Compaction alone never raises the first offset.
+            let starts = self.client.offsets(topic, OffsetAt::Earliest).await?;
+            (starts.get(&0) > Some(&0)).then_some(
+                "has lost entries: set its cleanup.policy to compact, and grant DescribeConfigs on it",
+            )
+        } else {
+            let configs = self.client.topic_configs(&self.name).await?;
+            let is_compacted = configs.get("cleanup.policy").is_some_and(|policy| policy == "compact");
+            (!is_compacted)
+                .then_some("would lose its entries: set its cleanup.policy to compact, or name another topic")
+        };
+        Ok(why.map(str::to_owned))
+    }
+
+    async fn read_until(&mut self, end: i64) -> Result<(), BrokerError> {
+        let Some(topic) = self.topic.as_ref().filter(|_| self.position < end) else { return Ok(()) };
+        let mut reader = self.client.read(topic, BTreeMap::from([(0, self.position..end)])).await?;
+        while !self.contents.is_foreign_topic()
+            && let Some(record) = reader.next().await?
+        {
+            self.contents.add_record(record.offset, record.key.unwrap_or_default(), record.value.as_deref());
+            self.position = record.offset + 1;
+        }
+        self.position = end;
+        Ok(())
+    }
+
+    /// Creates the topic if the last refresh has not found it, and records the start once.
+    pub(super) async fn create(&mut self) -> Result<(), BrokerError> {
+        if self.access == LedgerAccess::Creatable {
+            match self.client.create_topic(&self.name, 1, &LEDGER_CONFIGS).await {
+                Ok(_) => self.refresh(&self.contents.about.clone()).await?,
+                Err(BrokerError::Forbidden { .. }) => self.access = LedgerAccess::Missing,
+                Err(error) => return Err(error),
+            }
+        }
+        if self.access == LedgerAccess::Writable && self.contents.started.is_none() {
+            let start = self.to_record("start", LedgerEvent::Started(jiff::Timestamp::now()));
+            self.append(&self.client.producer().await?, vec![start]).await?;
+        }
+        Ok(())
+    }
+
+    /// Compaction keeps the last entry of each `name`.
+    pub(super) fn to_record(&self, name: &str, event: LedgerEvent) -> NewRecord {
+        let about = self.contents.about.clone();
+        let key = format!("{}/{name}", about.topic_id).into_bytes();
+        NewRecord { key: Some(key), value: Some(LedgerEntry { about, event }.to_json()), headers: Vec::new() }
+    }
+
+    /// Afterwards, `contents` shows whether the entry was valid.
+    pub(super) async fn write_claim(
+        &mut self,
+        producer: &RecordProducer,
+        holder: Option<String>,
+    ) -> Result<(), BrokerError> {
+        let claim = self.to_record("claim", LedgerEvent::Claimed { holder, seen: self.position });
+        self.append(producer, vec![claim]).await
+    }
+
+    /// Returns when the records are durable, and `contents` has them and all before them. That takes a read only if
+    /// their offsets show another writer.
+    pub(super) async fn append(
+        &mut self,
+        producer: &RecordProducer,
+        records: Vec<NewRecord>,
+    ) -> Result<(), BrokerError> {
+        let mut pending = Vec::new();
+        for record in &records {
+            pending.push(producer.enqueue(&self.name, Some(0), record.clone()).await);
+        }
+        let mut is_in_sequence = true;
+        for (record, written) in records.into_iter().zip(pending) {
+            is_in_sequence &= written.await?.offset == self.position;
+            if is_in_sequence {
+                self.contents.add_record(
+                    self.position,
+                    record.key.unwrap_or_default(),
+                    record.value.as_deref(),
+                );
+                self.position += 1;
+            }
+        }
+        if !is_in_sequence {
+            self.refresh(&self.contents.about.clone()).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,52 @@
+//! The unsettled records of a topic at one moment. Records that arrive later are not part of it.
+
+use std::sync::Arc;
+
+use super::offset_set::OffsetSet;
+use super::reader::{MergedReader, ReadSource};
+use super::status::LedgerStatus;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::kafka::client::OffsetRanges;
+use crate::replay::end_offsets::EndOffsets;
+
+pub(crate) struct TopicSnapshot {
+    pub(super) source: Arc<ReadSource>,
+    pub(super) ranges: OffsetRanges,
+    /// The offsets that are neither settled nor known to be vacant.
+    pub(crate) unsettled: OffsetSet,
+    pub(crate) ledger: LedgerStatus,
+}
+
+impl TopicSnapshot {
+    pub(crate) fn end_offsets(&self) -> EndOffsets {
+        let topic = &self.source.topic;
+        let end = |partition| self.ranges.get(&partition).map_or(0, |range| range.end);
+        EndOffsets {
+            topic_id: topic.id.clone().unwrap_or_default(),
+            ledger_id: self.ledger.topic_id.clone(),
+            offsets: (0..topic.partitions).map(end).collect(),
+        }
+    }
+
+    pub(crate) fn read(&self, offsets: OffsetSet) -> MergedReader {
+        MergedReader::new(self.source.clone(), offsets)
+    }
+
+    /// The offsets that a count has to read.
+    pub(crate) fn unexamined(&self) -> OffsetSet {
+        self.unsettled.clone().without(&self.source.index.lock().examined)
+    }
+
+    /// The offsets that have a dead letter. Safe to cancel: the next call continues.
+    pub(crate) async fn find_records(&self) -> Result<OffsetSet, BrokerError> {
+        let mut reader = self.read(self.unexamined());
+        while reader.next().await?.is_some() {}
+        Ok(self.unsettled.clone().without(&self.source.index.lock().vacant))
+    }
+
+    /// The mean size of the records that were read so far.
+    pub(crate) fn mean_size(&self) -> u64 {
+        let index = self.source.index.lock();
+        index.bytes_read.checked_div(index.records_read).unwrap_or_default()
+    }
+}

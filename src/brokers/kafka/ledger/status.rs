@@ -1,0 +1,62 @@
+//! Whether replays from a topic can be recorded, and where.
+
+use std::path::PathBuf;
+
+use jiff::Timestamp;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct LedgerStatus {
+    /// The name of the ledger topic.
+    pub(crate) topic: String,
+    pub(crate) access: LedgerAccess,
+    /// The id of the ledger topic, if its entries were read.
+    pub(crate) topic_id: Option<String>,
+    pub(crate) file: Option<PathBuf>,
+    /// Since when replays from the dead-letter topic are recorded.
+    pub(crate) start: Option<Timestamp>,
+    /// The settled records that the dead-letter topic still has.
+    pub(crate) settled: u64,
+}
+
+/// What the user can do with the ledger topic.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) enum LedgerAccess {
+    Writable,
+    ReadOnly,
+    /// It is absent, and no attempt to create it has failed.
+    Creatable,
+    /// It is absent, and the user may not create it.
+    Missing,
+    /// The user may not read it, so it may exist or not.
+    #[default]
+    Hidden,
+    /// Why it may lack entries, with the remedy. Continues "the ledger".
+    Unsafe(String),
+}
+
+impl LedgerStatus {
+    /// Why no replay or discard may run.
+    pub(crate) fn refusal(&self) -> Option<String> {
+        let topic = &self.topic;
+        let acls = match &self.access {
+            LedgerAccess::Unsafe(why) => return Some(format!("the ledger {topic:?} {why}")),
+            LedgerAccess::Writable | LedgerAccess::Creatable => return None,
+            _ if self.file.is_some() => return None,
+            LedgerAccess::ReadOnly => "the ACL Write",
+            LedgerAccess::Missing => "the ACLs Create, Read and Write",
+            LedgerAccess::Hidden => "the ACLs Read and Write (and Create, if it is absent)",
+        };
+        Some(format!(
+            "the user has no permission to record replays in the ledger: grant {acls} on the topic {topic:?}"
+        ))
+    }
+
+    /// Whether records may count as unsettled although a ledger lists them. With a file, the user has accepted that.
+    pub(super) fn may_lack_entries(&self) -> bool {
+        match self.access {
+            LedgerAccess::Hidden => self.file.is_none(),
+            LedgerAccess::Unsafe(_) => true,
+            _ => false,
+        }
+    }
+}

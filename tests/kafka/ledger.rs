@@ -1,0 +1,146 @@
+//! The ledger between several processes.
+
+use std::collections::BTreeSet;
+use std::process::{Child, Command, Stdio};
+
+use rstest::rstest;
+
+use crate::kafka::{Resource, TestRecord};
+use crate::orders::{Orders, UNATTENDED};
+use crate::patience::eventually;
+
+const RECORDS: usize = 200;
+const WINDOW: usize = 5;
+
+async fn create_incident() -> Orders {
+    let orders = Orders::create(&[]).await;
+    let records = Vec::from_iter((0..RECORDS).map(|number| orders.failed(&number.to_string())));
+    orders.kafka.produce(&orders.dlt, &records).await;
+    orders
+}
+
+/// A replay that is killed when it is dropped.
+struct SlowReplay(Child);
+
+impl SlowReplay {
+    async fn start(orders: &Orders) -> Self {
+        let mut command = orders.command("replay");
+        command.args(UNATTENDED).args(["--rate=12", &format!("--window={WINDOW}")]);
+        let replay =
+            Self(command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
+        eventually("the replay moves records", async || match orders.replayed().await.len() {
+            moved @ ..=WINDOW => Err(format!("{moved} records")),
+            _ => Ok(()),
+        })
+        .await;
+        replay
+    }
+
+    fn signal(&self, name: &str) {
+        let command = format!("kill -{name} {}", self.0.id());
+        assert!(Command::new("sh").args(["-c", &command]).status().unwrap().success());
+    }
+
+    async fn succeeds(mut self) -> bool {
+        let ended = async || self.0.try_wait().unwrap().ok_or_else(|| "it is running".to_owned());
+        eventually("the replay ends", ended).await.success()
+    }
+}
+
+impl Drop for SlowReplay {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+#[rstest]
+#[case::killed("KILL", WINDOW)]
+#[case::frozen("STOP", WINDOW)]
+#[case::running("CONT", 0)]
+#[tokio::test]
+async fn second_replay_loses_nothing_and_repeats_at_most_a_window(
+    #[case] signal: &str,
+    #[case] repeated: usize,
+) {
+    let orders = create_incident().await;
+    let first = SlowReplay::start(&orders).await;
+
+    first.signal(signal);
+    orders.replay(&[]);
+    assert_eq!(orders.count(&[]), 0, "the second replay has ended early");
+    first.signal("CONT");
+    first.succeeds().await;
+
+    let replayed = orders.replayed().await;
+    assert_eq!(BTreeSet::from_iter(&replayed).len(), RECORDS);
+    assert!(replayed.len() <= RECORDS + repeated, "{} records", replayed.len());
+    assert_eq!(orders.count(&[]), 0);
+}
+
+#[tokio::test]
+async fn replay_fails_if_its_ledger_is_deleted() {
+    let orders = create_incident().await;
+    let replay = SlowReplay::start(&orders).await;
+
+    orders.kafka.delete_topic(&orders.ledger).await;
+
+    assert!(!replay.succeeds().await);
+    assert!(orders.replayed().await.len() < RECORDS);
+    assert!(!orders.kafka.topics().await.contains(&orders.ledger));
+}
+
+#[tokio::test]
+async fn next_replay_with_rights_shares_the_entries_of_the_file() {
+    let mut orders = create_incident().await;
+    let user = orders.log_in().await;
+    orders.kafka.allow(&user, Resource::Topic(&orders.dlt), &["READ"]).await;
+    orders.kafka.allow(&user, Resource::Topic(&orders.topic), &["WRITE"]).await;
+    let flags = ["--ledger=ledger.jsonl", "--allow-unknown-settings", "--limit=10"];
+    orders.replay(&flags).succeeds();
+    orders.replay(&flags).succeeds();
+    assert_eq!(orders.count(&flags[..1]), 180);
+
+    orders.kafka.allow(&user, Resource::Topic(&orders.ledger), &["READ", "WRITE", "CREATE"]).await;
+    orders.replay(&flags).succeeds();
+
+    assert_eq!(orders.count(&[]), 170);
+    assert_eq!(orders.replayed().await, Vec::from_iter((0..30).map(|number| number.to_string())));
+}
+
+#[rstest]
+#[case::expiring(1, "delete", "set its cleanup.policy to compact")]
+#[case::compacted_and_expiring(1, "compact,delete", "set its cleanup.policy to compact")]
+#[case::partitioned(2, "compact", "has 2 partitions")]
+#[case::of_an_application(1, "compact", "has not written")]
+#[tokio::test]
+async fn unfit_ledger_is_refused_and_not_written(
+    #[case] partitions: i32,
+    #[case] policy: &str,
+    #[case] why: &str,
+) {
+    let orders = create_incident().await;
+    orders.kafka.create_topic(&orders.ledger, partitions, &[("cleanup.policy", policy)]).await;
+    orders.kafka.produce(&orders.ledger, &[TestRecord::new("price").key("article")]).await;
+
+    orders.replay(&[]).fails().has(why);
+
+    assert_eq!(orders.bodies(&orders.ledger).await, ["price"]);
+    assert!(orders.replayed().await.is_empty());
+}
+
+#[tokio::test]
+async fn read_finds_the_records_of_many_partitions_and_on_both_sides_of_settled_ones() {
+    let orders = Orders::create(&[]).await;
+    orders.kafka.delete_topic(&orders.dlt).await;
+    orders.kafka.create_topic(&orders.dlt, 20, &[]).await;
+    let kept = Vec::from_iter((0..20).map(|partition| orders.failed("kept").partition(partition)));
+    let moved = vec![orders.failed("moved").header("kind", "moved"); 2100];
+    orders.kafka.produce(&orders.dlt, &[kept.clone(), moved, kept].concat()).await;
+
+    orders.replay(&["--header=kind=moved", "--rate=100000"]).succeeds();
+
+    assert_eq!(orders.replayed().await, ["moved"; 2100]);
+    assert_eq!(orders.count(&[]), 40);
+    assert_eq!(orders.count(&["--scan-limit=3"]), 40);
+}

@@ -121,14 +121,14 @@ def measure_replay(command: list[str], count: int) -> Measurement:
 
 def run_each_once(binary: str, count: int, replay_flags: list[str]) -> dict[str, Measurement]:
     source = [f"--broker=kafka://{ADDRESS}", f"--queue={DEAD_LETTER_TOPIC}", f"--scan-limit={count}"]
-    unpaced = ["--yes", "--newer-than=24h", "--rate=1000000", "--without-consumers", "--wait-for-returns=0s"]
+    fastest = ["--yes", "--newer-than=24h", "--rate=100000", "--without-consumers", "--wait-for-returns=0s"]
     dump = ["kcat", "-C", "-b", ADDRESS, "-t", DEAD_LETTER_TOPIC, "-e", "-q", "-f", r"%p %o %k %h %s\n"]
     script = [sys.executable, str(Path(__file__).resolve().with_name("plain_replay.py"))]
     return {
         "kcat": measure(dump),
         "inspect": measure_inspect([binary, "inspect", *source], count),
         "script": measure_replay([*script, ADDRESS, DEAD_LETTER_TOPIC, WORK_TOPIC, str(count)], count),
-        "replay": measure_replay([binary, "replay", *source, *unpaced, *replay_flags], count),
+        "replay": measure_replay([binary, "replay", *source, *fastest, *replay_flags], count),
     }
 
 

@@ -55,14 +55,14 @@ work_through_kafka_incident() {
     replay=(replay --queue "$DEAD_LETTER_TOPIC" --cause "$cause" --newer-than 1h --wait-for-returns 3s --yes)
 
     narrate "Somebody replays the largest cause while the database is still down. The replay guard stops that."
-    show_command 4 "${replay[@]}"
+    show_command 4 "${replay[@]}" --canary-after 3s --canary-tries 1
 
     narrate "The database is back."
     rm database-is-down
     show_command 0 "${replay[@]}" --rate 200
 
-    narrate "Kafka still has the dead letters, but the ledger lists them as replayed: the same command moves nothing."
-    show_command 0 "${replay[@]}" --rate 200
+    narrate "Kafka still has the dead letters, but the ledger lists them as replayed: the same command is refused."
+    show_command 6 "${replay[@]}" --rate 200
     wait_until 60 "exactly one charge for each of 810 payments" are_charged_once 810
     narrate "The application has charged each of these 810 payments exactly once."
 }

@@ -90,6 +90,8 @@ replays:
   audit:
     # The vhost of the stream `redrive.audit`, which keeps a record of each moved message. Empty: each DlqReplay keeps its first records in its status.
     vhost: ""
+    # Instead of `vhost`, with a Secret for Kafka: the topic that keeps these records, such as `redrive.audit`.
+    topic: ""
     # The connection Secret of the audit stream, in the namespace of the release.
     secret: ""
   # Accept approvals even if the admission policies that verify the approver are not in force. For development only.
@@ -371,7 +373,7 @@ networkPolicy:
     # Addresses of the API server. Empty: all.
     to: []
   brokers:
-    # Ports of the brokers: the management API and AMQP, each without and with TLS. Managed brokers serve the management API on 443.
+    # Ports of the brokers: the management API and AMQP, each without and with TLS. Managed brokers serve the management API on 443. For Kafka, add the ports of its listener and of any schema registry.
     ports:
       - 443
       - 15672

@@ -9,53 +9,53 @@ use kube::Api;
 use super::cluster::Connected;
 use super::error::{ActionError, chain};
 use crate::api::{Broker, RetryPipeline};
-use crate::brokers::rabbitmq::Endpoint;
-use crate::kubernetes::connection_secret::{ConnectionSecret, ConnectionSecretError, read_endpoint};
+use crate::brokers::endpoint::BrokerEndpoint;
+use crate::kubernetes::connection_secret::{ConnectionSecret, ConnectionSecretError, read_any_endpoint};
 use crate::kubernetes::rabbitmq_cluster::{Clusters, resource_of};
-
-/// For code that only passes an endpoint on.
-pub(crate) type BrokerEndpoint = Endpoint;
 
 /// The endpoint of one of a pipeline's brokers. For a RabbitmqCluster it has the credentials of the default user.
 pub(crate) async fn of_broker(
     cluster: &Connected,
     pipeline: &RetryPipeline,
     broker: &Broker,
-) -> Result<Endpoint, ActionError> {
-    if let Broker::SecretRef(secret) = broker {
-        return from_secret(cluster, &cluster.namespace, &secret.name).await;
+) -> Result<BrokerEndpoint, ActionError> {
+    if let Some(secret) = broker.secret_ref() {
+        return from_checked_secret(cluster, pipeline, &secret.name, |_| Ok(())).await;
     }
     let missing = || ActionError::Invalid("the pipeline refers to no RabbitmqCluster".to_owned());
     let key = resource_of(pipeline).ok_or_else(missing)?;
     match Clusters::new(cluster.client.clone(), Duration::ZERO).read(&key).await {
-        Ok(endpoint) => Ok(Endpoint::clone(&endpoint)),
+        Ok(endpoint) => Ok(endpoint.into()),
         Err(error) if is_forbidden(&error) => Err(ActionError::Forbidden(chain(&error))),
         Err(error) => Err(ActionError::Unavailable(chain(&error))),
     }
 }
 
+/// The endpoint in a Secret that belongs to no pipeline.
 pub(crate) async fn from_secret(
     cluster: &Connected,
     namespace: &str,
     name: &str,
-) -> Result<Endpoint, ActionError> {
+) -> Result<BrokerEndpoint, ActionError> {
     let secrets = Api::<Secret>::namespaced(cluster.client.clone(), namespace);
-    read_endpoint(&secrets, name).await.map_err(|error| to_action_error(name, error))
+    read_any_endpoint(&secrets, name).await.map_err(|error| to_action_error(name, error))
 }
 
-/// As [`from_secret`], but `check` can refuse the name of the second Secret before that Secret is read.
+/// The endpoint in a pipeline's Secret. `check` can refuse the name of each further Secret before any is read.
 pub(crate) async fn from_checked_secret(
     cluster: &Connected,
+    pipeline: &RetryPipeline,
     name: &str,
     check: impl Fn(&str) -> Result<(), ActionError>,
-) -> Result<Endpoint, ActionError> {
+) -> Result<BrokerEndpoint, ActionError> {
     let secrets = Api::<Secret>::namespaced(cluster.client.clone(), &cluster.namespace);
     let secret =
         ConnectionSecret::read(&secrets, name).await.map_err(|error| to_action_error(name, error))?;
-    if let Some(second) = secret.credentials_name() {
-        check(second)?;
-    }
-    secret.into_endpoint(&secrets).await.map_err(|error| to_action_error(name, error))
+    secret.referenced_names().into_iter().try_for_each(check)?;
+    secret
+        .into_pipeline_endpoint(&secrets, &pipeline.spec)
+        .await
+        .map_err(|error| to_action_error(name, error))
 }
 
 fn to_action_error(name: &str, error: ConnectionSecretError) -> ActionError {

@@ -1,5 +1,8 @@
 //! Reaches a broker that only pods can reach, through the API server, as `kubectl port-forward` does.
 
+#[cfg(feature = "kafka")]
+mod kafka;
+
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::{Arc, OnceLock};
@@ -18,9 +21,10 @@ use tokio_util::task::AbortOnDropHandle;
 use super::cluster::Connected;
 use super::error::ActionError;
 use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::{Broker, BrokerError, ScanError};
 use crate::brokers::rabbitmq::connection::BrokerAddress;
-use crate::brokers::rabbitmq::{Endpoint, Management, RabbitMq};
+use crate::brokers::rabbitmq::{Endpoint, Management};
 
 /// How long a direct connection may take before the port is forwarded.
 const DIRECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -30,7 +34,7 @@ const USE_AMQP_FLAG: &str = "use --amqp. Without that flag Redrive assumes the s
 
 /// A broker that this machine reaches directly or through forwarded ports. Dropping it stops the forwarding.
 pub(crate) struct ReachedBroker {
-    pub(crate) endpoint: Arc<Endpoint>,
+    pub(crate) endpoint: BrokerEndpoint,
     pub(crate) guard: AddressGuard,
     client: OnceLock<Arc<dyn Broker>>,
     forwarders: Vec<AbortOnDropHandle<()>>,
@@ -40,9 +44,9 @@ pub(crate) struct ReachedBroker {
 
 impl ReachedBroker {
     /// Loopback is allowed: the user has typed the address, or may read the Secret.
-    pub(crate) fn direct(endpoint: Endpoint) -> Self {
+    pub(crate) fn direct(endpoint: impl Into<BrokerEndpoint>) -> Self {
         Self {
-            endpoint: Arc::new(endpoint),
+            endpoint: endpoint.into(),
             guard: AddressGuard::new(true, []),
             client: OnceLock::new(),
             forwarders: Vec::new(),
@@ -51,7 +55,10 @@ impl ReachedBroker {
     }
 
     /// Forwards the ports of a broker whose host is a Service that this machine can't reach.
-    pub(crate) async fn through(cluster: &Connected, endpoint: Endpoint) -> Result<Self, ActionError> {
+    pub(crate) async fn through(
+        cluster: &Connected,
+        endpoint: impl Into<BrokerEndpoint>,
+    ) -> Result<Self, ActionError> {
         Self::direct(endpoint).forward_unreachable(cluster).await
     }
 
@@ -77,16 +84,27 @@ impl ReachedBroker {
     }
 
     async fn forward_unreachable(self, cluster: &Connected) -> Result<Self, ActionError> {
-        let endpoint = self.endpoint.clone();
-        let is_reachable = async |address: &BrokerAddress| {
-            service_of(&address.host, &cluster.namespace).is_none()
-                || matches!(timeout(DIRECT_TIMEOUT, connect(&self.guard, address)).await, Ok(Ok(_)))
-        };
-        let (management, amqp) =
-            tokio::join!(is_reachable(&endpoint.management), is_reachable(&endpoint.amqp));
+        match self.endpoint.clone() {
+            BrokerEndpoint::RabbitMq(endpoint) => self.forward_rabbitmq(cluster, endpoint).await,
+            #[cfg(feature = "kafka")]
+            BrokerEndpoint::Kafka { endpoint, options } => {
+                self.forward_kafka(cluster, Arc::unwrap_or_clone(endpoint), options).await
+            }
+        }
+    }
+
+    async fn forward_rabbitmq(
+        self,
+        cluster: &Connected,
+        endpoint: Arc<Endpoint>,
+    ) -> Result<Self, ActionError> {
+        let (management, amqp) = tokio::join!(
+            is_reachable(cluster, &self.guard, &endpoint.management),
+            is_reachable(cluster, &self.guard, &endpoint.amqp)
+        );
         let hosts =
             [(!management).then_some(&*endpoint.management.host), (!amqp).then_some(&*endpoint.amqp.host)];
-        match self.forward_hosts(cluster, hosts).await {
+        match self.forward_hosts(cluster, Endpoint::clone(&endpoint), hosts).await {
             // Some commands need only the management API.
             Err(error) if management => {
                 Ok(Self { failure: watch::Sender::new(Some(error.to_string())), ..self })
@@ -97,7 +115,7 @@ impl ReachedBroker {
 
     /// The broker behind the interface of all brokers. It works only while `self` exists.
     pub(crate) fn client(&self) -> Arc<dyn Broker> {
-        self.client.get_or_init(|| RabbitMq::client(self.endpoint.clone(), self.guard.clone())).clone()
+        self.client.get_or_init(|| self.endpoint.client(self.guard.clone())).clone()
     }
 
     #[cfg(test)]
@@ -112,7 +130,12 @@ impl ReachedBroker {
 
     /// For commands that concern RabbitMQ's topology.
     pub(crate) fn management(&self) -> Result<Management, BrokerError> {
-        Management::new(&self.endpoint, self.guard.clone())
+        let endpoint = self.endpoint.rabbitmq().ok_or_else(|| BrokerError::Unreachable {
+            address: self.endpoint.address(),
+            why: "this command needs RabbitMQ's management API",
+            source: None,
+        })?;
+        Management::new(endpoint, self.guard.clone())
     }
 
     /// Appends the reason of the last port-forwarding failure to an error.
@@ -140,7 +163,7 @@ impl ReachedBroker {
         else {
             return self.forwarding_note();
         };
-        if *address != self.endpoint.amqp_address() {
+        if self.endpoint.rabbitmq().is_none_or(|endpoint| *address != endpoint.amqp_address()) {
             return self.forwarding_note();
         }
         let remedy =
@@ -152,32 +175,58 @@ impl ReachedBroker {
     async fn forward_hosts(
         &self,
         cluster: &Connected,
+        mut endpoint: Endpoint,
         hosts: [Option<&str>; 2],
     ) -> Result<Self, ActionError> {
-        let mut endpoint = Endpoint::clone(&self.endpoint);
         let mut reached = Self { guard: self.guard.clone(), ..Self::direct(endpoint.clone()) };
         for address in [&mut endpoint.management, &mut endpoint.amqp] {
             if !hosts.contains(&Some(&address.host)) {
                 continue;
             }
-            let Some((pods, pod, port)) = find_pod(cluster, address).await? else { continue };
-            let refused = |error| {
-                ActionError::Forbidden(format!(
-                    "{address} is only reachable inside the cluster, and the port of the pod {pod} can't be forwarded, which \
-                     needs the verbs get and create on pods/portforward ({error})"
-                ))
+            let Some(local) = forward_address(cluster, address, None, &reached.failure).await? else {
+                continue;
             };
-            pods.portforward(&pod, &[port]).await.map_err(refused)?.abort();
-            let unavailable =
-                |error| ActionError::Unavailable(format!("no local port can be opened: {error}"));
-            let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(unavailable)?;
-            address.port = listener.local_addr().map_err(unavailable)?.port();
+            address.port = local.port;
             reached.guard.forward(&address.host);
-            let forwarder = forward(listener, pods, pod, port, reached.failure.clone());
-            reached.forwarders.push(AbortOnDropHandle::new(tokio::spawn(forwarder)));
+            reached.forwarders.push(local.task);
         }
-        Ok(Self { endpoint: Arc::new(endpoint), ..reached })
+        Ok(Self { endpoint: endpoint.into(), ..reached })
     }
+}
+
+/// A port of this machine that leads to a pod.
+struct ForwardedPort {
+    port: u16,
+    task: AbortOnDropHandle<()>,
+}
+
+/// `None` if the address is not that of a Service. Without a `hostname`, any of its pods will do.
+async fn forward_address(
+    cluster: &Connected,
+    address: &BrokerAddress,
+    hostname: Option<&str>,
+    failure: &watch::Sender<Option<String>>,
+) -> Result<Option<ForwardedPort>, ActionError> {
+    let Some((pods, pod, port)) = find_pod(cluster, address, hostname).await? else { return Ok(None) };
+    let refused = |error| {
+        ActionError::Forbidden(format!(
+            "{address} is only reachable inside the cluster, and the port of the pod {pod} can't be forwarded, which \
+             needs the verbs get and create on pods/portforward ({error})"
+        ))
+    };
+    pods.portforward(&pod, &[port]).await.map_err(refused)?.abort();
+    let unavailable = |error| ActionError::Unavailable(format!("no local port can be opened: {error}"));
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(unavailable)?;
+    Ok(Some(ForwardedPort {
+        port: listener.local_addr().map_err(unavailable)?.port(),
+        task: AbortOnDropHandle::new(tokio::spawn(forward(listener, pods, pod, port, failure.clone()))),
+    }))
+}
+
+/// An address that can't be a Service counts as reachable.
+async fn is_reachable(cluster: &Connected, guard: &AddressGuard, address: &BrokerAddress) -> bool {
+    service_of(&address.host, &cluster.namespace).is_none()
+        || matches!(timeout(DIRECT_TIMEOUT, connect(guard, address)).await, Ok(Ok(_)))
 }
 
 async fn connect(guard: &AddressGuard, address: &BrokerAddress) -> std::io::Result<TcpStream> {
@@ -227,6 +276,7 @@ fn service_of<'a>(host: &'a str, namespace: &'a str) -> Option<ServiceName<'a>> 
 async fn find_pod(
     cluster: &Connected,
     address: &BrokerAddress,
+    hostname: Option<&str>,
 ) -> Result<Option<(Api<Pod>, String, u16)>, ActionError> {
     let Some(ServiceName { name, namespace, is_certain }) = service_of(&address.host, &cluster.namespace)
     else {
@@ -254,10 +304,14 @@ async fn find_pod(
         pods.list(&ListParams::default().labels_from(&Selector::from_iter(labels))).await.map_err(refused)?;
     let found = selected
         .iter()
-        .filter(|pod| is_ready(pod))
+        .filter(|pod| is_ready(pod) && hostname.is_none_or(|wanted| hostname_of(pod) == Some(wanted)))
         .find_map(|pod| Some((pod.name_any(), container_port(pod, &target)?)));
     let (pod, port) = found.ok_or_else(|| problem("its Service has no ready pod with that port"))?;
     Ok(Some((pods, pod, port)))
+}
+
+fn hostname_of(pod: &Pod) -> Option<&str> {
+    pod.spec.as_ref()?.hostname.as_deref().or(pod.metadata.name.as_deref())
 }
 
 fn is_ready(pod: &Pod) -> bool {

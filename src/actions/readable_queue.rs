@@ -91,7 +91,7 @@ impl ReadableQueue {
     }
 
     /// A queue of a pipeline. Fails while a replay holds the queue for its whole run; an adaptive replay releases it
-    /// between rounds.
+    /// between rounds. No replay holds a queue whose reads are free.
     pub(crate) async fn of_pipeline(
         cluster: &Connected,
         pipeline: &RetryPipeline,
@@ -105,7 +105,8 @@ impl ReadableQueue {
         let name = from.queue(&checked, &listed).map_err(ReadableQueueError::NoSuchQueue)?;
         // The lock on the broker excludes all other readers, but some users may not take it.
         let is_reading = |replay: &DlqReplay| {
-            replay.spec.pipeline_ref.name == pipeline.name_any()
+            !pipeline.spec.broker.capabilities().has_free_reads
+                && replay.spec.pipeline_ref.name == pipeline.name_any()
                 && matches!(replay.phase(), Some(ReplayReason::Running | ReplayReason::Canary))
                 && replay.spec.from().queue(&checked, &listed).as_ref() == Ok(&name)
         };
@@ -125,7 +126,7 @@ impl ReadableQueue {
             vhost: pipeline.spec.vhost().to_owned(),
             name,
             pipeline: Some(Arc::new(pipeline.clone())),
-            queues: PipelineQueues::of(&checked),
+            queues: pipeline.spec.to_queues(&checked),
             frameworks: pipeline.spec.frameworks(),
             key: pipeline.spec.message_key.as_ref().map(MessageKey::to_location),
             headers: policy.shown_headers(),

@@ -1,7 +1,12 @@
 //! The brokers: the [`interface`] that replays and commands use, and one implementation for each product.
 
 pub(crate) mod address_guard;
+pub(crate) mod audit_address;
+pub(crate) mod endpoint;
 pub(crate) mod interface;
+#[cfg(feature = "kafka")]
+pub(crate) mod kafka;
+pub(crate) mod kafka_options;
 #[cfg(test)]
 pub(crate) mod memory;
 pub(crate) mod rabbitmq;

@@ -1,7 +1,5 @@
 //! `redrive audit`: prints the audit records of a replay.
 
-use std::sync::Arc;
-
 use clap::ValueEnum;
 use kube::ResourceExt;
 use serde::Serialize;
@@ -14,7 +12,7 @@ use crate::actions::credentials::from_secret;
 use crate::actions::error::ActionError;
 use crate::api::DlqReplay;
 use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::rabbitmq::audit_stream::AuditStreamAddress;
+use crate::brokers::audit_address::AuditAddress;
 
 const AFTER_HELP: &str = "\
 Prints the records, oldest first, and warns if some are missing. They are in the
@@ -37,9 +35,9 @@ pub(super) struct AuditArguments {
     #[arg(add = super::completion::replays(), value_parser = super::names::replay)]
     name: String,
 
-    /// The vhost of the audit stream. Default: the installed operator's audit vhost. Without --broker, the
+    /// The vhost of the audit stream, or the topic on Kafka. Default: the installed operator's. Without --broker, the
     /// command uses that operator's audit Secret.
-    #[arg(long, value_name = "VHOST", env = "REDRIVE_AUDIT_VHOST")]
+    #[arg(long, visible_alias = "audit-topic", value_name = "VHOST", env = "REDRIVE_AUDIT_VHOST")]
     audit_vhost: Option<String>,
 
     /// The format of the records: json for one object per line, or yaml for one document per record.
@@ -116,28 +114,26 @@ fn missing_records(missing: usize) -> String {
 }
 
 /// The audit stream that the flags name, or else the stream of the only operator that has one.
-async fn find_stream(arguments: &AuditArguments) -> Result<AuditStreamAddress, AuditCommandError> {
+async fn find_stream(arguments: &AuditArguments) -> Result<AuditAddress, AuditCommandError> {
     let access = arguments.broker.clone().or_environment();
-    if let Some(vhost) = arguments.audit_vhost.clone() {
-        return Ok(AuditStreamAddress {
-            endpoint: Arc::new(access.with_amqp_port(access.required_endpoint()?).await),
-            vhost,
-        });
+    if let Some(location) = arguments.audit_vhost.clone() {
+        let endpoint = access.any_endpoint().await?.ok_or(BrokerAccessError::MissingBroker)?;
+        return Ok(AuditAddress { endpoint, location });
     }
     let cluster = arguments.cluster.connect().await.map_err(AuditCommandError::ListOperators)?;
     let operators = version::deployments(&cluster).await.map_err(AuditCommandError::ListOperators)?;
     let streams: Vec<_> =
         operators.iter().filter_map(|one| one.namespace().zip(version::audit_settings(one))).collect();
-    let [(namespace, (vhost, secret))] = streams.as_slice() else {
+    let [(namespace, (location, secret))] = streams.as_slice() else {
         return Err(AuditCommandError::NoSingleStream(streams.len()));
     };
-    let endpoint = match access.endpoint()? {
-        Some(endpoint) => access.with_amqp_port(endpoint).await,
+    let endpoint = match access.any_endpoint().await? {
+        Some(endpoint) => endpoint,
         None => {
             from_secret(&cluster, namespace, secret).await.map_err(BrokerAccessError::from_credentials)?
         }
     };
-    Ok(AuditStreamAddress { endpoint: Arc::new(endpoint), vhost: vhost.clone() })
+    Ok(AuditAddress { endpoint, location: location.clone() })
 }
 
 async fn show(arguments: &AuditArguments) -> Result<AuditCoverage, CommandError> {

@@ -2,6 +2,7 @@
 
 pub(super) mod address;
 mod error;
+pub(super) mod kafka;
 
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
@@ -11,6 +12,7 @@ use console::Term;
 
 use self::address::GivenAddress;
 pub(super) use self::error::BrokerAccessError;
+use self::kafka::KafkaArguments;
 use super::escape::clean;
 use super::suggested_command::SuggestedCommand;
 use crate::actions::cluster::Connected;
@@ -18,8 +20,9 @@ use crate::actions::error::ActionError;
 use crate::actions::input_file;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::{credentials, missing};
-use crate::api::{Broker, RetryPipeline};
-use crate::brokers::interface::BrokerError;
+use crate::api::{Broker, KafkaBroker, RetryPipeline};
+use crate::brokers::endpoint::BrokerEndpoint;
+use crate::brokers::interface::{BrokerError, Capabilities};
 use crate::brokers::rabbitmq::Endpoint;
 use crate::brokers::rabbitmq::connection::EndpointParts;
 
@@ -33,7 +36,8 @@ static TYPED_PASSWORD: OnceLock<Option<String>> = OnceLock::new();
 /// Flags for a broker and a user on it.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(super) struct BrokerAccess {
-    /// The broker: the address of its management UI, such as http://USER@HOST:15672, or an AMQP URL.
+    /// The broker: the address of its management UI, such as http://USER@HOST:15672, or an AMQP URL. For
+    /// dead-letter topics: kafka://HOST:PORT.
     #[arg(long, visible_alias = "broker-uri", value_name = "URI", help_heading = "Broker")]
     broker: Option<String>,
 
@@ -66,6 +70,9 @@ pub(super) struct BrokerAccess {
     /// The unencrypted private key of --client-cert, as a PEM file.
     #[arg(long, value_name = "FILE", help_heading = "Broker", requires = "client_cert")]
     client_key: Option<PathBuf>,
+
+    #[command(flatten)]
+    pub(super) kafka: KafkaArguments,
 }
 
 impl BrokerAccess {
@@ -79,8 +86,10 @@ impl BrokerAccess {
     pub(super) fn or_environment(self) -> Self {
         let given = |text: Option<String>| text.filter(|text| !text.is_empty());
         let broker = given(self.broker).or_else(|| variable("REDRIVE_BROKER_URI"));
-        let needs_amqp =
-            |uri: &&String| !GivenAddress::parse("--broker", uri).is_ok_and(|given| given.is_amqp());
+        let needs_amqp = |uri: &&String| {
+            !kafka::is_kafka_url(uri)
+                && !GivenAddress::parse("--broker", uri).is_ok_and(|given| given.is_amqp())
+        };
         let amqp = given(self.amqp)
             .or_else(|| broker.as_ref().filter(needs_amqp).and(variable("REDRIVE_BROKER_AMQP_URI")));
         let ca = self.ca.filter(|file| !file.as_os_str().is_empty());
@@ -88,8 +97,36 @@ impl BrokerAccess {
         Self { broker, amqp, ca, ..self }
     }
 
-    /// The broker that the flags name. Errors omit the address, which may contain a password.
+    /// Known without a connection, so that a command can refuse its flags first.
+    pub(super) fn capabilities(&self) -> Capabilities {
+        if self.kafka_url().is_some() { Capabilities::KAFKA } else { Capabilities::RABBITMQ }
+    }
+
+    /// Fails for the first flag that is paired with `true`.
+    pub(super) fn refuse_flags(
+        &self,
+        flags: impl IntoIterator<Item = (&'static str, bool)>,
+    ) -> Result<(), BrokerAccessError> {
+        refuse_flags(self.capabilities(), flags)
+    }
+
+    /// The broker that the flags name, of any product. It is no error if the broker is down.
+    pub(super) async fn any_endpoint(&self) -> Result<Option<BrokerEndpoint>, BrokerAccessError> {
+        if let Some(url) = self.kafka_url() {
+            return self.kafka_endpoint(url).map(Some);
+        }
+        let Some(endpoint) = self.endpoint()? else { return Ok(None) };
+        Ok(Some(self.with_amqp_port(endpoint).await.into()))
+    }
+
+    /// The RabbitMQ broker that the flags name. Errors omit the address, which may contain a password.
     pub(super) fn endpoint(&self) -> Result<Option<Endpoint>, BrokerAccessError> {
+        if self.kafka_url().is_some() {
+            return Err(BrokerAccessError::NeedsRabbitMq);
+        }
+        if let Some((flag, _)) = self.kafka.flags().next() {
+            return Err(BrokerAccessError::FlagWithoutKafka(flag));
+        }
         let Some(uri) = &self.broker else {
             let others = [
                 ("--amqp", self.amqp.is_some()),
@@ -111,8 +148,17 @@ impl BrokerAccess {
         self.endpoint()?.ok_or(BrokerAccessError::MissingBroker)
     }
 
-    /// As [`Self::required_endpoint`], with the AMQP port that the broker reports.
+    /// Connects to the broker of the flags. From then on, the command's output has that broker's words.
     pub(super) async fn connect(&self) -> Result<ReachedBroker, BrokerAccessError> {
+        let Some(url) = self.kafka_url() else { return self.connect_to_rabbitmq().await };
+        let broker = ReachedBroker::direct(self.kafka_endpoint(url)?);
+        broker.client().id().await.map_err(BrokerAccessError::Connection)?;
+        super::wording::adopt(self.capabilities());
+        Ok(broker)
+    }
+
+    /// As [`Self::required_endpoint`], with the AMQP port that the broker reports.
+    pub(super) async fn connect_to_rabbitmq(&self) -> Result<ReachedBroker, BrokerAccessError> {
         let mut endpoint = self.required_endpoint()?;
         let Err(error) = self.ask_amqp_port(&mut endpoint).await else {
             return Ok(ReachedBroker::direct(endpoint));
@@ -135,7 +181,10 @@ impl BrokerAccess {
         queue: &str,
     ) -> Result<(ReachedBroker, String), BrokerAccessError> {
         let access = self.clone().or_environment();
-        let vhost = vhost.map(str::to_owned).or_else(|| access.vhost()).unwrap_or_else(|| "/".to_owned());
+        let has_vhosts = access.capabilities().has_vhosts;
+        access.refuse_flags([("--vhost", vhost.is_some() && !has_vhosts)])?;
+        let default = if has_vhosts { "/" } else { "" };
+        let vhost = vhost.map(str::to_owned).or_else(|| access.vhost()).unwrap_or_else(|| default.to_owned());
         let broker = access.connect().await?;
         missing::require_queue(&*broker.client(), &vhost, queue)
             .await
@@ -198,9 +247,12 @@ impl BrokerAccess {
         ];
         SuggestedCommand::new(words)
             .with(self.addresses().map(|(flag, given)| (flag, given.to_printable())))
+            .with(self.kafka_url().map(|url| ("--broker", url)))
+            .with(self.kafka.flags())
             .with(user.map(|user| ("--username", user)))
             .with(files.into_iter().filter_map(|(flag, file)| Some((flag, file.as_ref()?.to_string_lossy()))))
-            .with([("--vhost", vhost), ("--queue", queue)])
+            .with((!vhost.is_empty()).then_some(("--vhost", vhost)))
+            .with([("--queue", queue)])
     }
 
     /// The valid addresses with their flags. [`Self::endpoint`] reports the others.
@@ -208,6 +260,7 @@ impl BrokerAccess {
         let flags = [("--broker", &self.broker), ("--amqp", &self.amqp)];
         flags
             .into_iter()
+            .filter(|_| self.kafka_url().is_none())
             .filter_map(|(flag, uri)| Some((flag, GivenAddress::parse(flag, uri.as_ref()?).ok()?)))
     }
 
@@ -229,23 +282,45 @@ impl BrokerAccess {
         pipeline: &RetryPipeline,
         broker: &Broker,
     ) -> Result<ReachedBroker, ActionError> {
-        let endpoint = match self.endpoint().map_err(|error| ActionError::Invalid(error.to_string()))? {
-            Some(endpoint) => self.with_amqp_port(endpoint).await,
+        let given = self.endpoint_for(pipeline).await;
+        let endpoint = match given.map_err(|error| ActionError::Invalid(error.to_string()))? {
+            Some(endpoint) => endpoint,
             None => credentials::of_broker(cluster, pipeline, broker).await?,
         };
         ReachedBroker::through(cluster, endpoint).await
+    }
+
+    /// Flags replace only the address and the credentials of a pipeline.
+    async fn endpoint_for(
+        &self,
+        pipeline: &RetryPipeline,
+    ) -> Result<Option<BrokerEndpoint>, BrokerAccessError> {
+        let of_pipeline = pipeline.spec.broker.capabilities();
+        if self.is_given() && self.capabilities() != of_pipeline {
+            return Err(BrokerAccessError::OtherProduct(of_pipeline.words.product));
+        }
+        self.with_topics_of(&pipeline.spec)?.any_endpoint().await
     }
 
     /// The suffix of an error that names the Secret or RabbitmqCluster of the connection. Empty if flags override it.
     pub(super) fn connection_note(&self, broker: &Broker) -> String {
         match broker {
             _ if self.is_given() => String::new(),
-            Broker::SecretRef(secret) => format!(" (connection from the Secret {})", secret.name),
+            Broker::SecretRef(secret) | Broker::Kafka(KafkaBroker { secret_ref: secret, .. }) => {
+                format!(" (connection from the Secret {})", secret.name)
+            }
             Broker::ClusterRef(cluster) => format!(" (connection from the RabbitmqCluster {})", cluster.name),
         }
     }
 
     fn parse(&self, uri: &str) -> Result<Endpoint, BrokerAccessError> {
+        if kafka::is_bare_address(uri)
+            && self.username.is_none()
+            && self.token_file.is_none()
+            && self.amqp.is_none()
+        {
+            return Err(BrokerAccessError::MissingKafkaScheme);
+        }
         let broker = GivenAddress::parse("--broker", uri)?;
         let amqp = self.amqp.as_deref().filter(|uri| !uri.trim().is_empty());
         let amqp = amqp.map(|uri| GivenAddress::parse("--amqp", uri)).transpose()?;
@@ -298,6 +373,17 @@ impl BrokerAccess {
                 .ok_or(BrokerAccessError::MissingPassword)?,
         };
         Ok((user, password))
+    }
+}
+
+/// Fails for the first flag that is paired with `true`, because it does not apply to this broker.
+pub(super) fn refuse_flags(
+    broker: Capabilities,
+    flags: impl IntoIterator<Item = (&'static str, bool)>,
+) -> Result<(), BrokerAccessError> {
+    match flags.into_iter().find(|(_, is_refused)| *is_refused) {
+        Some((flag, _)) => Err(BrokerAccessError::InapplicableFlag { flag, product: broker.words.product }),
+        None => Ok(()),
     }
 }
 

@@ -147,8 +147,14 @@ struct ControllerReplayArguments {
     replay_pod_template: Option<WorkerPodTemplate>,
 
     /// The vhost of the stream redrive.audit, which keeps a record of each moved message.
-    /// Without it, workers write the records to standard output only.
-    #[arg(long, value_name = "VHOST", env = "REDRIVE_AUDIT_VHOST", requires = "audit_secret")]
+    /// With a Secret for Kafka, the name of a topic. Without it, workers write the records to standard output only.
+    #[arg(
+        long,
+        visible_alias = "audit-topic",
+        value_name = "VHOST",
+        env = "REDRIVE_AUDIT_VHOST",
+        requires = "audit_secret"
+    )]
     audit_vhost: Option<String>,
 
     /// The connection Secret of the audit stream.

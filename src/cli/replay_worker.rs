@@ -14,8 +14,9 @@ use super::signals::{SignalError, stop_on_signals};
 use super::{CommandError, CommandOutcome, fail};
 use crate::actions::error::chain;
 use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::audit_address::AuditAddress;
 use crate::controller::api_server_addresses;
-use crate::kubernetes::replay::{INTERRUPTED, KubernetesWorkerError, MEMORY, WorkerInput, files, job, work};
+use crate::kubernetes::replay::{INTERRUPTED, KubernetesWorkerError, MEMORY, WorkerInput, files, work};
 use crate::ops::kubernetes;
 use crate::replay::plan::messages::PlannedMessages;
 use crate::replay::run::ReadResources;
@@ -36,7 +37,7 @@ pub(super) struct ReplayWorkerArguments {
     uid: String,
 
     /// The directory with the files uri and amqpUri, username and password or else token, and optionally
-    /// ca.crt, tls.crt and tls.key.
+    /// ca.crt, tls.crt and tls.key. For Kafka, the file kafka.json.
     #[arg(long, value_name = "DIRECTORY")]
     connection: PathBuf,
 
@@ -52,7 +53,7 @@ pub(super) struct ReplayWorkerArguments {
     #[arg(long, value_name = "DIRECTORY", requires = "audit_vhost")]
     audit: Option<PathBuf>,
 
-    /// The vhost of the audit stream.
+    /// The vhost of the audit stream, or the audit topic.
     #[arg(long, value_name = "VHOST", requires = "audit")]
     audit_vhost: Option<String>,
 
@@ -128,10 +129,7 @@ async fn serve(arguments: ReplayWorkerArguments) -> Result<WorkerEnd, WorkerProc
     let client = kubernetes::client(config).map_err(|error| ClusterError::Client(Box::new(error)))?;
     let endpoint = files::read(&arguments.connection)?;
     let stream = match arguments.audit.as_deref().zip(arguments.audit_vhost) {
-        Some((directory, vhost)) => {
-            let endpoint = files::read(directory)?;
-            Some(job::stream(endpoint, vhost))
-        }
+        Some((directory, location)) => Some(AuditAddress { endpoint: files::read(directory)?, location }),
         None => None,
     };
     let plan = arguments.plan.map(std::fs::read).transpose().map_err(WorkerProcessError::ReadPlan)?;
@@ -148,7 +146,7 @@ async fn serve(arguments: ReplayWorkerArguments) -> Result<WorkerEnd, WorkerProc
         name: arguments.name,
         uid: arguments.uid,
         messages: plan.map(|bytes| Arc::new(PlannedMessages::from_bytes(&bytes))),
-        endpoint: Arc::new(endpoint),
+        endpoint,
         guard: AddressGuard::new(arguments.allow_local_brokers, refused),
         stream,
         print_records: true,
@@ -162,9 +160,9 @@ async fn serve(arguments: ReplayWorkerArguments) -> Result<WorkerEnd, WorkerProc
             break end;
         }
         // The kubelet renews these files when their Secret changes.
-        job.endpoint = Arc::new(files::read(&arguments.connection)?);
+        job.endpoint = files::read(&arguments.connection)?;
         if let (Some(stream), Some(directory)) = (&mut job.stream, &arguments.audit) {
-            stream.endpoint = Arc::new(files::read(directory)?);
+            stream.endpoint = files::read(directory)?;
         }
     };
     tracing::info!(?end, "the worker ends");

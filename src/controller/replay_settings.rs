@@ -18,7 +18,7 @@ pub enum WorkerMode {
 /// The location of the audit stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuditStream {
-    /// The vhost of the stream `redrive.audit`; it must exist.
+    /// The vhost of the stream `redrive.audit`; it must exist. With a Secret for Kafka, the name of the topic.
     pub vhost: String,
     /// The connection Secret, in the operator's namespace.
     pub secret: String,

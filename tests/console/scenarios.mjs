@@ -7,6 +7,7 @@ import { createServer, get } from "node:http";
 import { browser, button, check, incidents, link, open, see } from "./browser.mjs";
 import { causes } from "./causes.mjs";
 import { example } from "./example.mjs";
+import { kafkaPipeline } from "./kafka-pipeline.mjs";
 import { keycloak } from "./keycloak.mjs";
 import { live } from "./live.mjs";
 import { notes } from "./notes.mjs";
@@ -358,7 +359,7 @@ async function outage(address) {
 
 const [scenario, ...addresses] = process.argv.slice(2);
 try {
-  await { arrivals, causes, direct, example, incident, interruptedRestore, keycloak, live, markup, notes, onCall, operations, outage, refusals, restore, team, triage }[scenario](...addresses);
+  await { arrivals, causes, direct, example, incident, interruptedRestore, kafkaPipeline, keycloak, live, markup, notes, onCall, operations, outage, refusals, restore, team, triage }[scenario](...addresses);
   assert.deepEqual(incidents, []);
 } catch (error) {
   const pages = browser.contexts().flatMap((context) => context.pages());

@@ -23,7 +23,7 @@
   "REDRIVE_REPLAY_SERVICE_ACCOUNT" (include "redrive.workerAccount" .)
   "REDRIVE_REPLAY_HOST_NETWORK" (.Values.replays.hostNetwork | ternary "true" "")
   "REDRIVE_REPLAY_POD_TEMPLATE" (include "redrive.workerPod" .)
-  "REDRIVE_AUDIT_VHOST" .Values.replays.audit.vhost
+  "REDRIVE_AUDIT_VHOST" (.Values.replays.audit.topic | default .Values.replays.audit.vhost)
   "REDRIVE_AUDIT_SECRET" .Values.replays.audit.secret
   "REDRIVE_ALLOW_UNVERIFIED_APPROVAL" (.Values.replays.allowUnverifiedApproval | ternary "true" "")
   "REDRIVE_LOG" .Values.log.filter
@@ -92,8 +92,11 @@ separates the operator's pods could leave no node for a worker.
 {{- if and (gt (int .Values.replicas) 1) (not .Values.leaderElection.enabled) -}}
 {{- fail "replicas: more than one operator needs leaderElection.enabled, or all of them would write" -}}
 {{- end -}}
-{{- if ne (empty .Values.replays.audit.vhost) (empty .Values.replays.audit.secret) -}}
-{{- fail "replays.audit: the stream needs both vhost and secret" -}}
+{{- if and .Values.replays.audit.vhost .Values.replays.audit.topic -}}
+{{- fail "replays.audit: set vhost for RabbitMQ or topic for Kafka, not both" -}}
+{{- end -}}
+{{- if ne (empty (or .Values.replays.audit.vhost .Values.replays.audit.topic)) (empty .Values.replays.audit.secret) -}}
+{{- fail "replays.audit: the stream needs both vhost and secret, or on Kafka topic and secret" -}}
 {{- end -}}
 {{- if and .Values.metrics.enabled (eq (int .Values.metrics.port) (int .Values.health.port)) -}}
 {{- fail "health.port: has to be another one than metrics.port" -}}

@@ -3,6 +3,7 @@
 //! No user has asked for these reads, and a script may repeat them without end. So their rules are stricter than those
 //! of `redrive inspect`.
 
+pub(super) mod free_read;
 mod shared_read;
 
 use std::cmp::Reverse;
@@ -23,7 +24,7 @@ use crate::api::{DeadLetterSurvey, RetryPipeline, timestamp};
 use crate::brokers::interface::{CoveredScan, DeadLetterQueue, OpenOptions, ScanError};
 use crate::replay::cause::activity::{CauseActivity, CauseEvidence};
 use crate::replay::fill_level::FillLevel;
-use crate::replay::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use crate::replay::pipeline_queues::DeadLetterQueueUse;
 use crate::replay_worker::clock::now;
 use crate::replay_worker::survey::{SurveyCounter, count_causes};
 use crate::topology::read_safety::ReaderOptions;
@@ -262,7 +263,7 @@ async fn scan(
         return Err(CauseReadError::DeliveryLimit);
     }
     let bytes = dlq.size().await.map_err(ScanError::from)?.ok_or(CauseReadError::UnknownSize)?;
-    let queues = PipelineQueues::of(&pipeline.to_pipeline().map_err(|_| CauseReadError::NotReady)?);
+    let queues = pipeline.spec.to_queues(&pipeline.to_pipeline().map_err(|_| CauseReadError::NotReady)?);
     let time = now();
     let scan = count_causes(dlq, Some(bytes), &queues, pipeline.spec.frameworks(), stop).await?;
     let is_shared = queues.dead_letter_queue == DeadLetterQueueUse::ExternalShared;

@@ -12,10 +12,11 @@ use super::cache::{AnswerCache, OverviewAttempt};
 use super::rows::NO_ANSWER;
 use super::watched_broker::{REQUEST_PAUSE, SETTINGS_AGE, WatchedBroker, in_turn};
 use crate::actions::cluster::Connected;
-use crate::actions::credentials::{self, BrokerEndpoint};
+use crate::actions::credentials;
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
-use crate::api::{Broker, RetryPipeline};
+use crate::api::RetryPipeline;
+use crate::brokers::endpoint::BrokerEndpoint;
 use crate::kubernetes::rabbitmq_cluster::{ClusterFacts, ClusterName, Clusters, check_names, resource_of};
 use crate::topology::rights::UsedName;
 
@@ -81,7 +82,11 @@ impl BrokerConnector for UserConnector {
         endpoint: BrokerEndpoint,
     ) -> BoxFuture<'a, Result<ReachedBroker, ActionError>> {
         let cluster = Connected { client: self.client(), namespace: namespace.to_owned() };
-        Box::pin(async move { ReachedBroker::unasked(&cluster, endpoint).await })
+        Box::pin(async move {
+            let refused = || ActionError::Forbidden(LiveCountError::AdvertisedAddresses.to_string());
+            let endpoint = endpoint.rabbitmq().ok_or_else(refused)?;
+            ReachedBroker::unasked(&cluster, endpoint.as_ref().clone()).await
+        })
     }
 
     fn client(&self) -> Client {
@@ -100,6 +105,10 @@ pub(super) enum LiveCountError {
         "the operator has reached the broker at another address than the Secret has, so use redrive inspect"
     )]
     OtherAddress,
+    #[error(
+        "its broker names further addresses, which are contacted only on request, so use redrive inspect"
+    )]
+    AdvertisedAddresses,
     #[error("one list uses at most {MAX_BROKERS} broker users, so choose a namespace")]
     TooManyBrokers,
     #[error("the dead-letter queue is new, missing or unavailable")]
@@ -117,7 +126,7 @@ pub(super) enum TenantScope {
         cluster: Arc<ClusterFacts>,
         namespace: String,
     },
-    /// The RabbitmqCluster can't be read.
+    /// The RabbitmqCluster can't be read, or only the operator knows the grants.
     Unknown,
 }
 
@@ -140,6 +149,8 @@ pub(super) struct CredentialSource {
     namespace: String,
     secret: Option<String>,
     cluster: Option<ClusterName>,
+    /// The pipeline's UID and generation, if its ledger and consumer group are part of the endpoint.
+    spec: Option<(String, i64)>,
 }
 
 struct TenantCredentials {
@@ -185,6 +196,10 @@ impl BrokerConnections {
         used: &mut HashSet<BrokerLogin>,
         attempt: &OverviewAttempt,
     ) -> Result<PipelineConnection, LiveCountError> {
+        // The operator can't vouch for each bootstrap server, advertised broker, registry and token endpoint.
+        if !connector.trusts_addresses() && pipeline.spec.broker.capabilities().advertises_addresses {
+            return Err(LiveCountError::AdvertisedAddresses);
+        }
         // Only the operator checks the address and the grants.
         let status = pipeline.status.as_ref().filter(|status| {
             status.effective.is_some() && status.observed_generation == pipeline.metadata.generation
@@ -192,12 +207,12 @@ impl BrokerConnections {
         let status = status.filter(|_| !pipeline.spec.suspend).ok_or(LiveCountError::NotReached)?;
         let address_hash = status.broker_address_hash.as_ref().ok_or(LiveCountError::NotReached)?;
         let namespace = pipeline.namespace().unwrap_or_default();
-        let secret = match pipeline.spec.broker_for_replays() {
-            Broker::SecretRef(secret) => Some(secret.name),
-            Broker::ClusterRef(_) => None,
-        };
+        let broker = pipeline.spec.broker_for_replays();
+        let secret = broker.secret_ref().map(|secret| secret.name.clone());
+        let spec =
+            pipeline.uid().zip(pipeline.metadata.generation).filter(|_| broker.capabilities().has_ledger);
         let source =
-            CredentialSource { namespace: namespace.clone(), secret, cluster: resource_of(pipeline) };
+            CredentialSource { namespace: namespace.clone(), secret, cluster: resource_of(pipeline), spec };
         let request =
             in_turn(self.secret_turns.clone(), read_credentials(connector.clone(), pipeline.clone()));
         let answer =
@@ -205,10 +220,13 @@ impl BrokerConnections {
         let answer = answer.ok_or(LiveCountError::NoAnswer)?;
         let credentials = answer.value.as_ref().map_err(ActionError::clone)?;
         // A tenant chooses the address, and the user has not asked to connect to it.
-        if !connector.trusts_addresses() && credentials.endpoint.address_hash() != *address_hash {
+        let verified =
+            credentials.endpoint.rabbitmq().filter(|endpoint| endpoint.address_hash() == *address_hash);
+        if !connector.trusts_addresses() && verified.is_none() {
             return Err(LiveCountError::OtherAddress);
         }
-        let may_read_messages = connector.trusts_addresses() || credentials.endpoint.has_one_host();
+        let may_read_messages =
+            connector.trusts_addresses() || verified.is_some_and(|endpoint| endpoint.has_one_host());
 
         let id_or_namespace = status.broker_id.clone().unwrap_or_else(|| namespace.clone());
         let login = BrokerLogin { fingerprint: credentials.fingerprint.clone(), id_or_namespace };
@@ -233,6 +251,8 @@ async fn read_credentials(
     let endpoint = Arc::new(connector.credentials(&pipeline).await?);
     let namespace = pipeline.namespace().unwrap_or_default();
     let scope = match resource_of(&pipeline).filter(|name| name.namespace != namespace) {
+        // Without vhosts, the other queues can be those of any tenant.
+        None if !endpoint.capabilities().has_vhosts => TenantScope::Unknown,
         None => TenantScope::BrokerUser,
         Some(name) => match Clusters::new(connector.client(), Duration::ZERO).facts(&name).await {
             Ok(cluster) => TenantScope::Grants { cluster, namespace },

@@ -11,11 +11,12 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use crate::actions::credentials::BrokerEndpoint;
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
+use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::{Broker, OpenOptions};
 use crate::brokers::memory::MemoryBroker;
+use crate::brokers::rabbitmq::Endpoint;
 use crate::replay::message::{Message, Outgoing, Properties};
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay_worker::survey::SurveyCounter;
@@ -32,12 +33,12 @@ struct MemoryConnector {
 }
 
 /// The Secrets `moved` and `split` each differ from the others in one address.
-fn endpoint(secret: &str) -> BrokerEndpoint {
+fn endpoint(secret: &str) -> Endpoint {
     let uri = if secret == "moved" { "http://rabbit.invalid:81" } else { "http://rabbit.invalid" };
     let amqp = if secret == "split" { "amqp://other.invalid" } else { "amqp://rabbit.invalid" };
     let keys = [("uri", uri), ("amqpUri", amqp), ("username", "ann"), ("password", secret)];
     let data = keys.map(|(key, value)| (key.to_owned(), value.as_bytes().to_vec()));
-    BrokerEndpoint::from_secret(&data.into()).unwrap()
+    Endpoint::from_secret(&data.into()).unwrap()
 }
 
 fn use_secret(pipeline: &mut RetryPipeline, name: &str) {
@@ -50,7 +51,7 @@ impl BrokerConnector for MemoryConnector {
         pipeline: &'a RetryPipeline,
     ) -> BoxFuture<'a, Result<BrokerEndpoint, ActionError>> {
         let broker = json!(pipeline.spec.broker);
-        Box::pin(async move { Ok(endpoint(broker["secretRef"]["name"].as_str().unwrap())) })
+        Box::pin(async move { Ok(endpoint(broker["secretRef"]["name"].as_str().unwrap()).into()) })
     }
 
     fn reach<'a>(

@@ -86,6 +86,8 @@ impl RetryPipelineSpec {
             KEEP_ORIGINALS_FIELD => problem("replayPolicy.originalsQueue", &found.message),
             field => problem(&format!("recovery.{field}"), &found.message),
         };
+        self.refuse_inapplicable_fields(&replay)
+            .map_err(|problems| Vec::from_iter(problems.into_iter().map(in_rule)))?;
         let name = RunName { namespace: "", name: "", uid: "" };
         let run =
             replay.to_pipeline_settings(name, pipeline, &[], &self.replay_policy.clone().unwrap_or_default());

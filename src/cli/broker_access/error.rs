@@ -15,8 +15,26 @@ use crate::cli::escape::lines;
 pub(in crate::cli) enum BrokerAccessError {
     #[error("--broker is missing: write one such as http://USER@HOST:15672, or set REDRIVE_BROKER_URI")]
     MissingBroker,
+    #[error("the pipeline is on {0}: give --broker an address of {0}, or leave it out")]
+    OtherProduct(&'static str),
+    #[error("the pipeline sets the consumer group and the ledger: leave out {0}")]
+    SetByPipeline(&'static str),
     #[error("{0} needs --broker")]
     FlagWithoutBroker(&'static str),
+    #[error("{0} needs --broker kafka://HOST:PORT")]
+    FlagWithoutKafka(&'static str),
+    #[error("{flag} does not apply to {product}: remove it")]
+    InapplicableFlag { flag: &'static str, product: &'static str },
+    #[error(
+        "this command needs RabbitMQ as --broker: docs/reference/brokers.md lists what works on each broker"
+    )]
+    NeedsRabbitMq,
+    #[error("--broker has the port of Kafka: write kafka://HOST:PORT, or for RabbitMQ http://USER@HOST:PORT")]
+    MissingKafkaScheme,
+    #[error("{flag} contains a login: put it into --client-config, as {setting}")]
+    LoginInAddress { flag: &'static str, setting: &'static str },
+    #[error("{}", lines(&.0.to_string()))]
+    KafkaSettings(#[source] Box<dyn std::error::Error + Send + Sync>),
     #[error(transparent)]
     Address(#[from] GivenAddressError),
     #[error("--broker and --amqp are both AMQP addresses: pass the management UI as --broker")]

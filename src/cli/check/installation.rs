@@ -1,7 +1,6 @@
 //! Checks that all parts of an installation exist and work together.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::authorization::v1::{
@@ -18,15 +17,15 @@ use crate::actions::error::{ActionError, chain, explain};
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::{GROUP, RetryPipeline};
 use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::audit_address::AuditAddress;
 use crate::brokers::interface::{BrokerError, RecordStreamError};
-use crate::brokers::rabbitmq::audit_stream::AuditStreamAddress;
 use crate::brokers::rabbitmq::{Management, amqp};
 use crate::cli::broker_access::{BrokerAccess, BrokerAccessError};
 use crate::cli::cluster::{ClusterError, answered};
 use crate::cli::version;
 use crate::controller::check_crds_once;
 use crate::controller::dlq_replay::verifiability;
-use crate::kubernetes::connection_secret::{ConnectionSecretError, InvalidConnection, read_endpoint};
+use crate::kubernetes::connection_secret::{ConnectionSecretError, InvalidConnection, read_any_endpoint};
 
 /// The maximum number of broker connections that are checked.
 const MAX_BROKERS: usize = 20;
@@ -60,6 +59,8 @@ enum BrokerCheckError {
     Management { source: BrokerError, remedy: &'static str },
     #[error("AMQP: {0}: if AMQP has another address, put it into the Secret's key amqpUri")]
     Amqp(#[source] BrokerError),
+    #[error(transparent)]
+    OtherProduct(BrokerError),
 }
 
 pub(super) async fn check(cluster: &Connected, access: &BrokerAccess) -> Vec<CheckedPart> {
@@ -153,16 +154,26 @@ async fn operators(cluster: &Connected) -> Vec<CheckedPart> {
     }
 }
 
+async fn connect_to_audit_broker(address: &AuditAddress, guard: &AddressGuard) -> Result<(), BrokerError> {
+    let Some(endpoint) = address.endpoint.rabbitmq() else {
+        return address.endpoint.client(guard.clone()).id().await.map(drop);
+    };
+    let connection =
+        amqp::connect_small(endpoint, guard, &address.location, "redrive check", amqp::SMALL_FRAME).await?;
+    amqp::close(&connection).await;
+    Ok(())
+}
+
 async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPart {
     let part = "audit stream";
-    let Some((vhost, name)) = version::audit_settings(deployment) else {
+    let Some((location, name)) = version::audit_settings(deployment) else {
         let message = "none: each replay keeps its first records in its status (chart value replays.audit)";
         return CheckedPart::new(part, PartState::NotChecked, message);
     };
     let namespace = deployment.namespace().unwrap_or_default();
     let secrets = Api::<Secret>::namespaced(cluster.client.clone(), &namespace);
     let check = async {
-        let endpoint = match read_endpoint(&secrets, &name).await {
+        let endpoint = match read_any_endpoint(&secrets, &name).await {
             Ok(endpoint) => endpoint,
             Err(ConnectionSecretError::Invalid(error)) => return Err(error.into()),
             Err(ConnectionSecretError::Request { name, source }) => match *source {
@@ -174,24 +185,17 @@ async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPa
             },
         };
         let guard = AddressGuard::new(true, []);
-        match amqp::connect_small(&endpoint, &guard, &vhost, "redrive check", amqp::SMALL_FRAME).await {
-            Ok(connection) => amqp::close(&connection).await,
+        let address = AuditAddress { endpoint, location };
+        match connect_to_audit_broker(&address, &guard).await {
             Err(error @ (BrokerError::Unreachable { .. } | BrokerError::Timeout { .. })) => {
                 let message =
                     format!("{error}. If only pods reach it, the plan of a replay checks it: use --dry-run");
                 return Ok(CheckedPart::new(part, PartState::NotChecked, message));
             }
-            Err(_) => {}
+            Ok(()) | Err(_) => {}
         }
-        AuditStreamAddress { endpoint: Arc::new(endpoint), vhost: vhost.clone() }
-            .to_client(&guard)
-            .check()
-            .await?;
-        Ok(CheckedPart::new(
-            part,
-            PartState::Works,
-            format!("redrive.audit in the vhost {vhost} accepts records"),
-        ))
+        address.to_client(&guard).check().await?;
+        Ok(CheckedPart::new(part, PartState::Works, format!("{address} accepts records")))
     };
     check.await.unwrap_or_else(|error: AuditStreamCheckError| {
         CheckedPart::new(part, PartState::Problem, format!("Secret {namespace}/{name}: {error}"))
@@ -229,6 +233,7 @@ async fn pipelines(cluster: &Connected, access: &BrokerAccess) -> Vec<CheckedPar
         .map(|pipeline| ((format!("{:?}", pipeline.spec.broker), pipeline.spec.vhost().to_owned()), pipeline))
         .collect();
     let mut parts = readiness(&pipelines, &cluster.namespace);
+    parts.extend(pipelines.iter().filter_map(super::topics::reported_problem).take(MAX_LISTED_PIPELINES));
     parts.extend(super::on_call::check(&pipelines));
     for pipeline in distinct.values().take(MAX_BROKERS) {
         let part = format!("broker of {}", pipeline.name_any());
@@ -268,7 +273,11 @@ async fn answers(
     vhost: &str,
     remedy: &'static str,
 ) -> Result<String, BrokerCheckError> {
-    let ReachedBroker { endpoint, guard, .. } = broker;
+    let guard = &broker.guard;
+    let Some(endpoint) = broker.endpoint.rabbitmq() else {
+        broker.client().id().await.map_err(BrokerCheckError::OtherProduct)?;
+        return Ok(format!("{} answers", broker.endpoint.base_url()));
+    };
     let management = async {
         let management = Management::new(endpoint, guard.clone())?;
         let version = management.overview().await?.version;

@@ -8,11 +8,13 @@ use super::parts::{ago, number, plain_text, seconds, words};
 use crate::api::conditions::PipelineCondition;
 use crate::api::{Category, DriftAction, QueueDepth, QueueRole, ReplayFrom, RetryPipeline, TargetQueue};
 use crate::console::filter::MessageFilter;
+use crate::console::wording::worded;
 
 /// The conditions that can report a problem, each with the status that means a problem and the tone of its badge.
-const PROBLEMS: [(PipelineCondition, &str, &str); 5] = [
+const PROBLEMS: [(PipelineCondition, &str, &str); 6] = [
     (PipelineCondition::Ready, "False", "bad"),
     (PipelineCondition::ConsumersHealthy, "False", "bad"),
+    (PipelineCondition::DeadLetterTopicHealthy, "False", "bad"),
     (PipelineCondition::Drifted, "True", "warn"),
     (PipelineCondition::Suspended, "True", "warn"),
     (PipelineCondition::AtLeastOnce, "False", "plain"),
@@ -25,7 +27,7 @@ pub(super) fn queues(pipeline: &RetryPipeline, path: &str, depths: &BTreeMap<Str
     let links = links(pipeline, path);
     let stage = |title: &str, roles: &[QueueRole]| {
         let queues: Vec<&QueueDepth> = all.iter().filter(|queue| roles.contains(&queue.role)).collect();
-        html! { @if !queues.is_empty() { li.stage { h3 { (title) } ul { @for queue in queues {
+        html! { @if !queues.is_empty() { li.stage { h3 { (worded(title)) } ul { @for queue in queues {
             @let depth = if depths.is_empty() { Some(queue.total()) } else { depths.get(&queue.name).copied() };
             @let link = links.get(&queue.name);
             li.queue.alarm[depth > Some(0) && link.is_some() && queue.role != QueueRole::ParkingLot] {
@@ -36,7 +38,7 @@ pub(super) fn queues(pipeline: &RetryPipeline, path: &str, depths: &BTreeMap<Str
     };
     html! {
         @if !all.is_empty() { section.card {
-            div.heading { h2 { "Queues" } span.muted { @if depths.is_empty() { "Counted by the operator" @if let Some(time) = counted { ", dead letters " (ago(Some(seconds(time)))) } } @else { "Messages, live" } } }
+            div.heading { h2 { (worded("Queues")) } span.muted { @if depths.is_empty() { "Counted by the operator" @if let Some(time) = counted { ", dead letters " (ago(Some(seconds(time)))) } } @else { (worded("Messages, live")) } } }
             ol.diagram {
                 (stage("Work queue", &[QueueRole::Source]))
                 (stage("Retry queues, which return messages", &[QueueRole::Retry]))

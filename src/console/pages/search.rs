@@ -8,17 +8,20 @@ use maud::{Markup, html};
 
 use super::activity::SelectedActivity;
 use super::layout::PageRefresh;
-use super::parts::{NO_REQUESTER, ago, command, counted, link_button, number, plain_text};
+use super::parts::{NO_REQUESTER, ago, capitalized, command, counted, link_button, number, plain_text};
 use super::replay::path_of;
 use crate::actions::readable_queue::ASK_FOR_BODIES;
 use crate::actions::retries::unsearched_retries;
 use crate::actions::rights::is_permitted;
 use crate::api::MessageKey;
+use crate::api::TargetKind;
+use crate::brokers::interface::LedgerState;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::index::MessageIndex;
 use crate::console::scans::{NextScan, QueueChange, QueueScan, QueueSource, ScanProgress};
 use crate::console::state::{Console, READ_ONLY, ShownQueue};
+use crate::console::wording::{capabilities, worded};
 use crate::replay::body_traits::TraitCount;
 use crate::replay::fill_level::FillLevel;
 use crate::replay::search::SearchGaps;
@@ -122,7 +125,10 @@ impl QueueSearch {
     }
 
     pub(super) fn offered_actions(&self, progress: &ScanProgress) -> impl Iterator<Item = MessageAction> {
-        let can_set_aside = self.queue.source.pipeline().is_some() && self.filter.from != "parking-lot";
+        let pipeline = self.queue.source.pipeline();
+        let can_set_aside = pipeline
+            .is_some_and(|pipeline| pipeline.spec.broker_has_target(TargetKind::ParkingLot))
+            && self.filter.from != "parking-lot";
         let routes = progress.index.as_ref().map(|index| &index.routes);
         let is_retry_queue = routes.is_some_and(|routes| routes.role == RouteRole::Retry);
         let can_route = self.queue.source.pipeline().is_none()
@@ -151,19 +157,19 @@ impl QueueSearch {
         html! { @if let Some(next) = progress.next.as_ref().filter(|_| progress.index.is_some()) {
             p.notice.warn {
                 b { "This page may be out of date: " }
-                "it shows the last read (" (self.age()) "), and some of its messages may have left the queue."
-                @if let NextScan::Failed(why) = next { " The queue can't be read now: " (plain_text(&why.to_string())) }
+                "it shows the last read (" (self.age()) (worded("), and some of its messages may have left the queue."))
+                @if let NextScan::Failed(why) = next { (worded(" The queue can't be read now: ")) (plain_text(&why.to_string())) }
             }
         } @else if let Some(change) = progress.change.as_ref().filter(|_| progress.result == Some(Ok(())) && self.followed_change(progress).is_none()) {
             p.notice.warn { b { "This page may be out of date: " } @match change {
                 QueueChange::OpenReplay(name) => { a href=(path_of(&self.queue.scope, name)) { (name) } " has been running since the last read." }
                 QueueChange::EndedReplay => { "a replay has ended since the last read." }
                 QueueChange::Depth { before, now } => {
-                    "the queue has " (counted(now, "message")) ", " (number(now.abs_diff(*before)))
+                    (worded("the queue has ")) (counted(now, "message")) ", " (number(now.abs_diff(*before)))
                     @if now > before { " more" } @else { " fewer" } " than at the last read."
-                    @if let Some(why) = progress.why_not_followed { " Choose Read again. The console does not follow this queue, because it " (why) "." }
+                    @if let Some(why) = progress.why_not_followed { (worded(" Choose Read again. The console does not follow this queue, because it ")) (why) "." }
                 }
-                QueueChange::Unknown => { "the broker does not report the current number of messages." }
+                QueueChange::Unknown => { (worded("the broker does not report the current number of messages.")) }
             } }
         } }
     }
@@ -193,7 +199,7 @@ impl QueueSearch {
         html! {
             form.scan method="post" {
                 @match &progress.result {
-                    _ if progress.is_pending() && (progress.index.is_none() || progress.next.is_some()) => { span { "Waiting until the queue can be read: a replay or another read may be using it" } }
+                    _ if progress.is_pending() && (progress.index.is_none() || progress.next.is_some()) => { span { (worded("Waiting until the queue can be read: a replay or another read may be using it")) } }
                     None => {
                         span { "Reading: " (number(read)) " of " (number(progress.in_queue)) }
                         progress value=(read) max=(progress.in_queue.max(1)) aria-label="Messages read" {}
@@ -206,20 +212,21 @@ impl QueueSearch {
                 } @else if !progress.is_pending() && self.queue.source.access().refusal().is_none() { button.button.small { "Read again" } }
             }
             (self.change(progress))
-            @if let Some(Err(why)) = &progress.result { p.notice.warn { b { "The messages can't be read: " } (why) } }
+            @if let Some(Err(why)) = &progress.result { p.notice.warn { b { (worded("The messages can't be read: ")) } (why) } }
             @if progress.result == Some(Ok(())) {
                 @if listed + others < read {
-                    p.notice.warn { "This page and its search cover the first " (number(listed + others)) " of " (number(progress.in_queue.max(read))) " messages, in queue order. The command redrive replay can select the others." }
+                    p.notice.warn { "This page and its search cover the first " (number(listed + others)) " of " (number(progress.in_queue.max(read))) (worded(" messages, in queue order. The command redrive replay can select the others.")) }
                 }
-                @for gap in progress.coverage.gaps() { p.notice.warn { b { "Incomplete: " } (gap.describe(SettingNames::Form)) "." } }
+                @for gap in progress.coverage.gaps() { p.notice.warn { b { "Incomplete: " } (worded(&gap.describe(SettingNames::Form))) "." } }
             }
-            @if others > 0 { p.notice.plain { (counted(others, "message")) " in this queue belong to other " @if self.is_team { "or unknown " } "work queues, and are not shown." } }
+            @if others > 0 { p.notice.plain { (counted(others, "message")) (worded(" in this queue belong to other ")) @if self.is_team { "or unknown " } (worded("work queues, and are not shown.")) } }
             @if let Some(warning) = progress.index.as_ref().and_then(|index| index.redelivery_warning.as_ref()) { p.notice.warn { (warning) } }
             @for note in progress.index.iter().flat_map(|index| index.routes.notes(&index.queue.name)) {
                 p.notice.warn[note.is_warning].plain[!note.is_warning] { (note.message) "." }
             }
-            @if progress.room == FillLevel::Full { p.notice.warn { b { "The queue is full or nearly full, " } "so it may not show all failures. Raise its limit, or make room." } }
-            @if progress.is_unlocked { p.notice.plain { "The broker user has no configure permission on redrive.lock.*, so messages that a replay holds may be missing." } }
+            @if progress.room == FillLevel::Full { p.notice.warn { b { (worded("The queue is full or nearly full, ")) } "so it may not show all failures. Raise its limit, or make room." } }
+            @if let Some(warning) = progress.ledger.as_ref().and_then(LedgerState::read_warning) { p.notice.warn { (capitalized(&worded(&warning))) "." } }
+            @if progress.is_unlocked { p.notice.plain { (worded("The broker user has no configure permission on redrive.lock.*, so messages that a replay holds may be missing.")) } }
             @if let Some(index) = &progress.index { (unknown_queues(index)) (self.search_gaps(index)) }
         }
     }
@@ -262,7 +269,7 @@ impl QueueSearch {
             gaps.extend(index.queue.pipeline.as_deref().and_then(unsearched_retries));
         }
         html! {
-            @if !gaps.is_empty() { p.notice.plain { b { "Not searched: " } (gaps.join("; ")) "." } }
+            @if !gaps.is_empty() { p.notice.plain { b { "Not searched: " } (worded(&gaps.join("; "))) "." } }
             @if let Some(advice) = advice { p.notice.plain { (advice) } }
         }
     }
@@ -276,6 +283,7 @@ impl QueueSearch {
         };
         match key {
             Some(key) => format!("{} or any text", key.label("…")),
+            None if !capabilities().has_exchanges => "in key, body, headers or error".to_owned(),
             None => "in body, properties, headers or error".to_owned(),
         }
     }
@@ -299,7 +307,7 @@ impl QueueSearch {
                 label.grow { "Text" input #search type="search" name="text" value=(filter.text) placeholder=(self.placeholder()); }
                 label.word { input type="checkbox" name="whole" value="true" checked[filter.whole]; "Whole word" }
                 label { "Header" input name="header" value=(filter.header) placeholder="name=value"; }
-                label { "Message id" input name="id" value=(filter.id); }
+                label { (worded("Message id")) input name="id" value=(filter.id); }
                 (age("newer", "Newer than", &filter.newer))
                 (age("older", "Older than", &filter.older))
                 button.button { "Search" }
@@ -332,7 +340,7 @@ impl QueueSearch {
         let is_selectable = selection.as_ref().map(drop).map_err(String::as_str);
         let shown = selection.as_ref().ok();
         let label = match shown.and_then(|shown| shown.count) {
-            Some(1) if !self.filter.fingerprint.is_empty() => "Replay this message…".to_owned(),
+            Some(1) if !self.filter.fingerprint.is_empty() => worded("Replay this message…"),
             Some(count) => format!("Replay {}…", counted(count, "message")),
             None => "Replay…".to_owned(),
         };
@@ -352,7 +360,7 @@ impl QueueSearch {
                     Ok(address) if self.is_team => { form method="post" action=(address) { button.button { "Export" } } }
                     export => { (link_button("", "Export", export)) }
                 } }
-                @if let Some(why) = self.offered_actions(progress).find_map(|action| address(action).err()) { span.muted { (why) } }
+                @if let Some(why) = self.offered_actions(progress).find_map(|action| address(action).err()) { span.muted { (worded(why)) } }
                 @if rules.is_some_and(|rules| rules.lacks_body_right) { span.muted { "An export has no bodies: " (ASK_FOR_BODIES) "." } }
                 @else if rules.is_some_and(|rules| !rules.allows_bodies) { span.muted { "An export has no bodies, because replayPolicy.allowBody is false." } }
             }
@@ -381,7 +389,7 @@ fn unknown_queues(index: &MessageIndex) -> Markup {
     let mut counts = Vec::from_iter(counts);
     counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     html! { @if total > 0 { p.notice.plain {
-        "The work queue of " (counted(total, "message")) " is unknown. To select them, check their rows, or use redrive replay --routing-key. "
+        (worded("The work queue of ")) (counted(total, "message")) " is unknown. To select them, check their rows" @if capabilities().has_exchanges { ", or use redrive replay --routing-key" } ". "
         @for (key, count) in counts.iter().take(MAX_ROUTING_KEYS) { span.tag { (key) ": " (number(count)) } }
     } } }
 }

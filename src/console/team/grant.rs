@@ -14,7 +14,8 @@ use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::rights::{is_permitted, is_permitted_on};
-use crate::api::{Broker, ReplayFrom, RetryPipeline};
+use crate::api::{ReplayFrom, RetryPipeline};
+use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::LockPolicy;
 use crate::replay::fingerprint::Fingerprint;
 
@@ -72,8 +73,7 @@ pub(in crate::console) struct ReadGrant {
     team: Arc<TeamCluster>,
     user: String,
     namespace: String,
-    pipeline: String,
-    secret: String,
+    pipeline: RetryPipeline,
     scope: ReadScope,
     visibility: Visibility,
 }
@@ -145,6 +145,7 @@ impl QueueAccess {
     pub(in crate::console) fn log_read(&self, view: &'static str, fingerprint: Option<Fingerprint>) {
         let Self::Granted(grant) = self else { return };
         let ReadGrant { team, user, namespace, pipeline, scope, .. } = &**grant;
+        let pipeline = &pipeline.name_any();
         let queue = &scope.queue;
         let bodies = scope.with_bodies;
         let fingerprint = fingerprint.map(|one| one.to_string());
@@ -164,23 +165,22 @@ fn require_listed_secret(team: &TeamCluster, namespace: &str, secret: &str) -> R
 
 /// The Secret with which the console may reach the broker of a pipeline.
 pub(super) fn usable_secret(team: &TeamCluster, pipeline: &RetryPipeline) -> Result<String, ReadRefusal> {
-    let Broker::SecretRef(secret) = pipeline.spec.broker_for_replays() else {
-        return Err(ReadRefusal::DefaultUser);
-    };
+    let secret = pipeline.spec.broker_for_replays().secret_ref().cloned().ok_or(ReadRefusal::DefaultUser)?;
     require_listed_secret(team, &pipeline.namespace().unwrap_or_default(), &secret.name)?;
     // A spec can name any queue. Only the operator checks grants and ownership.
     pipeline.why_unusable().map(ReadRefusal::UnusablePipeline).map_or(Ok(secret.name), Err)
 }
 
-/// Reads a usable Secret as the console.
+/// Reads the pipeline's Secret as the console, if it is usable.
 pub(super) async fn read_secret(
     team: &TeamCluster,
-    namespace: &str,
-    secret: &str,
-) -> Result<credentials::BrokerEndpoint, ActionError> {
-    let own = Connected { client: team.own_client.clone(), namespace: namespace.to_owned() };
-    let check = |second: &str| require_listed_secret(team, namespace, second).map_err(ActionError::from);
-    credentials::from_checked_secret(&own, secret, check).await
+    pipeline: &RetryPipeline,
+) -> Result<BrokerEndpoint, ActionError> {
+    let secret = usable_secret(team, pipeline)?;
+    let own =
+        Connected { client: team.own_client.clone(), namespace: pipeline.namespace().unwrap_or_default() };
+    let check = |second: &str| require_listed_secret(team, &own.namespace, second).map_err(ActionError::from);
+    credentials::from_checked_secret(&own, pipeline, &secret, check).await
 }
 
 impl ReadGrant {
@@ -192,7 +192,7 @@ impl ReadGrant {
         may_read_bodies: bool,
     ) -> Result<Self, ReadRefusal> {
         let namespace = pipeline.namespace().unwrap_or_default();
-        let secret = usable_secret(team, pipeline)?;
+        usable_secret(team, pipeline)?;
         let checked = pipeline.to_pipeline().map_err(|_| ReadRefusal::InvalidSpec)?;
         let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
         let allows_all_headers = policy.shown_headers().is_none();
@@ -210,15 +210,7 @@ impl ReadGrant {
             bodies: BodyVisibility::new(policy.allow_body, may_read_bodies),
             is_shared: scope.is_shared,
         };
-        Ok(Self {
-            team: team.clone(),
-            user,
-            namespace,
-            pipeline: pipeline.name_any(),
-            secret,
-            scope,
-            visibility,
-        })
+        Ok(Self { team: team.clone(), user, namespace, pipeline: pipeline.clone(), scope, visibility })
     }
 
     /// Limits the pipeline's queue to the user's rights, and reads the Secret as the console.
@@ -226,7 +218,7 @@ impl ReadGrant {
         &self,
         queue: ReadableQueue,
     ) -> Result<(ReadableQueue, ReachedBroker), ActionError> {
-        let mut broker = ReachedBroker::direct(read_secret(&self.team, &self.namespace, &self.secret).await?);
+        let mut broker = ReachedBroker::direct(read_secret(&self.team, &self.pipeline).await?);
         broker.guard = self.team.guard.clone();
         let queue = ReadableQueue {
             headers: (!self.scope.with_all_headers).then(|| self.visibility.headers.clone()),

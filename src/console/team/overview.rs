@@ -13,7 +13,6 @@ use kube::{Client, ResourceExt};
 use super::grant::{read_secret, usable_secret};
 use super::{TeamCluster, TeamUser};
 use crate::actions::cluster::Connected;
-use crate::actions::credentials::BrokerEndpoint;
 use crate::actions::error::ActionError;
 use crate::actions::overview::{
     BrokerConnector, ClusterQuery, DeadLetterOverview, LiveAccess, OverviewMonitor, dead_letter_queue,
@@ -21,6 +20,7 @@ use crate::actions::overview::{
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::rights::{is_permitted, is_permitted_on};
 use crate::api::{DlqReplay, QueueDepth, RetryPipeline};
+use crate::brokers::endpoint::BrokerEndpoint;
 
 const PARALLEL_NAMESPACES: usize = 8;
 /// The maximum number of a namespace's pipelines that are checked for a role with `resourceNames`.
@@ -49,10 +49,13 @@ impl TeamCluster {
                 )
             })
         };
+        let hides_queues = pipelines.iter().any(|pipeline| {
+            pipeline.spec.broker.capabilities().has_vhosts && access(pipeline) == LiveAccess::Pipeline
+        });
         let connector = Arc::new(TeamConnector(self.clone()));
         let mut overview =
             monitor.of_cluster(ClusterQuery { pipelines, replays, connector, access: &access }, wait).await;
-        if granted.values().any(|access| *access == LiveAccess::Pipeline) {
+        if hides_queues {
             let hint = "To see queues without a pipeline here, you need the role redrive-inspector in all namespaces, \
                         or the verb get on the connection Secrets.";
             overview.omissions.push(hint.to_owned());
@@ -121,10 +124,7 @@ impl BrokerConnector for TeamConnector {
         &'a self,
         pipeline: &'a RetryPipeline,
     ) -> BoxFuture<'a, Result<BrokerEndpoint, ActionError>> {
-        Box::pin(async move {
-            let secret = usable_secret(&self.0, pipeline)?;
-            read_secret(&self.0, &pipeline.namespace().unwrap_or_default(), &secret).await
-        })
+        Box::pin(read_secret(&self.0, pipeline))
     }
 
     fn reach<'a>(

@@ -9,6 +9,7 @@ use super::finished_replays::MAY_HAVE_RUN;
 use super::history;
 use crate::api::conditions::{ReplayCondition, ReplayReason};
 use crate::api::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline, Time};
+use crate::replay::plan::preflight::{GROUPS_UNKNOWN_CHECK, SETTINGS_UNKNOWN_CHECK};
 
 /// Whether a replay is approved.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,6 +62,12 @@ impl Allowance {
     }
 }
 
+/// A finding that a user must judge, even if the pipeline requires no approval.
+fn doubtful_finding(replay: &DlqReplay) -> Option<&str> {
+    let unknown_groups = replay.finding(GROUPS_UNKNOWN_CHECK).filter(|_| !replay.spec.allow_fanout);
+    replay.finding(MAY_HAVE_RUN).or(replay.finding(SETTINGS_UNKNOWN_CHECK)).or(unknown_groups)
+}
+
 /// Whether a replay may move the messages of its plan.
 pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &ReplayPlan) -> ApprovalState {
     let replay = &facts.replay;
@@ -88,10 +95,13 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
             Some(_) => format!(
                 "this replay would edit {messages}, which requires an approval with the preset OnCall"
             ),
-            None => format!("this discard would delete {messages}, which always requires an approval"),
+            None => {
+                let effect = if facts.has_ledger() { "give up" } else { "delete" };
+                format!("this discard would {effect} {messages}, which always requires an approval")
+            }
         });
     }
-    if let Some(finding) = replay.finding(MAY_HAVE_RUN) {
+    if let Some(finding) = doubtful_finding(replay) {
         return missing(finding);
     }
     let Some(budget) = budget(pipeline) else {
@@ -115,8 +125,10 @@ pub(super) fn explain_unverifiable(replay: &DlqReplay, pipeline: &RetryPipeline,
     let always_needs_policies = replay.is_automatic()
         || replay.spec.approval.is_some()
         || replay.spec.always_needs_approval(pipeline.spec.replay_policy.as_ref());
-    match replay.finding(MAY_HAVE_RUN).filter(|_| !always_needs_policies) {
-        Some(finding) if budget(pipeline).is_none() => format!("{finding}, which the operator can't verify"),
+    match doubtful_finding(replay).filter(|_| !always_needs_policies) {
+        Some(finding) if budget(pipeline).is_none() && replay.finding(MAY_HAVE_RUN).is_some() => {
+            format!("{finding}, which the operator can't verify")
+        }
         Some(finding) => format!("{finding}; {why}"),
         None => why.to_owned(),
     }

@@ -15,6 +15,7 @@ use crate::api::conditions::{ReplayReason, now};
 use crate::api::{Admission, DlqReplay, ReplayRecord};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
+use crate::controller::retry_pipeline::replay_endpoint;
 use crate::kubernetes::replay::WorkerInput;
 use crate::replay_worker::plan::NewPlan;
 
@@ -132,7 +133,7 @@ async fn ensure_worker(facts: &ReplayFacts<'_>, context: &Context) -> Result<(),
         name: replay.name_any(),
         uid: uid(replay),
         messages: replays.stored_plans.load(replay).await?,
-        endpoint: resolve::endpoint(pipeline, context, false).await?,
+        endpoint: replay_endpoint(pipeline, context, false).await?,
         guard: replays.guard.clone(),
         stream: resolve::stream(context).await?,
         print_records: replays.settings.print_records,

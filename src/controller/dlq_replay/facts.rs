@@ -53,6 +53,11 @@ impl<'a> ReplayFacts<'a> {
         }
     }
 
+    /// Whether a discard leaves its messages on the broker.
+    pub(super) fn has_ledger(&self) -> bool {
+        self.pipeline.as_ref().is_some_and(|pipeline| pipeline.spec.broker.capabilities().has_ledger)
+    }
+
     /// The time that has passed since a moment; zero for one in the future.
     pub(super) fn since(&self, time: &Time) -> Duration {
         Duration::try_from(self.now.duration_since(time.0)).unwrap_or_default()

@@ -10,12 +10,11 @@ use super::ReplayError;
 use super::verifiability::{self, Verifiability};
 use crate::api::conditions::PipelineReason;
 use crate::api::{DlqReplay, ReplayTo, RetryPipeline};
+use crate::brokers::audit_address::AuditAddress;
 use crate::brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
-use crate::brokers::rabbitmq::audit_stream::AuditStreamAddress;
-use crate::brokers::rabbitmq::{Endpoint, RabbitMq};
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
-use crate::controller::retry_pipeline::{ResolveError, check_also, find, fresh_endpoint};
+use crate::controller::retry_pipeline::{ResolveError, check_also, replay_endpoint};
 use crate::topology::read_safety::ReaderOptions;
 use crate::topology::rights::UsedName;
 
@@ -29,36 +28,14 @@ pub(super) async fn pipeline(
     written(api.get_opt(&object.spec.pipeline_ref.name)).await
 }
 
-/// The endpoint for a replay of this pipeline, with the credentials of `replayPolicy.secretRef` if that is set. After a
-/// failure the Secret is read again, because it may have been corrected.
-pub(in crate::controller) async fn endpoint(
-    pipeline: &RetryPipeline,
-    context: &Context,
-    failed_before: bool,
-) -> Result<Arc<Endpoint>, ResolveError> {
-    let own = pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.secret_ref.as_ref());
-    match own {
-        Some(secret) => {
-            let key = (pipeline.namespace().unwrap_or_default(), secret.name.clone());
-            match failed_before {
-                true => Ok(context.secrets.current_endpoint(&key).await?),
-                false => Ok(context.secrets.endpoint(&key).await?),
-            }
-        }
-        None => {
-            let found = find(pipeline, context).await?;
-            if failed_before { fresh_endpoint(pipeline, context).await } else { Ok(found.endpoint) }
-        }
-    }
-}
-
-/// The pipeline's broker, through its [`endpoint`].
+/// The pipeline's broker, as the user for replays. After a failure the Secret is read again, because it may have been
+/// corrected.
 pub(super) async fn broker(
     pipeline: &RetryPipeline,
     context: &Context,
     failed_before: bool,
 ) -> Result<Arc<dyn Broker>, ResolveError> {
-    Ok(RabbitMq::client(endpoint(pipeline, context, failed_before).await?, context.replays.guard.clone()))
+    Ok(replay_endpoint(pipeline, context, failed_before).await?.client(context.replays.guard.clone()))
 }
 
 /// Takes the lock on a pipeline's DLQ, as the user for replays. The broker shows the connection as `purpose`.
@@ -67,15 +44,18 @@ pub(in crate::controller) async fn open_dlq(
     context: &Context,
     purpose: &str,
 ) -> Result<Box<dyn DeadLetterQueue>, ScanError> {
-    let broker =
-        broker(pipeline, context, false).await.map_err(|error| ScanError::Failed(error.to_string()))?;
+    let endpoint = replay_endpoint(pipeline, context, false)
+        .await
+        .map_err(|error| ScanError::Failed(error.to_string()))?;
+    let cached = context.kafka_clients.reader_of(&pipeline.uid().unwrap_or_default(), &endpoint);
+    let broker = cached.unwrap_or_else(|| endpoint.client(context.replays.guard.clone()));
     let reader = ReaderOptions { is_periodic: true, ..pipeline.spec.reader_options() };
     let delivery_count = context.delivery_counts.get(pipeline);
     let options = OpenOptions { delivery_count, ..OpenOptions::new(purpose, reader) };
     Ok(broker.open(pipeline.spec.vhost(), &pipeline.spec.dead_letter_name(), options).await?)
 }
 
-/// Why the grants of the RabbitmqCluster forbid the replay's target, or `None` if they permit it. Objects of the
+/// Why the grants of the broker's owner forbid the replay's target, or `None` if they permit it. Objects of the
 /// pipeline itself are checked with the pipeline.
 pub(super) async fn beyond_grants(
     object: &DlqReplay,
@@ -101,12 +81,12 @@ pub(super) async fn beyond_grants(
 }
 
 /// The audit stream, if the operator has one.
-pub(super) async fn stream(context: &Context) -> Result<Option<AuditStreamAddress>, ReplayError> {
+pub(super) async fn stream(context: &Context) -> Result<Option<AuditAddress>, ReplayError> {
     let replays = &context.replays;
     let Some(audit) = &replays.settings.audit else { return Ok(None) };
     let key = (replays.namespace.clone(), audit.secret.clone());
-    let endpoint = context.secrets.endpoint(&key).await.map_err(ResolveError::from)?;
-    Ok(Some(AuditStreamAddress { endpoint, vhost: audit.vhost.clone() }))
+    let endpoint = context.secrets.any_endpoint(&key).await.map_err(ResolveError::from)?;
+    Ok(Some(AuditAddress { endpoint, location: audit.vhost.clone() }))
 }
 
 /// Why an approval of this replay can't be verified, or `None` if it can.

@@ -75,6 +75,9 @@ fn remedy(reason: GiveUpReason) -> &'static str {
             "find the cause with redrive inspect, then fix it and run redrive replay, or discard them"
         }
         GiveUpReason::TooOld => "run redrive replay, or set recovery.select.newerThan",
+        GiveUpReason::BeforeLedger => {
+            "they are older than the ledger, and may have been replayed already, so run redrive replay or discard them"
+        }
         GiveUpReason::UnknownAge => "run redrive replay, or set recovery.includeUnknownAge",
         GiveUpReason::DeliveryLimit => {
             "once they no longer crash consumers, run redrive replay or list delivery_limit in recovery.select.reasons"

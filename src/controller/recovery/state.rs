@@ -34,6 +34,8 @@ struct CheckedRule {
     retries: usize,
     /// Whether consumers acknowledge each message that they retry.
     acknowledges_retries: bool,
+    /// The part of the connection Secret that says where messages are read.
+    address_setting: &'static str,
 }
 
 impl CheckedRule {
@@ -47,6 +49,11 @@ impl CheckedRule {
             problem: problems.map(|all| Vec::from_iter(all.iter().map(ToString::to_string)).join("; ")),
             retries,
             acknowledges_retries: pipeline.spec.mode() == RetryMode::Application,
+            address_setting: if pipeline.spec.broker.capabilities().has_exchanges {
+                "amqpUri"
+            } else {
+                "the address"
+            },
         }
     }
 }
@@ -92,7 +99,10 @@ impl PipelineRecovery {
             traffic: TrafficHistory::default(),
             is_sampled: false,
             usual: UsualTraffic::default(),
-            timing: RecoveryTiming::default(),
+            timing: match pipeline.spec.broker.capabilities().has_consumer_groups {
+                true => RecoveryTiming::for_offsets(),
+                false => RecoveryTiming::default(),
+            },
             breaker: RetryBreaker::new(now),
             census: DeadLetterCensus::default(),
             old_undated: None,
@@ -203,7 +213,9 @@ impl PipelineRecovery {
             }
             Err(ScanError::Cancelled) => {}
             Err(ScanError::Broker(error)) if error.concerns_connection() && !self.has_read => {
-                let message = format!("{error}: check amqpUri and the credentials in the connection Secret");
+                let address = self.rule.address_setting;
+                let message =
+                    format!("{error}: check {address} and the credentials in the connection Secret");
                 self.fail(UNREADABLE, message, Some(now + millis(TEST_INTERVAL)));
             }
             // Such as a survey that holds the lock for some seconds.

@@ -119,7 +119,7 @@ impl RecoveryTask {
         }
         self.collect_count().await;
         self.context.replays.old_undated.set(&self.uid, self.state.old_undated());
-        let has_budget = self.context.vhosts.budget_of(&self.uid).is_none_or(|budget| budget.may_survey());
+        let has_budget = self.context.budget_of(&self.uid).is_none_or(|budget| budget.may_survey());
         self.state.timing.set_budget(has_budget);
         let consumers = self.context.consumer_verdicts.get(&self.uid);
         let (step, status) = self.state.next_step(&pipeline, &replays, consumers, epoch_millis());
@@ -140,11 +140,11 @@ impl RecoveryTask {
 
     async fn sample(&mut self, pipeline: &RetryPipeline) -> Result<Option<PipelineSample>, BrokerError> {
         self.limits.samples.wait(pipeline).await;
-        let Some(broker) = self.context.vhosts.client_of(&self.uid) else { return Ok(None) };
+        let Some(broker) = self.context.observer_of(&self.uid) else { return Ok(None) };
         let Some(effective) = pipeline.status.as_ref().and_then(|status| status.effective.as_ref()) else {
             return Ok(None);
         };
-        self.sampler.sample(pipeline, &effective.dead_letter.name, &broker).await
+        self.sampler.sample(pipeline, &effective.dead_letter.name, &*broker).await
     }
 
     /// A replay that was just created is read from the API server, because the store may lack it.
@@ -184,7 +184,7 @@ impl RecoveryTask {
 
     /// Reads beyond the budget are not charged, or an outage would stop the surveys long after its end.
     fn charge_reads(&self, took: Duration) {
-        if let Some(budget) = self.context.vhosts.budget_of(&self.uid).filter(|budget| budget.may_survey()) {
+        if let Some(budget) = self.context.budget_of(&self.uid).filter(|budget| budget.may_survey()) {
             budget.charge_survey(took);
         }
     }

@@ -22,7 +22,6 @@ use super::retry_pipeline::uid;
 use crate::api::conditions::now;
 use crate::api::{DeadLetterSurvey, RetryPipeline};
 use crate::brokers::interface::{BrokerError, CoveredScan, DeadLetterQueue, ScanError};
-use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay_worker::survey::count_causes;
 use crate::topology::pipeline::Pipeline;
 
@@ -53,7 +52,7 @@ async fn check(pipeline: &RetryPipeline, context: &Context, shutdown: &Cancellat
     match decision::decide(pipeline, context.queue_metrics.dlq_depth(&uid), interval, now().0) {
         SurveyStep::Clear => write(pipeline, None, context).await,
         SurveyStep::Read(depth) if context.survey_times.may_begin(&uid) => {
-            let Some(budget) = context.vhosts.budget_of(&uid).filter(|budget| budget.may_survey()) else {
+            let Some(budget) = context.budget_of(&uid).filter(|budget| budget.may_survey()) else {
                 return;
             };
             let users = DlqIdentity::of(pipeline).pipelines(&context.store);
@@ -126,17 +125,19 @@ async fn scan(
     stop: &CancellationToken,
 ) -> Result<SurveyResult, ScanError> {
     let queue = dlq.state();
-    if queue.and_then(|queue| queue.consumers) > Some(0) && decision::requested(pipeline).is_none() {
+    let needs_caution =
+        decision::requested(pipeline).is_none() && !pipeline.spec.broker.capabilities().has_free_reads;
+    if queue.and_then(|queue| queue.consumers) > Some(0) && needs_caution {
         let why = "the queue has consumers, whose messages a survey would delay: set deadLetter.survey to true to read it anyway";
         return Err(ScanError::Unsafe(why.to_owned()));
     }
     let bytes = dlq.size().await?;
-    if bytes.is_none() && decision::requested(pipeline).is_none() {
+    if bytes.is_none() && needs_caution {
         let why = "the broker reports no size of the queue: set deadLetter.survey to true to read it anyway";
         return Err(ScanError::Unsafe(why.to_owned()));
     }
     let CoveredScan { visitor: counter, coverage, .. } =
-        count_causes(dlq, bytes, &PipelineQueues::of(checked), pipeline.spec.frameworks(), stop).await?;
+        count_causes(dlq, bytes, &pipeline.spec.to_queues(checked), pipeline.spec.frameworks(), stop).await?;
     let retention = queue.and_then(|queue| queue.retention);
     Ok(SurveyResult {
         messages: counter.messages,

@@ -3,9 +3,11 @@
 use kube::ResourceExt;
 
 use crate::api::annotations::TEST_NOW;
-use crate::api::conditions::{PipelineCondition, PipelineReason, ReplayReason};
+use crate::api::conditions::{PipelineCondition, PipelineReason, ReplayReason, cut};
 use crate::api::field_phrase::FieldPhrase;
-use crate::api::{AuditLevel, Broker, DlqReplay, DlqReplaySpec, ReplayPolicy, RetryPipeline};
+use crate::api::{
+    AuditLevel, Broker, DlqReplay, DlqReplaySpec, MAX_PLAN_VALUE, ReplayPolicy, ReplayTo, RetryPipeline,
+};
 use crate::replay::run::{ReplayControls, RunGuard, RunPace};
 use crate::replay_worker::store::{Directive, RequestedEnd};
 
@@ -43,8 +45,14 @@ pub(crate) fn directive(
         Some(pipeline) if pipeline.metadata.deletion_timestamp.is_none() => pipeline,
         _ => return end(ReplayReason::Stopped, "the pipeline was deleted"),
     };
-    if is_not_allowed(pipeline) {
+    if is_unready_as(pipeline, PipelineReason::NamespaceNotAllowed) {
         return end(ReplayReason::Stopped, "the cluster's owner no longer grants what the pipeline uses");
+    }
+    if is_unready_as(pipeline, PipelineReason::LedgerReplaced) {
+        return end(ReplayReason::Stopped, "the pipeline's ledger was deleted or recreated");
+    }
+    if has_other_replay_topic(replay, pipeline) {
+        return end(ReplayReason::Stopped, "the pipeline's replayTopic has changed since the plan was made");
     }
     if let Some(why) = forbidden(replay, pipeline, has_stream) {
         return end(ReplayReason::Stopped, why);
@@ -100,17 +108,24 @@ fn pace_and_guard(spec: &DlqReplaySpec, policy: &ReplayPolicy) -> Result<(RunPac
     }
 }
 
-/// Whether the pipeline has lost its rights on a shared cluster.
-fn is_not_allowed(pipeline: &RetryPipeline) -> bool {
+/// A restarted worker would otherwise publish to a topic that no approver has seen.
+fn has_other_replay_topic(replay: &DlqReplay, pipeline: &RetryPipeline) -> bool {
+    let current = [cut(pipeline.spec.replay_queue(), MAX_PLAN_VALUE)];
+    !pipeline.spec.broker.capabilities().has_exchanges
+        && replay.spec.to() == (ReplayTo::WorkQueue {})
+        && replay.plan().is_some_and(|plan| plan.routes != current)
+}
+
+fn is_unready_as(pipeline: &RetryPipeline, reason: PipelineReason) -> bool {
     pipeline.status.iter().flat_map(|status| &status.conditions).any(|condition| {
         condition.type_ == PipelineCondition::Ready.as_str()
             && condition.status == "False"
-            && condition.reason == PipelineReason::NamespaceNotAllowed.as_str()
+            && condition.reason == reason.as_str()
     })
 }
 
 /// Whether the operator has checked the current spec of a pipeline on a shared cluster, as an edit may name objects
-/// that the cluster's owner does not grant. A pipeline with its own Secret needs no grant.
+/// that the cluster's owner does not grant. A pipeline with its own Secret for RabbitMQ needs no grant.
 pub(crate) fn is_checked_by_operator(pipeline: &RetryPipeline) -> bool {
     let conditions = pipeline.status.iter().flat_map(|status| &status.conditions);
     let mut ready = conditions.filter(|condition| condition.type_ == PipelineCondition::Ready.as_str());

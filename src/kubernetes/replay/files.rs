@@ -1,13 +1,21 @@
 //! A connection as files: the form in which a replay worker's pod receives a Secret.
 
+#[cfg(feature = "kafka")]
+mod kafka;
+
 use std::collections::BTreeMap;
+use std::error::Error;
 use std::path::Path;
 
-use crate::brokers::rabbitmq::{Credentials, Endpoint, EndpointError};
+use crate::brokers::endpoint::BrokerEndpoint;
+use crate::brokers::rabbitmq::{Credentials, Endpoint};
 
-/// The keys of a connection, which are the names of its files too.
-pub(super) const KEYS: [&str; 8] =
-    ["uri", "amqpUri", "username", "password", "token", "ca.crt", "tls.crt", "tls.key"];
+/// A whole connection to Kafka, whose settings have no fixed list of names.
+const KAFKA_KEY: &str = "kafka.json";
+
+/// The keys of a connection, which are the names of its files too. Every connection has the first.
+pub(super) const KEYS: [&str; 9] =
+    ["uri", "amqpUri", "username", "password", "token", "ca.crt", "tls.crt", "tls.key", KAFKA_KEY];
 
 /// Why no connection can be read from a directory.
 #[derive(Debug, thiserror::Error)]
@@ -28,12 +36,23 @@ pub(crate) enum ConnectionFilesError {
         directory: String,
         /// The invalid key and the expected value.
         #[source]
-        source: EndpointError,
+        source: Box<dyn Error + Send + Sync>,
     },
 }
 
 /// The data of a connection Secret for this endpoint.
-pub(crate) fn data(endpoint: &Endpoint) -> BTreeMap<&'static str, Vec<u8>> {
+pub(crate) fn data(endpoint: &BrokerEndpoint) -> BTreeMap<&'static str, Vec<u8>> {
+    match endpoint {
+        BrokerEndpoint::RabbitMq(endpoint) => rabbitmq_data(endpoint),
+        #[cfg(feature = "kafka")]
+        BrokerEndpoint::Kafka { endpoint, options } => BTreeMap::from([
+            ("uri", endpoint.url().into_bytes()),
+            (KAFKA_KEY, kafka::encode(endpoint, options)),
+        ]),
+    }
+}
+
+fn rabbitmq_data(endpoint: &Endpoint) -> BTreeMap<&'static str, Vec<u8>> {
     let scheme = if endpoint.amqp.tls { "amqps" } else { "amqp" };
     let mut data = BTreeMap::from([
         ("uri", endpoint.base_url().into_bytes()),
@@ -55,7 +74,7 @@ pub(crate) fn data(endpoint: &Endpoint) -> BTreeMap<&'static str, Vec<u8>> {
 }
 
 /// Reads a connection from a directory in which a Secret is mounted.
-pub(crate) fn read(directory: &Path) -> Result<Endpoint, ConnectionFilesError> {
+pub(crate) fn read(directory: &Path) -> Result<BrokerEndpoint, ConnectionFilesError> {
     let mut found = BTreeMap::new();
     for key in KEYS {
         let file = directory.join(key);
@@ -67,10 +86,20 @@ pub(crate) fn read(directory: &Path) -> Result<Endpoint, ConnectionFilesError> {
             }
         }
     }
-    Endpoint::from_secret(&found).map_err(|source| ConnectionFilesError::Invalid {
+    parse(&found).map_err(|source| ConnectionFilesError::Invalid {
         directory: directory.display().to_string(),
         source,
     })
+}
+
+fn parse(files: &BTreeMap<String, Vec<u8>>) -> Result<BrokerEndpoint, Box<dyn Error + Send + Sync>> {
+    match files.get(KAFKA_KEY) {
+        None => Ok(Endpoint::from_secret(files)?.into()),
+        #[cfg(feature = "kafka")]
+        Some(file) => kafka::decode(file),
+        #[cfg(not(feature = "kafka"))]
+        Some(_) => Err(crate::brokers::endpoint::NO_KAFKA.into()),
+    }
 }
 
 #[cfg(test)]
@@ -94,12 +123,12 @@ mod tests {
         let endpoint = Endpoint::from_secret(&secret).unwrap();
         let directory = std::env::temp_dir().join(format!("redrive-files-{}", std::process::id()));
         std::fs::create_dir_all(&directory).unwrap();
-        for (key, bytes) in data(&endpoint) {
+        for (key, bytes) in data(&endpoint.clone().into()) {
             std::fs::write(directory.join(key), bytes).unwrap();
         }
         let back = read(&directory);
         std::fs::remove_dir_all(&directory).unwrap();
-        assert_eq!(back.unwrap(), endpoint);
+        assert_eq!(**back.unwrap().rabbitmq().unwrap(), endpoint);
     }
 
     #[test]

@@ -12,8 +12,8 @@ use super::store::KubernetesStore;
 use crate::api::conditions::ReplayReason;
 use crate::api::{AdmittedBy, AuditLevel, DlqReplay, InvalidRun, RetryMode, RetryPipeline};
 use crate::brokers::address_guard::AddressGuard;
-use crate::brokers::rabbitmq::audit_stream::AuditStreamAddress;
-use crate::brokers::rabbitmq::{Endpoint, RabbitMq};
+use crate::brokers::audit_address::AuditAddress;
+use crate::brokers::endpoint::BrokerEndpoint;
 use crate::replay::plan::messages::PlannedMessages;
 use crate::replay::run::ReadResources;
 use crate::replay::settings::RunSettings;
@@ -37,9 +37,9 @@ pub(crate) struct WorkerInput {
     pub(crate) uid: String,
     /// The fingerprints of an exact plan.
     pub(crate) messages: Option<Arc<PlannedMessages>>,
-    pub(crate) endpoint: Arc<Endpoint>,
+    pub(crate) endpoint: BrokerEndpoint,
     pub(crate) guard: AddressGuard,
-    pub(crate) stream: Option<AuditStreamAddress>,
+    pub(crate) stream: Option<AuditAddress>,
     /// Whether audit records go to standard output as well.
     pub(crate) print_records: bool,
     /// The worker's memory limit, in MiB.
@@ -137,7 +137,7 @@ impl WorkerInput {
         let trail = AuditTrail::new(about, stream, required, self.print_records);
         let retry_queues = pipeline.retry_queues_of(&replay.spec);
         let plan = WorkerPlan {
-            broker: RabbitMq::client(self.endpoint.clone(), self.guard.clone()),
+            broker: self.endpoint.client(self.guard.clone()),
             run,
             messages: self.messages.clone().filter(|_| shown.exact.is_some()),
             shown,

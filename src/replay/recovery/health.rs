@@ -20,6 +20,8 @@ pub(super) struct FalseAcknowledgements {
     pub(super) per_dead_letter: u64,
     /// Those for replayed messages, which return without changing the depth of the DLQ.
     pub(super) for_returns: u64,
+    /// Whether the counters are committed offsets. A failed record can take several, such as a transaction's marker.
+    pub(super) are_offsets: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,5 +72,8 @@ fn proven_successes(traffic: &TrafficHistory, discount: FalseAcknowledgements) -
     let acknowledged = end.acknowledged - traffic.before(start)?.acknowledged;
     let depth_before = traffic.before(start + margin)?.dead_letters;
     let growth = traffic.last()?.dead_letters.saturating_sub(depth_before);
+    if discount.are_offsets && (growth > 0 || discount.for_returns > 0) {
+        return None;
+    }
     acknowledged.checked_sub(discount.per_dead_letter * growth)?.checked_sub(discount.for_returns)
 }

@@ -71,6 +71,7 @@ pub struct RecoveryTiming {
     /// The acknowledgements that consumers send for most failing messages, and the most for any.
     usual_acknowledgements: u64,
     most_acknowledgements: u64,
+    counts_offsets: bool,
     pause: AttemptPause,
     /// The successes that no replay has followed yet. They make early repeats due.
     successes: u64,
@@ -83,11 +84,17 @@ pub struct RecoveryTiming {
 }
 
 impl RecoveryTiming {
+    /// For consumers that commit offsets. A commit also passes each failed record, whatever the dead letters show.
+    pub(crate) fn for_offsets() -> Self {
+        Self { counts_offsets: true, usual_acknowledgements: 1, most_acknowledgements: 1, ..Self::default() }
+    }
+
     /// Updates the state with the latest sample.
     pub fn observe(&mut self, traffic: &TrafficHistory) {
         self.has_samples = traffic.before(WINDOW).is_some();
         let Some(sample) = traffic.last() else { return };
         let discount = FalseAcknowledgements {
+            are_offsets: self.counts_offsets,
             per_dead_letter: self.usual_acknowledgements,
             for_returns: self
                 .most_acknowledgements
@@ -122,6 +129,9 @@ impl RecoveryTiming {
 
     /// Learns from the dead letters how consumers report a failure. `retries` are those that consumers publish.
     pub(crate) fn learn_acknowledgements(&mut self, census: &DeadLetterCensus, retries: u64) {
+        if self.counts_offsets {
+            return;
+        }
         let usual = retries + u64::from(census.copies > census.rejected);
         if std::mem::replace(&mut self.usual_acknowledgements, usual) < usual {
             self.health.successes = 0;
@@ -267,5 +277,40 @@ impl RecoveryTiming {
             false if last.count.due == 0 => RecoveryAction::Count,
             false => RecoveryAction::Replay { others_succeed: self.health.successes > 0 },
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::super::traffic::TrafficSample;
+    use super::*;
+
+    #[rstest]
+    #[case::all_fail(10, 10, false)]
+    #[case::all_fail_and_markers_take_offsets(40, 10, false)]
+    #[case::none_fails(10, 0, true)]
+    fn commits_prove_successes_only_while_no_dead_letter_arrives(
+        #[case] offsets_per_second: u64,
+        #[case] failures_per_second: u64,
+        #[case] others_succeed: bool,
+    ) {
+        let mut timing = RecoveryTiming::for_offsets();
+        timing.learn_acknowledgements(&DeadLetterCensus::default(), 0);
+        let mut traffic = TrafficHistory::default();
+        for second in 0..=60 {
+            let committed = second * offsets_per_second;
+            traffic.add(TrafficSample {
+                time: 1_000 * second,
+                delivered: committed,
+                acknowledged: committed,
+                held: 0,
+                dead_letters: second * failures_per_second,
+            });
+            timing.observe(&traffic);
+        }
+        timing.on_count(RecoveryCount { due: 1, ..RecoveryCount::default() }, Duration::ZERO, 60_000);
+        assert_eq!(timing.decide(TEST_INTERVAL, 60_000), RecoveryAction::Replay { others_succeed });
     }
 }

@@ -12,6 +12,7 @@ use super::super::fingerprint::Fingerprint;
 use super::super::framework::FrameworkTable;
 use super::super::header_types::read_integer;
 use super::super::message::{HeaderValue, Message};
+use super::super::record::RecordView;
 use super::super::rewrite::header;
 pub use super::super::thresholds::MAX_AGE;
 use super::Criteria;
@@ -55,6 +56,9 @@ pub(crate) struct RecoveryContext {
     pub(crate) follows_overload: bool,
     /// The undated messages that were in the DLQ before recovery watched it, if they are known. All others are new.
     pub(crate) old_undated: Option<Arc<HashSet<Fingerprint>>>,
+    /// When the queue's ledger began. Earlier records may have been replayed by other means. Without a time, recovery
+    /// takes no record.
+    pub(crate) ledger_start: Option<jiff::Timestamp>,
 }
 
 /// Why recovery does not replay a message any more.
@@ -63,6 +67,7 @@ pub(crate) enum GiveUpReason {
     NoAttemptLeft,
     Poison,
     TooOld,
+    BeforeLedger,
     UnknownAge,
     DeliveryLimit,
     NotSelected,
@@ -97,6 +102,9 @@ impl MessageScheduler<'_> {
         if has_not_failed || is_dead || criteria.leaves_superseded(message) {
             return Ok(MessageSchedule::Excluded);
         }
+        if self.precedes_ledger(message) {
+            return Err(GiveUpReason::BeforeLedger);
+        }
         let may_crash =
             reason.as_deref() == Some("delivery_limit") && !criteria.recovery_scope.includes_delivery_limit;
         match self.next_attempt(message).schedule() {
@@ -106,6 +114,11 @@ impl MessageScheduler<'_> {
             _ if may_crash => Err(GiveUpReason::DeliveryLimit),
             schedule => self.check_age(message).map(|()| schedule),
         }
+    }
+
+    fn precedes_ledger(&self, message: &Message) -> bool {
+        let Some(record) = RecordView::of(&message.properties) else { return false };
+        self.context.ledger_start.is_none_or(|start| record.timestamp < start.as_millisecond())
     }
 
     fn check_age(&self, message: &Message) -> Result<(), GiveUpReason> {

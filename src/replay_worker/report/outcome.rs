@@ -34,7 +34,7 @@ pub(in crate::replay_worker) fn outcome_of(
     plan: &WorkerPlan,
 ) -> ProgressOutcome {
     let noun = plan.run.operation().noun();
-    let moved = plan.run.operation().participle();
+    let moved = &plan.broker.capabilities().translate_effect(plan.run.operation().participle());
     match ended {
         ReplayOutcome::Completed => match plan.limit().filter(|limit| plan.shown.matching > *limit) {
             Some(limit) => outcome(
@@ -118,7 +118,7 @@ pub(in crate::replay_worker) fn at_end(
 
 /// The results of the planned messages, with one clause for each result.
 fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
-    let moved = plan.run.operation().participle();
+    let moved = &plan.broker.capabilities().translate_effect(plan.run.operation().participle());
     let planned = plan.shown.exact.as_ref().map_or(plan.shown.matching, |exact| exact.messages);
     let stayed = progress
         .stayed_because

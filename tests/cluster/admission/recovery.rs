@@ -101,3 +101,22 @@ async fn editor_may_only_tighten_the_recovery_rule() {
     }
     place.leave().await;
 }
+
+#[tokio::test]
+async fn editor_may_not_redirect_recovery_to_another_topic() {
+    let place = Place::new("rule-topic").await;
+    let editor = place.person("editor@example.com", &["redrive-pipeline-editor"]).await;
+    let guard = place.person("guard@example.com", &["redrive-pipeline-guard"]).await;
+    let mut object = pipeline("orders", &json!({}));
+    object["spec"] = json!({
+        "broker": {"kafka": {"secretRef": {"name": "kafka"}}},
+        "source": {"ownership": "External", "queue": {"name": "orders"}},
+        "deadLetter": {"ownership": "External", "name": "orders-dlt"},
+        "replayPolicy": {"requireApproval": true}, "recovery": {},
+    });
+    guard.create(&object).await.unwrap();
+    let redirect = || json!({"spec": {"broker": {"kafka": {"replayTopic": "other"}}}});
+    assert!(!is_accepted(editor.edit_pipeline("orders", redirect()).await));
+    guard.edit_pipeline("orders", redirect()).await.unwrap();
+    place.leave().await;
+}

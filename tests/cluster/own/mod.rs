@@ -2,5 +2,6 @@
 
 mod chart_rights;
 mod cut_deletion;
+mod kafka;
 pub(crate) mod port_forward;
 mod replay_job;

@@ -55,7 +55,7 @@ where
 }
 
 /// Creates the worker's service account with minimal permissions, and none on Secrets.
-async fn make_account(world: &World) {
+pub(super) async fn make_account(world: &World) {
     let name = json!({"name": "redrive-replay-worker"});
     create::<ServiceAccount>(world, json!({"metadata": name})).await;
     let rules = json!([

@@ -22,6 +22,7 @@ const CASES: &[(&str, &[&str])] = &[
         "replicas: 2\nleaderElection: {enabled: false}",
         &["replicas: more than one operator needs leaderElection.enabled"],
     ),
+    ("replays: {audit: {vhost: a, topic: b, secret: c}}", &["or topic for Kafka, not both"]),
     ("replays: {audit: {vhost: audit}}", &["replays.audit: the stream needs both vhost and secret"]),
     ("metrics: {port: 8081}", &["health.port: has to be another one than metrics.port"]),
     (

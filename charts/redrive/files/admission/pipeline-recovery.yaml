@@ -24,7 +24,7 @@ spec:
       expression: >-
         has(object.spec.recovery)
         && (request.operation == 'CREATE' || object.spec.?recovery != oldObject.spec.?recovery
-        || object.spec.?deadLetter != oldObject.spec.?deadLetter)
+        || object.spec.?deadLetter != oldObject.spec.?deadLetter || object.spec.broker != oldObject.spec.broker)
   variables:
     # The same value as in pipeline-floor.yaml.
     - name: clusterFloor
@@ -66,6 +66,7 @@ spec:
       expression: >-
         object.spec.?deadLetter.?name == oldObject.spec.?deadLetter.?name
         && object.spec.?deadLetter.?ownership == oldObject.spec.?deadLetter.?ownership
+        && object.spec.broker.?kafka.?replayTopic == oldObject.spec.broker.?kafka.?replayTopic
     # Without messagesPerSecond the limit follows the traffic: it is 10 without any, and may exceed any former value.
     - name: keepsPace
       expression: >-

@@ -48,7 +48,7 @@ pub(super) fn end_if_access_is_lost(facts: &ReplayFacts) -> Decision {
         return Continue(());
     }
     // A running worker notices the pipeline's deletion itself.
-    step_if(facts.worker.is_running(), ReplayStep::Wait(progress(&facts.replay), Some(ENDING_RECHECK)))?;
+    step_if(facts.worker.is_running(), ReplayStep::Wait(progress(facts), Some(ENDING_RECHECK)))?;
     stop_and_end(facts, ReplayReason::Failed, "the pipeline was deleted")
 }
 
@@ -80,14 +80,14 @@ pub(super) fn follow_worker(facts: &ReplayFacts) -> ReplayStep {
     let ended = |reason, text: &str| ReplayStep::End(ReplayConditionUpdate::ended(reason, text));
     match &facts.worker {
         WorkerState::Absent | WorkerState::Stopping | WorkerState::Working => {
-            ReplayStep::RunWorker(progress(replay))
+            ReplayStep::RunWorker(progress(facts))
         }
         WorkerState::Orphaned => {
             let kills = replay.status.as_ref().and_then(|status| status.operator_kills);
             ReplayStep::AdoptRun(kills.unwrap_or(0) + 1)
         }
         WorkerState::Restarted(why) => {
-            let ReplayConditionUpdate { phase, reason, message, .. } = progress(replay);
+            let ReplayConditionUpdate { phase, reason, message, .. } = progress(facts);
             let text = format!("a replay worker was killed ({why}), and another one continues: {message}");
             ReplayStep::RunWorker(ReplayConditionUpdate::new(phase, reason, text))
         }
@@ -111,13 +111,17 @@ pub(super) fn follow_worker(facts: &ReplayFacts) -> ReplayStep {
 }
 
 /// The conditions that follow from the worker's last report.
-fn progress(replay: &DlqReplay) -> ReplayConditionUpdate {
+fn progress(facts: &ReplayFacts) -> ReplayConditionUpdate {
+    let replay = &facts.replay;
     let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
     let message = progress.and_then(|progress| progress.message.as_deref());
     let moving = |reason, text| ReplayConditionUpdate::new(ReplayPhase::Moving, reason, text);
     let running = match replay.spec.operation() {
         ReplayOperation::Replay => "messages move",
         ReplayOperation::SetAside => "messages are being set aside",
+        ReplayOperation::Discard if facts.has_ledger() => {
+            "messages are being discarded, which erases nothing"
+        }
         ReplayOperation::Discard => "messages are being deleted",
     };
     let next_test =

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::super::{INTERRUPTED, MEMORY, files};
 use super::pod_template::{CONTAINER, WorkerPodTemplate};
 use crate::api::DlqReplay;
-use crate::brokers::rabbitmq::audit_stream::AuditStreamAddress;
+use crate::brokers::audit_address::AuditAddress;
 
 /// The replay's namespace.
 pub(crate) const LABEL_NAMESPACE: &str = "redrive.dev/replay-namespace";
@@ -68,7 +68,7 @@ pub(super) fn key_of(directory: &str, file: &str) -> String {
 pub(super) fn manifest(
     template: &JobTemplate,
     replay: &DlqReplay,
-    stream: Option<&AuditStreamAddress>,
+    stream: Option<&AuditAddress>,
 ) -> serde_json::Result<Job> {
     let name = name(replay);
     let deadline = replay.spec.time_limit().as_secs();
@@ -119,7 +119,7 @@ fn has_binding_plan(replay: &DlqReplay) -> bool {
     replay.plan().is_some_and(|plan| plan.exact.is_some() || plan.cut_off.is_some())
 }
 
-fn arguments(template: &JobTemplate, replay: &DlqReplay, stream: Option<&AuditStreamAddress>) -> Vec<String> {
+fn arguments(template: &JobTemplate, replay: &DlqReplay, stream: Option<&AuditAddress>) -> Vec<String> {
     let mut arguments = vec![
         "replay-worker".to_owned(),
         format!("--namespace={}", replay.namespace().unwrap_or_default()),
@@ -136,7 +136,7 @@ fn arguments(template: &JobTemplate, replay: &DlqReplay, stream: Option<&AuditSt
     }
     if let Some(stream) = stream {
         arguments.push(format!("--audit={MOUNT}/audit"));
-        arguments.push(format!("--audit-vhost={}", stream.vhost));
+        arguments.push(format!("--audit-vhost={}", stream.location));
     }
     arguments
 }
@@ -183,14 +183,14 @@ fn pod(template: &JobTemplate, arguments: &[String], directories: &[&str], secre
     })
 }
 
-/// One directory of the run's Secret. Its addresses are required, so that pods wait until the Secret exists.
+/// One directory of the run's Secret. Its address is required, so that pods wait until the Secret exists.
 fn volume(directory: &str, secret: &str) -> Value {
-    let (addresses, others) = files::KEYS.split_at(2);
+    let [address, others @ ..] = files::KEYS;
     let sources = match directory == PLAN_FILE.0 {
         true => vec![secret_projection(directory, secret, &[PLAN_FILE.1], false)],
         false => vec![
-            secret_projection(directory, secret, addresses, false),
-            secret_projection(directory, secret, others, true),
+            secret_projection(directory, secret, &[address], false),
+            secret_projection(directory, secret, &others, true),
         ],
     };
     json!({
@@ -211,7 +211,6 @@ fn secret_projection(directory: &str, secret: &str, files: &[&str], optional: bo
 
 #[cfg(test)]
 mod tests {
-    use super::super::stream;
     use super::*;
     use crate::brokers::rabbitmq::Endpoint;
 
@@ -253,7 +252,7 @@ mod tests {
 
     #[test]
     fn no_credential_is_in_the_job() {
-        let stream = stream(endpoint(), "audit".to_owned());
+        let stream = AuditAddress { endpoint: endpoint().into(), location: "audit".to_owned() };
         let text = json!(manifest(&template(), &replay(), Some(&stream)).unwrap()).to_string();
         assert!(text.contains("--audit-vhost=audit"), "{text}");
         assert!(!text.contains("geheim"), "{text}");

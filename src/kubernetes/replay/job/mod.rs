@@ -10,7 +10,6 @@ mod pod_template;
 mod pods;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::batch::v1::Job;
@@ -24,8 +23,8 @@ use self::manifest::{PLAN_FILE, key_of, manifest};
 pub use self::pod_template::WorkerPodTemplate;
 use super::{WorkerInput, WorkerState, files};
 use crate::api::{DlqReplay, ProgressState};
-use crate::brokers::rabbitmq::Endpoint;
-use crate::brokers::rabbitmq::audit_stream::AuditStreamAddress;
+use crate::brokers::audit_address::AuditAddress;
+use crate::brokers::endpoint::BrokerEndpoint;
 
 /// The label selector of all workers' Jobs.
 pub(crate) const SELECTOR: &str = "app.kubernetes.io/name=redrive,app.kubernetes.io/component=replay-worker";
@@ -131,7 +130,7 @@ impl Jobs {
         Api::namespaced(self.client.clone(), &self.template.namespace)
     }
 
-    async fn create(&self, replay: &DlqReplay, stream: Option<&AuditStreamAddress>) -> Result<Job, JobError> {
+    async fn create(&self, replay: &DlqReplay, stream: Option<&AuditAddress>) -> Result<Job, JobError> {
         let job = manifest(&self.template, replay, stream).map_err(undescribed)?;
         match call("Job", "created", self.jobs().create(&PostParams::default(), &job)).await {
             Err(JobError::Refused { source, .. }) if is(&source, 409) => {
@@ -158,7 +157,7 @@ impl Jobs {
 /// Every possible file of the connections, with `None` for unused ones, so that a merge patch removes them.
 fn connection_files(input: &WorkerInput) -> BTreeMap<String, Option<ByteString>> {
     let audit = input.stream.as_ref().map(|stream| ("audit", &stream.endpoint));
-    let of_endpoint = |(directory, endpoint): (&str, &Arc<Endpoint>)| {
+    let of_endpoint = |(directory, endpoint): (&str, &BrokerEndpoint)| {
         let mut data = files::data(endpoint);
         files::KEYS.map(|key| (key_of(directory, key), data.remove(key).map(ByteString)))
     };
@@ -196,11 +195,6 @@ fn undescribed(error: serde_json::Error) -> JobError {
 
 fn is(error: &kube::Error, code: u16) -> bool {
     matches!(error, kube::Error::Api(status) if status.code == code)
-}
-
-/// The stream with its endpoint, as a Job's Secret and arguments describe it.
-pub(crate) fn stream(endpoint: Endpoint, vhost: String) -> AuditStreamAddress {
-    AuditStreamAddress { endpoint: Arc::new(endpoint), vhost }
 }
 
 #[cfg(test)]

@@ -1,0 +1,115 @@
+//! What differs for the replay of a pipeline on topics: its target, and the fields that don't apply.
+
+use super::super::{DlqReplaySpec, Expiration, ReplayTo};
+use crate::api::RetryPipelineSpec;
+use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::run::ReplayTarget;
+use crate::replay::settings::RunSettings;
+use crate::topology::pipeline::Pipeline;
+use crate::topology::validate::Problem;
+
+impl RetryPipelineSpec {
+    /// The queues in which this pipeline's messages can fail, including its replay topic.
+    pub(crate) fn to_queues(&self, checked: &Pipeline) -> PipelineQueues {
+        let mut queues = PipelineQueues::of(checked);
+        queues.retry_queues.extend(self.replay_topic().cloned());
+        queues
+    }
+
+    /// Where a replay with `to.workQueue` publishes.
+    pub(crate) fn replay_queue(&self) -> &String {
+        self.replay_topic().unwrap_or(&self.source.queue.name)
+    }
+
+    fn replay_topic(&self) -> Option<&String> {
+        self.broker.kafka()?.replay_topic.as_ref()
+    }
+
+    pub(super) fn adapt_to_topics(
+        &self,
+        replay: &DlqReplaySpec,
+        checked: &Pipeline,
+        settings: &mut RunSettings,
+    ) {
+        if self.broker.capabilities().has_exchanges {
+            return;
+        }
+        settings.replay_exchange = None;
+        settings.criteria.queues = self.to_queues(checked);
+        if replay.to() == (ReplayTo::WorkQueue {}) {
+            settings.target = ReplayTarget::Queue(self.replay_queue().clone());
+        }
+    }
+
+    /// Admission can't refuse these fields, because it doesn't see the replay's pipeline.
+    pub(in crate::api::dlq_replay) fn refuse_inapplicable_fields(
+        &self,
+        replay: &DlqReplaySpec,
+    ) -> Result<(), Vec<Problem>> {
+        let broker = self.broker.capabilities();
+        if broker.has_exchanges {
+            return Ok(());
+        }
+        let to = replay.to();
+        let select = replay.select.clone().unwrap_or_default();
+        let fields = [
+            ("to", !self.broker_has_target(to.kind()), "write workQueue, queue or discard"),
+            ("expiration", replay.expiration == Some(Expiration::Keep), "leave it out"),
+            ("select.reasons", !select.reasons.is_empty(), "select causes instead"),
+            ("select.routingKeys", !select.routing_keys.is_empty(), "compare recordKey in select.expression"),
+        ];
+        let mut problems = Vec::new();
+        for (field, _, remedy) in fields.into_iter().filter(|(_, is_refused, _)| *is_refused) {
+            super::add(
+                &mut problems,
+                field,
+                format!("this does not apply to {}: {remedy}", broker.words.product),
+            );
+        }
+        if matches!(&to, ReplayTo::Queue(queue) if self.ledger_topic().as_ref() == Some(&queue.name)) {
+            super::add(&mut problems, "to.queue.name", "this is the pipeline's ledger: choose another topic");
+        }
+        if problems.is_empty() { Ok(()) } else { Err(problems) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::api::{DlqReplay, InvalidRun, RetryPipeline};
+
+    fn to_settings(mut replay: Value) -> Result<RunSettings, InvalidRun> {
+        let pipeline = json!({
+            "broker": {"kafka": {"secretRef": {"name": "kafka"}, "replayTopic": "billing-replay"}},
+            "source": {"ownership": "External", "queue": {"name": "orders"}},
+            "deadLetter": {"ownership": "External", "name": "orders-dlt"},
+            "replayPolicy": {"allowedTargets": ["WorkQueue", "Queue"]},
+        });
+        replay["pipelineRef"] = json!({"name": "orders"});
+        replay["justification"] = json!("the fix is deployed");
+        let pipeline = RetryPipeline::new("orders", serde_json::from_value(pipeline).unwrap());
+        DlqReplay::new("fix", serde_json::from_value(replay).unwrap()).to_settings(&pipeline)
+    }
+
+    #[rstest]
+    #[case(json!({}), "billing-replay")]
+    #[case(json!({"to": {"queue": {"name": "orders"}}}), "orders")]
+    fn replay_topic_replaces_only_the_default_target(#[case] replay: Value, #[case] topic: &str) {
+        let settings = to_settings(replay).unwrap();
+        assert_eq!(settings.target, ReplayTarget::Queue(topic.to_owned()));
+        assert_eq!(settings.replay_exchange, None);
+    }
+
+    #[rstest]
+    #[case(json!({"to": {"origin": {}}}), "write workQueue, queue or discard")]
+    #[case(json!({"to": {"queue": {"name": "orders-dlt.redrive"}}}), "the pipeline's ledger")]
+    #[case(json!({"expiration": "Keep"}), "does not apply to Kafka")]
+    #[case(json!({"select": {"routingKeys": ["a"]}}), "recordKey")]
+    fn field_that_does_not_apply_is_refused(#[case] replay: Value, #[case] expected: &str) {
+        let error = to_settings(replay).unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
+    }
+}

@@ -1,0 +1,134 @@
+//! The address and the credentials of any broker, and the one place that creates its client.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::address_guard::AddressGuard;
+use super::interface::{Broker, Capabilities};
+#[cfg(feature = "kafka")]
+use super::kafka::{Kafka, config::KafkaEndpoint, config::SecretSource};
+use super::kafka_options::KafkaOptions;
+use super::rabbitmq::{Endpoint, RabbitMq};
+
+/// Why a build without the Cargo feature refuses Kafka.
+#[cfg(not(feature = "kafka"))]
+pub(crate) const NO_KAFKA: &str =
+    "this build of Redrive has no Kafka client: use a release, or build it with --features kafka";
+
+#[derive(Clone, Debug)]
+pub(crate) enum BrokerEndpoint {
+    RabbitMq(Arc<Endpoint>),
+    #[cfg(feature = "kafka")]
+    Kafka {
+        endpoint: Arc<KafkaEndpoint>,
+        options: KafkaOptions,
+    },
+}
+
+impl BrokerEndpoint {
+    /// From the keys of a Secret for Kafka. `ca` verifies the brokers. The error names a setting, never its value.
+    #[cfg_attr(not(feature = "kafka"), expect(unused_variables))]
+    pub(crate) fn from_kafka_secret(
+        data: &BTreeMap<String, Vec<u8>>,
+        ca: Option<&[u8]>,
+    ) -> Result<Self, String> {
+        #[cfg(not(feature = "kafka"))]
+        return Err(NO_KAFKA.to_owned());
+        #[cfg(feature = "kafka")]
+        match KafkaEndpoint::from_secret(SecretSource { data, ca }) {
+            Ok(endpoint) => {
+                Ok(Self::Kafka { endpoint: Arc::new(endpoint), options: KafkaOptions::default() })
+            }
+            Err(error) => Err(error.to_string()),
+        }
+    }
+
+    /// `None` for another broker.
+    #[cfg_attr(not(feature = "kafka"), expect(unused_variables))]
+    pub(crate) fn with_kafka_options(&self, options: KafkaOptions) -> Option<Self> {
+        match self {
+            Self::RabbitMq(_) => None,
+            #[cfg(feature = "kafka")]
+            Self::Kafka { endpoint, .. } => Some(Self::Kafka { endpoint: endpoint.clone(), options }),
+        }
+    }
+
+    /// The value of a pipeline's `status.brokerAddressHash`.
+    pub(crate) fn address_hash(&self) -> String {
+        match self {
+            Self::RabbitMq(endpoint) => endpoint.address_hash(),
+            #[cfg(feature = "kafka")]
+            Self::Kafka { endpoint, .. } => endpoint.address_hash(),
+        }
+    }
+
+    /// Nothing is resolved or connected yet.
+    pub(crate) fn client(&self, guard: AddressGuard) -> Arc<dyn Broker> {
+        match self {
+            Self::RabbitMq(endpoint) => RabbitMq::client(endpoint.clone(), guard),
+            #[cfg(feature = "kafka")]
+            Self::Kafka { endpoint, options } => Kafka::client(endpoint.clone(), options.clone(), guard),
+        }
+    }
+
+    pub(crate) fn capabilities(&self) -> Capabilities {
+        match self {
+            Self::RabbitMq(_) => Capabilities::RABBITMQ,
+            #[cfg(feature = "kafka")]
+            Self::Kafka { .. } => Capabilities::KAFKA,
+        }
+    }
+
+    /// For code that concerns RabbitMQ's topology or its two listeners.
+    pub(crate) fn rabbitmq(&self) -> Option<&Arc<Endpoint>> {
+        match self {
+            Self::RabbitMq(endpoint) => Some(endpoint),
+            #[cfg(feature = "kafka")]
+            Self::Kafka { .. } => None,
+        }
+    }
+
+    /// The value for `--broker`, without credentials.
+    pub(crate) fn base_url(&self) -> String {
+        match self {
+            Self::RabbitMq(endpoint) => endpoint.base_url(),
+            #[cfg(feature = "kafka")]
+            Self::Kafka { endpoint, .. } => endpoint.url(),
+        }
+    }
+
+    /// [`Self::base_url`] without its scheme.
+    pub(crate) fn address(&self) -> String {
+        let url = self.base_url();
+        url.split_once("://").map_or(&*url, |(_, address)| address).to_owned()
+    }
+
+    /// Equal for endpoints whose clients give the same answers. It reveals no credential.
+    pub(crate) fn fingerprint(&self) -> String {
+        match self {
+            Self::RabbitMq(endpoint) => endpoint.fingerprint(),
+            #[cfg(feature = "kafka")]
+            Self::Kafka { endpoint, options } => format!("{} {options:?}", endpoint.fingerprint()),
+        }
+    }
+
+    pub(crate) fn user(&self) -> String {
+        match self {
+            Self::RabbitMq(endpoint) => endpoint.credentials.username.clone(),
+            #[cfg(feature = "kafka")]
+            Self::Kafka { endpoint, .. } => endpoint.user(),
+        }
+    }
+}
+
+impl From<Endpoint> for BrokerEndpoint {
+    fn from(endpoint: Endpoint) -> Self {
+        Self::RabbitMq(Arc::new(endpoint))
+    }
+}
+
+impl From<Arc<Endpoint>> for BrokerEndpoint {
+    fn from(endpoint: Arc<Endpoint>) -> Self {
+        Self::RabbitMq(endpoint)
+    }
+}

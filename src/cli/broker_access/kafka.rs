@@ -1,0 +1,161 @@
+//! The flags for Kafka, and the meaning that the common flags have there.
+
+use std::path::PathBuf;
+
+use super::{BrokerAccess, BrokerAccessError, PASSWORD, TYPED_PASSWORD, prompt_once, read_secret, variable};
+use crate::api::RetryPipelineSpec;
+use crate::brokers::endpoint::BrokerEndpoint;
+#[cfg(feature = "kafka")]
+use crate::brokers::kafka::{KafkaOptions, config::KafkaEndpoint};
+
+/// The heading of the flags in the help.
+pub(in crate::cli) const HEADING: &str = "Kafka";
+const MAX_TOPIC_LENGTH: usize = 249;
+
+/// Settings of a Kafka client by name. They replace those of `--client-config`.
+type ClientProperties = Vec<(&'static str, String)>;
+
+#[derive(Clone, Debug, Default, clap::Args)]
+pub(in crate::cli) struct KafkaArguments {
+    /// The properties file that you use with Kafka's tools or kcat, for TLS, SASL and the schema registry.
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    client_config: Option<PathBuf>,
+
+    /// The schema registry that decodes Avro, Protobuf and JSON Schema values. Default: schema.registry.url of
+    /// --client-config.
+    #[arg(long, value_name = "URL", help_heading = HEADING)]
+    schema_registry: Option<String>,
+
+    /// The consumer group whose records have failed. Dead letters that name another group are left out.
+    #[arg(long, value_name = "GROUP", help_heading = HEADING, value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub(in crate::cli) consumer_group: Option<String>,
+
+    /// The topic that lists the replayed and discarded records. Default: the dead-letter topic's name with .redrive.
+    #[arg(long, value_name = "TOPIC", help_heading = HEADING, value_parser = topic_name)]
+    ledger_topic: Option<String>,
+
+    /// Keep that list in this file, if you may not create or write the topic. Other users can then repeat your replay.
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    pub(in crate::cli) ledger: Option<PathBuf>,
+}
+
+impl KafkaArguments {
+    /// The given flags with their values.
+    pub(super) fn flags(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let flags = [
+            ("--client-config", to_text(self.client_config.as_ref())),
+            ("--schema-registry", self.schema_registry.clone()),
+            ("--consumer-group", self.consumer_group.clone()),
+            ("--ledger-topic", self.ledger_topic.clone()),
+            ("--ledger", to_text(self.ledger.as_ref())),
+        ];
+        flags.into_iter().filter_map(|(flag, value)| Some((flag, value?)))
+    }
+
+    #[cfg(feature = "kafka")]
+    fn to_endpoint(
+        &self,
+        servers: &str,
+        properties: &ClientProperties,
+    ) -> Result<BrokerEndpoint, BrokerAccessError> {
+        let overrides = Vec::from_iter(properties.iter().map(|(name, value)| (*name, value.as_str())));
+        let endpoint = KafkaEndpoint::from_file(Some(servers), self.client_config.as_deref(), &overrides)
+            .map_err(|error| BrokerAccessError::KafkaSettings(error.into()))?;
+        let options = KafkaOptions {
+            consumer_group: self.consumer_group.clone(),
+            ledger_topic: self.ledger_topic.clone(),
+            ledger_file: self.ledger.clone(),
+            ..KafkaOptions::default()
+        };
+        Ok(BrokerEndpoint::Kafka { endpoint: endpoint.into(), options })
+    }
+
+    #[cfg(not(feature = "kafka"))]
+    fn to_endpoint(&self, _: &str, _: &ClientProperties) -> Result<BrokerEndpoint, BrokerAccessError> {
+        Err(BrokerAccessError::KafkaSettings(crate::brokers::endpoint::NO_KAFKA.into()))
+    }
+}
+
+impl BrokerAccess {
+    /// The value of `--broker`, if it names Kafka.
+    pub(super) fn kafka_url(&self) -> Option<&str> {
+        self.broker.as_deref().filter(|uri| is_kafka_url(uri))
+    }
+
+    pub(super) fn kafka_endpoint(&self, url: &str) -> Result<BrokerEndpoint, BrokerAccessError> {
+        self.refuse_flags([("--amqp", self.amqp.is_some()), ("--token-file", self.token_file.is_some())])?;
+        // Suggested commands repeat both addresses.
+        if url.contains('@') {
+            return Err(BrokerAccessError::LoginInAddress {
+                flag: "--broker",
+                setting: "sasl.username and sasl.password",
+            });
+        }
+        if self.kafka.schema_registry.as_ref().is_some_and(|registry| registry.contains('@')) {
+            return Err(BrokerAccessError::LoginInAddress {
+                flag: "--schema-registry",
+                setting: "basic.auth.user.info",
+            });
+        }
+        self.kafka.to_endpoint(url, &self.client_properties()?)
+    }
+
+    /// Adds the pipeline's consumer group and ledger to a broker that the flags name.
+    pub(super) fn with_topics_of(&self, spec: &RetryPipelineSpec) -> Result<Self, BrokerAccessError> {
+        let mut access = self.clone();
+        let Some(kafka) = spec.broker.kafka() else { return Ok(access) };
+        let is_in_spec = |flag: &&str| ["--consumer-group", "--ledger-topic", "--ledger"].contains(flag);
+        if let Some(flag) = self.kafka.flags().map(|(flag, _)| flag).find(is_in_spec) {
+            return Err(BrokerAccessError::SetByPipeline(flag));
+        }
+        if self.is_given() {
+            access.kafka.consumer_group.clone_from(&kafka.consumer_group);
+            access.kafka.ledger_topic = spec.ledger_topic();
+        }
+        Ok(access)
+    }
+
+    fn client_properties(&self) -> Result<ClientProperties, BrokerAccessError> {
+        let properties = [
+            ("ssl.ca.location", to_text(self.ca.as_ref())),
+            ("ssl.certificate.location", to_text(self.client_cert.as_ref())),
+            ("ssl.key.location", to_text(self.client_key.as_ref())),
+            ("sasl.username", self.username.clone()),
+            ("sasl.password", self.sasl_password()?),
+            ("schema.registry.url", self.kafka.schema_registry.clone()),
+        ];
+        Ok(properties.into_iter().filter_map(|(name, value)| Some((name, value?))).collect())
+    }
+
+    /// The variable counts only with `--username`, because it may be set for another broker.
+    fn sasl_password(&self) -> Result<Option<String>, BrokerAccessError> {
+        if let Some(file) = &self.password_file {
+            return read_secret("--password-file", file).map(Some);
+        }
+        let Some(user) = &self.username else { return Ok(None) };
+        let ask =
+            || prompt_once(&TYPED_PASSWORD, &format!("Password for {user}"), console::Term::read_secure_line);
+        variable(PASSWORD).or_else(ask).map(Some).ok_or(BrokerAccessError::MissingPassword)
+    }
+}
+
+pub(super) fn is_kafka_url(uri: &str) -> bool {
+    uri.starts_with("kafka://")
+}
+
+/// Whether an address has Kafka's standard port, and neither a scheme nor a user.
+pub(super) fn is_bare_address(uri: &str) -> bool {
+    uri.ends_with(":9092") && !uri.contains(['/', '@'])
+}
+
+fn to_text(file: Option<&PathBuf>) -> Option<String> {
+    file.map(|file| file.to_string_lossy().into_owned())
+}
+
+fn topic_name(text: &str) -> Result<String, String> {
+    let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
+    if (1..=MAX_TOPIC_LENGTH).contains(&text.len()) && text.bytes().all(is_legal) {
+        return Ok(text.to_owned());
+    }
+    Err(format!("write up to {MAX_TOPIC_LENGTH} letters, digits, dots, underscores and hyphens"))
+}

@@ -1,0 +1,137 @@
+//! What differs between brokers for their users: what a broker can do, and the words of its manual.
+
+use std::sync::LazyLock;
+
+use regex::{Captures, Regex};
+
+/// Code above the interface of the brokers asks for these, never for a product.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Capabilities {
+    pub(crate) words: BrokerWords,
+    /// Without vhosts, every queue is in one with an empty name.
+    pub(crate) has_vhosts: bool,
+    /// Whether the broker routes, dead-letters and expires single messages itself.
+    pub(crate) has_exchanges: bool,
+    /// Whether a read changes nothing and delays no other reader, so that it needs no request by a user.
+    pub(crate) has_free_reads: bool,
+    /// Whether replayed and discarded messages stay on the broker, and a ledger hides them.
+    pub(crate) has_ledger: bool,
+    /// Whether several groups of consumers can each receive all messages of one queue.
+    pub(crate) has_consumer_groups: bool,
+    /// Whether the broker tells its clients which further addresses to connect to.
+    pub(crate) advertises_addresses: bool,
+}
+
+impl Capabilities {
+    pub(crate) const RABBITMQ: Self = Self {
+        words: BrokerWords { product: "RabbitMQ", queue: "queue", message: "message", key: "routing key" },
+        has_vhosts: true,
+        has_exchanges: true,
+        has_free_reads: false,
+        has_ledger: false,
+        has_consumer_groups: false,
+        advertises_addresses: false,
+    };
+
+    pub(crate) const KAFKA: Self = Self {
+        words: BrokerWords { product: "Kafka", queue: "topic", message: "record", key: "key" },
+        has_vhosts: false,
+        has_exchanges: false,
+        has_free_reads: true,
+        has_ledger: true,
+        has_consumer_groups: true,
+        advertises_addresses: true,
+    };
+
+    /// As [`BrokerWords::translate`], for a text about the effect of a replay or a discard. With a ledger, it then
+    /// claims no deletion.
+    pub(crate) fn translate_effect(self, text: &str) -> String {
+        let text = self.words.translate(text);
+        if !self.has_ledger {
+            return text;
+        }
+        replace_words(&text, |word| match word {
+            "delete" => Some("discard".to_owned()),
+            "deletes" => Some("discards".to_owned()),
+            "deleted" => Some("discarded".to_owned()),
+            _ => None,
+        })
+    }
+}
+
+impl Default for Capabilities {
+    fn default() -> Self {
+        Self::RABBITMQ
+    }
+}
+
+/// The nouns of a broker, in the singular.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct BrokerWords {
+    pub(crate) product: &'static str,
+    pub(crate) queue: &'static str,
+    pub(crate) message: &'static str,
+    pub(crate) key: &'static str,
+}
+
+impl BrokerWords {
+    /// Rewords a text of Redrive, which is written with RabbitMQ's nouns. Flags, fields, paths and anything in double
+    /// quotes or backticks are kept. Never pass unquoted text from a user or a message.
+    pub(crate) fn translate(self, text: &str) -> String {
+        if self == Capabilities::RABBITMQ.words {
+            return text.to_owned();
+        }
+        replace_words(text, |word| {
+            let singular = word.strip_suffix('s').unwrap_or(word);
+            let noun = match singular {
+                "queue" => self.queue,
+                "message" => self.message,
+                "routing key" => self.key,
+                _ => return None,
+            };
+            Some(format!("{noun}{}", &word[singular.len()..]))
+        })
+    }
+}
+
+/// `replace` gets each word in lower case. Its result takes the case of that word.
+fn replace_words(text: &str, replace: impl Fn(&str) -> Option<String>) -> String {
+    static WORDS: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#""(?:[^"\\]|\\.)*"|`[^`]*`|[Rr]outing keys?|[-./:=0-9A-Z_a-z]*[0-9A-Z_a-z]"#)
+            .expect("a valid pattern")
+    });
+    let replaced = WORDS.replace_all(text, |found: &Captures<'_>| {
+        let word = &found[0];
+        match replace(&word.to_ascii_lowercase()) {
+            None => word.to_owned(),
+            Some(new) if !word.contains(char::is_lowercase) => new.to_uppercase(),
+            Some(new) if word.starts_with(char::is_uppercase) => new[..1].to_uppercase() + &new[1..],
+            Some(new) => new,
+        }
+    });
+    replaced.into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+
+    #[rstest]
+    #[case("Messages stay in the queue.", "Records stay in the topic.")]
+    #[case("QUEUE: the message's routing key", "TOPIC: the record's key")]
+    #[case("Delete 1 message, 2 deleted", "Discard 1 record, 2 discarded")]
+    fn translation_keeps_number_and_case(#[case] text: &str, #[case] wanted: &str) {
+        assert_eq!(Capabilities::KAFKA.translate_effect(text), wanted);
+        assert_eq!(Capabilities::RABBITMQ.translate_effect(text), text);
+    }
+
+    #[rstest]
+    #[case("--queue --message-id --to queue:a work-queue")]
+    #[case("max.message.bytes /tmp/messages cleanup.policy=delete")]
+    #[case(r#""a \" queue" `a queue` Größe"#)]
+    fn translation_keeps_flags_settings_and_quoted_names(#[case] text: &str) {
+        assert_eq!(Capabilities::KAFKA.translate_effect(text), text);
+    }
+}

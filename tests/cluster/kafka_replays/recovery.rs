@@ -1,0 +1,107 @@
+//! Recovery on topics.
+
+use kube::api::ListParams;
+use redrive::api::RetryPipeline;
+use serde_json::{Value, json};
+
+use super::scene::{KafkaScene, numbered};
+use crate::kafka::TestRecord;
+
+async fn until_recovery(scene: &KafkaScene, what: &str, holds: impl Fn(&Value) -> bool) -> Value {
+    let recovery = |pipeline: &RetryPipeline| json!(pipeline.recovery_status());
+    recovery(&scene.world.until("orders", what, |pipeline| holds(&recovery(pipeline))).await)
+}
+
+#[tokio::test]
+async fn recovery_takes_only_records_that_are_newer_than_the_ledger() {
+    let mut scene = KafkaScene::new("kafka-recovery").await;
+    scene.fail("old", 3).await;
+    scene.kafka.consume(&scene.group, &scene.work, None).await;
+    scene.start(json!({"recovery": {"delays": ["5s"], "select": {"newerThan": "1h"}}})).await;
+    scene.fail("new", 20).await;
+    let has_ended = |status: &Value| status["reason"] == "GivenUp" && status["replay"].is_string();
+    let status = until_recovery(&scene, "leaves the old records", has_ended).await;
+    assert_eq!(status["givenUpBecause"][0]["reason"], "BeforeLedger");
+    assert_eq!(status["givenUp"], 3);
+    assert_eq!(scene.values(&scene.work).await, numbered("new", 20));
+    scene.world.leave().await;
+}
+
+#[tokio::test]
+async fn second_group_blocks_recovery_until_the_pipeline_has_a_replay_topic() {
+    let mut scene = KafkaScene::new("kafka-groups").await;
+    let replay_topic = scene.kafka.name("billing-replay");
+    scene.kafka.create_topic(&replay_topic, 2, &[]).await;
+    for group in [&scene.group, &scene.kafka.name("shipping")] {
+        scene.kafka.commit(group, &scene.work, 0, 0).await;
+    }
+    scene.kafka.consume(&scene.group, &replay_topic, None).await;
+    scene.start(json!({"recovery": {"delays": ["5s"]}})).await;
+    scene.fail("order", 3).await;
+    let status = until_recovery(&scene, "is blocked", |status| status["reason"] == "ReplayFailed").await;
+    let message = status["message"].as_str().unwrap();
+    assert!(message.contains("shipping") && message.contains("replayTopic"), "{message}");
+
+    scene.world.edit("orders", json!({"broker": {"kafka": {"replayTopic": replay_topic}}})).await;
+    until_recovery(&scene, "is idle", |status| status["state"] == "Idle").await;
+    assert_eq!(scene.values(&replay_topic).await, numbered("order", 3));
+    assert!(scene.values(&scene.work).await.is_empty());
+    scene.world.leave().await;
+}
+
+#[tokio::test]
+async fn commits_of_failed_records_are_no_success_and_repeats_are_bounded() {
+    let mut scene = KafkaScene::new("kafka-poison").await;
+    let replay_topic = scene.kafka.name("billing-replay");
+    scene.kafka.create_topic(&replay_topic, 2, &[]).await;
+    scene.kafka.consume(&scene.group, &replay_topic, Some(&scene.dead_letters)).await;
+    scene
+        .start(json!({"broker": {"kafka": {"replayTopic": replay_topic}}, "recovery": {"delays": ["2s"]}}))
+        .await;
+    scene.fail("order", 2).await;
+    let status = until_recovery(&scene, "gives up", |status| status["reason"] == "GivenUp").await;
+    assert_eq!(status["givenUpBecause"][0]["reason"], "NoAttemptLeft");
+    assert_eq!(scene.values(&replay_topic).await, ["order-000", "order-000", "order-001", "order-001"]);
+    for replay in scene.world.replays().list(&ListParams::default()).await.unwrap() {
+        assert!(!replay.spec.recovery.unwrap().others_succeed);
+        let progress = replay.status.unwrap().progress.unwrap();
+        assert_eq!(progress.returned, Some(progress.replayed), "{progress:?}");
+    }
+    scene.world.leave().await;
+}
+
+#[tokio::test]
+async fn outage_under_live_traffic_gets_only_tests_and_is_recovered_afterwards() {
+    let mut scene = KafkaScene::new("kafka-outage").await;
+    scene.kafka.consume(&scene.group, &scene.work, Some(&scene.dead_letters)).await;
+    scene.start(json!({"recovery": {"pace": {"messagesPerSecond": 50}}})).await;
+    let traffic = async {
+        for value in numbered("order", 10_000) {
+            scene.kafka.produce(&scene.work, &[TestRecord::new(value)]).await;
+            tokio::time::sleep(std::time::Duration::from_millis(300)).await;
+        }
+    };
+    let incident = async {
+        let is_tested = |status: &Value| status["reason"] == "Outage" && status["replay"].is_string();
+        until_recovery(&scene, "sees the outage", is_tested).await;
+        for replay in scene.world.replays().list(&ListParams::default()).await.unwrap() {
+            assert!(!replay.spec.recovery.unwrap().others_succeed);
+            let progress = replay.status.unwrap().progress.unwrap();
+            assert!(progress.replayed <= 10, "{progress:?}");
+        }
+        scene.kafka.leave(&scene.group).await;
+        scene.kafka.consume(&scene.group, &scene.work, None).await;
+        until_recovery(&scene, "is idle", |status| status["state"] == "Idle").await;
+    };
+    tokio::select! {
+        () = traffic => panic!("the traffic has ended before the recovery"),
+        () = incident => {}
+    }
+    // Each failure was followed by exactly one replay.
+    let mut expected = scene.values(&scene.work).await;
+    expected.dedup();
+    expected.extend(scene.values(&scene.dead_letters).await);
+    expected.sort();
+    assert_eq!(scene.values(&scene.work).await, expected);
+    scene.world.leave().await;
+}

@@ -26,7 +26,7 @@ pub(crate) enum RetryCountError {
 pub(crate) type RetryCount = Result<u64, RetryCountError>;
 
 /// Whether any retry queues are the application's, so that only the routes show them.
-fn needs_routes(pipeline: &RetryPipeline) -> bool {
+pub(super) fn needs_routes(pipeline: &RetryPipeline) -> bool {
     pipeline.spec.mode() == RetryMode::None && pipeline.spec.has_external_dlq()
 }
 

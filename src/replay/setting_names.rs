@@ -2,6 +2,7 @@
 //!
 //! Left out: settings that only a replay of a pipeline has. Texts always name their fields.
 
+use super::capabilities::BrokerWords;
 use crate::topology::validate::Problem;
 
 /// A setting that texts name.
@@ -48,6 +49,8 @@ impl NamedSetting {
     pub(crate) const WAIT_FOR_RETURNS: Self = Self::new("guard.waitForReturns", "--wait-for-returns");
 
     const ACCEPT_LOSS: Self = Self::new("acceptLoss", "--accept-loss");
+    pub(crate) const ALLOW_FANOUT: Self =
+        Self::new("allowFanout", "--allow-fanout").in_form("\"Allow several consumer groups\"");
     pub(crate) const ALLOW_INCOMPATIBLE: Self = Self::new("allowIncompatible", "--allow-incompatible");
     pub(crate) const DEADLINE: Self = Self::new("deadline", "--deadline");
     pub(crate) const EXPIRATION: Self = Self::new("expiration", "--keep-expiration");
@@ -79,6 +82,7 @@ impl NamedSetting {
         Self::SAMPLE,
         Self::WAIT_FOR_RETURNS,
         Self::ACCEPT_LOSS,
+        Self::ALLOW_FANOUT,
         Self::ALLOW_INCOMPATIBLE,
         Self::DEADLINE,
         Self::EXPIRATION,
@@ -175,6 +179,17 @@ impl SettingNames {
             (Self::Form, None) => describe_flag_outside_form(setting.flag),
         }
     }
+}
+
+/// Rewords the labels of the console's form in a text. They are quoted, so [`BrokerWords::translate`] keeps them.
+pub(crate) fn translate_form_labels(mut text: String, words: BrokerWords) -> String {
+    for label in NamedSetting::ALL.iter().filter_map(|setting| setting.form_label) {
+        if text.contains(label) {
+            let parts = Vec::from_iter(label.split('"').map(|part| words.translate(part)));
+            text = text.replace(label, &parts.join("\""));
+        }
+    }
+    text
 }
 
 fn describe_flag_outside_form(flag: &str) -> String {

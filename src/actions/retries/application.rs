@@ -93,7 +93,10 @@ impl ApplicationRetries {
         self.count = match &self.queues {
             None => Err(RetryCountError::NotCounted),
             Some(queues) if queues.is_empty() => Err(RetryCountError::NoKnownQueue),
-            Some(queues) => queues.count(&broker.count_queues(vhost).await.unwrap_or_default()),
+            Some(queues) => {
+                let names = queues.own.iter().chain(&queues.shared).cloned().collect();
+                queues.count(&broker.count_named_queues(vhost, names).await.unwrap_or_default())
+            }
         };
     }
 }

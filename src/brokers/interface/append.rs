@@ -79,6 +79,9 @@ pub(crate) enum QueueWriteError {
     Refused,
     #[error("the body exceeds the broker's max_message_size")]
     LargeBody,
+    #[cfg(feature = "kafka")]
+    #[error("the topic refuses a record: {0}")]
+    Rejected(String),
     #[error("the queue was deleted")]
     Deleted,
     #[error("the broker does not confirm messages: check whether it has a memory or disk alarm")]

@@ -9,6 +9,7 @@ mod delay_queues;
 mod duplicates;
 mod monitor;
 mod outgoing;
+mod outgoing_records;
 mod pace;
 mod queue_exits;
 mod remedy;
@@ -23,7 +24,8 @@ use std::time::Duration;
 pub(crate) use self::delay_queues::DelayQueueCounts;
 pub(crate) use self::monitor::{RunDepth, TargetMonitor, TargetPermit, UnverifiedExits};
 pub(crate) use self::outgoing::{MessageSize, OutgoingMessages};
-pub(crate) use self::pace::{PaceRule, QueueDepth, QueueDepths};
+pub(crate) use self::outgoing_records::OutgoingRecords;
+pub(crate) use self::pace::{PaceRule, QueueDepth, QueueDepths, describe_time};
 use self::queue_exits::QueueExits;
 pub(crate) use self::vhost::{QueueStatistics, VhostState};
 use super::run::ReplayTarget;
@@ -31,7 +33,7 @@ use super::setting_names::SettingNames;
 use crate::topology::routes::trace::RouteTracer;
 
 /// The shortest retention that counts as storage. A queue with a shorter one drops messages before a user can react.
-const MIN_RETENTION: Duration = Duration::from_secs(3_600);
+pub(crate) const MIN_RETENTION: Duration = Duration::from_secs(3_600);
 
 /// The finding for a target that refuses messages when it is full.
 pub(crate) const REFUSING_LIMIT_CHECK: &str = "TargetLimit";
@@ -52,7 +54,7 @@ pub(crate) enum ExitKind {
     QueueDeletion,
     /// A duplicate pushes it out of the replayed queue: see `plan::full_queue`.
     DlqOverflow,
-    /// An exchange routes it to a queue other than the intended one.
+    /// An exchange routes it to a queue other than the intended one, or its topic is unfit for a replay.
     OtherRoute,
     AutoAcknowledgement,
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::outgoing_records::OutgoingRecords;
 use crate::replay::message::Outgoing;
 use crate::replay::size;
 
@@ -27,6 +28,7 @@ pub(crate) struct OutgoingMessages {
     pub(crate) has_over_limit: bool,
     /// The shortest per-message TTL.
     pub(super) expiration: Option<Duration>,
+    pub(crate) records: OutgoingRecords,
 }
 
 impl OutgoingMessages {
@@ -41,6 +43,7 @@ impl OutgoingMessages {
     pub(crate) fn add(&mut self, message: &Outgoing) -> bool {
         let before = (self.key_count, self.has_more_keys, self.largest, self.expiration);
         self.add_key(&message.exchange, &message.routing_key);
+        self.records.add(message);
         let body = message.body.len() as u64;
         let with_headers = body + size::header_frame(&message.properties) as u64;
         self.largest.body = self.largest.body.max(body);

@@ -318,6 +318,6 @@ fn at_least_one(room: u64, why: impl FnOnce() -> String) -> Result<u64, PaceHold
     if room > 0 { Ok(room) } else { Err(PaceHold::Passing(why())) }
 }
 
-pub(super) fn describe_time(time: Duration) -> String {
+pub(crate) fn describe_time(time: Duration) -> String {
     names::duration(i64::try_from(time.as_millis()).unwrap_or(i64::MAX))
 }

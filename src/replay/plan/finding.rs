@@ -21,3 +21,17 @@ pub struct PreflightFinding {
     /// What was found, and what to do.
     pub message: String,
 }
+
+impl PreflightFinding {
+    pub(crate) fn error(check: &'static str, message: String) -> Self {
+        Self { severity: PreflightSeverity::Error, check, message }
+    }
+
+    pub(crate) fn warning(check: &'static str, message: String) -> Self {
+        Self { severity: PreflightSeverity::Warning, check, message }
+    }
+
+    pub(crate) fn info(check: &'static str, message: String) -> Self {
+        Self { severity: PreflightSeverity::Info, check, message }
+    }
+}

@@ -36,7 +36,7 @@ impl KafkaClient {
         partitions: i32,
         configs: &[(&str, &str)],
     ) -> Result<bool, BrokerError> {
-        let is_new = self.request_topic(topic, partitions, configs).await?;
+        let is_new = self.request_topic(topic, partitions, configs, CreateTopicsOptions::default()).await?;
         let deadline = Instant::now() + RETRY_PERIOD;
         loop {
             let offsets =
@@ -48,11 +48,28 @@ impl KafkaClient {
         }
     }
 
+    /// Whether the ACLs permit this topic. Creates nothing.
+    pub(crate) async fn may_create_topic(
+        &self,
+        topic: &str,
+        partitions: i32,
+        configs: &[(&str, &str)],
+    ) -> Result<bool, BrokerError> {
+        let options = CreateTopicsOptions::default().validate_only(true);
+        match self.request_topic(topic, partitions, configs, options).await {
+            Err(BrokerError::Forbidden { .. }) => Ok(false),
+            // The creation itself reports any other refusal.
+            Ok(_) | Err(BrokerError::Refused { .. }) => Ok(true),
+            Err(error) => Err(error),
+        }
+    }
+
     async fn request_topic(
         &self,
         topic: &str,
         partitions: i32,
         configs: &[(&str, &str)],
+        options: CreateTopicsOptions,
     ) -> Result<bool, BrokerError> {
         self.call(KafkaCall::Topic(Operation::Create, topic), |kafka| async move {
             check_name(topic)?;
@@ -60,7 +77,7 @@ impl KafkaClient {
             for (name, value) in configs {
                 request = request.with_config(*name, *value);
             }
-            let mut results = admin(&kafka).create_topics([request], CreateTopicsOptions::default()).await?;
+            let mut results = admin(&kafka).create_topics([request], options).await?;
             match results.remove(topic).ok_or_else(incomplete_response)? {
                 Err(KrafkaError::Broker { code: ErrorCode::TopicAlreadyExists, .. }) => Ok(false),
                 result => result.map(|()| true),

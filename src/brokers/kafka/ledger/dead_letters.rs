@@ -14,11 +14,11 @@ use super::offset_set::OffsetSet;
 use super::reader::ReadSource;
 use super::shared::SharedLedger;
 use super::snapshot::TopicSnapshot;
-use super::status::LedgerStatus;
+use super::status::{LedgerAccess, LedgerStatus};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::{KafkaClient, Operation, Topic};
 use crate::brokers::kafka::registry::SchemaReader;
-use crate::brokers::kafka_options::KafkaOptions;
+use crate::brokers::kafka_options::{KafkaOptions, LEDGER_CONFIGS};
 
 pub(crate) const LEDGER_SUFFIX: &str = ".redrive";
 
@@ -99,7 +99,13 @@ impl DeadLetterTopic {
     }
 
     pub(crate) async fn ledger_status(&self) -> Result<LedgerStatus, BrokerError> {
-        Ok(self.snapshot().await?.ledger)
+        let mut status = self.snapshot().await?.ledger;
+        if status.access == LedgerAccess::Creatable
+            && !self.client.may_create_topic(&status.topic, 1, &LEDGER_CONFIGS).await?
+        {
+            status.access = LedgerAccess::Missing;
+        }
+        Ok(status)
     }
 
     /// Creates the ledger topic, unless it exists or the user may not.
@@ -121,11 +127,13 @@ impl DeadLetterTopic {
     }
 
     pub(super) async fn describe(&self) -> Result<Topic, BrokerError> {
-        let topic = self.client.describe_topic(&self.name).await?;
-        if topic.allows(Operation::Read) == Some(false) {
-            return Err(self.client.missing_acl(Operation::Read, &self.name));
+        match self.client.describe_topic(&self.name).await {
+            Ok(topic) if topic.allows(Operation::Read) != Some(false) => Ok(topic),
+            Ok(_) | Err(BrokerError::Forbidden { .. }) => {
+                Err(self.client.missing_acl(Operation::Read, &self.name))
+            }
+            Err(error) => Err(error),
         }
-        Ok(topic)
     }
 
     /// Uses the entries of the ledger topic that were read so far.

@@ -34,6 +34,14 @@ const UNKNOWN_QUEUE_CHECK: &str = "UnknownQueue";
 pub(crate) const NO_SUCH_CAUSE_CHECK: &str = "NoSuchCause";
 pub(crate) const NO_SUCH_MESSAGE_CHECK: &str = "NoSuchMessage";
 
+pub(crate) const SETTINGS_UNKNOWN_CHECK: &str = "TargetSettingsUnknown";
+pub(crate) const GROUPS_UNKNOWN_CHECK: &str = "TargetGroupsUnknown";
+pub(crate) const PARTITION_UNKNOWN_CHECK: &str = "PartitionUnknown";
+
+/// The warnings about unknown facts that can make a replay harmful. A command asks before it continues.
+pub(crate) const UNKNOWN_CHECKS: [&str; 3] =
+    [SETTINGS_UNKNOWN_CHECK, GROUPS_UNKNOWN_CHECK, PARTITION_UNKNOWN_CHECK];
+
 /// The finding for identical messages.
 pub(crate) const COLLIDING_IDS_CHECK: &str = "CollidingIds";
 
@@ -94,6 +102,8 @@ pub(crate) struct PlannedRead {
     /// In bytes; 0 for no limit.
     pub(crate) max_header_size: u32,
     pub(crate) is_discard: bool,
+    /// Whether the messages are the records of a topic.
+    pub(crate) has_records: bool,
 }
 
 /// A broker's findings and those about the selected messages, the most severe first.

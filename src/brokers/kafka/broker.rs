@@ -1,0 +1,278 @@
+//! Kafka behind the interface of brokers. It has one vhost, whose name is ignored.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::{BoxFuture, ready};
+use jiff::Timestamp;
+
+use super::KafkaOptions;
+use super::audit_topic::AuditTopic;
+use super::client::KafkaClient;
+use super::cluster_view::ClusterView;
+use super::config::KafkaEndpoint;
+use super::context::OtherTopics;
+use super::discovery::{count_failure_topics, count_topics, discover_topics};
+use super::ledger::DeadLetterTopic;
+use super::ledger_state::to_ledger_state;
+use super::queue::OpenTopic;
+use super::transfer::KafkaTransfer;
+use super::writer::{TopicWriter, UnneededLock};
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::interface::{
+    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth,
+    LedgerState, ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, TopicCheck,
+    Transfer,
+};
+use crate::replay::plan::preflight::PreflightFinding;
+use crate::replay::settings::RunSettings;
+use crate::replay::topic::{
+    TopicLookup, check_dead_letter_topic, missing_topic_finding, unreadable_topic_finding,
+};
+
+/// Clones share their connections and their counts. A new client reads a dead-letter topic again to count it.
+#[derive(Clone)]
+pub(crate) struct Kafka {
+    cluster: Arc<ClusterView>,
+}
+
+impl Kafka {
+    pub(crate) fn new(
+        endpoint: impl Into<Arc<KafkaEndpoint>>,
+        options: KafkaOptions,
+        guard: AddressGuard,
+    ) -> Self {
+        let client = KafkaClient::new(Arc::unwrap_or_clone(endpoint.into()), guard);
+        Self { cluster: Arc::new(ClusterView::new(client, options)) }
+    }
+
+    pub(crate) fn client(
+        endpoint: impl Into<Arc<KafkaEndpoint>>,
+        options: KafkaOptions,
+        guard: AddressGuard,
+    ) -> Arc<dyn Broker> {
+        Arc::new(Self::new(endpoint, options, guard))
+    }
+
+    pub(crate) fn dead_letter_topic(&self, name: &str) -> Arc<DeadLetterTopic> {
+        self.cluster.dead_letter_topic(name)
+    }
+
+    pub(crate) fn audit_topic(&self, name: &str) -> AuditTopic {
+        AuditTopic::new(self.cluster.clone(), name)
+    }
+
+    async fn check_dead_letter_topic(
+        &self,
+        name: &str,
+        work_topic: Option<&str>,
+    ) -> Result<Vec<PreflightFinding>, BrokerError> {
+        let topic = match self.cluster.find_topic(name).await? {
+            TopicLookup::Found(topic) => topic,
+            TopicLookup::Missing => return Ok(vec![missing_topic_finding(name)]),
+            TopicLookup::Hidden => return Ok(vec![unreadable_topic_finding(name)]),
+        };
+        let work_topic = match work_topic {
+            Some(name) => self.cluster.find_topic(name).await?,
+            None => TopicLookup::Missing,
+        };
+        let mut oldest = None;
+        if topic.may_read && topic.settings.is_some_and(|settings| settings.retention.is_some()) {
+            oldest = self.dead_letter_topic(name).oldest_time().await?;
+        }
+        let age = oldest.and_then(|time| Duration::try_from(Timestamp::now().duration_since(time)).ok());
+        Ok(check_dead_letter_topic(&topic, work_topic.found(), age))
+    }
+}
+
+fn unless_missing<T>(result: Result<T, BrokerError>) -> Result<Option<T>, BrokerError> {
+    match result {
+        Err(BrokerError::NotFound { .. }) => Ok(None),
+        result => result.map(Some),
+    }
+}
+
+impl Broker for Kafka {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities::KAFKA
+    }
+
+    fn ledger<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<Option<LedgerState>, BrokerError>> {
+        Box::pin(async move {
+            let status = self.dead_letter_topic(topic).ledger_status().await?;
+            Ok(Some(to_ledger_state(status, self.cluster.client.endpoint())))
+        })
+    }
+
+    fn prepare_ledger<'a>(
+        &'a self,
+        topic: &'a str,
+    ) -> BoxFuture<'a, Result<Option<LedgerState>, BrokerError>> {
+        Box::pin(async move {
+            let status = self.dead_letter_topic(topic).create_ledger().await?;
+            Ok(Some(to_ledger_state(status, self.cluster.client.endpoint())))
+        })
+    }
+
+    fn topic_check(&self) -> Option<&dyn TopicCheck> {
+        Some(self)
+    }
+
+    fn id(&self) -> BoxFuture<'_, Result<Option<String>, BrokerError>> {
+        Box::pin(self.cluster.client.cluster_id())
+    }
+
+    /// Callers use it to test the login, so it connects.
+    fn user(&self) -> BoxFuture<'_, Result<String, BrokerError>> {
+        Box::pin(async move { self.id().await.map(|_| self.cluster.client.endpoint().user()) })
+    }
+
+    fn vhosts(&self) -> BoxFuture<'_, Result<Vec<String>, BrokerError>> {
+        Box::pin(async move { self.id().await.map(|_| vec![String::new()]) })
+    }
+
+    fn list_queues(&self) -> BoxFuture<'_, Result<Vec<ListedQueue>, BrokerError>> {
+        Box::pin(async move {
+            let names = self.cluster.list_topics().await?.into_iter();
+            Ok(names.map(|name| ListedQueue { vhost: String::new(), name, messages: None }).collect())
+        })
+    }
+
+    fn discover<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<Vec<DiscoveredQueue>, BrokerError>> {
+        Box::pin(discover_topics(&self.cluster))
+    }
+
+    fn count_queues<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>> {
+        Box::pin(count_failure_topics(&self.cluster))
+    }
+
+    fn count_named_queues<'a>(
+        &'a self,
+        _: &'a str,
+        names: Vec<String>,
+    ) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>> {
+        Box::pin(count_topics(&self.cluster, names))
+    }
+
+    fn depth_history<'a>(
+        &'a self,
+        _: &'a str,
+        _: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<EarlierDepth>, BrokerError>> {
+        Box::pin(ready(Ok(Vec::new())))
+    }
+
+    fn has_queue<'a>(&'a self, _: &'a str, topic: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
+        Box::pin(
+            async move { Ok(unless_missing(self.cluster.client.describe_topic(topic).await)?.is_some()) },
+        )
+    }
+
+    fn may_have_consumers<'a>(
+        &'a self,
+        _: &'a str,
+        topic: &'a str,
+    ) -> BoxFuture<'a, Result<bool, BrokerError>> {
+        Box::pin(async move {
+            let group = unless_missing(self.cluster.read_watched_group(topic).await)?.flatten();
+            Ok(group.is_none_or(|group| group.members != Some(0)))
+        })
+    }
+
+    fn count_remaining<'a>(
+        &'a self,
+        _: &'a str,
+        topic: &'a str,
+        _: u64,
+    ) -> BoxFuture<'a, Result<u64, BrokerError>> {
+        Box::pin(
+            async move { Ok(unless_missing(self.cluster.count_dead_letters(topic).await)?.unwrap_or(0)) },
+        )
+    }
+
+    fn open<'a>(
+        &'a self,
+        _: &'a str,
+        topic: &'a str,
+        _: OpenOptions<'a>,
+    ) -> BoxFuture<'a, Result<Box<dyn DeadLetterQueue>, BrokerError>> {
+        Box::pin(async move {
+            let context = Arc::new(OtherTopics(self.cluster.clone()));
+            Ok(Box::new(OpenTopic::open(self.dead_letter_topic(topic), context).await?)
+                as Box<dyn DeadLetterQueue>)
+        })
+    }
+
+    fn prepare_transfer<'a>(
+        &'a self,
+        settings: &'a RunSettings,
+    ) -> BoxFuture<'a, Result<Arc<dyn Transfer>, ScanError>> {
+        Box::pin(async move {
+            Ok(Arc::new(KafkaTransfer::prepare(self.cluster.clone(), settings).await?) as Arc<dyn Transfer>)
+        })
+    }
+
+    fn declare_replay_exchange<'a>(
+        &'a self,
+        _: &'a str,
+        _: &'a str,
+        _: &'a str,
+    ) -> BoxFuture<'a, Result<Option<String>, BrokerError>> {
+        Box::pin(ready(Ok(Some("Kafka has no exchanges".to_owned()))))
+    }
+
+    fn open_writer<'a>(
+        &'a self,
+        _: &'a str,
+        topic: &'a str,
+        _: &'a str,
+    ) -> BoxFuture<'a, Result<Box<dyn QueueWriter>, BrokerError>> {
+        Box::pin(async move {
+            Ok(Box::new(TopicWriter::open(&self.cluster, topic).await?) as Box<dyn QueueWriter>)
+        })
+    }
+
+    fn lock<'a>(
+        &'a self,
+        _: &'a str,
+        _: &'a str,
+        _: OpenOptions<'a>,
+    ) -> BoxFuture<'a, Result<Box<dyn QueueLock>, BrokerError>> {
+        Box::pin(ready(Ok(Box::new(UnneededLock(self.cluster.clone())) as Box<dyn QueueLock>)))
+    }
+}
+
+impl TopicCheck for Kafka {
+    fn check_dead_letters<'a>(
+        &'a self,
+        topic: &'a str,
+        work_topic: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<PreflightFinding>, BrokerError>> {
+        Box::pin(self.check_dead_letter_topic(topic, Some(work_topic)))
+    }
+
+    fn count_consumers<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<Option<u64>, BrokerError>> {
+        Box::pin(
+            async move { Ok(self.cluster.read_watched_group(topic).await?.and_then(|group| group.members)) },
+        )
+    }
+}
+
+impl QueueObserver for Kafka {
+    fn count_messages<'a>(
+        &'a self,
+        _: &'a str,
+        topic: &'a str,
+    ) -> BoxFuture<'a, Result<Option<u64>, BrokerError>> {
+        Box::pin(self.cluster.count(topic))
+    }
+
+    fn read_activity<'a>(
+        &'a self,
+        _: &'a str,
+        topic: &'a str,
+    ) -> BoxFuture<'a, Result<ClientActivity, BrokerError>> {
+        Box::pin(self.cluster.read_activity(topic))
+    }
+}

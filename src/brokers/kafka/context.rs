@@ -1,0 +1,60 @@
+//! What an open dead-letter topic and its sessions know about the other topics.
+
+use std::sync::Arc;
+
+use futures::future::{BoxFuture, ready};
+
+use super::cluster_view::ClusterView;
+use super::plan_check::KafkaPlanCheck;
+use super::queue::TopicContext;
+use crate::brokers::interface::{BrokerError, CountedQueue, PlanCheck, QueueSurroundings, ScanError};
+use crate::replay::exits::QueueDepth;
+use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::settings::RunSettings;
+use crate::replay::topic::ReadingGroup;
+
+pub(super) struct OtherTopics(pub(super) Arc<ClusterView>);
+
+impl TopicContext for OtherTopics {
+    /// Only its headers attribute a record. A similar name is no proof of where it has failed.
+    fn with_routes<'a>(
+        &'a self,
+        _: &'a str,
+        queues: &'a PipelineQueues,
+    ) -> BoxFuture<'a, Result<PipelineQueues, BrokerError>> {
+        Box::pin(ready(Ok(queues.clone())))
+    }
+
+    fn surroundings<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<QueueSurroundings, BrokerError>> {
+        Box::pin(async move {
+            let mut other_queues = self.0.list_topics().await?;
+            other_queues.remove(topic);
+            Ok(QueueSurroundings { other_queues, may_hide_queues: true, ..QueueSurroundings::default() })
+        })
+    }
+
+    fn check<'a>(
+        &'a self,
+        settings: &'a RunSettings,
+        ready: Option<u64>,
+    ) -> BoxFuture<'a, Result<Box<dyn PlanCheck + 'a>, ScanError>> {
+        Box::pin(async move {
+            Ok(Box::new(KafkaPlanCheck::read(&self.0, settings, ready).await?) as Box<dyn PlanCheck>)
+        })
+    }
+
+    fn count_queue<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<CountedQueue, BrokerError>> {
+        Box::pin(async move {
+            // The members of a share group are not counted, and no replay waits for them.
+            let to_depth = |group: ReadingGroup| QueueDepth {
+                ready: group.position.lag,
+                consumers: group.members.unwrap_or(1),
+                is_delayed: false,
+            };
+            match self.0.read_watched_group(topic).await {
+                Err(BrokerError::NotFound { .. }) => Ok(CountedQueue::Missing),
+                group => Ok(group?.map(to_depth).map_or(CountedQueue::Unknown, CountedQueue::Counted)),
+            }
+        })
+    }
+}

@@ -1,0 +1,69 @@
+//! Lists the topics of a cluster with their roles, and counts those that have failed records.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::{StreamExt, stream};
+
+use super::cluster_view::ClusterView;
+use super::ledger::LEDGER_SUFFIX;
+use crate::brokers::interface::{BrokerError, DiscoveredQueue};
+use crate::replay::topic::topic_routes;
+use crate::topology::routes::roles::RouteRole;
+
+/// The first count of a dead-letter topic reads it, and holds some megabytes.
+const PARALLEL_COUNTS: usize = 4;
+
+/// It reads no records, so the depths are unknown.
+pub(super) async fn discover_topics(cluster: &ClusterView) -> Result<Vec<DiscoveredQueue>, BrokerError> {
+    let topics = BTreeSet::from_iter(cluster.client.list_topics().await?);
+    let discover = |name: &String| {
+        let has_ledger = topics.contains(&format!("{name}{LEDGER_SUFFIX}"));
+        let is_dead_letter_queue =
+            cluster.has_dead_letters(name) || has_ledger && cluster.options.dead_letter_topics.is_empty();
+        DiscoveredQueue {
+            vhost: String::new(),
+            name: name.clone(),
+            messages: None,
+            is_dead_letter_queue,
+            has_pipeline: false,
+            capacity: None,
+            routes: topic_routes(name, &topics, is_dead_letter_queue),
+        }
+    };
+    Ok(topics.iter().filter(|name| !cluster.is_ledger(name)).map(discover).collect())
+}
+
+/// The depths of the dead-letter topics, and of the retry topics of their work topics.
+pub(super) async fn count_failure_topics(
+    cluster: &ClusterView,
+) -> Result<BTreeMap<String, u64>, BrokerError> {
+    let topics = discover_topics(cluster).await?;
+    let work_topics = BTreeSet::from_iter(topics.iter().flat_map(|topic| topic.routes.work_queues.clone()));
+    let mut names = Vec::new();
+    for topic in topics {
+        if topic.routes.role == RouteRole::DeadLetter {
+            cluster.add_dead_letter_topic(&topic.name);
+            names.push(topic.name);
+        } else if topic.routes.returns_to.iter().any(|name| work_topics.contains(name)) {
+            names.push(topic.name);
+        }
+    }
+    count_topics(cluster, names).await
+}
+
+/// Leaves out the topics that are missing, or that the user may not count.
+pub(super) async fn count_topics(
+    cluster: &ClusterView,
+    names: Vec<String>,
+) -> Result<BTreeMap<String, u64>, BrokerError> {
+    let count = |name: String| async move { cluster.count(&name).await.map(|depth| Some((name, depth?))) };
+    let mut counts = stream::iter(names).map(count).buffer_unordered(PARALLEL_COUNTS);
+    let mut depths = BTreeMap::new();
+    while let Some(counted) = counts.next().await {
+        match counted {
+            Err(BrokerError::NotFound { .. } | BrokerError::Forbidden { .. }) => {}
+            counted => depths.extend(counted?),
+        }
+    }
+    Ok(depths)
+}

@@ -1,0 +1,46 @@
+//! Returns each record to the partition in which it has failed. Its key is not enough, because client libraries hash
+//! keys differently.
+
+use std::collections::HashMap;
+
+use futures::future::BoxFuture;
+use tokio::sync::Mutex;
+
+use super::client::KafkaClient;
+use super::session::RecordPlacement;
+use crate::brokers::interface::BrokerError;
+use crate::replay::message::Outgoing;
+use crate::replay::record::RecordSource;
+
+pub(super) struct RecordedPartitions {
+    client: KafkaClient,
+    /// The number of partitions of each target, when the session first wrote to it.
+    counts: Mutex<HashMap<String, i32>>,
+}
+
+impl RecordedPartitions {
+    pub(super) fn new(client: KafkaClient) -> Self {
+        Self { client, counts: Mutex::default() }
+    }
+
+    async fn count_partitions(&self, topic: &str) -> Result<i32, BrokerError> {
+        let mut counts = self.counts.lock().await;
+        if let Some(count) = counts.get(topic) {
+            return Ok(*count);
+        }
+        let count = Box::pin(self.client.describe_topic(topic)).await?.partitions;
+        counts.insert(topic.to_owned(), count);
+        Ok(count)
+    }
+}
+
+impl RecordPlacement for RecordedPartitions {
+    fn place<'a>(&'a self, message: &'a Outgoing) -> BoxFuture<'a, Result<Option<i32>, BrokerError>> {
+        Box::pin(async move {
+            let existing = 0..self.count_partitions(&message.routing_key).await?;
+            Ok(RecordSource::of(&message.properties)
+                .partition
+                .filter(|partition| existing.contains(partition)))
+        })
+    }
+}

@@ -1,0 +1,123 @@
+//! Appends the records of a restore to one topic.
+
+use std::sync::Arc;
+
+use futures::future::{BoxFuture, ready};
+
+use super::client::{Operation, PendingRecord, ProduceError, RecordProducer};
+use super::cluster_view::ClusterView;
+use super::target_watch::TopicWatch;
+use crate::brokers::interface::{
+    AppendedMessage, BatchReceipt, BrokerError, QueueLock, QueueRoom, QueueWriteError, QueueWriter,
+    UnpublishableMessage, WriteOutcome,
+};
+use crate::replay::exits::{ExitQuery, OutgoingMessages};
+use crate::replay::message::Properties;
+use crate::replay::record::{NewRecord, RecordView};
+use crate::replay::topic::{TopicFacts, TopicLookup};
+
+pub(super) struct TopicWriter {
+    producer: RecordProducer,
+    topic: TopicFacts,
+    user: String,
+}
+
+impl TopicWriter {
+    pub(super) async fn open(cluster: &ClusterView, name: &str) -> Result<Self, BrokerError> {
+        let client = &cluster.client;
+        let topic = match cluster.read_facts(name).await {
+            Ok(TopicFacts { may_write: false, .. }) | Err(BrokerError::Forbidden { .. }) => {
+                return Err(client.missing_acl(Operation::Write, name));
+            }
+            facts => facts?,
+        };
+        Ok(Self { producer: client.producer().await?, topic, user: client.endpoint().user() })
+    }
+
+    /// A record returns to the partition from which it was exported, if the topic has that partition.
+    async fn enqueue(&self, message: &AppendedMessage) -> Result<PendingRecord, QueueWriteError> {
+        let record = NewRecord::from_parts(message.properties.clone(), message.body.clone());
+        let size = record.size() as u64;
+        if self.topic.settings.is_some_and(|settings| size > settings.max_message_bytes) {
+            return Err(QueueWriteError::Rejected(format!("raise the topic's max.message.bytes to {size}")));
+        }
+        let existing = 0..self.topic.partitions.cast_signed();
+        let exported = RecordView::of(&message.properties).map(|record| record.position.partition);
+        let partition = exported.filter(|partition| existing.contains(partition));
+        Ok(self.producer.enqueue(&self.topic.name, partition, record).await)
+    }
+}
+
+impl QueueWriter for TopicWriter {
+    fn user(&self) -> &str {
+        &self.user
+    }
+
+    fn check(&self, _: &Properties) -> Result<(), UnpublishableMessage> {
+        Ok(())
+    }
+
+    fn append<'a>(&'a mut self, batch: &'a [AppendedMessage]) -> BoxFuture<'a, BatchReceipt> {
+        Box::pin(async move {
+            let mut pending = Vec::new();
+            let mut refusal = None;
+            for message in batch {
+                match self.enqueue(message).await {
+                    Ok(record) => pending.push(record),
+                    Err(error) => {
+                        refusal = Some(error);
+                        break;
+                    }
+                }
+            }
+            let mut outcomes = vec![WriteOutcome::Absent; batch.len()];
+            let mut error = None;
+            for (index, record) in pending.into_iter().enumerate() {
+                match record.await {
+                    Ok(_) => outcomes[index] = WriteOutcome::Confirmed,
+                    Err(ProduceError::Rejected(why)) => {
+                        error = error.or(Some(QueueWriteError::Rejected(why)))
+                    }
+                    Err(ProduceError::Broker(failure)) => {
+                        outcomes[index] = WriteOutcome::InDoubt;
+                        error = error.or(Some(failure.into()));
+                    }
+                }
+            }
+            BatchReceipt { outcomes, error: error.or(refusal) }
+        })
+    }
+
+    fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(ready(()))
+    }
+}
+
+/// A writer needs no lock: readers hold no records, and its own records come after the end marker of every replay.
+pub(super) struct UnneededLock(pub(super) Arc<ClusterView>);
+
+impl QueueLock for UnneededLock {
+    fn is_taken(&self) -> bool {
+        true
+    }
+
+    fn is_lost(&self) -> bool {
+        false
+    }
+
+    fn watch_room<'a>(
+        &'a self,
+        query: ExitQuery,
+        _: OutgoingMessages,
+    ) -> BoxFuture<'a, Result<Option<Box<dyn QueueRoom + 'a>>, BrokerError>> {
+        Box::pin(async move {
+            let watch = TopicWatch::open(self.0.clone(), query).await?;
+            let exists = watch.target() != Some(TopicLookup::Missing);
+            Ok(exists.then(|| Box::new(watch) as Box<dyn QueueRoom>))
+        })
+    }
+
+    fn release(self: Box<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(ready(()))
+    }
+}

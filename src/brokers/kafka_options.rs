@@ -1,0 +1,24 @@
+//! The settings of a Kafka client that don't concern its connection. Builds without Kafka have them too.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+/// The lag keeps compaction from removing an entry whose replacement is newer than the start of a read.
+pub(crate) const LEDGER_CONFIGS: [(&str, &str); 3] =
+    [("cleanup.policy", "compact"), ("min.compaction.lag.ms", "3600000"), ("segment.ms", "86400000")];
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct KafkaOptions {
+    /// Hides the dead letters of other groups, and makes this group's lag the depth of a topic that it reads.
+    pub(crate) consumer_group: Option<String>,
+    /// By default the name of the dead-letter topic, followed by `.redrive`.
+    pub(crate) ledger_topic: Option<String>,
+    /// It is never stored, so that a Secret can't name a local file.
+    #[serde(skip)]
+    pub(crate) ledger_file: Option<PathBuf>,
+    /// If it is empty, names and ledgers show which topics have dead letters.
+    pub(crate) dead_letter_topics: BTreeSet<String>,
+}

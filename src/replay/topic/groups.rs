@@ -1,0 +1,58 @@
+//! The consumer groups of a topic, and how far they have read.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// Both numbers count offsets, which include the markers of transactions.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct GroupPosition {
+    pub(crate) lag: u64,
+    /// The sum of the committed offsets.
+    pub(crate) consumed: u64,
+}
+
+impl GroupPosition {
+    /// A partition without a commit counts as unread.
+    pub(crate) fn new(ranges: &BTreeMap<i32, Range<i64>>, committed: &BTreeMap<i32, i64>) -> Self {
+        let mut position = Self::default();
+        for (partition, range) in ranges {
+            let next = committed.get(partition).copied().unwrap_or_default();
+            position.lag += u64::try_from(range.end - next.max(range.start)).unwrap_or_default();
+            position.consumed += u64::try_from(next).unwrap_or_default();
+        }
+        position
+    }
+}
+
+/// A group that has committed offsets for a topic, or whose members subscribe to it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ReadingGroup {
+    pub(crate) name: String,
+    /// `None` for a share group, whose members are not counted.
+    pub(crate) members: Option<u64>,
+    pub(crate) position: GroupPosition,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ReadingGroups {
+    pub(crate) groups: Vec<ReadingGroup>,
+    /// False if ACLs may hide further groups.
+    pub(crate) is_complete: bool,
+    /// The position of a group that has read nothing.
+    pub(crate) unread: GroupPosition,
+}
+
+impl ReadingGroups {
+    /// The group whose lag counts as the topic's depth: the user's `own`, else the slowest running group, else the one
+    /// that has read the most. An abandoned group would otherwise hide all progress. `None` if it is unknown.
+    pub(crate) fn watched(&self, own: Option<&str>) -> Option<ReadingGroup> {
+        let own = self.groups.iter().find(|group| Some(group.name.as_str()) == own);
+        let running = self.groups.iter().filter(|group| group.members != Some(0));
+        if let Some(group) = own.or_else(|| running.max_by_key(|group| group.position.lag)) {
+            return Some(group.clone());
+        }
+        let stopped = self.groups.iter().min_by_key(|group| group.position.lag).cloned();
+        let absent = ReadingGroup { name: String::new(), members: Some(0), position: self.unread };
+        self.is_complete.then(|| stopped.unwrap_or(absent))
+    }
+}

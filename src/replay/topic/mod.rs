@@ -1,0 +1,24 @@
+//! Which settings and readers of a topic make a replay unsafe.
+//!
+//! A topic keeps its records after they are read, and each consumer group gets all of them. A fact that the user may
+//! not read is reported as unknown, with the ACL that shows it.
+
+#![cfg_attr(not(feature = "kafka"), allow(dead_code, unused_imports))]
+
+mod dead_letters;
+mod exits;
+mod facts;
+mod groups;
+mod names;
+mod target;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use self::dead_letters::{
+    FAILURE_HEADERS_ROOM, check_dead_letter_topic, missing_topic_finding, unreadable_topic_finding,
+};
+pub(crate) use self::exits::{list_topic_exits, originals_problem, to_permit};
+pub(crate) use self::facts::{TopicFacts, TopicLookup, TopicSettings};
+pub(crate) use self::groups::{GroupPosition, ReadingGroup, ReadingGroups};
+pub(crate) use self::names::{is_dead_letter_name, retry_delay, topic_routes};
+pub(crate) use self::target::{TargetRequest, TopicTarget};

@@ -16,6 +16,7 @@ use super::output::OutputFormat;
 use super::queue_access::{ChosenQueue, QueueAccess};
 use super::replay::selection::cause_id;
 use super::replay::{Ending, failed};
+use super::wording::worded;
 use super::{CommandError, CommandOutcome};
 use crate::actions::inspect::{self, InspectReport, InspectRequest};
 use crate::actions::readable_queue::ReadableQueue;
@@ -50,6 +51,7 @@ Exit codes:
 Examples:
   redrive inspect --broker http://ann@localhost:15672 --vhost shop \\
     --queue orders.dead --password-file ./password
+  redrive inspect --broker kafka://localhost:9092 --queue orders-dlt
   redrive inspect orders
   redrive inspect orders --search 4711
   redrive inspect orders --quarantine poison --samples 3 --show-bodies";
@@ -135,11 +137,11 @@ pub(super) enum InspectError {
     InvalidSearch(#[from] TextSearchError),
     #[error("replayPolicy.traceUrl: {0}")]
     InvalidTraceUrl(&'static str),
-    #[error("no message has the id {id:?} among the {read} that were read{}", on_next_line(.gaps))]
+    #[error("no {} has the id {id:?} among the {read} that were read{}", worded("message"), on_next_line(.gaps))]
     NoSuchId { id: String, read: u64, gaps: String },
-    #[error("none of the {read} messages that were read has the cause {cause}{}", on_next_line(.gaps))]
+    #[error("none of the {read} {} that were read has the cause {cause}{}", worded("messages"), on_next_line(.gaps))]
     NoSuchCause { cause: String, read: u64, gaps: String },
-    #[error("--search: no match among {searched} messages{}", on_next_line(.gaps))]
+    #[error("--search: no match among {searched} {}{}", worded("messages"), on_next_line(.gaps))]
     NoMatch { searched: u64, gaps: String },
 }
 
@@ -163,8 +165,13 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, CommandError> {
     for warning in report.redelivery_warning.iter().chain(&report.requeue_warning) {
         eprintln!("warning: {warning}");
     }
+    chosen.report_omissions(&arguments.broker).await;
     if report.is_unlocked {
         eprintln!("{UNLOCKED}");
+    }
+    for (why, count) in &report.undecoded_bodies {
+        let bodies = if *count == 1 { "body is" } else { "bodies are" };
+        eprintln!("warning: {count} {bodies} not decoded, because {why}");
     }
     if let Some(note) = &report.key_note {
         eprintln!("note: {}", clean(note));
@@ -244,6 +251,10 @@ impl InspectArguments {
         let without_queue = report.without_return_queue.clone();
         let work_queue = match report.routes.work_queues.as_slice() {
             [only] if !has_pipeline && !report.causes_at_least => Some(only.clone()),
+            // Without routes, only the user knows the target.
+            [] if !has_pipeline && !chosen.broker.endpoint.capabilities().has_exchanges => {
+                Some(worded("QUEUE"))
+            }
             _ => None,
         };
         // Without the same scan limit, the replay's search would find messages that this inspection has not read.

@@ -211,8 +211,12 @@ impl MessageIndex {
     ) -> MessageRow {
         let cause_id = cause_of_id(&variant.id);
         let time = self.queue.frameworks.failure_time(message);
+        let is_listed = |name: &String| match &self.queue.headers {
+            Some(listed) => listed.contains(name),
+            None => !self.queue.frameworks.is_failure_header_in(&message.properties, name),
+        };
         let headers: Vec<_> =
-            message.properties.headers.iter().flatten().filter(|(name, _)| self.has_header(name)).collect();
+            message.properties.shown_headers().filter(|(name, _)| is_listed(name)).collect();
         let headers = headers.into_iter().filter_map(|(name, value)| {
             let value = value.printed().filter(|value| value.len() <= MAX_HEADER_BYTES)?;
             Some(self.share(&format!("{name}={value}")))

@@ -50,6 +50,7 @@ pub fn findings(
         SettingNames::Fields,
     );
     let read = PlannedRead {
+        has_records: false,
         ready: queue.and_then(|queue| queue.ready),
         max_header_size: facts.frame_max,
         is_discard: facts.target == TargetFacts::Discard,

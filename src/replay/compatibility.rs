@@ -7,6 +7,7 @@ use super::framework::{
 };
 use super::message::{HeaderValue, Message, Properties};
 use super::pipeline_queues::{DeadLetterQueueUse, OWN_HEADERS};
+use super::record::is_record;
 
 /// The maximum depth of nested envelopes. An envelope that is replayed unopened fails again, and gets wrapped in
 /// another.
@@ -101,7 +102,7 @@ pub(super) fn check_amqp10(properties: &Properties) -> Option<IncompatibleFormat
     let changes = has_moved_id
         || properties.reply_to.as_ref().is_some_and(|address| address.starts_with("/exchanges/"))
         || is_amqp10(properties) && properties.headers.iter().flatten().any(is_converted);
-    changes.then_some(("AMQP 1.0", Incompatibility::Amqp10Field))
+    (changes && !is_record(properties)).then_some(("AMQP 1.0", Incompatibility::Amqp10Field))
 }
 
 /// Prepares one message. The counters of built-in rows in headers are left to [`super::rewrite`].

@@ -4,7 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::framework::{EnvelopeFormat, FRAMEWORKS, FrameworkFormat, SNEAKERS_INFO, json};
+use super::framework::{self, EnvelopeFormat, FrameworkFormat, SNEAKERS_INFO, json};
 use super::message::{HeaderTable, HeaderValue, Message, Properties};
 use super::pipeline_queues::OWN_HEADERS;
 use super::rewrite::STRIPPED;
@@ -19,7 +19,7 @@ pub(super) struct EnvelopeContent {
 }
 
 pub(super) fn format_of(message: &Message) -> Option<&'static FrameworkFormat> {
-    FRAMEWORKS.iter().find(|row| row.envelope.is_some() && row.applies_to(message))
+    framework::formats_with(message, |row| row.envelope.is_some()).next()
 }
 
 /// `None` if the message is not an envelope, or the envelope is incomplete.

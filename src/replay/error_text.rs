@@ -15,6 +15,11 @@ const MAX_CHARACTERS: usize = 1_000;
 impl FrameworkTable {
     /// Whether a header is known to contain an error message or a stack trace.
     pub(crate) fn is_error_text(&self, header: &str) -> bool {
+        self.is_amqp_error_text(header) || framework::is_record_error_text(header)
+    }
+
+    /// As [`Self::is_error_text`], without the rows for records.
+    pub(super) fn is_amqp_error_text(&self, header: &str) -> bool {
         let columns = FRAMEWORKS.iter().flat_map(|row| [row.error_message, row.exception, row.frames]);
         columns.flatten().any(|location| location.is_in_header(header))
             || matches!(

@@ -3,6 +3,7 @@
 mod header_types;
 mod integrity;
 mod read;
+mod record;
 #[cfg(test)]
 mod tests;
 mod write;
@@ -19,9 +20,10 @@ use self::write::ExportedText;
 pub(crate) use self::write::MessageLine;
 use super::cause::CauseVariant;
 use super::fingerprint::Fingerprint;
-use super::framework::{FRAMEWORKS, FrameworkTable, SNEAKERS_INFO};
-use super::message::Message;
+use super::framework::{FRAMEWORKS, FrameworkTable, SNEAKERS_INFO, is_record_error_text, record_rows};
+use super::message::{Message, Properties};
 use super::pipeline_queues::OWN_HEADERS;
+use super::record_view::{is_record, remove_earlier_values};
 
 /// The prefixes of the headers in which RabbitMQ and Redrive record a failure.
 const FAILURE_HEADERS: [&str; 6] =
@@ -33,8 +35,15 @@ impl FrameworkTable {
         let mut starts = FAILURE_HEADERS.iter().chain(FRAMEWORKS.iter().flat_map(|row| row.exported));
         // The header of Sneakers also contains all headers of the application.
         self.custom_column(name).is_some()
-            || self.is_error_text(name) && name != SNEAKERS_INFO
+            || self.is_amqp_error_text(name) && name != SNEAKERS_INFO
             || starts.any(|start| name.starts_with(start))
+    }
+
+    /// Includes the headers of a record's framework. In an AMQP message, those names belong to the application.
+    pub(crate) fn is_failure_header_in(&self, properties: &Properties, name: &str) -> bool {
+        record_rows(properties).flat_map(|row| row.exported).any(|start| name.starts_with(start))
+            || is_record(properties) && is_record_error_text(name)
+            || self.is_failure_header(name)
     }
 }
 
@@ -83,12 +92,18 @@ impl ExportedMessage {
     ) -> Self {
         let is_permitted = |name: &String| {
             rules.headers.as_ref().is_none_or(|listed| listed.contains(name))
-                || frameworks.is_failure_header(name)
+                || frameworks.is_failure_header_in(&message.properties, name)
         };
-        let mut omitted_headers = Vec::new();
-        if let Some(headers) = &mut message.properties.headers {
-            omitted_headers
-                .extend(headers.extract_if(.., |name, _| !is_permitted(name)).map(|(name, _)| name));
+        let names = message.properties.shown_headers().map(|(name, _)| name);
+        let omitted_headers: Vec<String> = names.filter(|name| !is_permitted(name)).cloned().collect();
+        if rules.headers.is_some() {
+            let is_omitted =
+                |name: &str| omitted_headers.binary_search_by(|omitted| omitted.as_str().cmp(name)).is_ok();
+            // A header without a name can't be listed.
+            remove_earlier_values(&mut message.properties, |name| name.is_empty() || is_omitted(name));
+            if let Some(headers) = &mut message.properties.headers {
+                headers.retain(|name, _| !is_omitted(name));
+            }
         }
         let body = std::mem::take(&mut message.body);
         Self {
@@ -115,6 +130,9 @@ impl Serialize for ExportedMessage {
         line.omitted_headers = &self.omitted_headers;
         line.body_bytes = self.body_bytes;
         line.body = self.body.as_deref().map(ExportedText);
+        if let Some(record) = line.record.as_mut().filter(|_| self.body.is_none()) {
+            record.key = None;
+        }
         line.sequence = self.sequence;
         line.last = self.last;
         line.serialize(serializer)

@@ -4,10 +4,11 @@
 use std::cell::LazyCell;
 
 use super::death::{self, Death, Deaths};
-use super::framework::{self, FRAMEWORKS, FrameworkColumn, FrameworkTable};
+use super::framework::{self, FrameworkColumn, FrameworkTable};
 use super::message::{HeaderValue, Message, to_seconds};
 use super::origin;
 use super::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use super::record::{self, is_record};
 use super::rewrite::header;
 
 #[doc(hidden)]
@@ -41,6 +42,10 @@ impl Failure {
     /// Reads the headers of a message.
     pub(crate) fn read(message: &Message, context: FailureContext<'_>) -> Self {
         let FailureContext { queues, frameworks } = context;
+        if is_record(&message.properties) {
+            let queue = framework::work_queue(message, frameworks);
+            return Self { first_queue: queue.clone(), queue, ..Self::default() };
+        }
         // The last death explains most messages.
         let deaths = LazyCell::new(|| death::deaths(message));
         let last = death::last(message).filter(|last| !is_end_of_delay(last, message, context));
@@ -136,9 +141,11 @@ impl<'a> FailureContext<'a> {
         let retries = self.frameworks.custom_text(message, FrameworkColumn::RetryCount);
         let custom = retries.and_then(|count| count.parse::<u64>().ok()).map(|count| count.saturating_add(1));
         let by_library = custom.or_else(|| {
-            FRAMEWORKS.iter().find_map(|row| {
-                let (counter, uncounted) = row.attempts.filter(|_| row.applies_to(message))?;
-                Some(counter.read(message)?.printed()?.parse::<u64>().ok()?.saturating_add(uncounted))
+            framework::formats_with(message, |row| row.attempts.is_some()).find_map(|row| {
+                let (counter, uncounted) = row.attempts?;
+                let count = counter.read(message)?.printed()?.parse::<u64>().ok()?;
+                let counts_next = row.record.is_some_and(|columns| columns.counts_next_attempt);
+                Some(count.saturating_add(uncounted).saturating_sub(counts_next.into()))
             })
         });
         // A library that leaves the retries to the broker counts one attempt.
@@ -160,6 +167,12 @@ impl FrameworkTable {
 
     /// When a message failed, if the broker or its consumer has recorded that.
     pub(crate) fn recorded_time(&self, message: &Message) -> Option<u64> {
+        if is_record(&message.properties) {
+            // A time from before the last replay is that of an earlier failure.
+            let replayed = message.properties.header(header::AT).and_then(HeaderValue::as_time);
+            let in_headers = self.failure_times(message).max().filter(|time| Some(*time) >= replayed);
+            return in_headers.or_else(|| record::failure_time(&message.properties));
+        }
         self.failure_times(message).chain(death::last_time(message)).max()
     }
 

@@ -3,7 +3,8 @@
 use sha2::{Digest, Sha256};
 
 use super::death;
-use super::message::{HeaderTable, HeaderValue, Message, Properties};
+use super::message::{HeaderValue, Message, Properties};
+use super::record_view::identifying_items;
 
 /// Headers that the broker changes with every delivery, even if a message is only inspected or read again after a
 /// crash. Hashing them would give the two copies different ids.
@@ -63,7 +64,7 @@ impl Hash {
         let Properties {
             content_type,
             content_encoding,
-            headers,
+            headers: _,
             delivery_mode,
             priority,
             correlation_id,
@@ -94,13 +95,14 @@ impl Hash {
         self.number(delivery_mode.map(u64::from));
         self.number(priority.map(u64::from));
         self.number(*timestamp);
-        self.headers(headers.as_ref());
+        identifying_items(properties).iter().for_each(|item| self.value(item));
+        self.headers(properties);
     }
 
-    fn headers(&mut self, headers: Option<&HeaderTable>) {
+    fn headers(&mut self, properties: &Properties) {
         // A table that has only the counters hashes like a missing table.
         let counted = |name: &&String| !COUNTERS.contains(&name.as_str());
-        let all = headers.into_iter().flatten().filter(|(name, _)| counted(name));
+        let all = properties.shown_headers().filter(|(name, _)| counted(name));
         for (name, value) in all {
             self.bytes(name.as_bytes());
             self.value(value);
@@ -150,6 +152,7 @@ impl Hash {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::replay::message::HeaderTable;
 
     fn message(headers: impl IntoIterator<Item = (&'static str, HeaderValue)>) -> Message {
         let headers: HeaderTable =

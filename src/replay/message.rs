@@ -127,7 +127,10 @@ impl HeaderValue {
     pub(super) fn as_lossy_text(&self) -> Option<Cow<'_, str>> {
         match self {
             Self::Short(text) => Some(text.into()),
-            Self::Text(bytes) | Self::Bytes(bytes) => Some(String::from_utf8_lossy(bytes)),
+            // The strict check is faster on long stack traces.
+            Self::Text(bytes) | Self::Bytes(bytes) => {
+                Some(str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Cow::Borrowed))
+            }
             _ => None,
         }
     }

@@ -5,7 +5,7 @@
 
 use super::death::{self, Death};
 pub use super::framework::OriginWitness;
-use super::framework::{FAILURE_STAMP, FRAMEWORKS};
+use super::framework::{self, FAILURE_STAMP};
 use super::header_types::read_list;
 use super::message::{HeaderValue, Message};
 use crate::topology::names::MAX_NAME_BYTES;
@@ -115,8 +115,8 @@ fn by_broker(message: &Message) -> Option<Origin> {
 
 /// The exchange and the routing key with which the failed consumer has received the message.
 pub(super) fn by_framework(message: &Message) -> Option<Origin> {
-    let recorded = FRAMEWORKS.iter().filter_map(|row| {
-        let (witness, exchange, key) = row.origin.filter(|_| row.applies_to(message))?;
+    let recorded = framework::formats_with(message, |row| row.origin.is_some()).filter_map(|row| {
+        let (witness, exchange, key) = row.origin?;
         let routing_key = key.map_or(Some(String::new()), |key| key.read_text(message))?;
         Some(Origin { exchange: exchange.read_text(message)?, routing_key, witness })
     });

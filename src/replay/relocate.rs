@@ -7,6 +7,7 @@
 use super::message::{HeaderValue, Message, Properties};
 use super::origin::arrival;
 use super::origin::header::{ARRIVAL_EXCHANGE, ARRIVAL_KEY, USER_ID};
+use super::record::{is_record, record_arrival};
 use super::rewrite::{DELIVERY_HEADERS, DIRECT_REPLY};
 
 /// The properties with which the message is published again.
@@ -35,6 +36,10 @@ pub(crate) fn restore(message: &Message, queue: &str, user: &str) -> Properties 
         let headers = properties.headers.get_or_insert_default();
         headers.insert(ARRIVAL_EXCHANGE.to_owned(), exchange.into());
         headers.insert(ARRIVAL_KEY.to_owned(), routing_key.into());
+    }
+    if is_record(&properties) {
+        record_arrival(&mut properties);
+        return properties;
     }
     Properties { user_id, ..relocate(properties) }
 }

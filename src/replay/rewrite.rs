@@ -11,6 +11,7 @@ use super::header_types::{HeaderTypes, TypedHeader, read_integer};
 use super::id::replay_id;
 use super::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties};
 use super::origin::{arrival, first_failure, header as origin};
+use super::record::{self, is_record};
 use super::run::{FailureHandling, Rewriting};
 use super::size;
 
@@ -132,12 +133,12 @@ pub enum Purpose {
 /// Why a message can never be published.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unmovable {
-    /// Its properties exceed a frame.
+    /// Its properties exceed a frame, or the name of a record's header is not UTF-8.
     Headers {
         /// The size of its header frame, in bytes.
         bytes: usize,
     },
-    /// Its body is larger than the broker accepts.
+    /// Its body is larger than the broker accepts, or the dead letter lacks the content of the failed record.
     Body {
         /// Its size in bytes.
         bytes: usize,
@@ -221,6 +222,9 @@ pub(super) fn rewrite_edited(
             headers.entry(name).or_insert(value);
         }
     }
+    if is_record(&properties) {
+        check_record(&properties, message.body.len(), purpose, wire)?;
+    }
     let exchange = to.exchange.to_owned();
     Ok(Outgoing { exchange, routing_key: to.routing_key.to_owned(), properties, body: message.body })
 }
@@ -240,6 +244,24 @@ fn check(message: &Message, rewriting: &Rewriting, wire: Wire) -> Result<(), Unm
     Ok(())
 }
 
+/// Kafka limits the size of the whole record.
+fn check_record(
+    properties: &Properties,
+    body_bytes: usize,
+    purpose: Purpose,
+    wire: Wire,
+) -> Result<(), Unmovable> {
+    let bytes = record::record_size(properties, body_bytes);
+    if record::has_altered_name(properties) {
+        return Err(Unmovable::Headers { bytes: bytes - body_bytes });
+    }
+    let is_too_large = wire.max_body.is_some_and(|most| bytes as u64 > most);
+    if is_too_large || purpose == Purpose::Replay && record::lacks_content(properties) {
+        return Err(Unmovable::Body { bytes });
+    }
+    Ok(())
+}
+
 fn is_expiration(text: &str) -> bool {
     let digits = text.bytes().all(|byte| byte.is_ascii_digit());
     digits && text.parse::<u64>().is_ok_and(|millis| millis <= MAX_EXPIRATION)
@@ -251,6 +273,9 @@ fn strip(
     counters: &[FieldLocation],
     rewriting: &Rewriting,
 ) -> Properties {
+    if is_record(&properties) {
+        return strip_record(properties, purpose, counters, rewriting);
+    }
     let kept = rewriting.idempotency.as_ref().map(|idempotency| idempotency.header.as_str());
     let headers = properties.headers.map(|mut headers| {
         if purpose == Purpose::Replay {
@@ -264,6 +289,24 @@ fn strip(
     });
     let expiration = properties.expiration.filter(|_| rewriting.keep_expiration);
     Properties { headers, expiration, user_id: None, delivery_mode: Some(2), ..properties }
+}
+
+/// On Kafka, headers with the names of RabbitMQ's belong to the application.
+fn strip_record(
+    mut properties: Properties,
+    purpose: Purpose,
+    counters: &[FieldLocation],
+    rewriting: &Rewriting,
+) -> Properties {
+    if purpose == Purpose::Quarantine {
+        record::record_arrival(&mut properties);
+        return properties;
+    }
+    record::prepare_replay(&mut properties, rewriting.on_failure == FailureHandling::Retry);
+    let headers = properties.headers.get_or_insert_default();
+    headers.retain(|name, _| name != header::ON_FAILURE && !SET_ASIDE_HEADERS.contains(&name.as_str()));
+    counters.iter().for_each(|counter| counter.remove_from_headers(headers));
+    properties
 }
 
 /// The headers that every moved message must have, for consumers and the next replay.

@@ -8,12 +8,13 @@ use std::ops::{AddAssign, Range};
 
 use regex::{Regex, RegexBuilder};
 
-use super::body::{BodyFormat, Compression, DecodedBody};
+use super::body::{BodyError, BodyFormat, Compression, DecodedBody};
 use super::export::ExportRules;
 use super::failure::FailureContext;
 use super::framework::FrameworkTable;
 use super::message::{HeaderValue, Message, truncate};
 use super::origin;
+use super::record::RecordView;
 
 const MAX_SEARCH_CHARACTERS: usize = 200;
 /// The characters of an excerpt on each side of the match.
@@ -60,6 +61,8 @@ pub(crate) struct SearchGaps {
     pub(crate) unclaimed_bodies: u32,
     pub(crate) cut_bodies: u32,
     pub(crate) undecodable_bodies: u32,
+    /// Bodies that their schema does not decode. Nothing in them matches.
+    pub(crate) schema_failures: u32,
     /// Bodies in an unknown binary format, of which only the strings can match.
     pub(crate) binary_bodies: u32,
     pub(crate) hidden_headers: u32,
@@ -188,11 +191,10 @@ impl SearchableText {
         for (name, value) in strings {
             value.iter().for_each(|value| text.add_field(name, value));
         }
-        for (name, value) in properties.headers.iter().flatten() {
-            if context.frameworks.is_failure_header(name)
-                || rules.headers.as_ref().is_none_or(|listed| listed.contains(name))
-            {
-                text.add_header(name, value, context.frameworks);
+        for (name, value) in properties.shown_headers() {
+            let is_failure = context.frameworks.is_failure_header_in(properties, name);
+            if is_failure || rules.headers.as_ref().is_none_or(|listed| listed.contains(name)) {
+                text.add_header(name, value, is_failure, context.frameworks);
             } else {
                 text.gaps.hidden_headers = 1;
             }
@@ -202,16 +204,26 @@ impl SearchableText {
         } else if context.has_unknown_queue(message) {
             text.gaps.unclaimed_bodies = 1;
         } else {
+            if let Some(key) = RecordView::of(properties).and_then(|record| record.key) {
+                text.add_field("record key", &to_text(key));
+            }
             text.add_body(message, max_body_bytes);
         }
         text
     }
 
     fn add_body(&mut self, message: &Message, max_bytes: usize) {
-        let Ok(decoded) = DecodedBody::of(message) else {
-            self.body = body_start(&message.body, max_bytes).to_vec();
-            self.gaps.undecodable_bodies = 1;
-            return;
+        let decoded = match DecodedBody::of(message) {
+            Ok(decoded) => decoded,
+            Err(BodyError::Schema(_)) => {
+                self.gaps.schema_failures = 1;
+                return;
+            }
+            Err(_) => {
+                self.body = body_start(&message.body, max_bytes).to_vec();
+                self.gaps.undecodable_bodies = 1;
+                return;
+            }
         };
         self.body = body_start(&decoded.bytes, max_bytes).to_vec();
         self.compression = decoded.compression;
@@ -233,8 +245,7 @@ impl SearchableText {
 
     /// An application's header is `NAME=VALUE`. Of a failure header only the strings count, because its times and
     /// counters would match many numbers by chance.
-    fn add_header(&mut self, name: &str, value: &HeaderValue, frameworks: &FrameworkTable) {
-        let is_failure = frameworks.is_failure_header(name);
+    fn add_header(&mut self, name: &str, value: &HeaderValue, is_failure: bool, frameworks: &FrameworkTable) {
         let mut pending = vec![value];
         let mut values = Vec::new();
         while let Some(value) = pending.pop() {
@@ -265,6 +276,7 @@ impl AddAssign for SearchGaps {
         self.unclaimed_bodies += other.unclaimed_bodies;
         self.cut_bodies += other.cut_bodies;
         self.undecodable_bodies += other.undecodable_bodies;
+        self.schema_failures += other.schema_failures;
         self.binary_bodies += other.binary_bodies;
         self.hidden_headers += other.hidden_headers;
         self.missing_keys += other.missing_keys;
@@ -280,6 +292,7 @@ impl SearchGaps {
             (self.unclaimed_bodies, "the body", "work queue unknown"),
             (self.cut_bodies, "the end of the large body", "use redrive export --search"),
             (self.undecodable_bodies, "the encoded body", "damaged, over 1 MiB, or an unknown compression"),
+            (self.schema_failures, "the body", "not decoded with its schema; redrive inspect reports why"),
             (self.binary_bodies, "the binary body", "unknown format; only plain strings in it can match"),
             (self.missing_keys, "the key", "missing or unreadable; search for the value alone"),
         ];

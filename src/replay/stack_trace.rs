@@ -32,7 +32,9 @@ fn exception_after_message(trace: &str) -> Option<(&str, &str)> {
 
 /// The type and the message of the innermost exception.
 pub(super) fn root_cause(trace: &str) -> Option<(&str, &str)> {
-    let starts = INNER.iter().flat_map(|marker| trace.rmatch_indices(marker).take(MAX_MARKERS));
+    // `contains` is vectorised, and the search from the end is not.
+    let markers = INNER.iter().filter(|marker| trace.contains(**marker));
+    let starts = markers.flat_map(|marker| trace.rmatch_indices(marker).take(MAX_MARKERS));
     let inner =
         starts.filter_map(|(index, marker)| Some((index, exception(&trace[index + marker.len()..])?)));
     inner.max().map(|(_, exception)| exception).or_else(|| exception(trace))

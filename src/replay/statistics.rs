@@ -4,10 +4,11 @@ use super::cause::{
     Cause, CauseGroup, CauseStatistics, CauseSummary, CauseValues, CauseVariant, VariantSummary,
 };
 use super::failure::{Failure, FailureContext};
-use super::framework::FrameworkTable;
+use super::framework::{FrameworkTable, work_queue};
 use super::message::{HeaderValue, Message};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
+use super::record::{consumer_group, is_record};
 use super::sketch::{TopValues, ValueSketch};
 
 /// The maximum number of values in each part of the histogram.
@@ -155,6 +156,7 @@ impl MessageStatistics {
                 "" => origin.routing_key,
                 exchange => format!("{exchange}: {}", origin.routing_key),
             });
+        let origin = self.record_origin(message).or(origin);
         let origin = Some(origin.unwrap_or_else(|| "unknown origin".to_owned()));
         let context = FailureContext { queues: &self.queues, frameworks: &self.frameworks };
         let cause = CauseValues::read(message, context);
@@ -168,6 +170,18 @@ impl MessageStatistics {
         ];
         let attributes = [origin].into_iter().chain(self.headers.iter().map(|name| header(name))).collect();
         MessageValues { cause, parts, attributes }
+    }
+
+    /// The work topic of a record, with the group of its failed consumer.
+    fn record_origin(&self, message: &Message) -> Option<String> {
+        if !is_record(&message.properties) {
+            return None;
+        }
+        let topic = work_queue(message, &self.frameworks)?;
+        Some(match consumer_group(&message.properties) {
+            Some(group) => format!("{topic}, group {group}"),
+            None => topic,
+        })
     }
 
     /// Counts one message.

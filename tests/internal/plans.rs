@@ -21,6 +21,7 @@ pub(super) fn findings_of(
     let of_objects =
         object_findings(facts, refusals, Vec::new(), asked, guard, summary, SettingNames::Fields);
     let read = PlannedRead {
+        has_records: false,
         ready: ready(facts),
         max_header_size: facts.frame_max,
         is_discard: facts.target == TargetFacts::Discard,

@@ -8,6 +8,7 @@ use crate::replay::edit::is_managed_header;
 use crate::replay::framework::{FrameworkTable, RowSuggestion, counted_headers};
 use crate::replay::header_spread::HeaderStatistics;
 use crate::replay::message::{HeaderValue, Message};
+use crate::replay::record::is_record;
 use crate::replay::trace_link::{TraceUrl, trace_id};
 
 const MAX_TRACED_CAUSES: usize = 1_000;
@@ -60,9 +61,10 @@ impl CauseDetails {
         &self,
         message: &'a Message,
     ) -> impl Iterator<Item = (&'a String, &'a HeaderValue)> {
-        let headers = message.properties.headers.iter().filter(|_| self.shows_all_headers).flatten();
+        let headers = message.properties.shown_headers().take_while(|_| self.shows_all_headers);
         headers.filter(|(name, _)| {
-            !self.visible_headers.contains(*name) && !self.frameworks.is_failure_header(name)
+            !self.visible_headers.contains(*name)
+                && !self.frameworks.is_failure_header_in(&message.properties, name)
         })
     }
 
@@ -77,8 +79,13 @@ impl CauseDetails {
         self.headers.add(cause_id, time, visible.chain(unnamed));
         self.messages += 1;
         for (name, _) in
-            message.properties.headers.iter().filter(|_| self.messages <= HEADER_NAME_SAMPLE).flatten()
+            message.properties.shown_headers().take_while(|_| self.messages <= HEADER_NAME_SAMPLE)
         {
+            if is_record(&message.properties)
+                && self.frameworks.is_failure_header_in(&message.properties, name)
+            {
+                continue;
+            }
             if self.header_names.len() < MAX_HEADER_NAMES && !self.header_names.contains(name) {
                 self.header_names.insert(name.clone());
                 if !is_managed_header(name) {

@@ -1,6 +1,6 @@
 //! The result of an inspection. Its JSON form is the output of `redrive inspect -o json`.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use jiff::Timestamp;
 use serde::{Serialize, Serializer};
@@ -52,6 +52,9 @@ pub(crate) struct InspectReport {
     pub(crate) work_queue_unknown: u64,
     #[serde(skip)]
     pub(crate) redelivery_warning: Option<String>,
+    /// The number of bodies that their schema does not decode, for each reason.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) undecoded_bodies: BTreeMap<String, u64>,
     /// Why no key is shown or compared.
     #[serde(skip)]
     pub(crate) key_note: Option<String>,

@@ -9,6 +9,7 @@ use crate::replay::failure::{Failure, FailureContext};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::{HeaderValue, Message};
 use crate::replay::origin;
+use crate::replay::record::RecordView;
 
 /// The longest body that is shown whole, in bytes.
 const MAX_BODY: usize = 1_024;
@@ -26,6 +27,9 @@ pub(crate) struct MessageSample {
     /// As `NAME=VALUE`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) key: Option<String>,
+    /// The key of a Kafka record. It is shown with the body.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) record_key: Option<String>,
     /// The exchange and the routing key of the first publish.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) origin: Option<MessageOrigin>,
@@ -81,6 +85,8 @@ impl MessageSample {
             let value = message.properties.header(name).and_then(HeaderValue::printed)?;
             Some((name.clone(), short(&value)))
         };
+        let shows_body = with_body && !failure.is_ambiguous(queues);
+        let record = RecordView::of(&message.properties).filter(|_| shows_body);
         Self {
             id: message.properties.message_id.as_deref().map(short),
             fingerprint: fingerprint.to_string(),
@@ -97,9 +103,10 @@ impl MessageSample {
             error_type: frameworks.error_type(message).map(|error| short(&error)),
             headers: headers.iter().filter_map(value).collect(),
             key: None,
+            record_key: record.and_then(|record| record.key).map(body),
             trace_url: None,
             matched: None,
-            body: (with_body && !failure.is_ambiguous(queues)).then(|| decoded_body(message)),
+            body: shows_body.then(|| decoded_body(message)),
         }
     }
 
@@ -108,6 +115,7 @@ impl MessageSample {
             id,
             fingerprint: _,
             key,
+            record_key,
             origin,
             reason,
             first_queue,
@@ -122,7 +130,7 @@ impl MessageSample {
         let matched = matched.iter_mut().flat_map(|matched| [&mut matched.field, &mut matched.excerpt]);
         let origin = origin.iter_mut().flat_map(|origin| [&mut origin.exchange, &mut origin.routing_key]);
         let headers = headers.iter_mut().flat_map(|(name, value)| [name, value]);
-        [id, key, reason, first_queue, error_type, body, trace_url]
+        [id, key, record_key, reason, first_queue, error_type, body, trace_url]
             .into_iter()
             .flatten()
             .chain(origin)
@@ -153,6 +161,9 @@ fn body(bytes: &[u8]) -> String {
 }
 
 fn decoded_body(message: &Message) -> String {
+    if RecordView::of(&message.properties).is_some_and(|record| record.has_null_value) {
+        return "null (a tombstone)".to_owned();
+    }
     match DecodedBody::of(message) {
         Ok(decoded) => body(&decoded.bytes),
         Err(error) => format!("{} ({error})", body(&message.body)),

@@ -8,6 +8,7 @@ use super::commands::InspectCommands;
 use crate::actions::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
 use crate::cli::replay::text::{buckets, number, paragraph};
 use crate::cli::suggested_command::TERMINAL_COLUMNS;
+use crate::cli::wording::{capabilities, worded};
 use crate::replay::framework::{CustomFrameworkRow, FrameworkColumn};
 use crate::topology::routes::roles::RouteRole;
 
@@ -56,7 +57,7 @@ pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_shor
         buckets(&mut out, &format!("{by}{}", if *at_least { " (at least)" } else { "" }), values);
     }
     if !report.oldest.is_empty() {
-        out.push_str("\nThe first messages in queue order\n");
+        out.push_str(&worded("\nThe first messages in queue order\n"));
     }
     for (position, message) in (1..).zip(&report.oldest) {
         sample(&mut out, position, message);
@@ -67,9 +68,10 @@ pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_shor
 fn totals(report: &InspectReport) -> String {
     let queue = &report.queue;
     let read = count(report.read);
+    let noun = capabilities().words.message;
     let mut out = match report.messages {
-        Some(1) => format!("{queue}: 1 message, {read} read\n"),
-        Some(messages) => format!("{queue}: {} messages, {read} of them read\n", count(messages)),
+        Some(1) => format!("{queue}: 1 {noun}, {read} read\n"),
+        Some(messages) => format!("{queue}: {} {noun}s, {read} of them read\n", count(messages)),
         None => format!("{queue}: a stream, {read} messages read\n"),
     };
     if report.with_other_ids > 0 {
@@ -77,14 +79,14 @@ fn totals(report: &InspectReport) -> String {
     }
     if report.of_other_queues > 0 {
         let others = count(report.of_other_queues);
-        let _ = writeln!(out, "{others} not shown: they have failed in other queues");
+        let _ = writeln!(out, "{others} not shown: they have failed in other {}", worded("queues"));
     }
     if report.work_queue_unknown > 0 {
         let unknown = count(report.work_queue_unknown);
-        let _ = writeln!(
-            out,
-            "{unknown} with work queue unknown: a replay needs --routing-key, --message-id or --fingerprint"
-        );
+        let by_key = if capabilities().has_exchanges { "--routing-key, " } else { "" };
+        out += &worded(&format!(
+            "{unknown} with work queue unknown: a replay needs {by_key}--message-id or --fingerprint\n"
+        ));
     }
     out
 }
@@ -112,13 +114,25 @@ fn advice(report: &InspectReport, commands: &InspectCommands, is_short: bool) ->
     if !report.unroutable.is_empty() {
         out += "Bind a queue for the unroutable messages, and replay them with --to origin.\n";
     } else if is_unreported && !suggested.contains_key(&FrameworkColumn::ErrorMessage) {
-        out += "Consumers can report why a message has failed. To print the code:\n";
-        out += &commands.client.to_block();
+        out += &reporting_advice(commands);
     }
     if let Some(note) = &commands.recovery_note {
         paragraph(&mut out, "", note);
     }
     if out.is_empty() { out } else { format!("\n{out}") }
+}
+
+/// `redrive client` has code only for consumers of RabbitMQ.
+fn reporting_advice(commands: &InspectCommands) -> String {
+    if !capabilities().has_exchanges {
+        return worded(
+            "Consumers can report why a message has failed, in the headers x-error-type and x-error-message.\n",
+        );
+    }
+    format!(
+        "Consumers can report why a message has failed. To print the code:\n{}",
+        commands.client.to_block()
+    )
 }
 
 fn framework_lines(row: &CustomFrameworkRow, has_pipeline: bool) -> String {
@@ -159,7 +173,7 @@ fn matches(report: &InspectReport, commands: &InspectCommands, is_short: bool) -
         let columns = [
             message.key.clone(),
             Some(message.fingerprint.clone()),
-            message.work_queue_unknown.then(|| "work queue unknown".to_owned()),
+            message.work_queue_unknown.then(|| worded("work queue unknown")),
             message.since.map(|time| time.to_string()),
             message.id.clone(),
             message.error_type.clone().or_else(|| message.reason.clone()),
@@ -183,7 +197,7 @@ fn matches(report: &InspectReport, commands: &InspectCommands, is_short: bool) -
 pub(super) fn not_read(report: &InspectReport) -> String {
     let mut out = String::new();
     for gap in &report.not_read {
-        paragraph(&mut out, "Incomplete: ", gap);
+        paragraph(&mut out, "Incomplete: ", &worded(gap));
     }
     out
 }
@@ -191,7 +205,7 @@ pub(super) fn not_read(report: &InspectReport) -> String {
 pub(super) fn not_searched(report: &InspectReport) -> String {
     let mut out = String::new();
     for gap in report.search.iter().flat_map(|search| &search.not_searched) {
-        paragraph(&mut out, "Not searched: ", gap);
+        paragraph(&mut out, "Not searched: ", &worded(gap));
     }
     out
 }
@@ -208,7 +222,7 @@ fn sample(out: &mut String, position: u64, message: &MessageSample) {
     message.key.iter().for_each(|key| row("key", key));
     row("fingerprint", &message.fingerprint);
     message.matched.iter().for_each(|one| row("match", &format!("{}: {}", one.field, one.excerpt)));
-    if let Some(origin) = &message.origin {
+    if let Some(origin) = message.origin.as_ref().filter(|_| capabilities().has_exchanges) {
         row("from", &format!("{:?} with key {:?}", origin.exchange, origin.routing_key));
     }
     let reason = message.reason.as_deref().unwrap_or("sent here by the application");
@@ -216,11 +230,12 @@ fn sample(out: &mut String, position: u64, message: &MessageSample) {
     let since = message.since.map(|since| format!(", at {since} or later")).unwrap_or_default();
     row("dead letter", &format!("{reason}{first}{since}"));
     if message.work_queue_unknown {
-        row("work queue", "unknown");
+        row(&worded("work queue"), "unknown");
     }
     message.error_type.iter().for_each(|error| row("error", error));
     message.headers.iter().for_each(|(name, value)| row(name, value));
     message.trace_url.iter().for_each(|link| row("trace", link));
+    message.record_key.iter().for_each(|key| row("record key", key));
     message.body.iter().for_each(|body| row("body", body));
 }
 

@@ -8,6 +8,7 @@ use crate::replay::body::{BodyFormat, DecodedBody};
 use crate::replay::cause::CauseVariant;
 use crate::replay::export::{ExportRules, ExportedMessage, text_to_json};
 use crate::replay::message::{HeaderValue, Message};
+use crate::replay::record::{RecordSource, is_record};
 use crate::replay::search::{SearchableText, body_start};
 use crate::replay::trace_link::trace_id;
 use crate::replay::{death, failure, origin, rewrite};
@@ -53,7 +54,7 @@ impl MessageDetails<ExportedMessage> {
         let is_withheld = text.gaps.unclaimed_bodies > 0;
         let body_note = if is_withheld {
             Some("hidden, because its work queue is unknown".to_owned())
-        } else if text.gaps.undecodable_bodies > 0 {
+        } else if text.gaps.undecodable_bodies > 0 || text.gaps.schema_failures > 0 {
             DecodedBody::of(&message).err().map(|error| error.to_string())
         } else {
             (text.gaps.cut_bodies > 0 || text.body.len() > SHOWN_BODY_BYTES)
@@ -113,5 +114,14 @@ fn events(message: &Message) -> Vec<MessageEvent> {
         let text = format!("{what} {}{}", death.queue.unwrap_or_default(), repeated(death.count));
         MessageEvent { time: death.time, text }
     });
-    published.into_iter().chain(replayed).chain(deaths).collect()
+    published.into_iter().chain(replayed).chain(deaths).chain(record_failure(message)).collect()
+}
+
+/// Where a record has failed, if its headers name the topic.
+fn record_failure(message: &Message) -> Option<MessageEvent> {
+    let source = is_record(&message.properties).then(|| RecordSource::of(&message.properties))?;
+    let mut text = format!("Failed in {}", source.topic?);
+    text.extend(source.partition.map(|partition| format!(", partition {partition}")));
+    text.extend(source.group.map(|group| format!(", consumer group {group}")));
+    Some(MessageEvent { time: None, text })
 }

@@ -17,6 +17,7 @@ use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::index::{MessageDetails, MessageIndex, MessageRow};
 use crate::console::scans::ScanProgress;
+use crate::console::wording::{capabilities, worded};
 use crate::replay::fingerprint::Fingerprint;
 
 pub(in crate::console) async fn show(
@@ -33,16 +34,16 @@ pub(in crate::console) async fn show(
     let row = found.map(|(index, position)| &index.rows[position]);
     let listed = found.map(|(index, position)| index.to_listed(&index.rows[position]));
     let name = listed.as_ref().and_then(ListedMessage::name);
-    let title = name.map_or_else(|| format!("Message {fingerprint}"), str::to_owned);
+    let title = name.map_or_else(|| format!("{} {fingerprint}", worded("Message")), str::to_owned);
     let queue = search.address("", &all);
     let content = html! {
         div #state .stack data-live {
             div.heading { h1 { (title) } (search.state(&progress)) }
             @if let Some((index, position)) = found { (summary(&search, &progress, index, position)) }
             @else if progress.result == Some(Ok(())) && !progress.is_pending() { section.card.empty {
-                h2 { "The last read did not find this message" }
-                p { "It may have been replayed, set aside or deleted. A message that fails again gets a new fingerprint." }
-                a.button href=(queue) { "Search the queue" }
+                h2 { (worded("The last read did not find this message")) }
+                p { (capabilities().translate_effect("It may have been replayed, set aside or deleted. A message that fails again gets a new fingerprint.")) }
+                a.button href=(queue) { (worded("Search the queue")) }
             } }
         }
         // A separate element, because a live update resets the scroll position of the body.
@@ -89,7 +90,7 @@ fn summary(search: &QueueSearch, progress: &ScanProgress, index: &MessageIndex, 
 
 fn sections(search: &QueueSearch, index: &MessageIndex, position: usize) -> Markup {
     let Some(details) = &index.details(position) else {
-        return html! { p.notice.warn { "The console has not kept the details of this message. Export it to read them." } };
+        return html! { p.notice.warn { (worded("The console has not kept the details of this message. Export it to read them.")) } };
     };
     html! {
         div.columns {
@@ -131,12 +132,16 @@ fn headers(index: &MessageIndex, details: &MessageDetails) -> Markup {
     let trace = stack_trace::find(index, details);
     let fields =
         ["properties", "headers"].into_iter().filter_map(|part| details.message[part].as_object()).flatten();
-    let rows = fields.filter(|(_, value)| trace.is_none() || value.as_str() != trace).map(|(name, value)| {
-        (
-            name.as_str(),
-            Some(html! { code { (value.as_str().map_or_else(|| value.to_string(), str::to_owned)) } }),
-        )
-    });
+    let record = details.message["record"].as_object().into_iter().flatten();
+    let record = record.filter(|(name, _)| ["key", "partition", "offset"].contains(&name.as_str()));
+    let rows = record.chain(fields).filter(|(_, value)| trace.is_none() || value.as_str() != trace).map(
+        |(name, value)| {
+            (
+                name.as_str(),
+                Some(html! { code { (value.as_str().map_or_else(|| value.to_string(), str::to_owned)) } }),
+            )
+        },
+    );
     let omitted: Vec<&str> = details.message["omittedHeaders"]
         .as_array()
         .into_iter()
@@ -168,6 +173,7 @@ fn body(index: &MessageIndex, details: &MessageDetails) -> Markup {
         details.compression.as_ref().map(|name| format!("compressed with {name}")),
         details.converted_from.as_ref().map(|name| format!("read as {name}")),
         details.body_note.clone(),
+        (details.message["record"]["nullValue"] == true).then(|| "null (a tombstone)".to_owned()),
     ];
     let scrollable = |text: &str| html! { pre.scrollable tabindex="0" { (text) } };
     html! {

@@ -3,6 +3,8 @@
 mod charset;
 mod compression;
 mod message_pack;
+#[cfg_attr(not(feature = "kafka"), allow(dead_code))]
+pub(crate) mod schema;
 #[cfg(test)]
 mod tests;
 
@@ -26,6 +28,8 @@ pub(crate) enum BodyError {
     TooLarge(&'static str),
     #[error("the body is marked as {0}, and can't be decoded as {0}")]
     Invalid(&'static str),
+    #[error("the body is not decoded: {0}")]
+    Schema(schema::SchemaFailure),
 }
 
 /// What a body is without its compression.
@@ -37,6 +41,8 @@ pub(crate) enum BodyFormat {
     Charset(&'static Encoding),
     /// It is converted to JSON.
     MessagePack,
+    /// The format of a schema from a registry. It is converted to JSON.
+    Schema(&'static str),
     /// An unknown format, which is read as it is.
     Binary,
 }
@@ -51,6 +57,13 @@ pub(crate) struct DecodedBody<'a> {
 impl<'a> DecodedBody<'a> {
     /// Publishers often declare no format or a wrong one, so the content counts for more than the properties.
     pub(crate) fn of(message: &'a Message) -> Result<Self, BodyError> {
+        if let Some(decoded) = schema::decode(message).map_err(BodyError::Schema)? {
+            return Ok(Self {
+                bytes: decoded.json.into(),
+                compression: None,
+                format: BodyFormat::Schema(decoded.format),
+            });
+        }
         let compression = Compression::of(message)?;
         let bytes = decompress(&message.body, compression)?;
         let decoded = |bytes, format| Ok(Self { bytes, compression, format });
@@ -74,6 +87,7 @@ impl BodyFormat {
         match self {
             Self::Charset(charset) => Some(charset.name()),
             Self::MessagePack => Some(message_pack::NAME),
+            Self::Schema(name) => Some(name),
             Self::Text | Self::Binary => None,
         }
     }

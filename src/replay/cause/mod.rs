@@ -26,6 +26,7 @@ pub use self::statistics::{
 pub use self::variant::CauseVariant;
 use super::failure::{Failure, FailureContext};
 use super::message::{Message, truncate};
+use super::record::is_record;
 use super::{envelope, framework, origin};
 
 /// The letters of ids. They form no words, and YAML never reads them as a number or a boolean.
@@ -63,6 +64,9 @@ pub enum Cause {
     },
 }
 
+/// In place of the routing key, which records lack.
+const NO_ROUTING_KEY: &str = "(none)";
+
 impl Cause {
     /// The cause of a dead letter.
     pub(crate) fn read(message: &Message, context: FailureContext<'_>) -> Self {
@@ -84,7 +88,10 @@ impl Cause {
             .map_or_else(|| origin::arrival(message).1.to_owned(), |origin| origin.routing_key);
         Self::Unreported {
             reason: Failure::read(message, context).reason.and_then(shorten),
-            routing_key: pattern::routing_key_pattern(truncate(&key, MAX_TYPE)),
+            routing_key: match is_record(&message.properties) {
+                true => NO_ROUTING_KEY.to_owned(),
+                false => pattern::routing_key_pattern(truncate(&key, MAX_TYPE)),
+            },
             // .NET appends the assembly and its version.
             message_type: message_type.and_then(|name| shorten(name.split(',').next()?.to_owned())),
         }
@@ -116,10 +123,10 @@ impl Cause {
     /// The summary, with the routing key if no error was reported.
     pub(crate) fn summary_with_key(&self) -> String {
         match self {
-            Self::Error { .. } => self.summary().to_owned(),
-            Self::Unreported { routing_key, .. } => {
+            Self::Unreported { routing_key, .. } if routing_key != NO_ROUTING_KEY => {
                 format!("{}, routing key \"{routing_key}\"", self.summary())
             }
+            _ => self.summary().to_owned(),
         }
     }
 

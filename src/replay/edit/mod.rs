@@ -23,6 +23,7 @@ use super::framework::FRAMEWORKS;
 use super::header_types::HeaderTypes;
 use super::message::{HeaderValue, Message, Outgoing};
 use super::pipeline_queues::PipelineQueues;
+use super::record_view::remove_earlier_values;
 
 /// The headers of Redrive and of the broker, as a regular expression for both Rust and CEL.
 pub(crate) const PROTECTED_HEADERS: &str = "^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$";
@@ -136,6 +137,7 @@ impl MessageEdit {
                 };
             }
         }
+        remove_earlier_values(&mut message.properties, |name| self.headers.contains_key(name));
         for (name, text) in &self.headers {
             let headers = message.properties.headers.get_or_insert_default();
             let old = headers.remove(name);

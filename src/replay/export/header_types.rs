@@ -22,8 +22,10 @@ const MAX_DEPTH: usize = 27_000;
 /// The fields of an object, unparsed: [`Value`] rounds floating-point numbers, and has at most 128 levels.
 pub(super) type RawFields<'a> = BTreeMap<String, &'a RawValue>;
 
-pub(super) fn of_table(table: &HeaderTable) -> Map<String, Value> {
-    table.iter().filter_map(|(name, value)| Some((name.clone(), of_value(value)?))).collect()
+pub(super) fn of_table<'a>(
+    table: impl IntoIterator<Item = (&'a String, &'a HeaderValue)>,
+) -> Map<String, Value> {
+    table.into_iter().filter_map(|(name, value)| Some((name.clone(), of_value(value)?))).collect()
 }
 
 fn of_value(value: &HeaderValue) -> Option<Value> {

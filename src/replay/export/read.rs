@@ -5,6 +5,7 @@ use serde_json::value::RawValue;
 
 use super::header_types::{RawFields, read_bytes, read_table};
 use super::integrity::LineIntegrity;
+use super::record::ExportedRecord;
 use crate::replay::message::{HeaderTable, Message, Properties};
 
 const ALLOW_PARTIAL: &str = "To restore the lines that it has, add --allow-partial";
@@ -59,6 +60,8 @@ struct ExportLine<'a> {
     fingerprint: Option<String>,
     exchange: String,
     routing_key: String,
+    #[serde(borrow)]
+    record: Option<ExportedRecord<String, &'a RawValue>>,
     #[serde(with = "ExportedProperties")]
     properties: Properties,
     #[serde(borrow)]
@@ -183,7 +186,10 @@ fn parse_message(line: ExportLine<'_>) -> Result<ParsedExportLine, ExportLineErr
         let table = read_table(headers, &types.unwrap_or_default(), 0);
         properties.headers = Some(table.map_err(ExportLineError::HeaderType)?);
     }
-    let message = Message { exchange, routing_key, redelivered: false, properties, body };
+    let mut message = Message { exchange, routing_key, redelivered: false, properties, body };
+    if let Some(record) = line.record {
+        record.attach_to(&mut message).map_err(|error| ExportLineError::Invalid(error.to_string()))?;
+    }
     let integrity = LineIntegrity::of(&message, line.fingerprint.as_deref());
     Ok(ParsedExportLine { message, has_types, has_sequence: line.sequence.is_some(), integrity })
 }

@@ -5,9 +5,11 @@ use serde::{Serialize, Serializer};
 use serde_json::{Map, Value};
 
 use super::header_types;
+use super::record::ExportedRecord;
 use crate::replay::cause::cause_of_id;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::{HeaderTable, HeaderValue, Message, Properties};
+use crate::replay::record::RecordView;
 
 /// The keys of one line, in their order.
 #[derive(Serialize)]
@@ -19,10 +21,12 @@ pub(crate) struct MessageLine<'a> {
     fingerprint: Option<String>,
     exchange: &'a str,
     routing_key: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) record: Option<ExportedRecord<&'a str, ExportedText<'a>>>,
     #[serde(serialize_with = "write_properties")]
     properties: &'a Properties,
-    #[serde(serialize_with = "write_table")]
-    headers: &'a HeaderTable,
+    #[serde(serialize_with = "write_headers")]
+    headers: &'a Properties,
     /// Null for a message without a table of headers.
     header_types: Option<Map<String, Value>>,
     #[serde(skip_serializing_if = "<[String]>::is_empty")]
@@ -39,7 +43,6 @@ pub(crate) struct MessageLine<'a> {
 impl<'a> MessageLine<'a> {
     /// A line with the body and all headers, and without a position.
     pub(crate) fn whole(message: &'a Message, variant: &'a str, fingerprint: Option<Fingerprint>) -> Self {
-        static NO_HEADERS: HeaderTable = HeaderTable::new();
         let headers = message.properties.headers.as_ref();
         Self {
             cause: cause_of_id(variant),
@@ -47,9 +50,11 @@ impl<'a> MessageLine<'a> {
             fingerprint: fingerprint.map(|fingerprint| fingerprint.to_string()),
             exchange: &message.exchange,
             routing_key: &message.routing_key,
+            record: RecordView::of(&message.properties)
+                .map(|record| ExportedRecord::new(record, ExportedText)),
             properties: &message.properties,
-            headers: headers.unwrap_or(&NO_HEADERS),
-            header_types: headers.map(header_types::of_table),
+            headers: &message.properties,
+            header_types: headers.map(|_| header_types::of_table(message.properties.shown_headers())),
             omitted_headers: &[],
             body_bytes: message.body.len(),
             body: Some(ExportedText(&message.body)),
@@ -102,6 +107,10 @@ fn write_properties<S: Serializer>(properties: &Properties, serializer: S) -> Re
         ("userId", user_id.as_deref().map(Text)),
     ];
     serializer.collect_map(all.into_iter().filter_map(|(name, value)| Some((name, value?))))
+}
+
+fn write_headers<S: Serializer>(properties: &Properties, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(properties.shown_headers().map(|(name, value)| (name, ExportedHeader(value))))
 }
 
 fn write_table<S: Serializer>(table: &HeaderTable, serializer: S) -> Result<S::Ok, S::Error> {

@@ -5,7 +5,8 @@ use std::ops::Bound;
 use serde_json::value::RawValue;
 
 use super::{json, php};
-use crate::replay::message::{HeaderTable, HeaderValue, Message};
+use crate::replay::message::{HeaderTable, HeaderValue, Message, Properties};
+use crate::replay::record_view::is_record;
 
 /// Symfony's JSON serializer writes each class of stamps to a header with this prefix.
 const STAMP_HEADER: &str = r"X-Message-Stamp-Symfony\Component\Messenger\Stamp\";
@@ -72,6 +73,9 @@ impl FieldLocation {
         let in_json = |bytes: &[u8], path: &str| json::read(bytes, path).as_ref().map(json::to_header);
         match self {
             Self::Header(name) => header(name).cloned(),
+            Self::Address(_) if is_record(&message.properties) => {
+                self.read_topic(&message.properties).map(HeaderValue::from)
+            }
             Self::Address(name) => queue_of_address(header(name)?.as_text()?).map(HeaderValue::from),
             Self::InHeader(name, path) => match header(name)? {
                 // Sneakers writes a list after a second failure, the newest first.
@@ -105,6 +109,15 @@ impl FieldLocation {
 
     pub(crate) fn read_text(self, message: &Message) -> Option<String> {
         self.read(message)?.as_text().map(str::to_owned)
+    }
+
+    /// The name of a topic in a record's header.
+    pub(crate) fn read_topic(self, properties: &Properties) -> Option<&str> {
+        match self {
+            Self::Header(name) => properties.header(name)?.as_text(),
+            Self::Address(name) => Some(properties.header(name)?.as_text()?.split_once("://topic/")?.1),
+            _ => None,
+        }
     }
 
     /// Whether the value is in this header.

@@ -1,22 +1,26 @@
 //! What client frameworks record in a message. [`FRAMEWORKS`] has all knowledge about them, and this module reads it.
-//! A `FrameworkTable` adds the row that a user has described.
+//! Kafka's records have their own rows. A `FrameworkTable` adds the row that a user has described.
 
 mod custom;
 pub(super) mod json;
 mod location;
 pub(crate) mod php;
+mod record_table;
 mod suggestion;
 mod table;
 
 pub(crate) use self::custom::{CustomFrameworkRow, FrameworkColumn, FrameworkTable};
 pub use self::location::{FieldLocation, FrameworkMarker};
+use self::record_table::RECORD_FRAMEWORKS;
+pub(super) use self::record_table::{RecordColumns, binary_number_bytes, is_record_error_text};
 pub(crate) use self::suggestion::RowSuggestion;
 pub use self::table::FRAMEWORKS;
 pub(super) use self::table::{
     EASYNETQ, FAILURE_STAMP, MASSTRANSIT_TYPE, REBUS_DETAILS, SNEAKERS_INFO, WATERMILL_REASON,
 };
 use super::header_types::HeaderTypes;
-use super::message::{HeaderValue, Message};
+use super::message::{HeaderValue, Message, Properties};
+use super::record_view::{RecordView, is_record};
 
 /// The locations of one value, in order of preference.
 pub type FieldLocations = &'static [FieldLocation];
@@ -70,6 +74,8 @@ pub struct FrameworkFormat {
     pub(super) counted: &'static [&'static str],
     /// The header types that its consumers accept.
     pub(super) header_types: HeaderTypes,
+    /// Only for a framework that writes records.
+    pub(super) record: Option<RecordColumns>,
 }
 
 /// What recorded the origin of a message.
@@ -123,7 +129,33 @@ impl FrameworkFormat {
 
 /// The rows that apply to a message.
 pub(super) fn formats(message: &Message) -> impl Iterator<Item = &'static FrameworkFormat> {
-    FRAMEWORKS.iter().filter(|format| format.applies_to(message))
+    formats_with(message, |_| true)
+}
+
+/// The rows that have a column, and apply to a message. The markers of other rows are not searched.
+pub(super) fn formats_with(
+    message: &Message,
+    has_column: impl Fn(&FrameworkFormat) -> bool + Copy,
+) -> impl Iterator<Item = &'static FrameworkFormat> {
+    let amqp_rows = if is_record(&message.properties) { &[] } else { FRAMEWORKS };
+    let amqp_rows = amqp_rows.iter().filter(move |row| has_column(row) && row.applies_to(message));
+    record_rows(&message.properties).filter(move |row| has_column(row)).chain(amqp_rows)
+}
+
+/// One bit for each row that applies to a record.
+pub(super) fn matching_record_rows(message: &Message) -> u32 {
+    RECORD_FRAMEWORKS.iter().enumerate().map(|(index, row)| u32::from(row.applies_to(message)) << index).sum()
+}
+
+/// The rows that applied to a record when it was read. An AMQP message has none.
+pub(super) fn record_rows(properties: &Properties) -> impl Iterator<Item = &'static FrameworkFormat> + use<> {
+    let mut remaining = RecordView::of(properties).map_or(0, |record| record.rows);
+    std::iter::from_fn(move || {
+        let index = remaining.trailing_zeros();
+        let row = RECORD_FRAMEWORKS.get(index as usize)?;
+        remaining ^= 1 << index;
+        Some(row)
+    })
 }
 
 /// The values of a message in one column, in the order of the rows.
@@ -131,7 +163,7 @@ pub(super) fn values(
     message: &Message,
     column: fn(&FrameworkFormat) -> FieldLocations,
 ) -> impl Iterator<Item = HeaderValue> {
-    let rows = FRAMEWORKS.iter().filter(move |row| !column(row).is_empty() && row.applies_to(message));
+    let rows = formats_with(message, move |row| !column(row).is_empty());
     rows.flat_map(column).filter_map(|location| location.read(message))
 }
 
@@ -142,10 +174,8 @@ pub(super) fn work_queue(message: &Message, frameworks: &FrameworkTable) -> Opti
         let parts: Vec<String> = row.work_queue_parts.iter().map(read).collect::<Option<_>>()?;
         (!parts.is_empty()).then(|| parts.join("."))
     };
-    let mut rows = FRAMEWORKS
-        .iter()
-        .filter(|row| !row.work_queue.is_empty() || !row.work_queue_parts.is_empty())
-        .filter(|row| row.applies_to(message));
+    let mut rows =
+        formats_with(message, |row| !row.work_queue.is_empty() || !row.work_queue_parts.is_empty());
     frameworks
         .custom_text(message, FrameworkColumn::WorkQueue)
         .or_else(|| rows.find_map(|row| row.work_queue.iter().find_map(read).or_else(|| join_parts(row))))
@@ -158,6 +188,9 @@ pub(crate) fn counted_headers() -> impl Iterator<Item = &'static str> {
 
 /// The header types that all frameworks of a message accept.
 pub(super) fn accepted_header_types(message: &Message) -> HeaderTypes {
+    if is_record(&message.properties) {
+        return HeaderTypes::Strings;
+    }
     let mut restricted = FRAMEWORKS.iter().filter(|row| row.header_types != HeaderTypes::Any);
     restricted.find(|row| row.applies_to(message)).map_or(HeaderTypes::Any, |row| row.header_types)
 }
@@ -165,8 +198,8 @@ pub(super) fn accepted_header_types(message: &Message) -> HeaderTypes {
 /// The warning for a user who has read this message, if its framework treats redelivered messages differently.
 pub(crate) fn redelivery_warning(message: &Message) -> Option<String> {
     let mut rows =
-        FRAMEWORKS.iter().filter(|row| matches!(row.hazard, Some(FrameworkHazard::RejectsRedelivered)));
-    let name = rows.find(|row| row.applies_to(message))?.name;
+        formats_with(message, |row| matches!(row.hazard, Some(FrameworkHazard::RejectsRedelivered)));
+    let name = rows.next()?.name;
     Some(format!(
         "RabbitMQ has marked the messages that were read as redelivered. A {name} consumer of this queue counts that \
          as a failed attempt, and deletes a message that has no retry left: allow it at least one retry, or move the \

@@ -38,7 +38,7 @@ pub(crate) const WATERMILL_REASON: &str = "reason_poisoned";
 /// Symfony drops a failed message that has this stamp.
 pub(crate) const FAILURE_STAMP: FieldLocation = Stamp("SentToFailureTransportStamp", "originalReceiverName");
 
-const EMPTY: FrameworkFormat = FrameworkFormat {
+pub(super) const EMPTY: FrameworkFormat = FrameworkFormat {
     name: "",
     markers: &[],
     error_type: &[],
@@ -62,9 +62,10 @@ const EMPTY: FrameworkFormat = FrameworkFormat {
     exported: &[],
     counted: &[],
     header_types: HeaderTypes::Any,
+    record: None,
 };
 
-const REDRIVE: FrameworkFormat = FrameworkFormat {
+pub(super) const REDRIVE: FrameworkFormat = FrameworkFormat {
     name: "The code from `redrive client`",
     error_type: &[Header("x-error-type")],
     error_message: &[Header("x-error-message")],
@@ -166,7 +167,7 @@ const NSERVICEBUS: FrameworkFormat = FrameworkFormat {
 };
 
 /// `DeadLetterQueueConstants.cs`, `EnvelopeMapper.cs`, `HandlerPipeline.cs`.
-const WOLVERINE: FrameworkFormat = FrameworkFormat {
+pub(super) const WOLVERINE: FrameworkFormat = FrameworkFormat {
     name: "Wolverine",
     markers: &[HeaderPrefix("exception-"), Field(Header("wolverine-protocol-version"))],
     error_type: &[Header("exception-type")],
@@ -322,7 +323,7 @@ const OLD_SNEAKERS: FrameworkFormat = FrameworkFormat {
 
 /// `middleware/poison.go`, and `marshaler.go` of watermill-amqp. The default marshaler refuses a message with any header
 /// that is not a string, including `x-death` and the delivery counters. Applications can rename the header of the id.
-const WATERMILL: FrameworkFormat = FrameworkFormat {
+pub(super) const WATERMILL: FrameworkFormat = FrameworkFormat {
     name: "Watermill",
     markers: &[Field(Header("_watermill_message_uuid")), Field(Header("topic_poisoned"))],
     error_message: &[Header(WATERMILL_REASON)],
@@ -347,7 +348,7 @@ const MOLECULER: FrameworkFormat = FrameworkFormat {
     ..EMPTY
 };
 
-const OTHERS: FrameworkFormat = FrameworkFormat {
+pub(super) const OTHERS: FrameworkFormat = FrameworkFormat {
     name: "Other consumers",
     failure_time: &[Header("failed-at")],
     message_type: &[Header("type")],

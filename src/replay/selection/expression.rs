@@ -40,6 +40,7 @@ pub struct Expression {
 pub(crate) struct ExpressionVariables {
     pub(crate) headers: bool,
     pub(crate) properties: bool,
+    /// Includes the key of a record, which is hidden with its body.
     pub(crate) body: bool,
 }
 
@@ -99,7 +100,7 @@ impl Expression {
         ExpressionVariables {
             headers: self.uses.headers,
             properties: self.uses.properties,
-            body: self.uses.bodies > 0,
+            body: self.uses.bodies > 0 || self.uses.record_key,
         }
     }
 
@@ -111,8 +112,9 @@ impl Expression {
         let variables = self.variables();
         let reads_content = self.uses.body_form != check::BodyForm::Bytes
             || self.uses.body_functions
-            || self.uses.body_as_string;
-        let body = match variables.body {
+            || self.uses.body_as_string
+            || body::schema::has_schema(message);
+        let body = match self.uses.bodies > 0 {
             true if reads_content => {
                 Some(body::DecodedBody::of(message).map_err(|error| error.to_string())?.bytes)
             }
@@ -133,6 +135,10 @@ impl Expression {
         }
         if variables.properties {
             context.add_variable_from_value("properties", convert::properties(message));
+        }
+        if self.uses.record_key {
+            let key = convert::record_key(message).ok_or("only Kafka's records have a recordKey")?;
+            context.add_variable_from_value(check::RECORD_KEY, key);
         }
         if let Some(body) = body {
             if self.uses.body_functions {

@@ -21,6 +21,8 @@ pub(super) fn check(
     names: SettingNames,
     found: &mut PreflightFindings,
 ) {
+    let unmovable = counts.left.get(&KeptReason::Unmovable).copied().unwrap_or_default();
+    warn(found, "Unmovable", unmovable, explain_unmovable(read));
     check_selected(asked, counts, names, found);
     found.0.extend(counts.failure_route.clone());
     check_compatibility(counts, names, found);
@@ -47,6 +49,14 @@ pub(super) fn check(
     }
 }
 
+fn explain_unmovable(read: PlannedRead) -> &'static str {
+    if read.has_records {
+        "can't be published again, as they exceed the target's max.message.bytes, a share group has written them without key and value, or a header's name is not UTF-8: they stay in the topic"
+    } else {
+        "can't be published again, as their headers or body are too large or they expect a reply on a closed channel: they stay in the queue"
+    }
+}
+
 fn check_selected(
     asked: &RequestedRun,
     counts: &SelectionCounts,
@@ -55,11 +65,6 @@ fn check_selected(
 ) {
     let left = |left: KeptReason| counts.left.get(&left).copied().unwrap_or_default();
     let mut count = |check, count, message: &str| warn(found, check, count, message);
-    count(
-        "Unmovable",
-        left(KeptReason::Unmovable),
-        "can't be published again, as their headers or body are too large or they expect a reply on a closed channel: they stay in the queue",
-    );
     count(
         "UnknownOrigin",
         left(KeptReason::UnknownOrigin),

@@ -11,6 +11,9 @@ use super::body_functions;
 /// The variables that an expression can read.
 const VARIABLES: [&str; 3] = ["headers", "properties", "body"];
 
+/// A further variable, which only Kafka's records have.
+pub(super) const RECORD_KEY: &str = "recordKey";
+
 /// The fields of `properties`.
 const PROPERTIES: [&str; 14] = [
     "exchange",
@@ -87,6 +90,7 @@ pub(super) struct UsedFields {
     pub(super) patterns: Arc<Vec<regex::Regex>>,
     pub(super) headers: bool,
     pub(super) properties: bool,
+    pub(super) record_key: bool,
     pub(super) body_form: BodyForm,
     /// Whether it has `string(body)`.
     pub(super) body_as_string: bool,
@@ -158,6 +162,11 @@ impl<'a> ExpressionCheck<'a> {
         match name {
             "headers" => self.uses.headers = true,
             "properties" => self.uses.properties = true,
+            RECORD_KEY if self.allow_body => self.uses.record_key = true,
+            RECORD_KEY => {
+                let message = "the pipeline hides keys together with bodies: set replayPolicy.allowBody in the RetryPipeline";
+                return Err(self.found(node, message.to_owned()));
+            }
             "body" => return self.body(node, in_loop),
             _ => {
                 let message = format!("there is no variable {name:?}: there are {}", VARIABLES.join(", "));

@@ -10,13 +10,20 @@ use serde_json::Value as Json;
 
 use super::check::BodyForm;
 use crate::replay::body::MAX_DECODED_BYTES;
-use crate::replay::message::{HeaderTable, HeaderValue, Message};
+use crate::replay::message::{HeaderValue, Message};
+use crate::replay::record::RecordView;
 
 /// Lists and tables that are nested deeper become null.
 const MAX_DEPTH: usize = 32;
 
 pub(super) fn headers(message: &Message) -> Cel {
-    table(message.properties.headers.as_ref().unwrap_or(&HeaderTable::new()), 0)
+    table(message.properties.shown_headers(), 0)
+}
+
+/// A string, bytes if the key is not UTF-8, or null. `None` if the message is not a record.
+pub(super) fn record_key(message: &Message) -> Option<Cel> {
+    let key = RecordView::of(&message.properties)?.key;
+    Some(key.map_or(Cel::Null, |key| value(&HeaderValue::Text(key.to_vec()), 0)))
 }
 
 /// The properties that are set, and the last exchange and routing key.
@@ -85,8 +92,8 @@ fn seconds(seconds: u64) -> Cel {
     i64::try_from(seconds).map_or(Cel::UInt(seconds), Cel::Int)
 }
 
-fn table(table: &HeaderTable, depth: usize) -> Cel {
-    let entries = table.iter().map(|(name, field)| (Key::from(name.clone()), value(field, depth)));
+fn table<'a>(table: impl IntoIterator<Item = (&'a String, &'a HeaderValue)>, depth: usize) -> Cel {
+    let entries = table.into_iter().map(|(name, field)| (Key::from(name.clone()), value(field, depth)));
     Cel::Map(Map { map: Arc::new(entries.collect()) })
 }
 

@@ -6,6 +6,7 @@
 
 use super::check::UsedFields;
 use crate::replay::message::{HeaderTable, HeaderValue, Message};
+use crate::replay::record::RecordView;
 
 /// The maximum number of steps on one message. The expression fails on a message that could need more.
 pub(super) const MAX_STEPS: u64 = 1 << 30;
@@ -20,6 +21,10 @@ const PROPERTIES: u64 = 16;
 pub(super) fn steps(uses: &UsedFields, length: u64, message: &Message, body_bytes: usize) -> u64 {
     let mut values = 0;
     let mut bytes = properties(message);
+    if uses.record_key {
+        bytes +=
+            RecordView::of(&message.properties).and_then(|record| record.key).map_or(0, <[u8]>::len) as u64;
+    }
     if uses.headers {
         message.properties.headers.iter().for_each(|headers| add_table(headers, &mut values, &mut bytes));
     }

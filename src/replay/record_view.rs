@@ -1,0 +1,202 @@
+//! The parts of a Kafka record for which [`super::message::Message`] has no field.
+//!
+//! They are a list in one reserved header. It begins with a short string, which no broker delivers and no export can
+//! express, so a publisher can't forge it. It is never published or shown.
+
+use std::fmt;
+
+use super::message::{HeaderTable, HeaderValue, Properties};
+
+/// The empty name sorts first, so telling a record from an AMQP message needs no search.
+pub(super) const RESERVED_HEADER: &str = "";
+/// How many items of the list describe the record. The others are derived, and not part of its fingerprint.
+const IDENTIFYING_ITEMS: usize = 7;
+const ROWS_ITEM: usize = IDENTIFYING_ITEMS;
+const SCHEMA_ITEM: usize = ROWS_ITEM + 1;
+
+/// The lengths that stand for [`OrderedValue::Shown`] and for a null value in a [`HeaderOrder`].
+const SHOWN: u32 = u32::MAX;
+const NULL: u32 = u32::MAX - 1;
+
+/// Where a record is in its topic.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct RecordPosition {
+    pub(crate) partition: i32,
+    pub(crate) offset: i64,
+}
+
+impl fmt::Display for RecordPosition {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}:{}", self.partition, self.offset)
+    }
+}
+
+/// The content of the reserved header.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct RecordView<'a> {
+    pub(crate) topic_id: &'a str,
+    pub(crate) position: RecordPosition,
+    /// Milliseconds since 1970; negative if the record has no timestamp.
+    pub(crate) timestamp: i64,
+    /// It is hidden wherever the body is.
+    pub(crate) key: Option<&'a [u8]>,
+    pub(crate) has_null_value: bool,
+    pub(super) order: HeaderOrder<'a>,
+    /// One bit for each row of the framework table that applies.
+    pub(super) rows: u32,
+    /// The reference to the body's schema; empty without one.
+    pub(super) schema: &'a [u8],
+}
+
+impl<'a> RecordView<'a> {
+    /// `None` for a message that is not a record.
+    pub(crate) fn of(properties: &'a Properties) -> Option<Self> {
+        use HeaderValue::{Bool, Bytes, I32, I64, Short, U32};
+        let [
+            Short(topic_id),
+            I32(partition),
+            I64(offset),
+            I64(timestamp),
+            key,
+            Bool(has_null_value),
+            Bytes(order),
+            U32(rows),
+            Bytes(schema),
+        ] = reserved_items(properties.headers.as_ref()?)?
+        else {
+            return None;
+        };
+        Some(Self {
+            topic_id,
+            position: RecordPosition { partition: *partition, offset: *offset },
+            timestamp: *timestamp,
+            key: if let Bytes(key) = key { Some(key) } else { None },
+            has_null_value: *has_null_value,
+            order: HeaderOrder(order),
+            rows: *rows,
+            schema,
+        })
+    }
+
+    pub(super) fn to_header(self) -> HeaderValue {
+        HeaderValue::Array(vec![
+            HeaderValue::Short(self.topic_id.to_owned()),
+            HeaderValue::I32(self.position.partition),
+            HeaderValue::I64(self.position.offset),
+            HeaderValue::I64(self.timestamp),
+            self.key.map_or(HeaderValue::Void, |key| HeaderValue::Bytes(key.to_vec())),
+            HeaderValue::Bool(self.has_null_value),
+            HeaderValue::Bytes(self.order.0.to_vec()),
+            HeaderValue::U32(self.rows),
+            HeaderValue::Bytes(self.schema.to_vec()),
+        ])
+    }
+}
+
+fn reserved_items(headers: &HeaderTable) -> Option<&[HeaderValue]> {
+    match headers.first_key_value()? {
+        (name, HeaderValue::Array(items)) if name == RESERVED_HEADER => {
+            let is_reserved = items.len() == SCHEMA_ITEM + 1 && matches!(items[0], HeaderValue::Short(_));
+            is_reserved.then_some(items)
+        }
+        _ => None,
+    }
+}
+
+pub(crate) fn is_record(properties: &Properties) -> bool {
+    properties.headers.as_ref().and_then(reserved_items).is_some()
+}
+
+/// What a fingerprint covers of the reserved header. Empty for an AMQP message.
+pub(super) fn identifying_items(properties: &Properties) -> &[HeaderValue] {
+    properties.headers.as_ref().and_then(reserved_items).map_or(&[], |items| &items[..IDENTIFYING_ITEMS])
+}
+
+pub(super) fn set_schema(properties: &mut Properties, reference: Vec<u8>) {
+    if is_record(properties)
+        && let Some(HeaderValue::Array(items)) = reserved_header_mut(properties)
+    {
+        items[SCHEMA_ITEM] = HeaderValue::Bytes(reference);
+    }
+}
+
+/// Removes the earlier values of the repeated headers with these names.
+pub(super) fn remove_earlier_values(properties: &mut Properties, is_removed: impl Fn(&str) -> bool) {
+    let Some(record) = RecordView::of(properties) else { return };
+    let mut order = Vec::new();
+    for header in record.order {
+        if header.value == OrderedValue::Shown || !is_removed(header.name) {
+            header.append_to(&mut order);
+        }
+    }
+    let changed = RecordView { order: HeaderOrder(&order), ..record }.to_header();
+    if let Some(reserved) = reserved_header_mut(properties) {
+        *reserved = changed;
+    }
+}
+
+fn reserved_header_mut(properties: &mut Properties) -> Option<&mut HeaderValue> {
+    properties.headers.as_mut()?.get_mut(RESERVED_HEADER)
+}
+
+impl Properties {
+    /// All headers except the reserved header of a record.
+    pub(crate) fn shown_headers(&self) -> impl Iterator<Item = (&String, &HeaderValue)> {
+        self.headers.iter().flatten().skip(is_record(self).into())
+    }
+}
+
+/// The headers of a record in their order, packed into one allocation. Each name and each value follows its length.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct HeaderOrder<'a>(pub(super) &'a [u8]);
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct OrderedHeader<'a> {
+    pub(super) name: &'a str,
+    pub(super) value: OrderedValue<'a>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OrderedValue<'a> {
+    /// The last value of its name, which is in the message's table of headers.
+    Shown,
+    /// A value that a later header of the same name hides.
+    Earlier(Option<&'a [u8]>),
+}
+
+impl OrderedHeader<'_> {
+    pub(super) fn append_to(self, order: &mut Vec<u8>) {
+        // Kafka's lengths have 31 bits.
+        order.extend((self.name.len() as u32).to_be_bytes());
+        order.extend_from_slice(self.name.as_bytes());
+        match self.value {
+            OrderedValue::Shown => order.extend(SHOWN.to_be_bytes()),
+            OrderedValue::Earlier(None) => order.extend(NULL.to_be_bytes()),
+            OrderedValue::Earlier(Some(value)) => {
+                order.extend((value.len() as u32).to_be_bytes());
+                order.extend_from_slice(value);
+            }
+        }
+    }
+}
+
+impl HeaderOrder<'_> {
+    fn read_length(&mut self) -> Option<u32> {
+        Some(u32::from_be_bytes(self.0.split_off(..4)?.try_into().ok()?))
+    }
+}
+
+impl<'a> Iterator for HeaderOrder<'a> {
+    type Item = OrderedHeader<'a>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        let name_length = self.read_length()? as usize;
+        let name = str::from_utf8(self.0.split_off(..name_length)?).ok()?;
+        let value = match self.read_length()? {
+            SHOWN => OrderedValue::Shown,
+            NULL => OrderedValue::Earlier(None),
+            length => OrderedValue::Earlier(Some(self.0.split_off(..length as usize)?)),
+        };
+        Some(OrderedHeader { name, value })
+    }
+}

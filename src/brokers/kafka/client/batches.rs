@@ -58,6 +58,10 @@ impl FetchedBatches {
             return Ok(None);
         }
         let batch = RecordBatch::decode_with_limit(&mut self.bytes, MAX_DECOMPRESSED_BYTES)?;
+        if self.bytes.is_empty() {
+            // An empty slice would keep the response in memory.
+            self.bytes = Bytes::new();
+        }
         let last_offset = batch.base_offset.saturating_add(batch.last_offset_delta.into());
         let has_batch = |transaction: &AbortedTransaction| {
             transaction.producer_id == batch.producer_id && transaction.first_offset <= last_offset

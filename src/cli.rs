@@ -56,6 +56,7 @@ mod suggested_command;
 mod table;
 mod units;
 mod version;
+mod wording;
 mod yaml;
 
 use std::ffi::{OsStr, OsString};
@@ -109,7 +110,7 @@ enum Command {
     /// Write dead letters as JSON Lines, and leave them in their queue.
     Export(Box<export::ExportArguments>),
     /// Publish the messages of an export to a queue.
-    Restore(restore::RestoreArguments),
+    Restore(Box<restore::RestoreArguments>),
     /// Replay dead letters, or only plan the replay.
     Replay(Box<replay::ReplayArguments>),
     /// Approve another user's replay.
@@ -126,7 +127,7 @@ enum Command {
     /// Print the custom resource definitions (CRDs).
     Crds(crds::CrdsArguments),
     /// Print the audit records of a DlqReplay.
-    Audit(audit::AuditArguments),
+    Audit(Box<audit::AuditArguments>),
     /// Print a shell completion script for commands and resource names.
     Completion(completion::CompletionArguments),
     /// Print the versions of this binary and of the operator.

@@ -70,7 +70,11 @@ pub(crate) async fn require_queue(broker: &dyn Broker, vhost: &str, name: &str) 
     if let Some(queue) = namesakes.min_by_key(|queue| strsim::damerau_levenshtein(vhost, &queue.vhost)) {
         advice = format!(": did you mean the vhost {:?}?", queue.vhost);
     }
+    let capabilities = broker.capabilities();
     Err(ActionError::NotFound(match error {
+        None if !capabilities.has_vhosts => {
+            format!("there is no {} {name:?}{advice}", capabilities.words.queue)
+        }
         None => format!("there is no queue {name:?} in vhost {vhost:?}{advice}"),
         Some(error) if !advice.is_empty() => format!("{error}{advice}"),
         Some(BrokerError::Forbidden { .. }) => return Ok(()),

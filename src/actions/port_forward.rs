@@ -64,7 +64,10 @@ impl ReachedBroker {
 
     /// Like [`Self::through`], for an address that a tenant has chosen and the operator has reached. It contacts no
     /// other host, and its name can't lead to this machine or to an unrelated Service.
-    pub(crate) async fn unasked(cluster: &Connected, mut endpoint: Endpoint) -> Result<Self, ActionError> {
+    pub(crate) async fn unasked(cluster: &Connected, endpoint: &BrokerEndpoint) -> Result<Self, ActionError> {
+        let refused =
+            || ActionError::Forbidden(format!("{} is contacted only on request", endpoint.address()));
+        let mut endpoint = Endpoint::clone(endpoint.rabbitmq().ok_or_else(refused)?);
         if !endpoint.has_one_host() {
             endpoint.amqp = endpoint.management.clone();
         }

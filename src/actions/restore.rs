@@ -61,7 +61,7 @@ impl QueueRestore {
 
     /// Reads the whole file, and blocks meanwhile.
     pub(crate) fn check(&mut self) -> Result<CheckedExport, RestoreError> {
-        let checked = self.messages.check(&*self.writer)?;
+        let checked = self.messages.check(&*self.writer, self.broker.capabilities())?;
         self.remaining = checked.totals;
         self.progress.total = checked.totals.messages;
         Ok(checked)

@@ -112,6 +112,11 @@ impl BrokerEndpoint {
         }
     }
 
+    /// Whether a client contacts no host but that of the address.
+    pub(crate) fn has_one_host(&self) -> bool {
+        self.rabbitmq().is_some_and(|endpoint| endpoint.has_one_host())
+    }
+
     pub(crate) fn user(&self) -> String {
         match self {
             Self::RabbitMq(endpoint) => endpoint.credentials.username.clone(),

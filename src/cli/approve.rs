@@ -7,6 +7,7 @@ use super::replay::edit::print_examples;
 use super::replay::follow::{Until, follow};
 use super::replay::listing::print_listing;
 use super::replay::{Ending, failed, text};
+use super::wording::{adopt_pipeline, worded};
 use super::{CommandError, print};
 use crate::actions::approve::{self, PendingApproval};
 use crate::api::ReplayOperation;
@@ -82,6 +83,7 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, CommandError> {
     let cluster = arguments.cluster.connect().await?;
     let pending = approve::review(&cluster, &arguments.name, arguments.plan_hash.as_deref(), None).await?;
     let PendingApproval { replay, plan, approver } = &pending;
+    adopt_pipeline(&cluster, &replay.spec.pipeline_ref.name).await;
     let me = &approver.name;
     let most = arguments.max_messages.unwrap_or_else(|| text::most(replay, plan));
     print(&format!("{}\n", text::plan(replay, plan)));
@@ -109,7 +111,8 @@ fn wording(PendingApproval { replay, plan, .. }: &PendingApproval, most: i64) ->
     if operation == ReplayOperation::Replay {
         let most = text::number(most);
         let verb = if replay.spec.edit().is_some() { "editing and moving" } else { "moving" };
-        return (format!("{verb} at most {most} messages"), format!("at most {most} messages move"));
+        let noun = worded("messages");
+        return (format!("{verb} at most {most} {noun}"), format!("at most {most} {noun} move"));
     }
     // A higher limit adds no message to an exact plan.
     let messages = if plan.exact.is_some() { most.min(text::most(replay, plan)) } else { most };

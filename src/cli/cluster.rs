@@ -194,8 +194,11 @@ fn missing_kubeconfig() -> Option<PathBuf> {
 
 /// Reads a pipeline. If it is missing, the error suggests the nearest name.
 pub(super) async fn get_pipeline(cluster: &Connected, name: &str) -> Result<RetryPipeline, ClusterError> {
-    match cluster.api().get(name).await {
-        Ok(pipeline) => Ok(pipeline),
+    match cluster.api::<RetryPipeline>().get(name).await {
+        Ok(pipeline) => {
+            super::wording::adopt(pipeline.spec.broker.capabilities());
+            Ok(pipeline)
+        }
         Err(error) => Err(ClusterError::Pipeline(missing::explain_pipeline(cluster, name, error).await)),
     }
 }

@@ -21,13 +21,19 @@ pub(super) fn require_terminal() -> Result<(), ConfirmError> {
 
 /// Whether the user answers yes.
 pub(super) fn confirm(question: &str) -> Result<bool, ConfirmError> {
+    let answer = read_answer(&format!("{question} [y/N]"))?.unwrap_or_default();
+    Ok(matches!(answer.to_lowercase().as_str(), "y" | "yes"))
+}
+
+/// The user's trimmed line, or `None` at the end of the input.
+pub(super) fn read_answer(question: &str) -> Result<Option<String>, ConfirmError> {
     require_terminal()?;
     let mut error = std::io::stderr();
-    let _ = write!(error, "{question} [y/N] ");
+    let _ = write!(error, "{question} ");
     let _ = error.flush();
     let mut answer = String::new();
     std::io::stdin().lock().read_line(&mut answer).map_err(ConfirmError::UnreadableAnswer)?;
-    Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+    Ok((!answer.is_empty()).then(|| answer.trim().to_owned()))
 }
 
 /// Prompts on a detached thread, so that the process can exit after Ctrl-C without an answer.

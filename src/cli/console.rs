@@ -73,6 +73,7 @@ pub(super) struct ConsoleArguments {
     #[arg(long, value_name = "FILE", conflicts_with_all = [
         "port", "allow_unknown_settings", "allow_writes", "trace_url", "namespace", "impersonated",
         "broker", "amqp", "username", "password_file", "token_file", "ca",
+        "client_config", "schema_registry", "consumer_group", "ledger_topic", "ledger",
     ])]
     team_config: Option<PathBuf>,
 
@@ -131,9 +132,11 @@ async fn serve(arguments: &ConsoleArguments) -> Result<(), CommandError> {
     stop_on_signals(stop.clone())?;
     let stopping = stop.clone();
     let replays = if arguments.allow_writes { ", and cancelling any open replay" } else { "" };
+    let has_free_reads = arguments.broker.capabilities().has_free_reads;
+    let risk = if has_free_reads { "" } else { " A second Ctrl-C can reorder a queue that is being read." };
     tokio::spawn(async move {
         stopping.cancelled().await;
-        eprintln!("Stopping{replays}. A second Ctrl-C can reorder a queue that is being read.");
+        eprintln!("Stopping{replays}.{risk}");
     });
     let announce = |address: &str, is_first: bool| {
         let purpose = if is_first { "Open the console" } else { "For another browser" };
@@ -149,35 +152,43 @@ fn context_name(cluster: &Cluster) -> Option<String> {
     flag("--context").or_else(|| kubeconfig().ok()?.current_context)
 }
 
+fn broker_source(
+    arguments: &ConsoleArguments,
+    broker: ReachedBroker,
+) -> Result<ConsoleSource, ConsoleCommandError> {
+    let access = arguments.broker.clone();
+    let allows_unknown = arguments.allow_unknown_settings;
+    access.refuse_flags([(
+        "--allow-unknown-settings",
+        allows_unknown && access.capabilities().has_free_reads,
+    )])?;
+    let restore = move |archive: &str, vhost: &str, queue: &str| {
+        access.command_with(&["restore", archive], vhost, queue).to_string()
+    };
+    let report = |line: &str| eprintln!("{}", clean(line));
+    let directory = arguments
+        .allow_writes
+        .then(std::env::current_dir)
+        .transpose()
+        .map_err(ConsoleCommandError::CurrentDirectory)?;
+    Ok(ConsoleSource::Broker {
+        broker: broker.into(),
+        allows_unknown,
+        trace_url: arguments.trace_url.clone(),
+        frameworks: FrameworkFile::table(arguments.framework_headers.as_ref()),
+        key: arguments.message_key.clone(),
+        replays: directory.map(|directory| ConsoleReplays::new(directory, Box::new(restore), report)),
+    })
+}
+
 async fn source(arguments: &ConsoleArguments) -> Result<ConsoleSource, ConsoleCommandError> {
     let ConsoleArguments { broker, cluster, allow_unknown_settings, allow_writes, trace_url, .. } = arguments;
     let flags = cluster.flags();
-    if let Some(endpoint) = broker.endpoint()? {
-        return match flags.first() {
-            Some((flag, _)) => Err(ConsoleCommandError::ClusterFlagWithBroker(flag)),
-            None => {
-                let access = broker.clone();
-                let restore = move |archive: &str, vhost: &str, queue: &str| {
-                    access.command_with(&["restore", archive], vhost, queue).to_string()
-                };
-                let report = |line: &str| eprintln!("{}", clean(line));
-                let broker = ReachedBroker::direct(broker.with_amqp_port(endpoint).await).into();
-                let directory = allow_writes
-                    .then(std::env::current_dir)
-                    .transpose()
-                    .map_err(ConsoleCommandError::CurrentDirectory)?;
-                let replays =
-                    directory.map(|directory| ConsoleReplays::new(directory, Box::new(restore), report));
-                Ok(ConsoleSource::Broker {
-                    broker,
-                    allows_unknown: *allow_unknown_settings,
-                    trace_url: trace_url.clone(),
-                    frameworks: FrameworkFile::table(arguments.framework_headers.as_ref()),
-                    key: arguments.message_key.clone(),
-                    replays,
-                })
-            }
-        };
+    if let Some((flag, _)) = flags.first().filter(|_| broker.is_given()) {
+        return Err(ConsoleCommandError::ClusterFlagWithBroker(flag));
+    }
+    if let Some(endpoint) = broker.any_endpoint().await? {
+        return broker_source(arguments, ReachedBroker::direct(endpoint));
     }
     if *allow_writes {
         return Err(ConsoleCommandError::WritesWithoutBroker);

@@ -35,7 +35,7 @@ pub(super) async fn offer_to_lift(
         return Ok(());
     }
     let observe = async {
-        let management = Management::new(&broker.endpoint, broker.guard.clone())?;
+        let management = broker.management()?;
         Ok::<_, BrokerError>((management.current_read_facts(&queue.vhost, &queue.name).await?, management))
     };
     let Ok((Some(mut facts), management)) = observe.await else { return Ok(()) };

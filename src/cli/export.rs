@@ -8,6 +8,7 @@ use super::cluster::Cluster;
 use super::queue_access::QueueAccess;
 use super::replay::selection::{SelectionArguments, scan_limit, selection_gaps};
 use super::replay::text::{clean, is_invisible};
+use super::wording::worded;
 use super::{CommandError, CommandOutcome, fail};
 use crate::actions::export::{ExportSummary, MessageExport};
 use crate::api::PolicyNeed;
@@ -59,6 +60,7 @@ pub(super) fn run(arguments: &ExportArguments) -> CommandOutcome {
 async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandError> {
     let select = arguments.select.to_selection()?;
     let chosen = arguments.queue.choose(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
+    arguments.select.refuse_inapplicable(chosen.broker.endpoint.capabilities())?;
     let mut needs = vec![PolicyNeed::Bodies, PolicyNeed::AllHeaders];
     needs.extend(arguments.select.to_search().as_ref().and_then(PolicyNeed::key_for));
     let suggest_settings = || chosen.suggest_settings(&needs, &arguments.cluster);
@@ -72,9 +74,14 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandEr
         suggest_settings();
     }
     let summary = summary.map_err(|error| chosen.explain(error, &arguments.broker))?;
-    eprintln!("{}: {}", clean(&chosen.queue.name), totals(&summary));
+    eprintln!("{}: {}", clean(&chosen.queue.name), worded(&totals(&summary)));
+    chosen.report_omissions(&arguments.broker).await;
     if summary.of_other_queues > 0 {
-        eprintln!("{} messages have failed in other queues, and are not exported", summary.of_other_queues);
+        eprintln!(
+            "{} {}",
+            summary.of_other_queues,
+            worded("messages have failed in other queues, and are not exported")
+        );
     }
     summary.redelivery_warning.iter().for_each(|warning| eprintln!("warning: {warning}"));
     summary.counts.requeue_warning().iter().for_each(|warning| eprintln!("warning: {warning}"));

@@ -238,7 +238,7 @@ fn load(
     let vhost = vhost.ok_or(ImportError::MissingVhost)?;
     let settings = ImportSettings::new(arguments, vhost)?;
     let read = async {
-        let broker = access.connect().await?;
+        let broker = access.connect_to_rabbitmq().await?;
         let management = broker.management()?;
         match read::vhost(&management, &settings.wanted).await {
             Ok(found) => Ok(found),

@@ -5,12 +5,13 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 use super::CommandError;
-use super::broker_access::BrokerAccess;
+use super::broker_access::{BrokerAccess, refuse_flags};
 use super::cluster::{Cluster, ClusterError, get_pipeline};
 use super::escape::clean;
 use super::framework_file::FrameworkFile;
 use super::signals::stop_on_signals;
 use super::suggested_command::SuggestedCommand;
+use super::wording::worded;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
 use crate::api::{Category, PolicyNeed, ReplayFrom, RetryPipeline, TargetQueue};
@@ -58,7 +59,7 @@ pub(super) struct QueueArguments {
     #[arg(long, requires = "pipeline")]
     parking_lot: bool,
 
-    /// Use this queue of --broker, without a cluster and a pipeline. With a pipeline, use this queue of its
+    /// Use this queue or topic of --broker, without a cluster and a pipeline. With a pipeline, use this queue of its
     /// deadLetter.additionalQueues.
     #[arg(long, value_name = "QUEUE", conflicts_with_all = ["quarantine", "parking_lot"])]
     queue: Option<String>,
@@ -165,6 +166,14 @@ impl QueueAccess {
             return Err(QueueAccessError::KeyWithPipeline.into());
         }
         let (mut queue, broker, pipeline) = self.source.find(access, cluster, check).await?;
+        let capabilities = broker.endpoint.capabilities();
+        if capabilities.has_free_reads {
+            let flags = [
+                ("--lift-delivery-limit", self.lift_delivery_limit),
+                ("--allow-unknown-settings", self.allow_unknown_settings),
+            ];
+            refuse_flags(capabilities, flags)?;
+        }
         if pipeline.is_none() {
             queue.frameworks = FrameworkFile::table(self.framework_headers.as_ref());
             queue.key.clone_from(&self.message_key);
@@ -221,6 +230,23 @@ impl ChosenQueue {
         let stop = CancellationToken::new();
         stop_on_signals(stop.clone())?;
         Ok(Self { queue, broker, stop, pipeline })
+    }
+
+    /// Prints how the ledger and `--consumer-group` have affected a read.
+    pub(super) async fn report_omissions(&self, access: &BrokerAccess) {
+        if let Some(group) = &access.kafka.consumer_group {
+            eprintln!("note: left out: any dead letters of other consumer groups than {group:?}");
+        }
+        if let Some(file) = access.kafka.ledger.as_ref().filter(|file| !file.exists()) {
+            eprintln!("warning: --ledger: {file:?} does not exist, so it hides nothing");
+        }
+        let Ok(Some(ledger)) = self.broker.client().ledger(&self.queue.name).await else { return };
+        if let Some(warning) = ledger.read_warning() {
+            eprintln!("warning: {}", worded(&warning));
+        }
+        if let Some(note) = ledger.read_note() {
+            eprintln!("note: {note}");
+        }
     }
 
     /// Prints the patch that meets these needs, unless the pipeline meets them. The command's own read reports other

@@ -139,7 +139,7 @@ pub(super) struct ReplayArguments {
     from: Option<QueueOrExchange>,
 
     /// The target: work-queue, origin, quarantine:CATEGORY, parking-lot, queue:NAME, exchange:NAME
-    /// or discard. Default: work-queue.
+    /// or discard. On Kafka, topic:NAME means queue:NAME. Default: work-queue.
     #[arg(long, value_name = "PLACE", help_heading = "Source and target")]
     to: Option<QueueOrExchange>,
 
@@ -147,7 +147,7 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "KEY", help_heading = "Source and target")]
     to_key: Option<String>,
 
-    /// Allow a target that routes a message to several queues.
+    /// Allow a target that routes a message to several queues, or that several consumer groups read.
     #[arg(long, help_heading = "Source and target")]
     allow_fanout: bool,
 
@@ -366,6 +366,7 @@ fn show(manifest: &DlqReplay, output: OutputFormat) -> Ending {
 
 async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Ending, CommandError> {
     let cluster = arguments.cluster.connect().await?;
+    super::wording::adopt_pipeline(&cluster, &manifest.spec.pipeline_ref.name).await;
     // A script that requests JSON or YAML reads the refusal from the resource's status.
     if arguments.output == OutputFormat::Text
         && let Some(error) = actions::create::why_invalid(&cluster, &manifest).await
@@ -402,6 +403,7 @@ async fn follow_existing(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Re
     }
     let cluster = arguments.cluster.connect().await?;
     let replay = actions::control::find_replay(&cluster, &spec.pipeline_ref.name).await?;
+    super::wording::adopt_pipeline(&cluster, &replay.spec.pipeline_ref.name).await;
     let mut screen = arguments.screen(&replay);
     screen.shown_plan = None;
     screen.follow(&cluster, &replay, until(arguments).unwrap_or(Until::Ended)).await

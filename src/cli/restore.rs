@@ -16,6 +16,7 @@ use super::cluster::Cluster;
 use super::queue_access::{ChosenQueue, QueueArguments, report_lock_wait};
 use super::replay::text::clean;
 use super::signals::stop_on_signals;
+use super::wording::worded;
 use super::{CommandError, CommandOutcome, fail, print};
 use crate::actions::restore::{
     CheckedExport, ExportFile, ExportMessages, QueueRestore, RestoreContext, RestoreError, RestoreEvent,
@@ -131,10 +132,14 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
     let result = publish(&mut restore, &chosen, &arguments.accept_loss, total).await;
     let progress = restore.close().await;
     match result {
-        Ok(()) => Ok(print(&format!("{}: {total} of {total} messages restored\n", clean(&target.name)))),
+        Ok(()) => Ok(print(&format!(
+            "{}: {total} of {total} {} restored\n",
+            clean(&target.name),
+            worded("messages")
+        ))),
         Err(RestoreError::Write(QueueWriteError::Deleted)) => Err(RestoreCommandError::QueueDeleted.into()),
         Err(error) => {
-            let progress = progress.describe_stop();
+            let progress = worded(&progress.describe_stop());
             Err(RestoreCommandError::Stopped { source: Box::new(explain(error)), progress }.into())
         }
     }
@@ -142,7 +147,7 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
 
 fn print_warnings(checked: &CheckedExport, undeleted_lines: Option<&BTreeSet<u64>>) {
     for (text, count) in &checked.warnings {
-        eprintln!("warning: {count} of {} messages: {text}", checked.totals.messages);
+        eprintln!("warning: {count} of {} {}: {text}", checked.totals.messages, worded("messages"));
     }
     if let Some(skipped) = undeleted_lines.map(BTreeSet::len) {
         eprintln!(

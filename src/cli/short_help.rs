@@ -2,11 +2,15 @@
 
 use clap::Command;
 
+use super::broker_access::kafka;
+
 /// The flags that `-h` shows, for each command with more than fifteen flags. Other commands show all their flags.
-const EVERYDAY_FLAGS: [(&str, &str); 10] = [
+const EVERYDAY_FLAGS: [(&str, &str); 12] = [
     ("plan", "file recursive rabbitmq capacity details output broker namespace"),
     ("delete", "file recursive with-messages broker namespace"),
     ("import", "vhost file queue dead-letter-queue external secret dir broker namespace"),
+    ("check", "output broker namespace context"),
+    ("audit", "audit-vhost output broker namespace context"),
     ("status", "watch vhost all output broker namespace context"),
     ("inspect", "cause search details show-bodies parking-lot output queue vhost broker namespace"),
     ("console", "port allow-writes broker namespace context"),
@@ -19,14 +23,26 @@ const EVERYDAY_FLAGS: [(&str, &str); 10] = [
     ("controller", "watch-namespace allow-local-brokers poll-interval replay-runner log context"),
 ];
 
+/// The commands for RabbitMQ's topology. They refuse the flags for Kafka, so their help omits them.
+const TOPOLOGY_COMMANDS: [&str; 4] = ["plan", "apply", "delete", "import"];
+
 /// Shortens `-h` of the subcommands.
 pub(super) fn with_short_help(root: Command) -> Command {
     root.mut_subcommands(|command| {
+        let command = hide_refused_flags(command);
         match EVERYDAY_FLAGS.iter().find(|(name, _)| *name == command.get_name()) {
             Some((_, flags)) => show_only(command, flags),
             None => command,
         }
     })
+}
+
+fn hide_refused_flags(command: Command) -> Command {
+    if !TOPOLOGY_COMMANDS.contains(&command.get_name()) {
+        return command;
+    }
+    command
+        .mut_args(|flag| if flag.get_help_heading() == Some(kafka::HEADING) { flag.hide(true) } else { flag })
 }
 
 fn show_only(command: Command, flags: &str) -> Command {

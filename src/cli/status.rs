@@ -19,6 +19,7 @@ use super::output::OutputFormat;
 use super::replay::text::{clean, lines};
 use super::signals::stop_on_signals;
 use super::table::table;
+use super::wording::worded;
 use super::{CommandError, CommandOutcome, fail};
 use crate::actions::error::ActionError;
 use crate::actions::overview::OverviewMonitor;
@@ -31,12 +32,13 @@ that you may read, or --namespace. Numbers are live if you may read a pipeline's
 Secret. Otherwise they are the operator's, with their age.
 
 With --broker or REDRIVE_BROKER_URI it lists the dead-letter queues of that
-broker. It recognises them by routes and names, and reads no message.
+broker. It recognises them by routes and names, and reads no message of RabbitMQ.
+On Kafka a read changes nothing, so it also shows causes.
 
 Exit codes:
   0  the list is printed
   1  an error
-  2  with --broker: some vhosts could not be read
+  2  with --broker: some vhosts or topics could not be read
 
 Examples:
   redrive status --broker amqp://ann@localhost/shop
@@ -138,6 +140,10 @@ async fn show(arguments: &StatusArguments) -> Result<CommandOutcome, CommandErro
     let monitor = OverviewMonitor::new(stop.clone(), Duration::ZERO);
     let outcome = match arguments.cluster.flags().first() {
         None if access.is_given() => {
+            access.refuse_flags([(
+                "--vhost",
+                arguments.vhost.is_some() && !access.capabilities().has_vhosts,
+            )])?;
             let broker = Arc::new(access.connect().await?);
             let vhost = arguments.vhost.clone().or_else(|| access.vhost());
             let read = async |wait| queues::read(arguments, &broker, vhost.as_deref(), &monitor, wait).await;
@@ -188,13 +194,23 @@ impl StatusArguments {
     }
 
     /// A table with a count in its third column. Empty without rows.
-    fn table<const N: usize>(&self, head: [&str; N], mut rows: impl Iterator<Item = [String; N]>) -> String {
-        let mut shown = vec![head.map(str::to_owned)];
+    fn table<const N: usize>(&self, head: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
+        self.table_with_count_in(2, head, rows)
+    }
+
+    fn table_with_count_in<const N: usize>(
+        &self,
+        column: usize,
+        head: [&str; N],
+        mut rows: impl Iterator<Item = [String; N]>,
+    ) -> String {
+        let counts = column..column + 1;
+        let mut shown = vec![head.map(worded)];
         shown.extend(rows.by_ref().take(self.max_rows()).map(|row| row.map(|cell| clean(&cell))));
         match rows.count() {
             _ if shown.len() == 1 => String::new(),
-            0 => table(&shown, 2..3),
-            hidden => format!("{}and {hidden} more: add --all\n", table(&shown, 2..3)),
+            0 => table(&shown, counts),
+            hidden => format!("{}and {hidden} more: add --all\n", table(&shown, counts)),
         }
     }
 }

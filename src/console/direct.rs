@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::filter::replay_flags;
 use super::scans::{QueueSource, Scans};
+use crate::actions::direct_replay::ledger::{NO_HISTORY, ONLY_THIS_MACHINE, needs_start_time};
 use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PartObserver};
 use crate::actions::edit_examples::EditExample;
 use crate::actions::error::ActionError;
@@ -17,6 +18,7 @@ use crate::actions::plan_listing::PlanListing;
 use crate::api::conditions::ReplayReason;
 use crate::api::conditions::ReplayReason::{Cancelled, PreflightFailed};
 use crate::api::{DlqReplay, ReplayEdit, ReplaySummary, Time};
+use crate::brokers::interface::{Capabilities, LedgerState};
 use crate::replay::json_difference::compact;
 use crate::replay::setting_names::SettingNames;
 use crate::topology::names::shell_word;
@@ -90,8 +92,24 @@ impl ConsoleReplay {
         }
     }
 
+    fn ledger_warnings(&self, ledger: &LedgerState) -> Vec<String> {
+        let mut warnings = Vec::new();
+        if ledger.admin_commands.is_some() {
+            warnings.push(match &ledger.file {
+                Some(file) => format!("{ONLY_THIS_MACHINE} The ledger is the file {file:?}"),
+                None => {
+                    "to keep the ledger only on this machine, start the console with --ledger FILE".to_owned()
+                }
+            });
+        }
+        if needs_start_time(ledger, &self.request.spec) {
+            warnings.push(format!("{NO_HISTORY} To leave out older ones, search with \"Newer than\""));
+        }
+        warnings
+    }
+
     /// Reports the counts and the files in the terminal, because a stopped console shows no page.
-    fn report_result(&self, report: fn(&str)) {
+    fn report_result(&self, report: fn(&str), broker: Capabilities) {
         let state = self.state().clone();
         let spec = &self.request.spec;
         let queue = &spec.pipeline_ref.name;
@@ -99,7 +117,8 @@ impl ConsoleReplay {
         for summary in state.parts.iter().filter_map(|part| part.summary().cloned()) {
             let count = summary.replayed;
             let message = &summary.message;
-            report(&format!("{queue}: {count} {}: {message}", operation.participle()));
+            let result = broker.translate_effect(&format!("{count} {}: {message}", operation.participle()));
+            report(&format!("{queue}: {result}"));
         }
         let Some(audit) = state.audit_file else { return };
         for archive in state.archives.iter().filter(|path| path.exists()) {
@@ -121,10 +140,13 @@ impl ConsoleReplay {
         ))
         .await;
         let mut direct = direct.map_err(|error| self.explain(&error))?;
+        let mut warnings = direct.unplanned.warnings(SettingNames::Form);
+        let ledger = broker.client().ledger(&queue.name).await.map_err(|error| error.to_string())?;
+        warnings.extend(ledger.iter().flat_map(|ledger| self.ledger_warnings(ledger)));
         let audit = directory.join(direct.default_audit_file());
         *self.state() = ConsoleReplayState {
             parts: direct.parts.iter().map(|part| part.replay.clone()).collect(),
-            warnings: direct.unplanned.warnings(SettingNames::Form),
+            warnings,
             new_exchanges: direct
                 .parts
                 .iter()
@@ -245,11 +267,12 @@ impl ConsoleReplays {
         });
         recent.insert(0, replay.clone());
         let report = self.report;
+        let broker = super::wording::capabilities();
         scans.reads.clone().spawn(async move {
             let (result, refusal) = match replay.run(&source, &directory).await {
                 Ok(result) => {
                     scans.mark_outdated(&source);
-                    replay.report_result(report);
+                    replay.report_result(report, broker);
                     (result, None)
                 }
                 Err(_) if replay.cancel.is_cancelled() => {

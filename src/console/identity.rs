@@ -48,8 +48,8 @@ pub(super) async fn provide(State(console): State<Arc<Console>>, request: Reques
         }
         ConsoleSource::Broker { broker, .. } => ConsoleIdentity {
             kind: "Broker",
-            name: format!("{}{}", broker.endpoint.management, broker.endpoint.path_prefix),
-            user: Some(broker.endpoint.credentials.username.clone()),
+            name: broker.endpoint.address(),
+            user: Some(broker.endpoint.user()),
         },
     };
     IDENTITY.scope(identity, next.run(request)).await

@@ -22,12 +22,15 @@ use crate::actions::list::{self, Listable};
 use crate::actions::overview::OverviewMonitor;
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::{OidcAccount, ReplayFrom, RetryPipeline};
+use crate::brokers::interface::Capabilities;
 use crate::replay::framework::FrameworkTable;
 use crate::replay::key::KeyLocation;
 use crate::replay::trace_link::TraceUrl;
 
 pub(super) const READ_ONLY: &str =
     "To replay, discard or restore messages, start the console with --broker and --allow-writes.";
+/// The vhost in the paths of a broker without vhosts. A path can't have an empty segment.
+const NO_VHOST: &str = "-";
 const PATH_SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
 
 /// What the console shows.
@@ -88,12 +91,15 @@ impl Console {
     pub(super) fn new(source: ConsoleSource, stop: CancellationToken) -> Self {
         let limits = if let ConsoleSource::Team(team) = &source { Some(team.limits) } else { None };
         let mut scans = Scans::new(stop.clone(), limits);
-        let monitor = match limits {
+        let mut monitor = match limits {
             Some(limits) => {
                 OverviewMonitor::new(stop, limits.interval.unsigned_abs()).with_read_turns(scans.turn.clone())
             }
             None => OverviewMonitor::new(stop, std::time::Duration::ZERO),
         };
+        if let ConsoleSource::Broker { frameworks, .. } = &source {
+            monitor.set_frameworks(frameworks.clone());
+        }
         scans.overview = limits.map(|_| monitor.cause_reader());
         Self {
             source,
@@ -102,6 +108,14 @@ impl Console {
             edit_reads: EditReads::default(),
             restores: ConsoleRestores::default(),
             user: OnceCell::new(),
+        }
+    }
+
+    /// With a cluster, each pipeline has its own.
+    pub(super) fn capabilities(&self) -> Capabilities {
+        match &self.source {
+            ConsoleSource::Broker { broker, .. } => broker.endpoint.capabilities(),
+            ConsoleSource::Cluster { .. } | ConsoleSource::Team(_) => Capabilities::default(),
         }
     }
 
@@ -134,6 +148,7 @@ impl Console {
     }
 
     pub(super) fn queue_path(&self, scope: &str, name: &str) -> String {
+        let scope = if scope.is_empty() { NO_VHOST } else { scope };
         let [scope, name] = [scope, name].map(|text| utf8_percent_encode(text, PATH_SEGMENT));
         format!("{}/{scope}/{name}", self.queue_prefix())
     }
@@ -207,6 +222,7 @@ impl Console {
     ) -> Result<QueueSource, PageError> {
         let cluster = Arc::new(self.cluster_for(namespace, name)?);
         let pipeline = Arc::new(cluster.api::<RetryPipeline>().get(name).await?);
+        super::wording::adopt(pipeline.spec.broker.capabilities());
         let access = match self.team() {
             Some(team) => Box::pin(QueueAccess::check(team, &pipeline, &from)).await?,
             None => QueueAccess::Local,
@@ -220,6 +236,7 @@ impl Console {
         name: String,
         filter: &MessageFilter,
     ) -> Result<ShownQueue, PageError> {
+        let scope = if self.capabilities().has_vhosts { scope } else { String::new() };
         let source =
             if let ConsoleSource::Broker { broker, allows_unknown, frameworks, key, .. } = &self.source {
                 QueueSource::Broker {

@@ -9,6 +9,7 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
 use super::cache::{OverviewAttempt, build_within};
+use super::causes::free_read::FreeCauseReader;
 use super::causes::{CauseReadError, CauseReader};
 use super::connections::{BrokerConnections, BrokerConnector, LiveAccess};
 use super::other_queues::add_other_queues;
@@ -20,6 +21,7 @@ use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::retries::RetryCountError;
 use crate::api::{DlqReplay, RetryPipeline};
+use crate::replay::framework::FrameworkTable;
 use crate::topology::routes::notes::list_names;
 
 /// The maximum number of pipelines whose messages one overview reads.
@@ -39,6 +41,7 @@ pub(crate) struct OverviewMonitor {
     connections: BrokerConnections,
     only_broker: OnceLock<WatchedBroker>,
     causes: CauseReader,
+    free_causes: FreeCauseReader,
 }
 
 impl OverviewMonitor {
@@ -47,6 +50,7 @@ impl OverviewMonitor {
         Self {
             connections: BrokerConnections::new(),
             only_broker: OnceLock::new(),
+            free_causes: FreeCauseReader::new(stop.clone()),
             causes: CauseReader::new(stop, min_read_pause),
         }
     }
@@ -57,12 +61,17 @@ impl OverviewMonitor {
         self
     }
 
+    /// Reads the causes of queues without a pipeline with the user's own headers.
+    pub(crate) fn set_frameworks(&mut self, frameworks: FrameworkTable) {
+        self.free_causes.frameworks = frameworks;
+    }
+
     /// Lets other readers of a DLQ share their reads with the overview.
     pub(crate) fn cause_reader(&self) -> CauseReader {
         self.causes.clone()
     }
 
-    /// The queues of one vhost, or of all. Reads no message, and returns within `wait`.
+    /// The queues of one vhost, or of all. Reads messages only if that is free, and returns within `wait`.
     pub(crate) async fn of_broker(
         &self,
         broker: &Arc<ReachedBroker>,
@@ -78,6 +87,10 @@ impl OverviewMonitor {
             for vhost in vhosts {
                 broker.add_queues(&vhost, |_| true, attempt, &mut overview);
                 overview.vhosts += 1;
+            }
+            let client = broker.reached.client();
+            if client.capabilities().has_free_reads {
+                self.free_causes.add_causes(&client, attempt, &mut overview);
             }
             overview
         };

@@ -186,6 +186,9 @@ pub(crate) struct QueueOverviewRow {
     pub(crate) age: DataAge,
     #[serde(flatten)]
     pub(crate) trend: DepthTrend,
+    /// Only on a broker whose reads are free.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) causes: Option<CauseList>,
 }
 
 impl DeadLetterOverview {
@@ -223,6 +226,9 @@ impl DeadLetterOverview {
         for UnlistedVhost { vhost, error } in &self.unlisted {
             let why = error.as_ref().map_or_else(|| NO_ANSWER.to_owned(), ToString::to_string);
             match vhost {
+                Some(vhost) if vhost.is_empty() => {
+                    self.omissions.push(format!("No current list from a broker: {why}."))
+                }
                 Some(vhost) => reasons.add(vhost.clone(), why),
                 None => self.omissions.push(format!("The vhosts of a broker are not listed: {why}.")),
             }

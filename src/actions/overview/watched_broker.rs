@@ -206,6 +206,7 @@ impl WatchedBroker {
             has_retries,
             age: DataAge::of_answer(counted, attempt.now),
             trend,
+            causes: None,
         }
     }
 }

@@ -17,6 +17,8 @@ pub(crate) enum RestoreError {
         "line {0}: the message has failed in another or an unknown work queue: restore it to its own pipeline"
     )]
     OtherWorkQueue(u64),
+    #[error("line {0} was not exported from {1}: restore it to a broker of its own kind")]
+    OtherProduct(u64, &'static str),
     #[error(transparent)]
     Incomplete(ExportLineError),
     #[error("the export has no message at or after line {0}")]

@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::error::RestoreError;
 use super::file::ExportFile;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::brokers::interface::{AppendedMessage, QueueWriter};
+use crate::brokers::interface::{AppendedMessage, Capabilities, QueueWriter};
 use crate::replay::export::{ExportReader, LineIntegrity, ParsedExportLine};
 use crate::replay::message::Properties;
+use crate::replay::record::is_record;
 use crate::replay::rewrite::header::RESTORED_BY;
 use crate::replay::{relocate, size};
 
@@ -77,11 +78,19 @@ pub(crate) struct ExportMessages {
 
 impl ExportMessages {
     /// Refuses a file with an invalid, changed or missing line. Then rewinds to the first message.
-    pub(super) fn check(&mut self, writer: &dyn QueueWriter) -> Result<CheckedExport, RestoreError> {
+    pub(super) fn check(
+        &mut self,
+        writer: &dyn QueueWriter,
+        broker: Capabilities,
+    ) -> Result<CheckedExport, RestoreError> {
         let unused_reader = self.reader.clone();
         let mut checked = CheckedExport::default();
         self.file.seek_line(self.from_line)?;
         while let Some(message) = self.next_message(writer)? {
+            // A record would lose its key and its repeated headers, and an AMQP message its properties.
+            if is_record(&message.prepared.properties) == broker.has_exchanges {
+                return Err(RestoreError::OtherProduct(self.file.line, broker.words.product));
+            }
             checked.totals.add(&message.prepared);
             for warning in message.warnings {
                 *checked.warnings.entry(warning).or_default() += 1;

@@ -11,12 +11,14 @@
 
 mod append;
 mod error;
+mod ledger;
 mod plan_check;
 mod queue;
 mod record_stream;
 mod scan;
 mod scan_error;
 mod session;
+mod topics;
 mod transfer;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,6 +34,7 @@ pub(crate) use self::append::{
 };
 pub(in crate::brokers) use self::error::TOKEN_USER;
 pub use self::error::{BrokerError, ErrorSource};
+pub(crate) use self::ledger::LedgerState;
 pub(crate) use self::plan_check::{PlanCheck, PlanFacts, PlanFindings};
 pub use self::queue::LockPolicy;
 pub(crate) use self::queue::{
@@ -45,7 +48,9 @@ pub(crate) use self::session::{
     CountedQueue, Delivered, PendingPublish, Published, ReadCommand, Requeue, SessionEnded, SessionOutput,
     SessionSignal, TransferSession,
 };
+pub(crate) use self::topics::TopicCheck;
 pub(crate) use self::transfer::{ExitWatch, TargetCheck, TargetReport, Transfer, TransferFacts};
+pub(crate) use crate::replay::capabilities::Capabilities;
 use crate::replay::settings::RunSettings;
 use crate::topology::routes::roles::QueueRoutes;
 
@@ -53,8 +58,30 @@ use crate::topology::routes::roles::QueueRoutes;
 ///
 /// A queue is named by its vhost and its name. A broker without vhosts has a single one with an empty name.
 pub(crate) trait Broker: QueueObserver {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities::default()
+    }
+
+    /// Reads the state of a queue's ledger, and writes nothing. `None` on a broker without ledgers.
+    fn ledger<'a>(&'a self, _queue: &'a str) -> BoxFuture<'a, Result<Option<LedgerState>, BrokerError>> {
+        Box::pin(async { Ok(None) })
+    }
+
     /// An id that another broker behind the same address would not have; `None` if the user may not read it.
     fn id(&self) -> BoxFuture<'_, Result<Option<String>, BrokerError>>;
+
+    /// As [`Self::ledger`], but first creates the ledger and records its start, if the user may.
+    fn prepare_ledger<'a>(
+        &'a self,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<Option<LedgerState>, BrokerError>> {
+        self.ledger(queue)
+    }
+
+    /// `None` if the broker has queues instead of topics.
+    fn topic_check(&self) -> Option<&dyn TopicCheck> {
+        None
+    }
 
     /// The name by which the broker knows the user.
     fn user(&self) -> BoxFuture<'_, Result<String, BrokerError>>;
@@ -73,6 +100,15 @@ pub(crate) trait Broker: QueueObserver {
         &'a self,
         vhost: &'a str,
     ) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>>;
+
+    /// As [`Self::count_queues`], but it may leave out all other queues. A topic is counted by reading it.
+    fn count_named_queues<'a>(
+        &'a self,
+        vhost: &'a str,
+        _names: Vec<String>,
+    ) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>> {
+        self.count_queues(vhost)
+    }
 
     /// The depths of a queue in the last ten minutes, the oldest first. Empty if the broker keeps none.
     fn depth_history<'a>(

@@ -36,6 +36,7 @@ fn copied_addresses_name_the_listeners_the_user_and_the_queue(
 #[case("amqp://ann:secret@mq amqp://other", "both AMQP addresses")]
 #[case("http://ann@mq amqp://bob:secret@mq", "different users")]
 #[case("http://ann:12#secret@mq", "percent-encode")]
+#[case("kafka:9092", "write kafka://HOST:PORT")]
 #[case("amqp://ann:/secret@mq", "percent-encode")]
 fn ambiguous_addresses_are_refused_without_their_password(#[case] addresses: &str, #[case] advice: &str) {
     let error = access(addresses).required_endpoint().unwrap_err().to_string();

@@ -11,7 +11,6 @@ use crate::actions::port_forward::ReachedBroker;
 use crate::api::conditions::{PipelineCondition, PipelineReason};
 use crate::api::{Condition, Ownership, RetryPipeline};
 use crate::brokers::interface::BrokerError;
-use crate::brokers::rabbitmq::Management;
 use crate::cli::CommandOutcome;
 use crate::cli::cluster::Cluster;
 use crate::cli::replay::text::clean;
@@ -72,7 +71,7 @@ pub(super) async fn check(
 ) -> Result<ConsumersReport, BrokerError> {
     let vhost = pipeline.spec.vhost();
     let queue = pipeline.spec.source.queue.name.as_str();
-    let management = Management::new(&broker.endpoint, broker.guard.clone())?;
+    let management = broker.management()?;
     let default_type = management.default_queue_type(vhost).await?;
     let has_statistics = !management.overview().await?.statistics_disabled;
     let counts = management.counts_of(vhost, queue).await?.unwrap_or_default();
@@ -107,7 +106,7 @@ async fn unreadable_queues(
     broker: &ReachedBroker,
     pipeline: &RetryPipeline,
 ) -> Result<Vec<String>, BrokerError> {
-    let management = Management::new(&broker.endpoint, broker.guard.clone())?;
+    let management = broker.management()?;
     let mut refusals = Vec::new();
     for queue in pipeline.dead_letter_queues() {
         let facts = management.current_read_facts(pipeline.spec.vhost(), queue).await?;
@@ -275,7 +274,7 @@ fn declaration(pipeline: &RetryPipeline, default_type: Option<QueueType>) -> Opt
     Some(clean(&text))
 }
 
-fn condition(pipeline: &RetryPipeline, kind: PipelineCondition) -> Option<&Condition> {
+pub(super) fn condition(pipeline: &RetryPipeline, kind: PipelineCondition) -> Option<&Condition> {
     pipeline.status.iter().flat_map(|status| &status.conditions).find(|found| found.type_ == kind.as_str())
 }
 

@@ -2,6 +2,7 @@
 
 mod given_flags;
 mod joint_progress;
+mod questions;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -17,15 +18,17 @@ use super::follow::Screen;
 use super::interactive::confirm_start;
 use super::listing::describe_listing;
 use super::{Ending, ReplayArguments, refused, text};
+use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PartObserver, PlanRefusal};
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, DlqReplaySpec, ReplayOperation, ReplaySummary, TargetKind};
+use crate::api::{AcceptedLoss, DlqReplay, DlqReplaySpec, ReplayOperation, ReplaySummary, TargetKind};
 use crate::brokers::interface::ScanError;
 use crate::cli::delivery_limit::offer_to_lift;
 use crate::cli::framework_file::FrameworkFile;
 use crate::cli::queue_access::ChosenQueue;
 use crate::cli::signals::stop_on_signals;
+use crate::cli::wording::{capabilities, worded};
 use crate::cli::{CommandError, print};
 use crate::replay::key::KeyLocation;
 use crate::replay::setting_names::SettingNames;
@@ -35,7 +38,7 @@ use crate::topology::names::shell_word;
 const SILENT_STOP: Duration = Duration::from_secs(2);
 
 /// The flags that need a DlqReplay or a pipeline.
-const CLUSTER_ARGUMENTS: [&str; 18] = [
+const CLUSTER_ARGUMENTS: [&str; 16] = [
     "pipelines",
     "all_namespaces",
     "parallel",
@@ -47,8 +50,6 @@ const CLUSTER_ARGUMENTS: [&str; 18] = [
     "not_before",
     "suspend",
     "ttl",
-    "retry_failures",
-    "allow_fanout",
     "namespace",
     "context",
     "kubeconfig",
@@ -59,7 +60,8 @@ const CLUSTER_ARGUMENTS: [&str; 18] = [
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Without a cluster")]
 #[command(group(clap::ArgGroup::new("direct").multiple(true).conflicts_with_all(CLUSTER_ARGUMENTS)
-    .args(["broker", "amqp", "username", "password_file", "token_file", "ca"])))]
+    .args(["broker", "amqp", "username", "password_file", "token_file", "ca"])
+    .args(["client_config", "schema_registry", "consumer_group", "ledger_topic", "ledger"])))]
 pub(super) struct DirectArguments {
     /// Replay this queue of --broker. Each message returns to the queue in which it failed, unless --to is queue:NAME
     /// or discard. With --to origin, messages that an alternate exchange has collected return to their exchange.
@@ -90,7 +92,8 @@ pub(super) struct DirectArguments {
     #[arg(long, group = "direct")]
     lift_delivery_limit: bool,
 
-    /// As for redrive inspect: read the queue even if Redrive does not know one of its settings.
+    /// As for redrive inspect: read the queue even if Redrive does not know one of its settings. On Kafka: replay
+    /// without asking, even if the plan reports a fact about the target as unknown.
     #[arg(long, group = "direct")]
     allow_unknown_settings: bool,
 
@@ -132,12 +135,49 @@ fn check_flags(arguments: &DirectArguments, spec: &DlqReplaySpec) -> Result<(), 
     Ok(())
 }
 
-pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, CommandError> {
+/// Refuses the flags that would have no effect on this broker.
+fn check_broker_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Result<(), CommandError> {
+    let access = arguments.broker.clone().or_environment();
+    let broker = access.capabilities();
+    arguments.select.refuse_inapplicable(broker)?;
+    if !broker.has_exchanges {
+        return Ok(access.refuse_flags([
+            ("--to origin", spec.to().kind() == TargetKind::Origin),
+            ("--discard-retries", arguments.direct.discard_retries),
+            ("--accept-loss rejection", spec.accept_loss.contains(&AcceptedLoss::Rejection)),
+            ("--accept-loss queue-deletion", spec.accept_loss.contains(&AcceptedLoss::QueueDeletion)),
+            ("--accept-loss dlq-overflow", spec.accept_loss.contains(&AcceptedLoss::DlqOverflow)),
+            ("--keep-expiration", arguments.keep_expiration),
+            ("--max-unroutable", arguments.max_unroutable.is_some()),
+            ("--lift-delivery-limit", arguments.direct.lift_delivery_limit),
+        ])?);
+    }
+    // Both concern the routes of a pipeline.
+    let flags = [("--allow-fanout", arguments.allow_fanout), ("--retry-failures", arguments.retry_failures)];
+    match flags.into_iter().find(|(_, is_given)| *is_given) {
+        Some((flag, _)) => Err(ReplayFlagError::FlagNeedsPipeline(flag).into()),
+        None => Ok(()),
+    }
+}
+
+fn refuse_start(spec: &DlqReplaySpec, why: &str) -> Ending {
+    refused(&format!("{}; {}", worded(why), text::nothing_done(spec.operation())))
+}
+
+pub(super) async fn run(
+    arguments: &ReplayArguments,
+    mut spec: DlqReplaySpec,
+) -> Result<Ending, CommandError> {
     check_flags(&arguments.direct, &spec)?;
+    check_broker_flags(arguments, &spec)?;
     if let Some(path) = arguments.direct.archive.as_ref().filter(|path| path.symlink_metadata().is_ok()) {
         return Ok(refused(&format!("--archive: {path:?} exists already: name a new file")));
     }
-    let chosen = choose_queue(arguments).await?;
+    let mut chosen = choose_queue(arguments).await?;
+    if let Some(why) = questions::ask_before_plan(arguments, &mut chosen, &mut spec).await? {
+        return Ok(refuse_start(&spec, &why));
+    }
+    stop_on_signals(chosen.stop.clone())?;
     let spec = super::search::select_matches(arguments, spec, &chosen).await?;
     let archive_directory = arguments.direct.archive_directory().filter(|_| !spec.dry_run);
     let mut direct = match DirectReplay::plan(
@@ -154,10 +194,22 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
         Err(error) => return explain_missing_plan(error, arguments, &spec, &chosen),
     };
     direct.may_discard_retries = arguments.direct.discard_retries;
+    review_and_run(arguments, &spec, &chosen, direct).await
+}
+
+async fn review_and_run(
+    arguments: &ReplayArguments,
+    spec: &DlqReplaySpec,
+    chosen: &ChosenQueue,
+    mut direct: DirectReplay,
+) -> Result<Ending, CommandError> {
     let warnings = describe_unplanned(&direct);
     print(&(describe_plans(arguments, &direct) + &warnings));
     let replays: Vec<&DlqReplay> = direct.parts.iter().map(|part| &part.replay).collect();
-    let untouched = |why: &str| refused(&format!("{why}; no message was {}", spec.operation().participle()));
+    let untouched = |why: &str| refuse_start(spec, why);
+    if replays.is_empty() {
+        chosen.report_omissions(&arguments.broker).await;
+    }
     match direct.refusal() {
         Some(refusal) if refusal != PlanRefusal::Empty => return Ok(untouched(&refusal.to_string())),
         Some(refusal) if direct.in_queue > 0 || !warnings.is_empty() => {
@@ -167,22 +219,32 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
     }
     if replays.is_empty() || spec.dry_run {
         print(&if replays.is_empty() {
-            "The queue has no ready messages.\n".to_owned()
+            worded(if capabilities().has_ledger {
+                "No message is left to replay.\n"
+            } else {
+                "The queue has no ready messages.\n"
+            })
         } else {
             text::dry_run(spec.operation())
         });
         return Ok(Ending::Good);
     }
-    chosen
-        .stop
-        .run_until_cancelled(confirm_start(arguments, &replays))
-        .await
-        .ok_or(ReplayStartError::Interrupted)??;
+    let needs_consent = direct.has_unknown_facts() && !arguments.direct.allow_unknown_settings;
+    if needs_consent && arguments.yes {
+        return Ok(untouched(questions::NEEDS_UNKNOWN_FLAG));
+    }
+    let confirm = async {
+        if needs_consent {
+            questions::confirm_unknown_facts(spec).await?;
+        }
+        confirm_start(arguments, &replays).await
+    };
+    chosen.stop.run_until_cancelled(confirm).await.ok_or(ReplayStartError::Interrupted)??;
     let audit_file = match prepare(&arguments.direct, &mut direct, &chosen.stop).await {
         Ok(file) => file,
         Err(error) => return Ok(untouched(&error.to_string())),
     };
-    let ending = run_parts(arguments, &direct, &chosen, &audit_file).await;
+    let ending = run_parts(arguments, &direct, chosen, &audit_file).await;
     print(&warnings);
     Ok(if warnings.is_empty() { ending } else { ending.max(Ending::WithFailures) })
 }
@@ -201,7 +263,7 @@ fn explain_missing_plan(
             let flags = given_flags::for_pipeline(std::env::args_os().skip(1));
             Ok(refused(&refusal.with_advice(spec, flags.as_deref()).to_string()))
         }
-        error => Ok(refused(&error.to_string())),
+        error => Ok(refused(&worded(&error.to_string()))),
     }
 }
 
@@ -256,9 +318,7 @@ async fn choose_queue(arguments: &ReplayArguments) -> Result<ChosenQueue, Comman
     queue.on_wait =
         |timeout| eprintln!("waiting up to {}s until another reader releases the queue", timeout.as_secs());
     offer_to_lift(&queue, &broker, direct.lift_delivery_limit).await?;
-    let stop = CancellationToken::new();
-    stop_on_signals(stop.clone())?;
-    Ok(ChosenQueue { queue, broker, stop, pipeline: None })
+    Ok(ChosenQueue { queue, broker, stop: CancellationToken::new(), pipeline: None })
 }
 
 fn describe_plans(arguments: &ReplayArguments, direct: &DirectReplay) -> String {
@@ -288,13 +348,14 @@ fn describe_unplanned(DirectReplay { unplanned, routes, .. }: &DirectReplay) -> 
     unplanned
         .warnings(SettingNames::Flags)
         .into_iter()
-        .for_each(|warning| text::paragraph(&mut out, "warning: ", &warning));
+        .for_each(|warning| text::paragraph(&mut out, "warning: ", &worded(&warning)));
     if unplanned.without_queue > 0
         && let [queue] = routes.work_queues.as_slice()
     {
         let target = text::clean(&shell_word(&format!("queue:{queue}")));
         out += &format!(
-            "This is the DLQ of {queue:?}. To move all selected messages there, add --to {target}\n"
+            "This is the DLQ of {queue:?}. To move all selected {} there, add --to {target}\n",
+            worded("messages")
         );
     }
     out
@@ -350,11 +411,11 @@ impl PartObserver for PartPrinter<'_> {
     fn on_skipped(&mut self, index: usize) {
         self.begin_part(index);
         self.note_result(index, ReplayReason::Cancelled);
-        print("Not started: its messages stay in the queue\n");
+        print(&worded("Not started: its messages stay in the queue\n"));
     }
 
     fn on_joint_start(&mut self, indexes: &[usize]) {
-        eprintln!("\nReplaying to {} work queues", indexes.len());
+        eprintln!("\nReplaying to {} work {}", indexes.len(), worded("queues"));
         let joint = JointProgress::new(
             indexes.iter().map(|index| (*index, self.direct.parts[*index].replay.clone())),
         );
@@ -383,18 +444,25 @@ impl PartObserver for PartPrinter<'_> {
         self.note_result(index, summary.result);
         self.has_started |= Ending::of(summary.result) != Ending::Refused;
         print(&text::wrap_for(&std::io::stdout(), text::summary(replay, &summary)));
+        if capabilities().has_ledger && replay.spec.operation() == ReplayOperation::Discard {
+            print(&text::wrap(&worded(DISCARD_ERASES_NOTHING)));
+        }
         if let Some(archive) = self.direct.parts[index].kept_archive() {
             let file = archive.to_string_lossy();
             let restore =
                 self.arguments.broker.command_with(&["restore", &file], &self.queue.vhost, &self.queue.name);
             print(&format!(
-                "The originals are in {}. To put them back into the queue:\n",
-                text::clean(&file)
+                "The originals are in {}. To put them back into the {}:\n",
+                text::clean(&file),
+                worded("queue")
             ));
             print(&restore.to_block());
         } else if !self.arguments.direct.no_archive {
             eprintln!(
-                "The archive is not kept, because the command has removed none of its messages from the queue."
+                "{}",
+                worded(
+                    "The archive is not kept, because the command has removed none of its messages from the queue."
+                )
             );
         }
     }

@@ -43,6 +43,8 @@ pub(in crate::cli) enum ReplayFlagError {
     MissingQueue,
     #[error("--to: without a pipeline, write work-queue, origin, queue:NAME or discard")]
     TargetNeedsPipeline,
+    #[error("{0} cannot be used with --queue on this broker: it needs a pipeline")]
+    FlagNeedsPipeline(&'static str),
     #[error("--discard-retries needs --to discard")]
     RetriesWithoutDiscard,
     #[error(
@@ -59,6 +61,6 @@ pub(in crate::cli) enum ReplayStartError {
     Scan(#[source] ExplainedScanError),
     #[error("interrupted before the start")]
     Interrupted,
-    #[error("not confirmed; no message was {}", .0.participle())]
+    #[error("not confirmed; {}", super::text::nothing_done(*.0))]
     NotConfirmed(ReplayOperation),
 }

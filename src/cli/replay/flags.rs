@@ -43,7 +43,7 @@ impl FromStr for QueueOrExchange {
             // Everything after the first colon is the name, which may itself contain colons.
             Some((_, "")) => None,
             Some(("quarantine", category)) => Some(Self::Quarantine(category.to_owned())),
-            Some(("queue", name)) => Some(Self::Queue(name.to_owned())),
+            Some(("queue" | "topic", name)) => Some(Self::Queue(name.to_owned())),
             Some(("exchange", name)) => Some(Self::Exchange(name.to_owned())),
             Some(_) => None,
         };

@@ -12,6 +12,7 @@ use crate::api::DlqReplay;
 use crate::cli::escape::clean;
 use crate::cli::signals::stop_on_signals;
 use crate::cli::table::table;
+use crate::cli::wording::worded;
 use crate::cli::{CommandError, print};
 
 /// With this width of the error, a row with a UUID fits 100 columns.
@@ -52,7 +53,7 @@ pub(super) fn describe_unlisted(why: impl Display) -> String {
 
 pub(super) fn describe_listing(listing: &PlanListing) -> String {
     let rows = Vec::from_iter(listing.found.iter().map(to_row));
-    let mut out = format!("Messages of the plan\n{}", table(&rows, 0..0));
+    let mut out = format!("{} of the plan\n{}", worded("Messages"), table(&rows, 0..0));
     for fingerprint in &listing.missing {
         out += &format!("  {fingerprint}  not found among the messages that you can read\n");
     }

@@ -15,6 +15,7 @@ use crate::cli::CommandError;
 use crate::cli::cluster::get_pipeline;
 use crate::cli::escape::lines;
 use crate::cli::queue_access::ChosenQueue;
+use crate::cli::wording::worded;
 use crate::replay::export::ExportedMessage;
 
 /// How long an interrupted read of planned messages may take to requeue its messages in order.
@@ -31,7 +32,10 @@ pub(in crate::cli) enum ReplaySearchError {
         lines(&.0.to_string())
     )]
     Credentials(#[source] ActionError),
-    #[error("--search selects none of the {read} messages that were read; no replay was started")]
+    #[error(
+        "--search selects none of the {read} {} that were read; no replay was started",
+        worded("messages")
+    )]
     NoMatch { read: u64 },
     #[error(
         "--search selects {0} messages, and the maximum is {MAX_SELECTED_FINGERPRINTS}: add --limit \
@@ -100,7 +104,7 @@ pub(super) async fn select_matches(
         suggest_settings(arguments, &spec, chosen, summary.search_gaps.hidden_headers > 0);
     }
     let fingerprints = fingerprints(&summary)?;
-    eprintln!("--search selects {} of {} messages", summary.exported, summary.read);
+    eprintln!("--search selects {} of {} {}", summary.exported, summary.read, worded("messages"));
     Ok(DlqReplaySpec { select: Some(Selection { fingerprints, ..select }), ..spec })
 }
 

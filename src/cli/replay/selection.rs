@@ -9,6 +9,9 @@ use super::flags::{Header, Reason, moment};
 use crate::actions::export::ExportSummary;
 use crate::api::rules::NO_CAUSE_ID;
 use crate::api::{DeathReason, Duration, MAX_SELECTED_FINGERPRINTS, Selection, Time};
+use crate::brokers::interface::Capabilities;
+use crate::cli::broker_access::{BrokerAccessError, refuse_flags};
+use crate::cli::wording::worded;
 use crate::replay::cause;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::search::TextSearch;
@@ -49,7 +52,7 @@ pub(in crate::cli) struct SelectionArguments {
     #[arg(long = "routing-key", value_name = "PATTERN", help_heading = "Selection")]
     routing_keys: Vec<String>,
 
-    /// Select the message with this id. Repeat the flag for several.
+    /// Select the message with this id, on Kafka PARTITION:OFFSET. Repeat the flag for several.
     #[arg(long = "message-id", value_name = "ID", help_heading = "Selection")]
     message_ids: Vec<String>,
 
@@ -115,6 +118,17 @@ pub(in crate::cli) enum SelectionFlagError {
 impl SelectionArguments {
     pub(in crate::cli) fn to_search(&self) -> Option<TextSearch> {
         self.search.clone().map(|search| search.with_whole_word(self.whole_word))
+    }
+
+    /// Fails for a selector that no message of this broker can match.
+    pub(in crate::cli) fn refuse_inapplicable(&self, broker: Capabilities) -> Result<(), BrokerAccessError> {
+        if broker.has_exchanges {
+            return Ok(());
+        }
+        refuse_flags(
+            broker,
+            [("--reason", !self.reasons.is_empty()), ("--routing-key", !self.routing_keys.is_empty())],
+        )
     }
 
     /// All flags except `--search`, which the caller applies.
@@ -185,12 +199,12 @@ pub(in crate::cli) fn selection_gaps(summary: &ExportSummary, participle: &str) 
     let unsearched = summary.search_gaps.describe().into_iter().map(|gap| format!("not searched: {gap}"));
     let unread = summary.coverage.gaps().iter().map(ToString::to_string);
     let unselected = gaps.into_iter().filter_map(|(is_gap, text)| is_gap.then_some(text));
-    unread.chain(unselected).chain(unsearched).collect()
+    unread.chain(unselected).chain(unsearched).map(|gap| worded(&gap)).collect()
 }
 
 /// Parses a time and rounds it up to whole seconds, the precision of resources and messages. The rounded time selects
 /// the same messages.
-fn failure_time(text: &str) -> Result<Timestamp, String> {
+pub(super) fn failure_time(text: &str) -> Result<Timestamp, String> {
     let whole_seconds = TimestampRound::new().smallest(Unit::Second).mode(RoundMode::Ceil);
     moment(text)?.round(whole_seconds).map_err(|error| error.to_string())
 }

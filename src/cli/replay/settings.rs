@@ -7,6 +7,7 @@ use crate::api::{
     AcceptedLoss, DlqReplaySpec, Expiration, OnFailure, ReplayOperation, ReplayPolicy, Selection,
 };
 use crate::cli::units;
+use crate::cli::wording::{capabilities, worded};
 use crate::replay::run::{RunGuard, RunPace};
 
 /// The maximum number of fingerprints that are listed individually.
@@ -25,10 +26,17 @@ pub(super) fn settings(spec: &DlqReplaySpec) -> [(&'static str, Vec<String>); 4]
     pace.push(format!("for at most {}", span(spec.time_limit())));
     [
         ("Selection", selection(&spec.select.clone().unwrap_or_default())),
-        ("Pace", pace),
-        ("Replay guard", spec.to_guard().map_or_else(invalid, |resolved| guard(&resolved, spec))),
+        ("Pace", all_worded(&pace)),
+        (
+            "Replay guard",
+            spec.to_guard().map_or_else(invalid, |resolved| all_worded(&guard(&resolved, spec))),
+        ),
         ("Messages", messages(spec)),
     ]
+}
+
+fn all_worded(statements: &[String]) -> Vec<String> {
+    statements.iter().map(|statement| worded(statement)).collect()
 }
 
 fn selection(select: &Selection) -> Vec<String> {
@@ -74,10 +82,10 @@ fn selection(select: &Selection) -> Vec<String> {
     parts.extend(expression.as_ref().map(|expression| format!("expression {expression}")));
     parts.extend(empty_fields.iter().map(|field| format!("{field} without a value")));
     if parts.is_empty() {
-        parts.push("all messages".to_owned());
+        parts.push(worded("all messages"));
     }
     parts.extend(limit.map(|limit| format!("at most {limit}")));
-    parts.extend(scan_limit.map(|limit| format!("among the first {limit} of the queue")));
+    parts.extend(scan_limit.map(|limit| worded(&format!("among the first {limit} of the queue"))));
     parts
 }
 
@@ -107,7 +115,9 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
     } = guard;
     let consumers =
         if *require_consumers { "waits for a consumer" } else { "moves messages even without a consumer" };
-    let mut target = vec![format!("{consumers}, and stops after {max_unroutable} unroutable")];
+    let unroutable =
+        capabilities().has_exchanges.then(|| format!(", and stops after {max_unroutable} unroutable"));
+    let mut target = vec![format!("{consumers}{}", unroutable.unwrap_or_default())];
     target.extend(
         pause_above_target_depth.map(|depth| format!("pauses while the target has more than {depth}")),
     );
@@ -137,10 +147,15 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
 
 /// The settings for moved messages that differ from the defaults.
 fn messages(spec: &DlqReplaySpec) -> Vec<String> {
+    let fanout = if capabilities().has_consumer_groups {
+        "may reach several consumer groups"
+    } else {
+        "may be copied to several queues"
+    };
     let flags = [
         (spec.on_failure == Some(OnFailure::Retry), "are retried if they fail again"),
         (spec.expiration == Some(Expiration::Keep), "keep their time to live"),
-        (spec.allow_fanout, "may be copied to several queues"),
+        (spec.allow_fanout, fanout),
         (spec.allow_incompatible, "move even if their consumer may refuse or lose them"),
         (spec.string_headers, "get Redrive's headers as strings"),
     ];

@@ -20,6 +20,7 @@ use crate::api::{
 pub(in crate::cli) use crate::cli::escape::{clean, is_invisible, lines};
 use crate::cli::suggested_command::SuggestedCommand;
 use crate::cli::units;
+use crate::cli::wording::{capabilities, worded, worded_effect};
 use crate::replay::cause::UNTYPED_ERROR;
 use crate::replay::plan::counts::MAX_PLANNED_VARIANTS;
 use crate::topology::remedy_command::RemedyCommand;
@@ -68,15 +69,15 @@ fn source(from: &ReplayFrom) -> String {
 
 fn target(to: &ReplayTo) -> String {
     match to {
-        ReplayTo::WorkQueue {} => "the work queue".to_owned(),
+        ReplayTo::WorkQueue {} => worded("the work queue"),
         ReplayTo::Origin {} => "their original exchanges".to_owned(),
         ReplayTo::Quarantine(one) => format!("quarantine {}", one.category),
         ReplayTo::ParkingLot {} => "the parking lot".to_owned(),
-        ReplayTo::Queue(queue) => format!("queue {}", clean(&queue.name)),
+        ReplayTo::Queue(queue) => format!("{} {}", worded("queue"), clean(&queue.name)),
         ReplayTo::Exchange(exchange) => {
             format!("exchange {} with key {:?}", clean(&exchange.name), exchange.routing_key)
         }
-        ReplayTo::Discard {} => "be deleted".to_owned(),
+        ReplayTo::Discard {} => worded_effect(ReplayOperation::Discard, "be deleted"),
         ReplayTo::Edited(_) => "their target".to_owned(),
     }
 }
@@ -91,8 +92,21 @@ pub(in crate::cli) fn most(replay: &DlqReplay, plan: &ReplayPlan) -> i64 {
 /// An operation with its number of messages: `delete 5 messages permanently`.
 pub(in crate::cli) fn action(operation: ReplayOperation, messages: i64) -> String {
     let noun = if messages == 1 { "message" } else { "messages" };
-    let warning = if operation == ReplayOperation::Discard { " permanently" } else { "" };
-    format!("{} {} {noun}{warning}", operation.verb(), number(messages))
+    let effect = match operation {
+        ReplayOperation::Discard if capabilities().has_ledger => " without erasing anything",
+        ReplayOperation::Discard => " permanently",
+        _ => "",
+    };
+    worded_effect(operation, &format!("{} {} {noun}{effect}", operation.verb(), number(messages)))
+}
+
+/// Such as `no message was moved`.
+pub(super) fn nothing_done(operation: ReplayOperation) -> String {
+    format!("no {} was {}", worded("message"), participle(operation))
+}
+
+fn participle(operation: ReplayOperation) -> String {
+    worded_effect(operation, operation.participle())
 }
 
 pub(super) fn capitalize(text: &str) -> String {
@@ -149,7 +163,7 @@ pub(super) fn error_text_hint(replay: &DlqReplay) -> Option<String> {
 }
 
 pub(super) fn dry_run(operation: ReplayOperation) -> String {
-    format!("This is a dry run: no message was {}.\n", operation.participle())
+    format!("This is a dry run: {}.\n", nothing_done(operation))
 }
 
 fn overview(replay: &DlqReplay, plan: &ReplayPlan) -> String {
@@ -162,7 +176,7 @@ fn overview(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     let limited = match operation {
         _ if most >= plan.matching => String::new(),
         ReplayOperation::Replay => format!(", of which {} move", number(most)),
-        _ => format!(", of which {} will be {}", number(most), operation.participle()),
+        _ => format!(", of which {} will be {}", number(most), participle(operation)),
     };
     row(&mut out, "Selected", &format!("{}{limited}", number(plan.matching)));
     if let Some(expected) = plan.expected_duration {
@@ -217,7 +231,9 @@ fn age(made: Timestamp, now: Timestamp) -> String {
 /// Which messages the plan covers. The plan of an older operator is neither exact nor has a cut-off.
 fn scope(out: &mut String, replay: &DlqReplay, plan: &ReplayPlan) {
     match (&plan.exact, &plan.cut_off) {
-        (Some(_), _) => row(out, "Scope", "exact: the plan names its messages, and covers no others"),
+        (Some(_), _) => {
+            row(out, "Scope", &worded("exact: the plan names its messages, and covers no others"))
+        }
         (_, Some(time)) => {
             row(out, "Scope", &format!("cut-off: matching messages that failed up to {}", time.0))
         }
@@ -230,13 +246,13 @@ fn scope(out: &mut String, replay: &DlqReplay, plan: &ReplayPlan) {
 }
 
 fn row(out: &mut String, name: &str, text: &str) {
-    let _ = writeln!(out, "{name:<14}{text}");
+    let _ = writeln!(out, "{:<14}{text}", worded(name));
 }
 
 pub(super) fn routes(plan: &ReplayPlan) -> String {
     if plan.routes.is_empty() {
         return match plan.route_count {
-            0 => "no known queue".to_owned(),
+            0 => worded("no known queue"),
             count => format!("{count} queues"),
         };
     }
@@ -261,7 +277,8 @@ fn histogram(out: &mut String, found: &Histogram) {
 
 /// Appends a histogram section with the most frequent values and their counts.
 pub(in crate::cli) fn buckets(out: &mut String, name: &str, values: &[Bucket]) {
-    if values.is_empty() {
+    // An origin is an exchange with a routing key.
+    if values.is_empty() || name == "origin" && !capabilities().has_exchanges {
         return;
     }
     let _ = writeln!(out, "\nBy {name}");
@@ -293,7 +310,7 @@ fn findings(out: &mut String, found: &[Finding], operation: ReplayOperation) {
         // A wrapped command can't be pasted.
         let message = clean(&finding.message);
         let (prose, command) = RemedyCommand::split_message(&message);
-        paragraph(out, mark, prose);
+        paragraph(out, mark, &worded(prose));
         if let Some(command) = command {
             let _ = writeln!(out, "    {command}");
         }
@@ -357,14 +374,14 @@ pub(super) fn warnings(replay: &DlqReplay) -> impl Iterator<Item = String> {
 
 /// The phase with its reason, such as `Paused: 12 of the last 50 came back`.
 pub(in crate::cli) fn phase(replay: &DlqReplay) -> String {
-    clean(&replay.describe_phase())
+    clean(&worded_effect(replay.spec.operation(), &replay.describe_phase()))
 }
 
 /// The progress in one line.
 pub(in crate::cli) fn progress(replay: &DlqReplay, progress: &ReplayProgress) -> String {
     let plan = replay.status.as_ref().and_then(|status| status.plan.as_ref());
     let of = plan.map(|plan| format!(" of {}", number(most(replay, plan)))).unwrap_or_default();
-    let done = replay.spec.operation().participle();
+    let done = participle(replay.spec.operation());
     let mut text = format!("{}{of} {done}, {} read", number(progress.replayed), number(progress.examined));
     if progress.failed > 0 {
         let _ = write!(text, ", {} failed", number(progress.failed));
@@ -392,21 +409,27 @@ pub(in crate::cli) fn progress(replay: &DlqReplay, progress: &ReplayProgress) ->
 
 /// The result of a replay.
 pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary) -> String {
-    let mut out = format!("{}: {}\n", ended.result, lines(&ended.message));
+    let operation = replay.spec.operation();
+    let mut out = format!("{}: {}\n", ended.result, lines(&worded_effect(operation, &ended.message)));
     let figures = result_figures(replay, ended, number);
     if figures.is_empty() {
         return out;
     }
     for figure in figures {
-        row(&mut out, figure.label, &number(figure.count));
-        figure.details.iter().for_each(|detail| row(&mut out, "", &format!("- {detail}")));
+        row(&mut out, &worded_effect(operation, figure.label), &number(figure.count));
+        figure.details.iter().for_each(|detail| row(&mut out, "", &format!("- {}", worded(detail))));
     }
     let progress = replay.progress();
     if let Some(count) = progress.map(|progress| progress.beyond_fence).filter(|count| *count > 0) {
         row(&mut out, "Newer", &format!("up to {}, which arrived after the start", number(count)));
     }
     for message in progress.iter().flat_map(|progress| &progress.unmovable_messages) {
-        let _ = writeln!(out, "can't be published again, and stays in the queue: {}", clean(message));
+        let _ = writeln!(
+            out,
+            "can't be published again, and stays in the {}: {}",
+            worded("queue"),
+            clean(message)
+        );
     }
     if let Some(started) = &ended.started {
         let took = ended.finished.0.duration_since(started.0).as_millis();

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 
 use super::StatusArguments;
-use super::text::{count, notes, queue_table, sparkline};
+use super::text::{cause_cells, count, notes, queue_table, sparkline};
 use crate::actions::overview::{
     DeadLetterOverview, OmissionReasons, PipelineRow, QueueOverviewRow, full_name, is_awaiting_approval,
 };
@@ -17,8 +17,6 @@ use crate::cli::suggested_command::SuggestedCommand;
 
 /// The state of a resource whose current spec the operator has not reported on yet.
 const PENDING: &str = "Pending";
-/// The causes of one pipeline that are shown without `--all`, unless more of them still fail.
-const SHOWN_CAUSES: usize = 3;
 
 pub(super) fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview) -> String {
     let DeadLetterOverview { now, pipelines, queues, replays, .. } = overview;
@@ -28,12 +26,14 @@ pub(super) fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview
         0 => "No pipeline was found.\n".to_owned(),
         _ => arguments.table(head, pipelines.iter().map(|row| pipeline_cells(row, *now))),
     };
-    let causes = pipelines.iter().flat_map(|row| cause_cells(row, arguments.all, *now));
+    let causes = pipelines.iter().filter_map(|row| {
+        Some(cause_cells(&full_name(&row.pipeline), row.causes.as_ref()?, row.age, arguments.all, *now))
+    });
     let recoveries = pipelines.iter().filter_map(|row| recovery_cells(&row.pipeline));
     let mut sections = vec![
         first,
         queue_table(arguments, "DLQ WITHOUT A PIPELINE", queues, *now),
-        arguments.table(["PIPELINE", "CAUSE", "MESSAGES", "ACTIVITY", "AS OF", "ERROR"], causes),
+        arguments.table(["PIPELINE", "CAUSE", "MESSAGES", "ACTIVITY", "AS OF", "ERROR"], causes.flatten()),
         arguments.table(["NAMESPACE", "PIPELINE", "GIVEN UP", "RECOVERY", "RETRIES"], recoveries),
         notes(pipelines.iter().flat_map(|row| recovery_notes(&row.pipeline, *now))),
         arguments.table(
@@ -76,36 +76,6 @@ fn pipeline_cells(row: &PipelineRow, now: Timestamp) -> [String; 8] {
         row.age.describe(now),
         pipeline_state(&row.pipeline).to_owned(),
     ]
-}
-
-fn cause_cells(row: &PipelineRow, shows_all: bool, now: Timestamp) -> Vec<[String; 6]> {
-    let Some(list) = &row.causes else { return Vec::new() };
-    let failing = list.causes.iter().filter(|cause| cause.activity.is_failing()).count();
-    let shown = if shows_all { list.causes.len() } else { failing.max(SHOWN_CAUSES) };
-    let cells = |id: &str, messages: u64, activity: String, error: String| {
-        let messages = count(Some(messages.cast_signed()));
-        [full_name(&row.pipeline), id.to_owned(), messages, activity, list.age.describe(now), error]
-    };
-    let causes = list.causes.iter().take(shown);
-    let mut rows = Vec::from_iter(
-        causes.map(|one| cells(&one.id, one.count, one.activity.describe(now), list.label(one))),
-    );
-    let rest = list.messages_beyond(shown);
-    if rest > 0 {
-        rows.push(cells("others", rest, "-".to_owned(), "-".to_owned()));
-    }
-    if list.missing > 0 {
-        let messages = count(Some(list.missing.cast_signed()));
-        rows.push([
-            full_name(&row.pipeline),
-            "not read".to_owned(),
-            messages,
-            "-".to_owned(),
-            row.age.describe(now),
-            "-".to_owned(),
-        ]);
-    }
-    rows
 }
 
 fn cause_notes(pipelines: &[PipelineRow]) -> Vec<String> {
@@ -177,7 +147,7 @@ fn steps_without_pipeline(arguments: &StatusArguments, overview: &DeadLetterOver
         }
         out += &inspect_command(row).to_block();
     }
-    if let Some(row) = overview.queues.first() {
+    if let Some(row) = overview.queues.iter().find(|row| !row.queue.vhost.is_empty()) {
         let command = SuggestedCommand::new(&["import", "--external"])
             .with([("--broker", &row.broker), ("--vhost", &row.queue.vhost)]);
         let _ = write!(out, "\nWrite pipelines for the existing queues:\n{}", command.to_block());
@@ -187,5 +157,5 @@ fn steps_without_pipeline(arguments: &StatusArguments, overview: &DeadLetterOver
 
 pub(super) fn inspect_command(row: &QueueOverviewRow) -> SuggestedCommand {
     let flags = [("--broker", &row.broker), ("--vhost", &row.queue.vhost), ("--queue", &row.queue.name)];
-    SuggestedCommand::new(&["inspect"]).with(flags)
+    SuggestedCommand::new(&["inspect"]).with(flags.into_iter().filter(|(_, value)| !value.is_empty()))
 }

@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::text::queue_table;
+use super::text::{cause_cells, queue_table};
 use super::{StatusArguments, StatusCommandError, StatusScreen};
 use crate::actions::missing::suggest_vhost;
 use crate::actions::overview::{DeadLetterOverview, OverviewMonitor, QueueOverviewRow};
 use crate::actions::port_forward::ReachedBroker;
 use crate::brokers::interface::DiscoveredQueue;
 use crate::cli::replay::text::paragraph;
+use crate::cli::wording::{capabilities, worded};
 use crate::topology::routes::notes::list_names;
 use crate::topology::routes::roles::RouteRole;
 
@@ -38,18 +39,40 @@ pub(super) async fn read(
         |row: &&QueueOverviewRow| row.queue.routes.role.keeps_messages() && row.queue.messages > Some(0);
     if let Some(worst) = overview.queues.iter().find(filled) {
         let command = arguments.broker.command("inspect", &worst.queue.vhost, &worst.queue.name);
-        let _ = write!(text, "\nSee why the messages have failed:\n{}", command.to_block());
+        let _ = write!(text, "\nSee why the {} have failed:\n{}", worded("messages"), command.to_block());
     }
+    overview.omissions.extend(describe_uncounted(&overview.queues));
     let value = json!({"queues": overview.queues, "omissions": overview.omissions});
     Ok(StatusScreen { value, text, warnings: overview.omissions })
 }
 
 fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview, others: &[DiscoveredQueue]) -> String {
     let table = match overview.queues.as_slice() {
-        [] if overview.unlisted.is_empty() => "No dead-letter queue was found.\n".to_owned(),
+        [] if overview.unlisted.is_empty() => worded("No dead-letter queue was found.\n"),
         queues => queue_table(arguments, "QUEUE", queues, overview.now),
     };
-    table + &describe_copies(&overview.queues) + &describe_others(others)
+    table
+        + &describe_causes(arguments, overview)
+        + &describe_copies(&overview.queues)
+        + &describe_others(others)
+}
+
+fn describe_causes(arguments: &StatusArguments, overview: &DeadLetterOverview) -> String {
+    let rows = overview.queues.iter().filter_map(|row| {
+        Some(cause_cells(&row.queue.name, row.causes.as_ref()?, row.age, arguments.all, overview.now))
+    });
+    let table = arguments.table(["QUEUE", "CAUSE", "MESSAGES", "ACTIVITY", "AS OF", "ERROR"], rows.flatten());
+    if table.is_empty() { table } else { format!("\n{table}") }
+}
+
+/// A broker with a ledger counts by reading, which needs rights and time.
+fn describe_uncounted(rows: &[QueueOverviewRow]) -> Option<String> {
+    let queues = rows.iter().map(|row| &row.queue);
+    let uncounted = queues.filter(|queue| queue.routes.role.keeps_messages() && queue.messages.is_none());
+    let names = list_names(uncounted.map(|queue| &queue.name));
+    let why =
+        worded("A count needs Read on the queue and on its ledger. For a very large queue, add --watch.");
+    (capabilities().has_ledger && !names.is_empty()).then(|| format!("Not counted: {names}. {why}"))
 }
 
 fn describe_copies(rows: &[QueueOverviewRow]) -> String {
@@ -71,14 +94,14 @@ fn describe_copies(rows: &[QueueOverviewRow]) -> String {
 fn describe_others(others: &[DiscoveredQueue]) -> String {
     let mut out = match others.len() {
         0 => String::new(),
-        1 => "\n--all also lists 1 other queue.\n".to_owned(),
-        count => format!("\n--all also lists {count} other queues.\n"),
+        1 => worded("\n--all also lists 1 other queue.\n"),
+        count => worded(&format!("\n--all also lists {count} other queues.\n")),
     };
     let names = list_names(
         others.iter().filter(|queue| queue.routes.role == RouteRole::Retry).map(|queue| &queue.name),
     );
     if !names.is_empty() {
-        paragraph(&mut out, "Retry queues: ", &names);
+        paragraph(&mut out, &worded("Retry queues: "), &names);
     }
     out
 }

@@ -3,12 +3,15 @@
 use jiff::Timestamp;
 
 use super::StatusArguments;
-use crate::actions::overview::QueueOverviewRow;
+use crate::actions::overview::{CauseList, DataAge, QueueOverviewRow};
 use crate::brokers::interface::DiscoveredQueue;
 use crate::cli::escape::clean;
 use crate::cli::replay::text::{number, paragraph};
+use crate::cli::wording::worded;
 use crate::topology::routes::roles::RouteRole;
 
+/// The causes of one queue that are shown without `--all`, unless more of them still fail.
+const SHOWN_CAUSES: usize = 3;
 const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 const NOT_SEEN: char = '·';
 
@@ -55,7 +58,40 @@ pub(super) fn queue_table(
             describe_senders(queue),
         ]
     });
-    arguments.table(["VHOST", title, "MESSAGES", "GROWTH", "LAST 10 MIN", "AS OF", "DEAD LETTERS OF"], rows)
+    let head = ["VHOST", title, "MESSAGES", "GROWTH", "LAST 10 MIN", "AS OF", "DEAD LETTERS OF"];
+    if queues.iter().all(|row| row.queue.vhost.is_empty()) {
+        let [_, head @ ..] = head;
+        return arguments.table_with_count_in(1, head, rows.map(|[_, cells @ ..]| cells));
+    }
+    arguments.table(head, rows)
+}
+
+/// The rows of the table of causes for one pipeline or queue. `counted` is the age of its count.
+pub(super) fn cause_cells(
+    name: &str,
+    list: &CauseList,
+    counted: DataAge,
+    shows_all: bool,
+    now: Timestamp,
+) -> Vec<[String; 6]> {
+    let failing = list.causes.iter().filter(|cause| cause.activity.is_failing()).count();
+    let shown = if shows_all { list.causes.len() } else { failing.max(SHOWN_CAUSES) };
+    let cells = |id: &str, messages: u64, activity: &str, age: DataAge, error: &str| {
+        [name, id, &count(Some(messages.cast_signed())), activity, &age.describe(now), error]
+            .map(str::to_owned)
+    };
+    let causes = list.causes.iter().take(shown);
+    let mut rows = Vec::from_iter(
+        causes.map(|one| cells(&one.id, one.count, &one.activity.describe(now), list.age, &list.label(one))),
+    );
+    let rest = list.messages_beyond(shown);
+    if rest > 0 {
+        rows.push(cells("others", rest, "-", list.age, "-"));
+    }
+    if list.missing > 0 {
+        rows.push(cells("not read", list.missing, "-", counted, "-"));
+    }
+    rows
 }
 
 fn describe_senders(DiscoveredQueue { routes, .. }: &DiscoveredQueue) -> String {
@@ -66,8 +102,8 @@ fn describe_senders(DiscoveredQueue { routes, .. }: &DiscoveredQueue) -> String 
     };
     match routes.role {
         RouteRole::Other => "-".to_owned(),
-        RouteRole::Retry if routes.returns_to.is_empty() => "- (retry queue)".to_owned(),
-        RouteRole::Retry => format!("- (retry queue of {})", abbreviate(&routes.returns_to)),
+        RouteRole::Retry if routes.returns_to.is_empty() => worded("- (retry queue)"),
+        RouteRole::Retry => format!("- (retry {} of {})", worded("queue"), abbreviate(&routes.returns_to)),
         _ if routes.work_queues.is_empty() && !routes.unroutable_of.is_empty() => {
             format!("- (unroutable in {})", abbreviate(&routes.unroutable_of))
         }

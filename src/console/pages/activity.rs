@@ -10,6 +10,7 @@ use crate::api::Selection;
 use crate::console::index::MessageRow;
 use crate::console::scans::{QueueSource, ScanProgress};
 use crate::console::state::Console;
+use crate::console::wording::worded;
 use crate::replay::cause::Cause;
 use crate::replay::cause::activity::CauseActivity;
 use crate::replay::fingerprint::Fingerprint;
@@ -71,7 +72,7 @@ impl<'a> SelectedActivity<'a> {
                 (counted(self.failing, "message")) " may fail again in a replay."
             } }
             @if self.unknown > 0 { p.muted { "For " (counted(self.unknown, "message")) " it is unknown whether the cause still fails." } }
-            @if !self.is_read { p.muted { "Without a read of the queue it is unknown whether a cause still fails." } }
+            @if !self.is_read { p.muted { (worded("Without a read of the queue it is unknown whether a cause still fails.")) } }
         }
     }
 }

@@ -16,6 +16,7 @@ use super::{ConsoleState, PageResult, header_values, message, stack_trace};
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::index::{MessageIndex, MessageRow};
+use crate::console::wording::worded;
 use crate::replay::body_traits::TraitCount;
 use crate::replay::cause::activity::CauseActivity;
 use crate::replay::cause::{Cause, cause_of_id};
@@ -66,9 +67,9 @@ pub(in crate::console) async fn show(
                 (example(&search, index, rows[0]))
             } @else if progress.result == Some(Ok(())) {
                 p.card.empty {
-                    "No message of the last read matches this cause and search."
+                    (worded("No message of the last read matches this cause and search."))
                     @if index.is_some_and(|index| index.queue.is_isolated && index.of_other_queues > 0) {
-                        " The team console hides messages whose work queue is unknown: " code { "redrive inspect" } " lists their causes."
+                        (worded(" The team console hides messages whose work queue is unknown: ")) code { "redrive inspect" } " lists their causes."
                     }
                 }
             } @else if search.queue.source.access().refusal().is_some() || progress.result.is_some() { (surveyed(&search, &notes)) }
@@ -132,7 +133,7 @@ fn failures(
         }
         @if let Some(period) = ChartPeriod::new(times(), read_until, now()) {
             section.card.large.failing[activity.is_failing()] {
-                div.heading { h2 { "Failures" } span.muted { "Each message counts at its most recent failure" } }
+                div.heading { h2 { "Failures" } span.muted { (worded("Each message counts at its most recent failure")) } }
                 (period.failures(times()))
                 div.heading.muted { span { (date(Some(period.start))) } (period.legend()) span { "now" } }
             }
@@ -148,7 +149,7 @@ fn example(search: &QueueSearch, index: &MessageIndex, (position, row): (usize, 
     let is_unreported = matches!(index.cause(&row.cause), Some(Cause::Unreported { .. }));
     html! {
         section.card {
-            div.heading { h2 { "Example" } a href=(message_path(search, row)) { "Open this message" } }
+            div.heading { h2 { "Example" } a href=(message_path(search, row)) { (worded("Open this message")) } }
             (facts([
                 ("Error", Some(html! { span.error { (row.error) } })),
                 ("Typical", shared.map(|shared| html! { @for shared in shared { span.tag { (shared.name) " = " (shared.value) } } })),

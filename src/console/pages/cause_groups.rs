@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use crate::console::error::PageError;
 use crate::console::index::{MessageIndex, MessageRow};
+use crate::console::wording::capabilities;
 use crate::replay::cause::{Cause, CauseVariant, cause_of_id, group_similar};
 
 /// The messages of a variant, a cause, or similar causes.
@@ -74,7 +75,8 @@ fn describe(cause: &Cause) -> String {
         Cause::Error { pattern, .. } => pattern.clone().unwrap_or_default(),
         Cause::Unreported { routing_key, message_type, .. } => {
             let message_type = message_type.as_ref().map(|name| format!(", type {name}")).unwrap_or_default();
-            format!("no error was reported; routing key {routing_key}{message_type}")
+            let key = capabilities().has_exchanges.then(|| format!("; routing key {routing_key}"));
+            format!("no error was reported{}{message_type}", key.unwrap_or_default())
         }
     }
 }

@@ -14,6 +14,7 @@ use super::parts::{ago, badge, capitalized, command, counted, facts, phase_badge
 use super::planned_messages::PlannedSection;
 use super::replay::ReplayPageQuery;
 use super::{ConsoleState, PageResult, edit, replay_sections as sections};
+use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::error::ActionError;
 use crate::actions::explanation::ExplanationLine;
 use crate::api::conditions::ReplayReason;
@@ -23,6 +24,7 @@ use crate::console::direct::{ConsoleReplay, ConsoleReplayState, ConsoleReplays};
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::state::Console;
+use crate::console::wording::{capabilities, participle, worded, worded_effect};
 
 fn find(console: &Console, page: &Uri) -> Result<Arc<ConsoleReplay>, PageError> {
     let replay = console.own_replays()?.recent().iter().find(|replay| replay.path == page.path()).cloned();
@@ -59,12 +61,12 @@ pub(in crate::console) async fn show(
             div { div.title { h1 { (title) } (stage_badge(&state)) } p.lead { (spec.justification) } }
             (stage)
             (sections::count_difference(counts))
-            @for warning in &state.warnings { p.notice.warn { (capitalized(warning)) "." } }
+            @for warning in &state.warnings { p.notice.warn { (capitalized(&worded(warning))) "." } }
         }
         div #planned data-live { (planned.render(&queue_path, &MessageFilter::default())) }
         div #controls data-live { form.actions method="post" {
-            @if state.stage == Planned { button class={ "button " (class) } name="action" value="Start" { "Start: " (verb) " " (counted(total, "message")) } }
-            @if let Ended(_) = state.stage { a.button href=(queue_path) { "Back to the queue" } }
+            @if state.stage == Planned { button class={ "button " (class) } name="action" value="Start" { "Start: " (worded_effect(operation, verb)) " " (counted(total, "message")) } }
+            @if let Ended(_) = state.stage { a.button href=(queue_path) { (worded("Back to the queue")) } }
             @else { button.button.danger name="action" value="Cancel" disabled[replay.cancel.is_cancelled()] { "Cancel the " (operation.noun()) } }
         } }
         div #progress .stack data-live {
@@ -112,27 +114,28 @@ fn stage(replays: &ConsoleReplays, replay: &ConsoleReplay, state: &ConsoleReplay
         .collect();
     html! { section.card {
         @match state.stage {
-            Planning => { p { "The console reads the queue and checks the targets. It waits while another reader has the queue." } }
+            Planning => { p { (worded("The console reads the queue and checks the targets. It waits while another reader has the queue.")) } }
             Planned => {
-                p { "The plan is ready, and no message was " (operation.participle()) ". Read the plan, then start the " (operation.noun()) " within an hour." }
-                @if is_discard { p.notice.bad { b { "No consumer gets these messages." } " The discard saves them in the archive, and then deletes them from the queue." } }
-                @for exchange in &state.new_exchanges { p.muted { "The replay adds the exchange " code { (exchange) } ", so that messages keep their routing key." } }
+                p { (worded("The plan is ready, and no message was ")) (participle(operation)) ". Read the plan, then start the " (operation.noun()) " within an hour." }
+                @if is_discard && capabilities().has_ledger { p.notice.warn { (worded(DISCARD_ERASES_NOTHING)) } }
+                @else if is_discard { p.notice.bad { b { (worded("No consumer gets these messages.")) } (worded(" The discard saves them in the archive, and then deletes them from the queue.")) } }
+                @for exchange in &state.new_exchanges { p.muted { "The replay adds the exchange " code { (exchange) } (worded(", so that messages keep their routing key.")) } }
             }
-            Preparing if !state.archives.is_empty() => { p { "The console writes the archive. No message is " (operation.participle()) " until the archive is complete." } }
-            Preparing | Running => { p { "You can close this page. If you stop the console, the remaining messages stay in the queue." } }
+            Preparing if !state.archives.is_empty() => { p { (worded("The console writes the archive. No message is ")) (participle(operation)) " until the archive is complete." } }
+            Preparing | Running => { p { (worded("You can close this page. If you stop the console, the remaining messages stay in the queue.")) } }
             Ended(_) => {}
         }
         @if let Some(why) = &state.refusal {
-            p { b { "No message was " (operation.participle()) "." } }
+            p { b { (worded("No message was ")) (participle(operation)) "." } }
             @for line in &why.lines {
                 @match line {
-                    ExplanationLine::Prose(text) => { p { (capitalized(text)) } }
+                    ExplanationLine::Prose(text) => { p { (capitalized(&worded(text))) } }
                     ExplanationLine::Command(text) => { (command(text)) }
                 }
             }
         } @else if let Some(audit) = &state.audit_file {
             (facts([
-                ("Vhost", Some(html! { (replay.vhost) })),
+                ("Vhost", capabilities().has_vhosts.then(|| html! { (replay.vhost) })),
                 ("Audit records", Some(html! { code #audit { (audit.display()) } })),
                 ("Archive", (!state.archives.is_empty()).then(|| html! { div #archive { @for archive in &state.archives { div { code { (archive.display()) } } } } })),
                 (if is_discard { "To undo" } else { "To restore the originals" }, (!restores.is_empty()).then(|| command(&restores.join("\n")))),
@@ -148,7 +151,7 @@ fn progress(part: &DlqReplay) -> Markup {
     let message = part.summary().map(|summary| &summary.message).or(message);
     html! { section.card {
         h2 { (counted(total, "message")) @if !plan.routes.is_empty() { " to " (plan.routes.join(", ")) } }
-        p { (capitalized(message.map_or("Not started.", String::as_str))) }
+        p { (capitalized(&worded_effect(part.spec.operation(), message.map_or("Not started.", String::as_str)))) }
         @if let Some(progress) = part.progress() { (sections::bar(part, progress, total)) (sections::figures(part, progress, total)) }
     } }
 }

@@ -14,6 +14,7 @@ use crate::actions::edit_examples::{EditExample, describe_edit};
 use crate::api::{EditedHeader, ReplayEdit, ReplayPolicy};
 use crate::console::edit_trial::ScannedBodies;
 use crate::console::team::{MessageData, QueueAccess};
+use crate::console::wording::worded;
 use crate::replay::edit::by_example::{EqualValues, ExamplePatch, OtherValues};
 use crate::replay::json_difference::{differences, to_patch};
 
@@ -169,7 +170,7 @@ impl EditFields {
         let has_example = !self.original.is_empty();
         let patch = html! { label { "JSON Patch" textarea name="patch" rows="5" spellcheck="false" { (self.patch) }
             @if !has_example { small { "There is no body to edit as text, because it is not JSON, is hidden, is too large, or was not read." } }
-            small { "For example " code { (EXAMPLE_PATCH) } ". A message to which the patch does not apply stays in the queue." }
+            small { "For example " code { (EXAMPLE_PATCH) } (worded(". A message to which the patch does not apply stays in the queue.")) }
         } };
         html! {
             // The Enter key presses the first button of a form.
@@ -182,14 +183,14 @@ impl EditFields {
                     textarea name="body" rows=(self.body.lines().count().clamp(4, 24)) spellcheck="false" { (self.body) }
                     small {
                         @if is_single { "Only the values that you change are replaced. The body keeps its formatting and the order of its keys." }
-                        @else { "Correct this message, and the others get the same change. A renamed field keeps each message's own value." }
+                        @else { (worded("Correct this message, and the others get the same change. A renamed field keeps each message's own value.")) }
                     }
                 }
             } @else { (patch) }
             @if has_example && !is_single { div {
                 label.choice { input type="checkbox" name="overwrite" value="true" checked[self.overwrite.is_some()]; span {
                     "Overwrite other values too"
-                    small { "Otherwise a message stays in the queue if its old value differs from the example's." }
+                    small { (worded("Otherwise a message stays in the queue if its old value differs from the example's.")) }
                 } }
                 label.choice { input type="checkbox" name="constants" value="true" checked[self.constants.is_some()]; span {
                     "New fields have a fixed value"
@@ -230,8 +231,8 @@ pub(super) fn section(edit: Option<&ReplayEdit>, examples: &Markup) -> Markup {
 
 pub(super) fn examples(examples: &[EditExample]) -> Markup {
     html! {
-        @if examples.is_empty() { p.notice.warn { "The edit applies to no selected message in the queue." } } @else { table.changes {
-            thead { tr { th { "First messages" } th { "Before" } th { "After" } } }
+        @if examples.is_empty() { p.notice.warn { (worded("The edit applies to no selected message in the queue.")) } } @else { table.changes {
+            thead { tr { th { (worded("First messages")) } th { "Before" } th { "After" } } }
             @for example in examples { tbody {
                 tr { td colspan="3" { b { (example.message) } @if let Some(note) = &example.note { small { (capitalized(note)) "." } } } }
                 @for [field, before, after] in &example.changes { tr {

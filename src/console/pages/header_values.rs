@@ -7,6 +7,7 @@ use super::parts::{counted, date, number};
 use super::search::QueueSearch;
 use crate::console::filter::MessageFilter;
 use crate::console::index::{MessageIndex, MessageRow};
+use crate::console::wording::worded;
 use crate::replay::header_spread::{HeaderSpread, HeaderStatistics};
 use crate::replay::message::HeaderValue;
 
@@ -31,7 +32,7 @@ pub(super) fn section(search: &QueueSearch, index: &MessageIndex, rows: &[(usize
                 summary { (spread.name) ": " @if spread.other > 0 { "more than " } (counted(spread.values.len(), "value")) }
                 (table(search, spread))
             } }
-            @if open.is_empty() && folded.is_empty() { p { "These messages have no visible header to compare." } }
+            @if open.is_empty() && folded.is_empty() { p { (worded("These messages have no visible header to compare.")) } }
             @if index.queue.headers.is_some() { p.muted { "To compare another header, add its name to replayPolicy.visibleHeaders in the pipeline." } }
         }
     }
@@ -42,7 +43,7 @@ fn table(search: &QueueSearch, spread: &HeaderSpread) -> Markup {
     let mut values = Vec::from_iter(&spread.values);
     values.sort_by_key(|value| (value.first_failure.is_none(), value.first_failure));
     html! { table {
-        thead { tr { th.name { (spread.name) } th.number { "Messages" } th aria-sort="ascending" { "Earliest failure" } } }
+        thead { tr { th.name { (spread.name) } th.number { (worded("Messages")) } th aria-sort="ascending" { "Earliest failure" } } }
         tbody {
             @for value in values { tr {
                 @let label = if value.value.trim().is_empty() { "(blank)" } else { &value.value };

@@ -8,6 +8,7 @@ use crate::console::filter::MessageFilter;
 use crate::console::index::MessageIndex;
 use crate::console::scans::QueueChange;
 use crate::console::state::{Console, ShownQueue};
+use crate::console::wording::worded;
 
 /// `filter` has opened the form at `page`, and has selected `shown` messages.
 pub(super) async fn notice(
@@ -33,10 +34,10 @@ pub(super) async fn notice(
             a href=(current.address(&format!("{}{page}", queue.path))) { "Start again with all of them" }
         } }
         @if progress.change.is_some() || index.is_none() { p.notice.warn {
-            b { "This form may leave out matching messages: " }
+            b { (worded("This form may leave out matching messages: ")) }
             @match progress.change {
-                Some(QueueChange::Depth { before, now }) if now > before => { "the queue has grown by " (number(now - before)) " since the last read. " }
-                _ => { "the queue may have changed since the last read. " }
+                Some(QueueChange::Depth { before, now }) if now > before => { (worded("the queue has grown by ")) (number(now - before)) " since the last read. " }
+                _ => { (worded("the queue may have changed since the last read. ")) }
             }
             a href=(list.address(&queue.path)) { "Select again" }
         } }

@@ -12,6 +12,7 @@ use crate::api::CauseCount;
 use crate::console::filter::MessageFilter;
 use crate::console::index::MessageIndex;
 use crate::console::scans::ScanProgress;
+use crate::console::wording::worded;
 use crate::replay::cause::activity::CauseActivity;
 use crate::replay::message::truncate;
 
@@ -77,7 +78,7 @@ pub(super) fn causes(
         } }
         table {
             thead { tr {
-                th.number { "Messages" } th { "Cause" } th.wide { "Failures" @if let Some(period) = period { ", from " (ago(Some(period.start))) } }
+                th.number { (worded("Messages")) } th { "Cause" } th.wide { "Failures" @if let Some(period) = period { ", from " (ago(Some(period.start))) } }
                 th.wide { "Earliest" } th.wide { "Last seen" } th.wide { span.hidden { "Actions" } }
             } }
             tbody { @for group in &groups[start..end] { tr {
@@ -145,7 +146,7 @@ fn body_traits(index: &MessageIndex, filter: &MessageFilter) -> Vec<(u64, String
 pub(super) fn trait_section(search: &QueueSearch, progress: &ScanProgress, index: &MessageIndex) -> Markup {
     let traits = body_traits(index, &search.filter);
     html! { @if !traits.is_empty() { section.card #traits { h2 { "What sets their bodies apart" } table {
-        thead { tr { th.number { "Messages" } th { "Bodies" } th { span.hidden { "Actions" } } } }
+        thead { tr { th.number { (worded("Messages")) } th { "Bodies" } th { span.hidden { "Actions" } } } }
         tbody { @for (count, text, filter) in &traits { tr {
             td.number { b { (number(count)) } }
             td.rest { a.row href=(cause_path(search, filter)) { (text) } }
@@ -158,7 +159,7 @@ pub(super) fn trait_section(search: &QueueSearch, progress: &ScanProgress, index
 pub(super) fn surveyed_causes(search: &QueueSearch, causes: &[CauseCount], notes: &ShownNotes<'_>) -> Markup {
     html! {
         table {
-            thead { tr { th.number { "Messages" } th { "Cause" } th.wide { "Since" } th { span.hidden { "Actions" } } } }
+            thead { tr { th.number { (worded("Messages")) } th { "Cause" } th.wide { "Since" } th { span.hidden { "Actions" } } } }
             tbody { @for cause in causes {
                 @let filter = MessageFilter { cause: cause.id.clone(), ..search.filter.cleared() };
                 tr {

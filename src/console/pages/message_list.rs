@@ -14,6 +14,7 @@ use crate::console::error::PageError;
 use crate::console::filter::{MessageFilter, NEWEST_FIRST};
 use crate::console::index::MessageRow;
 use crate::console::scans::ScanProgress;
+use crate::console::wording::{capabilities, worded};
 use crate::replay::message::truncate;
 use crate::replay::search::{SearchableText, TextSearch, body_start, to_text};
 
@@ -50,17 +51,17 @@ pub(super) fn messages(
     html! {
         form.card #messages action={ (search.queue.path) "/checked" } autocomplete="off" {
             @if !filter.from.is_empty() { input type="hidden" name="from" value=(filter.from); }
-            div.heading { h2 { "Messages" } nav.actions aria-label="Order of messages" {
+            div.heading { h2 { (worded("Messages")) } nav.actions aria-label="Order of messages" {
                 @for (order, label) in ["", NEWEST_FIRST].into_iter().zip(order_labels(rows)) {
-                    @if filter.order == order { b aria-current="true" { (label) } } @else { a href=(link(None, order)) { (label) } }
+                    @if filter.order == order { b aria-current="true" { (worded(label)) } } @else { a href=(link(None, order)) { (worded(label)) } }
                 }
             } }
             table {
                 thead { tr {
                     @if search.may_replay.is_ok() { th.check { span.hidden { "Checked" } } }
-                    th { "Message" } th { "Error" } th.wide { "Routing key" } th.number.wide { "Attempts" } th.wide { "Failed" }
+                    th { (worded("Message")) } th { "Error" } th.wide { (worded("Routing key")) } th.number.wide { "Attempts" } th.wide { "Failed" }
                 } }
-                tbody { @for ((_, row), text) in shown.zip(texts) { (table_row(search, row, &index.to_listed(row), &excerpt(row, &text, wanted.as_ref()))) } }
+                tbody { @for ((_, row), text) in shown.zip(texts) { (table_row(search, row, &index.to_listed(row), shown_key(row, &text), &excerpt(row, &text, wanted.as_ref()))) } }
             }
             @if search.may_replay.is_ok() { div.actions {
                 @for action in search.offered_actions(progress) {
@@ -101,7 +102,21 @@ fn order_labels(rows: &[(usize, &MessageRow)]) -> [&'static str; 2] {
     }
 }
 
-fn table_row(search: &QueueSearch, row: &MessageRow, listed: &ListedMessage, excerpt: &Markup) -> Markup {
+/// The searchable text has a record's key only if the user may see it.
+fn shown_key<'a>(row: &'a MessageRow, text: &'a SearchableText) -> &'a str {
+    if capabilities().has_exchanges {
+        return &row.routing_key;
+    }
+    truncate(text.field("record key").unwrap_or("–"), MAX_TEXT)
+}
+
+fn table_row(
+    search: &QueueSearch,
+    row: &MessageRow,
+    listed: &ListedMessage,
+    key: &str,
+    excerpt: &Markup,
+) -> Markup {
     let name = message_name(listed);
     html! { tr {
         @if search.may_replay.is_ok() {
@@ -111,9 +126,9 @@ fn table_row(search: &QueueSearch, row: &MessageRow, listed: &ListedMessage, exc
         td.main {
             span.error { (truncate(&row.error, MAX_TEXT)) }
             (excerpt)
-            @if row.has_unknown_queue { span.muted { "work queue unknown" } }
+            @if row.has_unknown_queue { span.muted { (worded("work queue unknown")) } }
         }
-        td.wide.id { span.key { (&*row.routing_key) } }
+        td.wide.id { span.key { (key) } }
         td.number.wide { (row.attempts.map_or_else(|| "–".to_owned(), number)) }
         td.wide { (ago(row.time)) }
     } }

@@ -18,6 +18,7 @@ use super::replay_sections::selection;
 use super::search::from_flag;
 use super::{ConsoleState, PageResult, later_messages, replay, rest};
 use crate::actions::create::{self, generated_name};
+use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::error::ActionError;
 use crate::actions::rights::is_permitted;
 use crate::api::{
@@ -29,6 +30,7 @@ use crate::console::error::PageError;
 use crate::console::filter::{MessageFilter, ShownSelection};
 use crate::console::state::{Console, ShownQueue};
 use crate::console::team::MessageData;
+use crate::console::wording::{capabilities, worded};
 
 /// The number of messages in a test replay.
 const TEST_MESSAGES: i64 = 5;
@@ -58,6 +60,8 @@ pub(in crate::console) struct ReplayForm {
     target_queue: String,
     #[serde(default)]
     without_consumers: bool,
+    #[serde(default)]
+    allow_fanout: bool,
     #[serde(flatten)]
     edit: EditFields,
     #[serde(skip)]
@@ -82,7 +86,7 @@ impl ReplayForm {
                 b { (counted(count, "message")) }
                 @if !filter.after.is_empty() { " left by the test" } @else if read.is_some() { ", read " (ago(read)) } @else { " at the last read" }
             }
-            small { @if is_exact { "The plan takes no other message." } @else { "The plan applies the selection to the queue, and counts the messages." } }
+            small { @if is_exact { (worded("The plan takes no other message.")) } @else { (worded("The plan applies the selection to the queue, and counts the messages.")) } }
             (notice)
         })
     }
@@ -171,6 +175,7 @@ async fn render(
         (_, true) => (replay_title, "", "the queue in which each message has failed"),
         (_, false) => (replay_title, "", "its work queue"),
     };
+    let title = &worded(title);
     let flags = filter.flags(&select).filter(|_| !is_direct && !is_edit);
     let address = MessageFilter { to: filter.to.clone(), ..filter.cleared() }
         .address(&format!("{}/replay", queue.path));
@@ -179,24 +184,24 @@ async fn render(
         h1 { (title) }
         @if let Some(refusal) = policy_refusal(console, queue, filter, kind, is_edit) { (refusal) } @else { form.card.form method="post" action=(address) {
             @if let Some(problem) = problem { p.notice.bad role="alert" { (capitalized(&problem)) } }
-            @if kind == TargetKind::Discard && !is_direct && !keeps_originals { p.notice.bad { b { "A discard deletes messages permanently." } " To keep a copy, export them first." } }
+            @if kind == TargetKind::Discard { (discard_notice(is_direct || keeps_originals)) }
             @if kind == TargetKind::WorkQueue && !is_edit { (super::activity::form_warning(console, &queue.source, &select)) }
             input type="hidden" name="name" value=(form.name);
             input type="hidden" name="select" value=(form.select);
             @if let Some(count) = form.shown { input type="hidden" name="shown" value=(count); }
             (facts([
-                ("Messages", Some(messages)),
+                (worded("Messages").as_str(), Some(messages)),
                 ("Selection", Some(selection(Some(&select)))),
-                ("First message", example.map(|error| html! { span.error { (error) } })),
-                ("From", Some(html! { @if !is_direct { @if filter.from.is_empty() { "the dead-letter queue" } @else { (filter.from) } " of " } (queue.name) })),
-                ("To", Some(html! { (destination) })),
+                (worded("First message").as_str(), example.map(|error| html! { span.error { (error) } })),
+                ("From", Some(html! { @if !is_direct { @if filter.from.is_empty() { (worded("the dead-letter queue")) } @else { (filter.from) } " of " } (queue.name) })),
+                ("To", Some(html! { (worded(destination)) })),
                 ("Approval", policy.as_ref().and_then(|policy| approval(console, policy, kind, is_edit))),
             ]))
             (form.edit.render(policy.as_ref(), queue.source.access(), select.fingerprints.len() == 1, &form.preview))
             (fields(form, kind, limits.as_ref()))
             div.actions {
                 button.button.primary disabled[!may_create] { "Make the plan" }
-                span.muted { @if may_create { "No message leaves the queue until you have seen the plan and start it." } @else { (NO_REQUESTER) } }
+                span.muted { @if may_create { (worded("No message leaves the queue until you have seen the plan and start it.")) } @else { (NO_REQUESTER) } }
             }
             @if let Some(flags) = flags { div {
                 h2.label { "Command with the same filter" }
@@ -206,6 +211,13 @@ async fn render(
     };
     let parents = &[(&*queue.name, &*filter.cleared().address(&queue.path))];
     Ok(PageLayout { title, parents, has_history: !is_direct, ..PageLayout::default() }.render(&content))
+}
+
+fn discard_notice(keeps_copy: bool) -> Markup {
+    html! {
+        @if capabilities().has_ledger { p.notice.warn { (worded(DISCARD_ERASES_NOTHING)) } }
+        @else if !keeps_copy { p.notice.bad { b { (worded("A discard deletes messages permanently.")) } " To keep a copy, export them first." } }
+    }
 }
 
 /// `None` without a cluster.
@@ -255,7 +267,7 @@ fn target(console: &Console, filter: &MessageFilter, queue: &str) -> Result<Opti
         ("", "", _) => Ok(None),
         ("", name, false) => Ok(Some(ReplayTo::Queue(TargetQueue { name: name.to_owned() }))),
         ("parking-lot", "", true) => Ok(Some(ReplayTo::ParkingLot {})),
-        ("origin", "", false) => Ok(Some(ReplayTo::Origin {})),
+        ("origin", "", false) if capabilities().has_exchanges => Ok(Some(ReplayTo::Origin {})),
         ("discard", "", _) => Ok(Some(ReplayTo::Discard {})),
         (other, "", _) | (_, other, _) => Err(PageError::invalid(format!(
             "the console can't move messages to {other:?}: use redrive replay --to"
@@ -287,28 +299,33 @@ fn fields(form: &ReplayForm, kind: TargetKind, policy: Option<&EffectiveReplayPo
         @if offers_test { fieldset {
             legend { "How many" }
             label.choice { input type="radio" name="is_test" value="false" checked[!form.is_test]; span {
-                "All selected messages"
+                (worded("All selected messages"))
                 small { "The replay pauses if they fail again, unless its pace is adaptive." }
             } }
             label.choice { input type="radio" name="is_test" value="true" checked[form.is_test]; span {
-                (TEST_MESSAGES) " test messages first" small { @if is_direct { "The rest stays in the queue." } @else { "The result offers to replay the rest." } }
+                (TEST_MESSAGES) (worded(" test messages first")) small { @if is_direct { (worded("The rest stays in the queue.")) } @else { "The result offers to replay the rest." } }
             } }
         } }
-        label { "Messages per second" input.short type="number" name="rate" value=(form.rate) min="1" max=[max_rate] required;
+        label { (worded("Messages per second")) input.short type="number" name="rate" value=(form.rate) min="1" max=[max_rate] required;
             @if let Some(max_rate) = max_rate { small { "The pipeline permits up to " (max_rate) "." } }
         }
         @if !is_aside { label.choice { input type="checkbox" name="is_adaptive" value="true" checked[form.is_adaptive]; span {
             "Adaptive pace"
-            small { "Tests each cause first, and speeds up to this rate while messages succeed. A cause that still fails stays in the queue." }
+            small { (worded("Tests each cause first, and speeds up to this rate while messages succeed. A cause that still fails stays in the queue.")) }
         } } }
         @if is_direct && !is_aside {
             label.choice { input type="checkbox" name="without_consumers" value="true" checked[form.without_consumers]; span {
-                "Without consumers" small { "Moves messages even if their target has no consumer. Otherwise the replay waits for one." }
+                "Without consumers" small { (worded("Moves messages even if their target has no consumer. Otherwise the replay waits for one.")) }
+            } }
+        }
+        @if capabilities().has_consumer_groups && !is_aside {
+            label.choice { input type="checkbox" name="allow_fanout" value="true" checked[form.allow_fanout]; span {
+                "Allow several consumer groups" small { (worded("Every group that reads the target gets the messages, even if it has handled them before.")) }
             } }
         }
         @if is_direct && kind == TargetKind::WorkQueue {
-            label { "Target queue, optional" input name="target_queue" value=(form.target_queue) autocomplete="off";
-                small { "Sends all selected messages to this queue instead, even if their work queue is unknown." }
+            label { (worded("Target queue, optional")) input name="target_queue" value=(form.target_queue) autocomplete="off";
+                small { (worded("Sends all selected messages to this queue instead, even if their work queue is unknown.")) }
             }
         }
         label { "Justification" input name="justification" value=(form.justification) minlength="5" required autofocus[!form.edit.is_present()] autocomplete="off";
@@ -381,6 +398,7 @@ async fn make_plan(
         "select": (select != Selection::default()).then_some(select),
         "pace": {"messagesPerSecond": form.rate},
         "guard": form.without_consumers.then(|| json!({"requireConsumers": false})),
+        "allowFanout": form.allow_fanout,
         "adaptivePace": form.is_adaptive,
         "justification": form.justification,
         "requesterAccount": console.account()?,

@@ -19,6 +19,7 @@ use crate::api::{DlqReplay, RetryPipeline};
 use crate::console::error::PageError;
 use crate::console::state::{Console, ConsoleSource};
 use crate::console::team::TeamUser;
+use crate::console::wording::{capabilities, worded};
 
 /// How long the page waits for brokers. The next update shows later answers.
 const BROKER_WAIT: Duration = Duration::from_secs(1);
@@ -102,14 +103,14 @@ fn empty_list(console: &Console, overview: &DeadLetterOverview) -> Markup {
             p.muted { "If it has that role, an administrator has to list the namespace in the chart value console.namespaces." }
         } @else if console.has_cluster() {
             h2 { "No pipelines yet" }
-            p { "You can see no RetryPipeline. Describe the queues that you already have, without changing them:" }
+            p { (worded("You can see no RetryPipeline. Describe the queues that you already have, without changing them:")) }
             (command("redrive import --external --vhost VHOST --broker http://USER@HOST:15672"))
         } @else if !overview.unlisted.is_empty() {
-            h2 { "The dead-letter queues are not known yet" }
+            h2 { (worded("The dead-letter queues are not known yet")) }
         } @else if overview.queues.is_empty() {
-            p { "The broker user sees no queue. Give it read permission in a vhost." }
+            p { (worded("The broker user sees no queue. Give it read permission")) @if capabilities().has_vhosts { " in a vhost" } "." }
         } @else {
-            p { "No queue dead-letters to another. If your application keeps failed messages in a queue, open it below." }
+            p { @if capabilities().has_exchanges { (worded("No queue dead-letters to another.")) } @else { (worded("No dead-letter queue was found.")) } (worded(" If your application keeps failed messages in a queue, open it below.")) }
         }
     } }
 }
@@ -117,15 +118,17 @@ fn empty_list(console: &Console, overview: &DeadLetterOverview) -> Markup {
 /// The queues of a broker that are not known to keep dead letters.
 fn other_queues(console: &Console, overview: &DeadLetterOverview) -> Markup {
     let rows = Vec::from_iter(overview.queues.iter().filter(|row| !row.queue.routes.role.keeps_messages()));
-    html! { @if !rows.is_empty() { section.card { h2 { "Other queues" } table {
-        thead { tr { th { "Queue" } th { "Vhost" } th.number { "Messages" } } }
+    // With consumer groups, a queue has no single depth.
+    let has_depths = !capabilities().has_consumer_groups;
+    html! { @if !rows.is_empty() { section.card { h2 { (worded("Other queues")) } table {
+        thead { tr { th { (worded("Queue")) } @if capabilities().has_vhosts { th { "Vhost" } } @if has_depths { th.number { (worded("Messages")) } } } }
         tbody { @for row in rows { tr {
             td { a.row href=(console.queue_path(&row.queue.vhost, &row.queue.name)) { (row.queue.name) } }
-            td { (row.queue.vhost) }
-            td.number {
+            @if capabilities().has_vhosts { td { (row.queue.vhost) } }
+            @if has_depths { td.number {
                 (row.queue.messages.map_or_else(|| "–".to_owned(), number))
                 @if !row.age.is_live() { small { (row.age.describe(overview.now)) } }
-            }
+            } }
         } } }
     } } } }
 }
@@ -133,7 +136,7 @@ fn other_queues(console: &Console, overview: &DeadLetterOverview) -> Markup {
 pub(super) fn open_replays(replays: &[DlqReplay]) -> Markup {
     html! {
         section.card { h2 { "Open replays" } table {
-            thead { tr { th { "Replay" } th.wide { "Justification" } th.wide { "Requested by" } th.number { "Messages" } th { "State" } } }
+            thead { tr { th { "Replay" } th.wide { "Justification" } th.wide { "Requested by" } th.number { (worded("Messages")) } th { "State" } } }
             tbody { @for one in replays {
                 @let status = one.status.as_ref();
                 tr {

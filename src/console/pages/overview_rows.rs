@@ -14,6 +14,7 @@ use super::recovery;
 use crate::actions::overview::{CauseList, DataAge, DeadLetterOverview, PipelineRow, QueueOverviewRow};
 use crate::actions::retries::may_hide_failures;
 use crate::console::state::Console;
+use crate::console::wording::worded;
 use crate::replay::cause::activity::describe_age;
 use crate::replay::depth_trend::DepthTrend;
 use crate::topology::names::shell_word;
@@ -89,16 +90,18 @@ impl<'a> ShownDlq<'a> {
     fn of_queue(console: &Console, row: &'a QueueOverviewRow, opened: &'a OpenedCauses) -> Self {
         let queue = &row.queue;
         let path = console.queue_path(&queue.vhost, &queue.name);
-        let causes = opened.get(&(queue.vhost.clone(), queue.name.clone()));
+        let causes = opened.get(&(queue.vhost.clone(), queue.name.clone())).or(row.causes.as_ref());
         let advice = html! {
             @if console.has_cluster() { (next_step(row)) }
             @else if causes.is_none() && queue.messages > Some(0) { a href=(path) { "Read its causes" } }
         };
         let work_queues = &queue.routes.work_queues;
+        let mut places = Vec::from_iter((!queue.vhost.is_empty()).then(|| format!("vhost {}", queue.vhost)));
+        places.extend((!work_queues.is_empty()).then(|| format!("from {}", list_names(work_queues))));
         Self {
             title: html! {
                 @if console.has_cluster() { b { (queue.name) } } @else { a.row href=(path) { (queue.name) } }
-                span.muted { "vhost " (queue.vhost) @if !work_queues.is_empty() { " · from " (list_names(work_queues)) } }
+                span.muted { (places.join(" · ")) }
                 @if console.has_cluster() { (badge("plain", "No pipeline")) }
             },
             path,
@@ -147,7 +150,7 @@ impl<'a> ShownDlq<'a> {
 pub(super) fn section(rows: &[ShownDlq<'_>], now: Timestamp) -> Markup {
     html! { section.card.dlqs {
         div.dlq-head.label {
-            h2.label { "Queues, failing first" }
+            h2.label { (worded("Queues, failing first")) }
             span { "Last 10 min " span.legend { "not seen" } }
             span.number { "Growth" }
             span.number { "Dead letters" }
@@ -184,6 +187,13 @@ fn why_not_read(why: Option<&str>) -> Markup {
 
 /// Only a pipeline's rules say who may read the messages of a queue.
 fn next_step(row: &QueueOverviewRow) -> Markup {
+    if row.queue.vhost.is_empty() {
+        return command(&format!(
+            "redrive inspect --broker {} --queue={}",
+            shell_word(&row.broker),
+            shell_word(&row.queue.name)
+        ));
+    }
     let place = format!("--broker {} --vhost={}", shell_word(&row.broker), shell_word(&row.queue.vhost));
     html! { details {
         summary data-key={ (place) " " (row.queue.name) } { "Next step: see its causes, or give it a pipeline" }

@@ -7,6 +7,7 @@ use crate::actions::plan_listing::ListedMessage;
 use crate::api::conditions::{PipelineCondition, ReplayReason};
 use crate::api::field_phrase::FieldPhrase;
 use crate::api::{Condition, DlqReplay, ReplayOperation, RetryPipeline, Time};
+use crate::console::wording::worded;
 
 pub(super) const NO_REQUESTER: &str = "To replay you need the role redrive-requester in this namespace.";
 
@@ -31,7 +32,7 @@ pub(super) fn number(count: impl ToString) -> String {
 
 pub(super) fn counted(count: impl ToString, noun: &str) -> String {
     let count = number(count);
-    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
+    format!("{count} {}{}", worded(noun), if count == "1" { "" } else { "s" })
 }
 
 /// Formats seconds since 1970 as date and time in UTC.
@@ -85,7 +86,7 @@ pub(super) fn capitalized(text: &str) -> String {
 
 /// Replaces the field names in a status message with wording for the console.
 pub(super) fn plain_text(message: &str) -> String {
-    FieldPhrase::reword_message(message)
+    worded(&FieldPhrase::reword_message(message))
 }
 
 pub(super) fn operation_badge(operation: ReplayOperation) -> Markup {
@@ -122,7 +123,7 @@ pub(super) fn command(text: &str) -> Markup {
 pub(super) fn link_button(class: &str, label: &str, address: Result<String, &str>) -> Markup {
     match address {
         Ok(address) => html! { a class={ "button " (class) } href=(address) { (label) } },
-        Err(why) => html! { button.button disabled title=(why) { (label) } },
+        Err(why) => html! { button.button disabled title=(worded(why)) { (label) } },
     }
 }
 
@@ -139,7 +140,7 @@ pub(super) fn facts<'a>(rows: impl IntoIterator<Item = (&'a str, Option<Markup>)
 
 /// A number with its label.
 pub(super) fn figure(label: &str, value: impl maud::Render) -> Markup {
-    html! { div.figure { span.label { (label) } span.value { (value) } } }
+    html! { div.figure { span.label { (worded(label)) } span.value { (value) } } }
 }
 
 pub(super) fn message_name(message: &ListedMessage) -> String {

@@ -12,6 +12,7 @@ use crate::console::filter::MessageFilter;
 use crate::console::scans::{NextScan, QueueScan, QueueSource};
 use crate::console::state::Console;
 use crate::console::team::MessageData;
+use crate::console::wording::worded;
 
 /// What a page knows about the messages of its plan.
 pub(super) enum PlannedSection {
@@ -80,13 +81,15 @@ impl PlannedSection {
     pub(super) fn render(&self, queue_path: &str, queue: &MessageFilter) -> Markup {
         let content = match self {
             Self::Absent => return html! {},
-            Self::Reading => html! { p.muted { "The console reads the queue, to list the messages." } },
+            Self::Reading => {
+                html! { p.muted { (worded("The console reads the queue, to list the messages.")) } }
+            }
             Self::Listed(listing) => table(listing, queue_path, queue),
             Self::Unavailable(why) => {
-                html! { p.notice.plain { b { "The messages are not listed. " } (capitalized(why)) } }
+                html! { p.notice.plain { b { (worded("The messages are not listed. ")) } (capitalized(why)) } }
             }
         };
-        html! { section.card { h2 { "Messages of the plan" } (content) } }
+        html! { section.card { h2 { (worded("Messages of the plan")) } (content) } }
     }
 }
 
@@ -103,7 +106,7 @@ async fn permitted_queue(console: &Console, replay: &DlqReplay) -> Result<QueueS
 fn table(listing: &PlanListing, queue_path: &str, queue: &MessageFilter) -> Markup {
     html! {
         table {
-            thead { tr { th { "Message" } th { "Error" } th.wide { "Failed" } } }
+            thead { tr { th { (worded("Message")) } th { "Error" } th.wide { "Failed" } } }
             tbody {
                 @for message in &listing.found { tr {
                     td.id { (message_link(message, &queue.address(&format!("{queue_path}/messages/{}", message.fingerprint)))) }
@@ -112,7 +115,7 @@ fn table(listing: &PlanListing, queue_path: &str, queue: &MessageFilter) -> Mark
                 } }
                 @for fingerprint in &listing.missing { tr {
                     td.id { (fingerprint) }
-                    td.muted colspan="2" { "Not among the messages of the console's last read" }
+                    td.muted colspan="2" { (worded("Not among the messages of the console's last read")) }
                 } }
             }
         }

@@ -9,14 +9,16 @@ use serde::Deserialize;
 use super::cause_groups::{CauseOrder, MessageGroup};
 use super::layout::PageLayout;
 use super::notes::ShownNotes;
-use super::parts::{ago, external_link, readiness, seconds};
+use super::parts::{ago, capitalized, external_link, readiness, seconds};
 use super::search::QueueSearch;
 use super::{ConsoleState, PageResult, diagram, lists, message_list, overview, recovery, restore};
 use crate::actions::list;
 use crate::actions::overview::retain_open;
 use crate::api::DlqReplay;
+use crate::brokers::interface::LedgerState;
 use crate::console::filter::MessageFilter;
 use crate::console::scans::{QueueSource, ScanProgress};
+use crate::console::wording::{capabilities, worded};
 
 pub(in crate::console) async fn show(
     State(console): ConsoleState,
@@ -36,8 +38,9 @@ pub(in crate::console) async fn show(
             div {
                 div.title { h1 { (queue.name) } @if let Some(pipeline) = pipeline { (readiness(pipeline)) span.narrow { (recovery::badges(pipeline)) } } }
                 p.meta {
-                    span { @if pipeline.is_some() { "Namespace " } @else { "Vhost " } (queue.scope) }
-                    @if let Some(pipeline) = pipeline { span { "Vhost " (pipeline.spec.vhost()) } }
+                    @if !queue.scope.is_empty() { span { @if pipeline.is_some() { "Namespace " } @else { "Vhost " } (queue.scope) } }
+                    @if !capabilities().has_vhosts { span { (capabilities().words.product) } }
+                    @else if let Some(pipeline) = pipeline { span { "Vhost " (pipeline.spec.vhost()) } }
                     @if let Some(team) = owner.and_then(|owner| owner.team.as_ref()) { span { "Team " (team) } }
                     @if let Some(contact) = owner.and_then(|owner| owner.contact.as_ref()) { span { (contact) } }
                     @if let Some(runbook) = owner.and_then(|owner| owner.runbook.as_ref()) { span { (external_link("Runbook", runbook)) } }
@@ -85,15 +88,16 @@ fn results(
     html! {
         section.card #causes data-live {
             div.heading { h2 { "Causes" @if let Some((index, _)) = &rows { " in " (index.queue.name) } } (search.state(progress)) }
+            @if let Some(note) = progress.ledger.as_ref().and_then(LedgerState::read_note) { p.muted { (capitalized(&note)) "." } }
             @match &rows {
                 Some((_, Err(why))) => { p.notice.bad { b { "The search is invalid: " } (why) } }
                 Some((index, Ok(rows))) if !rows.is_empty() => {
                     (lists::causes(search, progress, index, MessageGroup::of_causes(index, rows), order, notes))
                     (search.actions(progress))
                 }
-                _ if progress.is_pending() => { p.empty { "The causes appear while the queue is read." } }
+                _ if progress.is_pending() => { p.empty { (worded("The causes appear while the queue is read.")) } }
                 Some(_) if search.filter.is_filtered() => {
-                    p.empty { "No message matches. " a href=(search.address("", &search.filter.cleared())) { "Show all" } }
+                    p.empty { (worded("No message matches. ")) a href=(search.address("", &search.filter.cleared())) { "Show all" } }
                 }
                 Some(_) if progress.change.is_some() || !progress.coverage.is_complete() => { p.empty { "The last read found no dead letters." } }
                 Some(_) => { p.empty { "There are no dead letters." } }
@@ -103,7 +107,7 @@ fn results(
                         @if let Some(why) = &survey.incomplete { p.notice { "In that read, " (why) "." } }
                         (lists::surveyed_causes(search, &survey.causes, notes))
                     } @else if status.is_some() && search.may_replay.is_ok() {
-                        p.muted { "The plan of a replay lists the causes too, before any message moves." }
+                        p.muted { (worded("The plan of a replay lists the causes too, before any message moves.")) }
                     }
                     @if status.is_some() { (search.actions(progress)) }
                 }

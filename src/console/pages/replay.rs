@@ -16,16 +16,18 @@ use super::{ConsoleState, PageResult, edit, replay_sections as sections, rest};
 use crate::actions::approve::{Approver, approvable, approve, has_unmapped_requester, review};
 use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
+use crate::actions::direct_replay::ledger::DISCARD_ERASES_NOTHING;
 use crate::actions::error::ActionError;
 use crate::actions::rights::is_permitted;
 use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ReplayFrom, ReplayOperation, ReplayTo};
+use crate::api::{DlqReplay, ReplayFrom, ReplayOperation, ReplayTo, RetryPipeline};
 use crate::console::edit_reads::EditRead;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::scans::QueueSource;
 use crate::console::state::Console;
 use crate::console::team::MessageData;
+use crate::console::wording::{adopt, capabilities, verb, worded};
 
 /// The maximum number of fingerprints in a link. More would make the URL too long.
 const MAX_LINKED_MESSAGES: usize = 200;
@@ -56,6 +58,10 @@ pub(in crate::console) async fn show(
     let replay = cluster.api::<DlqReplay>().get(&name).await?;
     let flags = console.flags(&namespace);
     let pipeline = &replay.spec.pipeline_ref.name;
+    // The user may lack the right to read the pipeline.
+    if let Ok(pipeline) = cluster.api::<RetryPipeline>().get(pipeline).await {
+        adopt(pipeline.spec.broker.capabilities());
+    }
     let pipeline_path = console.queue_path(&namespace, pipeline);
     let is_open = replay.summary().is_none();
     let buttons = if is_open {
@@ -132,7 +138,7 @@ fn missing_examples(why: &str) -> Markup {
 fn examples(replay: &DlqReplay, read: Option<&EditRead>) -> Markup {
     html! { @match read.map(|read| read.get()) {
         None => { p.muted { "Before and after are shown between the plan and the start." } }
-        Some(None) => { p.muted { "The console reads the messages, to show their values before and after." } }
+        Some(None) => { p.muted { (worded("The console reads the messages, to show their values before and after.")) } }
         Some(Some(Ok(examples))) => { (edit::examples(examples)) }
         Some(Some(Err(why))) => {
             (missing_examples(why))
@@ -151,12 +157,13 @@ fn deletion(replay: &DlqReplay) -> Option<String> {
         - replay.progress().map_or(0, |progress| progress.replayed);
     let is_open = replay.summary().is_none() && !replay.spec.dry_run && !replay.spec.cancel;
     (is_open && replay.spec.operation() == ReplayOperation::Discard)
-        .then(|| format!("delete {}", counted(left.max(0), "message")))
+        .then(|| format!("{} {}", verb(ReplayOperation::Discard), counted(left.max(0), "message")))
 }
 
 fn deletion_warning(replay: &DlqReplay) -> Markup {
     html! { @if let Some(deletion) = deletion(replay) {
-        p.notice.bad { b { "This discard will " (deletion) " permanently." } " No consumer gets them, and they can't be restored." }
+        @if capabilities().has_ledger { p.notice.warn { (worded(DISCARD_ERASES_NOTHING)) } }
+        @else { p.notice.bad { b { "This discard will " (deletion) " permanently." } " No consumer gets them, and they can't be restored." } }
     } }
 }
 
@@ -219,10 +226,10 @@ async fn approval(
         form.card method="post" action={ (path(replay)) "/approve" } {
             h2 { "Approval" }
             (deletion_warning(replay))
-            @if replay.spec.edit().is_some() { p.notice.warn { b { "This replay changes its messages." } " Your approval covers " a href="#edit" { "the edit" } "." } }
+            @if replay.spec.edit().is_some() { p.notice.warn { b { (worded("This replay changes its messages.")) } " Your approval covers " a href="#edit" { "the edit" } "." } }
             input type="hidden" name="plan" value=(plan.hash);
             fieldset.search disabled[obstacle.is_some()] aria-label="Approval" {
-                label { (capitalized(replay.spec.operation().verb())) " at most" input type="number" name="messages" value=(sections::expected(replay, plan)) min="1" required; }
+                label { (capitalized(&verb(replay.spec.operation()))) " at most" input type="number" name="messages" value=(sections::expected(replay, plan)) min="1" required; }
                 label.grow { "Comment, optional" input name="comment" autocomplete="off"; }
                 button class={ "button " (class) } { (label) }
             }

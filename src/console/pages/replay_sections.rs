@@ -16,6 +16,7 @@ use crate::api::{
     Time,
 };
 use crate::console::error::PageError;
+use crate::console::wording::{capabilities, participle, verb, worded, worded_effect};
 use crate::replay::edit::EditRecord;
 use crate::replay::message::truncate;
 
@@ -48,7 +49,7 @@ pub(super) fn count_difference(counts: Option<(usize, usize)>) -> Markup {
     html! { @if let Some((chosen, planned)) = counts.filter(|(chosen, planned)| chosen != planned) {
         p.notice.warn {
             b { "The plan has " (counted(planned, "message")) " instead of the chosen " (number(chosen)) ". " }
-            @if planned > chosen { "It includes messages that the console has not shown." } @else { "The others have left the queue, or can't be selected." }
+            @if planned > chosen { (worded("It includes messages that the console has not shown.")) } @else { (worded("The others have left the queue, or can't be selected.")) }
         }
     } }
 }
@@ -57,7 +58,7 @@ pub(super) fn count_difference(counts: Option<(usize, usize)>) -> Markup {
 fn fields(value: &Value) -> Markup {
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     html! { @for (name, value) in value.as_object().into_iter().flatten() {
-        span.tag { (words(name)) @match value {
+        span.tag { (worded(&words(name))) @match value {
             Value::Array(values) if name == "fingerprints" && values.len() > MAX_FINGERPRINTS => { " of " (counted(values.len(), "message")) }
             Value::Array(values) => { ": " (values.iter().map(text).collect::<Vec<_>>().join(", ")) }
             Value::Object(fields) if fields.is_empty() => {}
@@ -69,7 +70,7 @@ fn fields(value: &Value) -> Markup {
 pub(super) fn selection(select: Option<&Selection>) -> Markup {
     select
         .filter(|select| **select != Selection::default())
-        .map_or_else(|| html! { "all messages" }, |select| fields(&json!(select)))
+        .map_or_else(|| html! { (worded("all messages")) }, |select| fields(&json!(select)))
 }
 
 pub(super) fn progress(replay: &DlqReplay) -> Markup {
@@ -83,7 +84,7 @@ pub(super) fn progress(replay: &DlqReplay) -> Markup {
     let steps = [
         ("Plan", plan.is_some()),
         ("Approval", replay.admission().is_some() || is_unstarted),
-        (&capitalized(operation.verb()), progress.is_some() && summary.is_some()),
+        (&capitalized(&verb(operation)), progress.is_some() && summary.is_some()),
         ("Result", summary.is_some()),
     ];
     let current = steps.iter().position(|(_, is_done)| !is_done).filter(|_| summary.is_none());
@@ -92,10 +93,10 @@ pub(super) fn progress(replay: &DlqReplay) -> Markup {
             ol.steps { @for (index, (name, is_done)) in steps.into_iter().enumerate() {
                 li.done[is_done] aria-current=[(current == Some(index)).then_some("step")] { (name) }
             } }
-            p #message { @if is_unstarted { "The plan is ready, and no message was " (operation.participle()) ". Read the plan, then start the " (operation.noun()) "." }
-            @else if replay.phase() == Some(ReplayReason::AwaitingApproval) { "No message was " (operation.participle()) ". " @if has_unmapped_requester(replay) { "It needs an approval, " a href="#approval" { "which no user can give" } "." } @else { "Another user has to read the plan and approve it." } }
+            p #message { @if is_unstarted { (worded("The plan is ready, and no message was ")) (participle(operation)) ". Read the plan, then start the " (operation.noun()) "." }
+            @else if replay.phase() == Some(ReplayReason::AwaitingApproval) { (worded("No message was ")) (participle(operation)) ". " @if has_unmapped_requester(replay) { "It needs an approval, " a href="#approval" { "which no user can give" } "." } @else { "Another user has to read the plan and approve it." } }
             @else {
-                (plain_text(replay.succeeded().map_or("The operator has not seen this replay yet. If this persists, run redrive check.", |condition| &condition.message)))
+                (plain_text(&worded_effect(operation, replay.succeeded().map_or("The operator has not seen this replay yet. If this persists, run redrive check.", |condition| &condition.message))))
             } }
             @if let Some(time) = next_test(replay) {
                 p.notice.warn { b { "Next test at " (date(Some(seconds(time)))) ". " } "If the consumer is fixed, choose Test now." }
@@ -107,7 +108,7 @@ pub(super) fn progress(replay: &DlqReplay) -> Markup {
 }
 
 pub(super) fn bar(replay: &DlqReplay, progress: &ReplayProgress, total: i64) -> Markup {
-    html! { progress value=(progress.replayed) max=(total.max(1)) aria-label={ "Messages " (replay.spec.operation().participle()) } {} }
+    html! { progress value=(progress.replayed) max=(total.max(1)) aria-label={ (worded("Messages ")) (participle(replay.spec.operation())) } {} }
 }
 
 pub(super) fn figures(replay: &DlqReplay, progress: &ReplayProgress, total: i64) -> Markup {
@@ -120,9 +121,9 @@ pub(super) fn figures(replay: &DlqReplay, progress: &ReplayProgress, total: i64)
 fn figures_of_result(replay: &DlqReplay, summary: &ReplaySummary) -> Markup {
     html! { div.figures {
         @for shown in result_figures(replay, summary, number) {
-            (figure(shown.label, html! {
+            (figure(&worded_effect(replay.spec.operation(), shown.label), html! {
                 (number(shown.count))
-                @for detail in &shown.details { small { (detail) } }
+                @for detail in &shown.details { small { (worded(detail)) } }
             }))
         }
     } }
@@ -132,10 +133,10 @@ fn figures_of_progress(replay: &DlqReplay, progress: &ReplayProgress, total: i64
     let operation = replay.spec.operation();
     let unknown = || "–".to_owned();
     html! { div.figures {
-        (figure(&format!("{}, of {}", capitalized(operation.participle()), number(total)), number(progress.replayed)))
+        (figure(&format!("{}, of {}", capitalized(&participle(operation)), number(total)), number(progress.replayed)))
         @if let Some(returned) = progress.returned.filter(|_| operation == ReplayOperation::Replay) { (figure("Failed again", number(returned))) }
         @if progress.quarantined > 0 { (figure("Quarantined", number(progress.quarantined))) }
-        (figure(&format!("Could not {}", operation.verb()), number(progress.failed + progress.skipped)))
+        (figure(&format!("Could not {}", verb(operation)), number(progress.failed + progress.skipped)))
         (figure("Per second", progress.rate.clone().unwrap_or_else(unknown)))
         (figure("Time left", progress.eta.map_or_else(unknown, |eta| eta.to_string())))
     } }
@@ -202,8 +203,8 @@ fn scope(replay: &DlqReplay, plan: &ReplayPlan) -> Markup {
         || replay.phase() == Some(ReplayReason::AwaitingApproval);
     html! {
         @if is_waiting && !is_reviewed { "Preliminary: the plan is made again at the start." }
-        @else if plan.exact.is_some() { "Exact: no other message is " (replay.spec.operation().participle()) "." }
-        @else if let Some(time) = &plan.cut_off { "Cut-off: matching messages that have failed until " (date(Some(seconds(time)))) "." }
+        @else if plan.exact.is_some() { (worded("Exact: no other message is ")) (participle(replay.spec.operation())) "." }
+        @else if let Some(time) = &plan.cut_off { (worded("Cut-off: matching messages that have failed until ")) (date(Some(seconds(time)))) "." }
         @else { "Not exact: the selection is applied again at the start." }
     }
 }
@@ -222,8 +223,8 @@ pub(super) fn plan(replay: &DlqReplay) -> Markup {
     html! {
         section.card { h2 { "Plan" } @if let Some(plan) = plan {
             (facts([
-                ("Operation", Some(html! { b { @if replay.spec.edit().is_some() { "Edit and replay" } @else { (capitalized(replay.spec.operation().verb())) } " " (counted(expected(replay, plan), "message")) } })),
-                ("Selected", Some(html! { b { (number(plan.matching)) } " of " (counted(plan.in_queue, "message")) " in the queue" small { (scope(replay, plan)) } })),
+                ("Operation", Some(html! { b { @if replay.spec.edit().is_some() { "Edit and replay" } @else { (capitalized(&verb(replay.spec.operation()))) } " " (counted(expected(replay, plan), "message")) } })),
+                ("Selected", Some(html! { b { (number(plan.matching)) } " of " (counted(plan.in_queue, "message")) (worded(" in the queue")) small { (scope(replay, plan)) } })),
                 ("Made", Some(ago(Some(seconds(&plan.made))))),
                 ("Expires", expiry(replay, plan)),
                 ("Causes", (!plan.causes.is_empty()).then(|| html! { @for cause in &plan.causes { div {
@@ -236,10 +237,10 @@ pub(super) fn plan(replay: &DlqReplay) -> Markup {
             ]))
             @for finding in &plan.findings {
                 @let tone = match finding.severity { Severity::Error => "bad", Severity::Warning => "warn", Severity::Info => "plain" };
-                p class={ "notice " (tone) } { b { (words(&finding.check)) ": " } (finding.message) }
+                p class={ "notice " (tone) } { b { (worded(&words(&finding.check))) ": " } (worded(&finding.message)) }
             }
         } @else if replay.summary().is_some() { p.muted { "The " (replay.spec.operation().noun()) " has ended without a plan." } }
-        @else { p.muted { "The operator reads the queue and checks the target." } } }
+        @else { p.muted { (worded("The operator reads the queue and checks the target.")) } } }
     }
 }
 
@@ -265,11 +266,11 @@ pub(super) async fn records(replay: &DlqReplay, flags: &str) -> Result<Markup, P
         @if coverage.records + coverage.missing > 0 { section.card {
             div.heading { h2 { "Audit records" } span.muted { (number(records.len())) " of " (number(coverage.records)) " in the status" } }
             @if !records.is_empty() { table {
-                thead { tr { th { "Id or fingerprint" } th { "Outcome" } th.wide { "Routing key" } th.wide { "Time" } } }
+                thead { tr { th { "Id or fingerprint" } th { "Outcome" } @if capabilities().has_exchanges { th.wide { (worded("Routing key")) } } th.wide { "Time" } } }
                 tbody { @for record in &records { tr {
                     td.id { (record.message_id.as_deref().or(record.fingerprint.as_deref()).unwrap_or("–")) }
                     td { (words(&format!("{:?}", record.outcome))) @if let Some(edit) = &record.edit { (edit_record(edit)) } }
-                    td.wide.id { (record.origin.routing_key) } td.wide { (record.time) }
+                    @if capabilities().has_exchanges { td.wide.id { (record.origin.routing_key) } } td.wide { (record.time) }
                 } } }
             } }
             @if needs_stream(replay) { p.muted { "The audit stream has further records. This command prints all:" } }

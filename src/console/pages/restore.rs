@@ -26,6 +26,7 @@ use crate::console::filter::MessageFilter;
 use crate::console::restores::{ConsoleRestore, require_restorer};
 use crate::console::state::{Console, ShownQueue};
 use crate::console::team::TeamUser;
+use crate::console::wording::worded;
 
 const TITLE: &str = "Restore an export";
 /// The file, and the form around it.
@@ -80,7 +81,7 @@ fn render(console: &Console, queue: &ShownQueue, filter: &MessageFilter, problem
         form.card.form method="post" enctype="multipart/form-data" {
             @if let Some(problem) = problem { p.notice.bad role="alert" { (capitalized(problem)) } }
             p {
-                "A restore adds the messages of an export to the end of the queue, for example to undo a discard."
+                (worded("A restore adds the messages of an export to the end of the queue, for example to undo a discard."))
                 @if console.team().is_some() { " Another user must approve it." }
             }
             label { "Export file" input type="file" name="file" required;
@@ -88,7 +89,7 @@ fn render(console: &Console, queue: &ShownQueue, filter: &MessageFilter, problem
             }
             div.actions {
                 button.button.primary { "Check the file" }
-                span.muted { "No message is restored until the next page is confirmed." }
+                span.muted { (worded("No message is restored until the next page is confirmed.")) }
             }
         }
         @if !recent.is_empty() { section.card.form {

@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use super::{count, fit};
 use crate::actions::inspect::{CauseReport, InspectReport, TraitReport, VariantReport};
 use crate::cli::suggested_command::TERMINAL_COLUMNS;
+use crate::cli::wording::capabilities;
 use crate::replay::cause::activity::CauseActivity;
 use crate::replay::header_spread::{HeaderSpread, HeaderValueCount};
 use crate::topology::names::shell_word;
@@ -64,7 +65,11 @@ fn heading(cause: &CauseReport) -> String {
     let share = if cause.share < 0.005 { "<1".to_owned() } else { format!("{:.0}", cause.share * 100.0) };
     let variants = if cause.variants.is_empty() { "" } else { " in variants" };
     let pattern = cause.pattern.as_ref().map(|pattern| format!(": {pattern}"));
-    let key = cause.routing_key.as_ref().map(|key| format!(", routing key \"{key}\""));
+    let key = cause
+        .routing_key
+        .as_ref()
+        .filter(|_| capabilities().has_exchanges)
+        .map(|key| format!(", routing key \"{key}\""));
     let message_type = cause.message_type.as_ref().map(|name| format!(", type {name}"));
     let details: String = [pattern, key, message_type].into_iter().flatten().collect();
     format!("  {name:<10}  {} ({share}%){variants}  {}{details}", count(cause.count), cause.summary)

@@ -21,7 +21,9 @@ pub(super) fn for_pipeline(words: impl IntoIterator<Item = OsString>) -> Option<
     let mut flags = String::new();
     for argument in command.get_arguments().filter(|argument| is_given(argument.get_id().as_str())) {
         let name = argument.get_long()?;
-        if name == "yes" || matches!(argument.get_help_heading(), Some("Broker" | "Without a cluster")) {
+        if name == "yes"
+            || matches!(argument.get_help_heading(), Some("Broker" | "Kafka" | "Without a cluster"))
+        {
             continue;
         }
         for value in matches.get_raw(argument.get_id().as_str())? {

@@ -21,6 +21,7 @@ use crate::console::restores::{
 };
 use crate::console::state::{Console, ShownQueue};
 use crate::console::team::TeamUser;
+use crate::console::wording::worded;
 
 #[derive(Deserialize)]
 pub(in crate::console) struct RestorePagePath {
@@ -72,20 +73,20 @@ impl RestorePage {
         let needs_approval = self.restore.requester.is_some();
         html! {
             @if self.restore.origins.foreign > 0 { p.notice.bad {
-                b { "This may be the export of another queue. " }
-                (number(self.restore.origins.foreign)) " of " (counted(self.restore.messages, "message")) " failed in another work queue."
+                b { (worded("This may be the export of another queue. ")) }
+                (number(self.restore.origins.foreign)) " of " (counted(self.restore.messages, "message")) (worded(" failed in another work queue."))
                 @if self.queue.source.pipeline().is_some() { " This pipeline will neither list nor replay them." }
             } }
             @if self.is_repeated {
-                p.notice.bad { b { "This file was already restored to this queue, at least in part." } " Another restore can duplicate its messages." }
+                p.notice.bad { b { (worded("This file was already restored to this queue, at least in part.")) } (worded(" Another restore can duplicate its messages.")) }
             } @else {
-                p.notice.plain { "A restore does not compare the file with the queue. A message that is still there, or was replayed, is duplicated." }
+                p.notice.plain { (worded("A restore does not compare the file with the queue. A message that is still there, or was replayed, is duplicated.")) }
             }
             @if has_recovery && self.filter.from.is_empty() {
-                p.notice.warn { "Recovery can replay these messages automatically. To prevent that, restore them on the page of the parking lot." }
+                p.notice.warn { (worded("Recovery can replay these messages automatically. To prevent that, restore them on the page of the parking lot.")) }
             }
             @if needs_approval { p.notice.plain {
-                "An uploaded file can contain any message, so review it like an edit. "
+                (worded("An uploaded file can contain any message, so review it like an edit. "))
                 a href=(self.address("/file")) { "Download the file" }
             } }
             form.actions method="post" action=(self.address("")) {
@@ -103,8 +104,8 @@ fn origins(restore: &ConsoleRestore) -> Markup {
     let origins = &restore.origins;
     html! {
         @for (queue, count) in &origins.by_queue { div { code { (queue) } ": " (counted(count, "message")) } }
-        @if origins.in_further_queues > 0 { div { "further queues: " (counted(origins.in_further_queues, "message")) } }
-        @if origins.unknown > 0 { div { "an unknown queue: " (counted(origins.unknown, "message")) } }
+        @if origins.in_further_queues > 0 { div { (worded("further queues: ")) (counted(origins.in_further_queues, "message")) } }
+        @if origins.unknown > 0 { div { (worded("an unknown queue: ")) (counted(origins.unknown, "message")) } }
     }
 }
 
@@ -130,7 +131,7 @@ pub(in crate::console) async fn show(
     let next_step = match &state.phase {
         RestorePhase::Checked(_) => page.confirmation().await,
         RestorePhase::Withdrawn => {
-            html! { p.notice.plain { "No message was restored. This upload was cancelled, was replaced by the next one for this queue, or has expired after an hour." } }
+            html! { p.notice.plain { (worded("No message was restored. This upload was cancelled, was replaced by the next one for this queue, or has expired after an hour.")) } }
         }
         RestorePhase::Running => html! { p.notice.busy { "So far: " (count) } },
         RestorePhase::Ended(Ok(())) => html! { p.notice.good { (count) } },
@@ -154,9 +155,9 @@ pub(in crate::console) async fn show(
             }
         }
         section.card {
-            h2 { @if (restore.samples.len() as u64) < restore.messages { "The first " (restore.samples.len()) " messages" } @else { "Messages" } }
+            h2 { @if (restore.samples.len() as u64) < restore.messages { "The first " (restore.samples.len()) (worded(" messages")) } @else { (worded("Messages")) } }
             table {
-                thead { tr { th { "Message" } th { "Start of the body" } } }
+                thead { tr { th { (worded("Message")) } th { "Start of the body" } } }
                 tbody { @for sample in &restore.samples { tr { td.id { (sample.name) } td { code { (sample.body_start) } } } } }
             }
         }

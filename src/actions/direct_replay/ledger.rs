@@ -1,0 +1,28 @@
+//! What a user must know before a replay or a discard on a broker with a ledger. Pure.
+
+use super::DirectReplay;
+use crate::api::{DlqReplaySpec, ReplayOperation};
+use crate::brokers::interface::LedgerState;
+use crate::replay::plan::preflight::UNKNOWN_CHECKS;
+
+pub(crate) const DISCARD_ERASES_NOTHING: &str = "A discard erases nothing. The ledger hides the messages from Redrive, \
+    and other clients can read them until they expire.";
+pub(crate) const ONLY_THIS_MACHINE: &str =
+    "Only this machine will know of this replay; others and recovery may repeat it.";
+pub(crate) const NO_HISTORY: &str =
+    "Redrive has not replayed this queue before, and can't see which messages were replayed by other means.";
+
+/// Whether the replay may repeat what another tool has replayed, because it has no lower bound and names no messages.
+pub(crate) fn needs_start_time(ledger: &LedgerState, spec: &DlqReplaySpec) -> bool {
+    let is_bounded = spec.select.as_ref().is_some_and(|select| {
+        select.failed_after.is_some() || select.newer_than.is_some() || !select.message_ids.is_empty()
+    });
+    !ledger.has_history && !is_bounded && spec.operation() == ReplayOperation::Replay
+}
+
+impl DirectReplay {
+    /// Whether the broker has not shown a fact on which the safety of the replay depends.
+    pub(crate) fn has_unknown_facts(&self) -> bool {
+        self.parts.iter().any(|part| UNKNOWN_CHECKS.iter().any(|check| part.replay.finding(check).is_some()))
+    }
+}

@@ -1,0 +1,45 @@
+//! The list of replayed and discarded messages, on a broker that can't delete single messages.
+
+use std::path::PathBuf;
+
+/// The ledger of one queue, as one user finds it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct LedgerState {
+    /// The name of the shared ledger on the broker.
+    pub(crate) name: String,
+    /// An id that changes if the shared ledger is recreated, if it is known.
+    pub(crate) id: Option<String>,
+    /// Whether the shared ledger is known not to exist.
+    pub(crate) is_missing: bool,
+    /// Why the user can't record a replay.
+    pub(crate) refusal: Option<String>,
+    /// Whether the user may not read the shared ledger. Reads then include the messages that it lists.
+    pub(crate) is_hidden: bool,
+    /// Set if the user may not create or write the shared ledger: the commands with which an administrator allows that.
+    pub(crate) admin_commands: Option<Vec<String>>,
+    /// The ledger on this machine.
+    pub(crate) file: Option<PathBuf>,
+    /// Whether Redrive has recorded anything about this queue.
+    pub(crate) has_history: bool,
+    /// The replayed and discarded messages that the broker still has.
+    pub(crate) settled: u64,
+}
+
+impl LedgerState {
+    /// Why a read may show too much.
+    pub(crate) fn read_warning(&self) -> Option<String> {
+        self.is_hidden.then(|| {
+            format!(
+                "some of these messages may have been replayed or discarded already: to leave them out, the user \
+                 needs Read on the ledger {:?}",
+                self.name
+            )
+        })
+    }
+
+    /// Why a read shows less than the broker's own tools.
+    pub(crate) fn read_note(&self) -> Option<String> {
+        (self.settled > 0)
+            .then(|| format!("left out: {} that the ledger lists as replayed or discarded", self.settled))
+    }
+}

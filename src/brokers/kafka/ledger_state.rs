@@ -1,0 +1,39 @@
+//! The state of a ledger for commands and the console. Pure.
+
+use super::config::KafkaEndpoint;
+use super::ledger::{LEDGER_CONFIGS, LedgerAccess, LedgerStatus};
+use crate::brokers::interface::LedgerState;
+use crate::topology::names::shell_word;
+
+pub(super) fn to_ledger_state(status: LedgerStatus, endpoint: &KafkaEndpoint) -> LedgerState {
+    let is_forbidden =
+        matches!(status.access, LedgerAccess::ReadOnly | LedgerAccess::Missing | LedgerAccess::Hidden);
+    LedgerState {
+        id: status.topic_id.clone(),
+        is_missing: matches!(status.access, LedgerAccess::Creatable | LedgerAccess::Missing),
+        refusal: status.refusal(),
+        is_hidden: matches!(status.access, LedgerAccess::Hidden),
+        admin_commands: is_forbidden.then(|| admin_commands(&status.topic, endpoint)),
+        has_history: status.start.is_some(),
+        settled: status.settled,
+        file: status.file,
+        name: status.topic,
+    }
+}
+
+fn admin_commands(topic: &str, endpoint: &KafkaEndpoint) -> Vec<String> {
+    let place = format!(
+        "--bootstrap-server {} --command-config admin.properties --topic {}",
+        shell_word(&endpoint.address()),
+        shell_word(topic)
+    );
+    let configs = LEDGER_CONFIGS.map(|(name, value)| format!("--config {name}={value}")).join(" ");
+    let principal = format!("User:{}", endpoint.user());
+    vec![
+        format!("kafka-topics.sh {place} --create --if-not-exists --partitions 1 {configs}"),
+        format!(
+            "kafka-acls.sh {place} --add --allow-principal {} --operation Read --operation Write",
+            shell_word(&principal)
+        ),
+    ]
+}

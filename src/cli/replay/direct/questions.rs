@@ -1,0 +1,128 @@
+//! The questions about the ledger, the start time and unknown facts. A script answers them with flags.
+
+use std::path::{Path, PathBuf};
+
+use crate::actions::direct_replay::ledger::{NO_HISTORY, ONLY_THIS_MACHINE, needs_start_time};
+use crate::api::{DlqReplaySpec, Selection, Time};
+use crate::brokers::interface::LedgerState;
+use crate::cli::CommandError;
+use crate::cli::confirm::{ask, confirm, read_answer, require_terminal};
+use crate::cli::queue_access::ChosenQueue;
+use crate::cli::replay::ReplayArguments;
+use crate::cli::replay::error::ReplayStartError;
+use crate::cli::replay::selection::failure_time;
+use crate::cli::replay::text::{clean, wrap};
+use crate::cli::wording::worded;
+use crate::topology::names::shell_word;
+
+pub(super) const NEEDS_UNKNOWN_FLAG: &str =
+    "the plan has warnings about facts that are unknown: resolve them, or add --allow-unknown-settings";
+
+fn may_ask(arguments: &ReplayArguments) -> bool {
+    !arguments.yes && !arguments.dry_run && require_terminal().is_ok()
+}
+
+/// Settles where the replay is recorded and from when it selects. Returns why it must not start.
+pub(super) async fn ask_before_plan(
+    arguments: &ReplayArguments,
+    chosen: &mut ChosenQueue,
+    spec: &mut DlqReplaySpec,
+) -> Result<Option<String>, CommandError> {
+    let Some(mut ledger) = chosen.broker.client().ledger(&chosen.queue.name).await? else { return Ok(None) };
+    if let Some(commands) = &ledger.admin_commands {
+        eprintln!("You may not write the shared ledger {:?}. An administrator can change that:", ledger.name);
+        commands.iter().for_each(|command| eprintln!("  {}", clean(command)));
+        if ledger.file.is_some() {
+            eprintln!("warning: {ONLY_THIS_MACHINE}\n");
+        } else if may_ask(arguments) {
+            ledger = switch_to_file(arguments, chosen, spec).await?;
+        } else if !spec.dry_run {
+            return Ok(Some(format!(
+                "the ledger {:?} needs the ACLs Read and Write, and Create once: to keep it only on this machine, add --ledger FILE",
+                ledger.name
+            )));
+        }
+    }
+    let file = default_file(chosen);
+    if ledger.file.is_none() && Path::new(&file).exists() {
+        return Ok(Some(format!(
+            "the file {file:?} lists earlier replays: pass it as --ledger, or remove it if a replay has copied it into {:?}",
+            ledger.name
+        )));
+    }
+    if needs_start_time(&ledger, spec) {
+        ask_start_time(arguments, spec)?;
+    }
+    Ok(None)
+}
+
+fn default_file(chosen: &ChosenQueue) -> String {
+    format!("{}.ledger.jsonl", chosen.queue.name)
+}
+
+async fn switch_to_file(
+    arguments: &ReplayArguments,
+    chosen: &mut ChosenQueue,
+    spec: &DlqReplaySpec,
+) -> Result<LedgerState, CommandError> {
+    let file = default_file(chosen);
+    let shown = clean(&shell_word(&file));
+    if !confirm(&format!("\n{ONLY_THIS_MACHINE}\nKeep the ledger in the file {shown}?"))? {
+        return Err(ReplayStartError::NotConfirmed(spec.operation()).into());
+    }
+    eprintln!("Add --ledger {shown} to later commands.\n");
+    let mut access = arguments.broker.clone().or_environment();
+    access.kafka.ledger = Some(PathBuf::from(file));
+    chosen.broker = access.connect().await?;
+    Ok(chosen.broker.client().ledger(&chosen.queue.name).await?.unwrap_or_default())
+}
+
+fn ask_start_time(arguments: &ReplayArguments, spec: &mut DlqReplaySpec) -> Result<(), CommandError> {
+    let reason = worded(NO_HISTORY);
+    if !may_ask(arguments) {
+        eprintln!("note: {reason} To leave out older ones, add --failed-after or --newer-than.");
+        return Ok(());
+    }
+    eprint!("{}", wrap(&reason));
+    loop {
+        let answer = read_answer("Start time, such as 6h or 2026-11-29T22:00:00Z [all]:")?;
+        let answer = answer.ok_or(ReplayStartError::NotConfirmed(spec.operation()))?;
+        if let Some(select) = with_start_time(spec.select.clone().unwrap_or_default(), &answer) {
+            spec.select = Some(select);
+            return Ok(());
+        }
+        eprintln!("Write an age, a time with its UTC offset, or all.");
+    }
+}
+
+/// `None` for an invalid answer.
+fn with_start_time(select: Selection, answer: &str) -> Option<Selection> {
+    if matches!(answer, "" | "all") {
+        return Some(select);
+    }
+    if let Ok(time) = failure_time(answer) {
+        return Some(Selection { failed_after: Some(Time(time)), ..select });
+    }
+    Some(Selection { newer_than: Some(answer.parse().ok()?), ..select })
+}
+
+pub(super) async fn confirm_unknown_facts(spec: &DlqReplaySpec) -> Result<(), CommandError> {
+    if ask("The plan has warnings about facts that are unknown. Continue anyway?".to_owned()).await? {
+        return Ok(());
+    }
+    Err(ReplayStartError::NotConfirmed(spec.operation()).into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn start_time_is_an_age_or_a_time_and_a_typo_never_selects_all() {
+        let parse = |answer| with_start_time(Selection::default(), answer);
+        assert_eq!(parse(""), Some(Selection::default()));
+        assert!(parse("6h").unwrap().newer_than.is_some());
+        assert!(parse("2026-11-29T22:00:00Z").unwrap().failed_after.is_some());
+        assert_eq!([parse("y"), parse("2026-11-29 22:00")], [None, None]);
+    }
+}

@@ -1034,6 +1034,29 @@ spec:
                   edit:
                     description: Whether the replay edits its messages.
                     type: boolean
+                  endOffsets:
+                    description: Present for a topic. The replay touches no record that has arrived later, whatever its timestamp.
+                    properties:
+                      ledgerId:
+                        description: The id of the ledger topic. The replay fails if it changes.
+                        maxLength: 64
+                        type: string
+                      offsets:
+                        description: The last stable offset of each partition, beginning with partition 0.
+                        items:
+                          format: int64
+                          type: integer
+                        maxItems: 10000
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      topicId:
+                        description: The id of the topic. The replay fails if it changes.
+                        maxLength: 64
+                        type: string
+                    required:
+                    - offsets
+                    - topicId
+                    type: object
                   exact:
                     description: Present if the plan names each of its messages. The replay touches no other message.
                     properties:

@@ -62,6 +62,9 @@ words! {
         /// False while the work queue's consumers lose or requeue messages that fail, and Unknown
         /// where the statistics can't tell. Absent until either happens.
         ConsumersHealthy,
+        /// Only on Kafka. False while the dead-letter topic is missing or can lose records, and Unknown where its
+        /// settings can't be read.
+        DeadLetterTopicHealthy,
     }
 }
 
@@ -134,10 +137,22 @@ words! {
         Crashing,
         /// Consumers neither acknowledge nor reject messages.
         NotSettling,
-        /// The broker's statistics can't show whether the consumers make a mistake.
+        /// The broker's statistics can't show whether the consumers make a mistake, or a topic's settings can't be read.
         Inconclusive,
-        /// No consumer mistake was detected.
+        /// No consumer mistake, or no problem of the dead-letter topic, was detected.
         Healthy,
+        /// A topic of the application doesn't exist.
+        TopicNotFound,
+        /// The dead-letter topic is compacted, so a record replaces earlier ones with its key.
+        TopicCompacted,
+        /// The dead-letter topic would refuse the largest records of the work topic.
+        TopicTooSmall,
+        /// The dead-letter topic deletes its oldest records when it reaches `retention.bytes`.
+        TopicSizeLimited,
+        /// The retention of the dead-letter topic is about to delete records that were not replayed or discarded.
+        RecordsExpiring,
+        /// The ledger was deleted or recreated, so replays would repeat records.
+        LedgerReplaced,
     }
 }
 

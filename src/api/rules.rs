@@ -88,7 +88,25 @@ pub(crate) const EXTERNAL_DLQ: [(&str, &str); 5] = [
 
 // The Secret may change: the operator identifies the broker by its id, and writes nothing to another one. `clusterRef`
 // may not: the operator identifies a cluster by its UID, which can't tell a recreated cluster from a different one.
-const PIPELINE_IMMUTABLE: [(&str, &str); 6] = [
+const PIPELINE_IMMUTABLE: [(&str, &str); 9] = [
+    (
+        concat!(
+            "!has(self.broker.kafka) || !has(oldSelf.broker.kafka) || ",
+            unchanged!("broker.kafka.consumerGroup", "''")
+        ),
+        "broker.kafka.consumerGroup is immutable: create a new RetryPipeline for another group",
+    ),
+    (
+        "has(self.broker.kafka) == has(oldSelf.broker.kafka)",
+        "broker.kafka can't be added or removed: create a new RetryPipeline for another broker",
+    ),
+    (
+        concat!(
+            "!has(self.broker.kafka) || !has(oldSelf.broker.kafka) || ",
+            unchanged!("broker.kafka.ledgerTopic", "''")
+        ),
+        "broker.kafka.ledgerTopic is immutable, because replays would repeat the records of the old ledger: create a new RetryPipeline",
+    ),
     (
         "has(self.broker.clusterRef) == has(oldSelf.broker.clusterRef) && (!has(self.broker.clusterRef) || \
          self.broker.clusterRef == oldSelf.broker.clusterRef)",

@@ -24,7 +24,7 @@ const NAME_RULES: [(&str, &str); 4] = [
 ];
 
 /// The rule for the names of objects that Redrive declares.
-const OWN_NAME_RULE: (&str, &str) = (
+pub(super) const OWN_NAME_RULE: (&str, &str) = (
     "!self.startsWith('amq.') && !self.startsWith('redrive.')",
     "names that start with amq. or redrive. are reserved: choose another name",
 );
@@ -183,7 +183,7 @@ pub(super) fn binding_arguments(_: &mut SchemaGenerator) -> Schema {
 }
 
 /// Adds rules to those that the schema has already.
-fn push_rules(schema: &mut Schema, more: &[(&str, &str)]) {
+pub(super) fn push_rules(schema: &mut Schema, more: &[(&str, &str)]) {
     let own = schema.ensure_object().entry("x-kubernetes-validations").or_insert_with(|| json!([]));
     if let (Value::Array(own), Value::Array(more)) = (own, rules(more)) {
         own.extend(more);

@@ -5,6 +5,7 @@ mod consumers;
 mod installation;
 mod on_call;
 mod part;
+mod topics;
 mod worker;
 
 use std::io::{IsTerminal as _, stdout};
@@ -19,7 +20,8 @@ use crate::brokers::interface::BrokerError;
 const AFTER_HELP: &str = "\
 With a pipeline the command checks that it is Ready, that its dead letters can be
 read, and the settings of its consumers. It lists what it can't see, and the
-jobs that on-call can't do, with one patch that allows them.
+jobs that on-call can't do, with one patch that allows them. On Kafka it also
+checks the dead-letter topic and the ledger.
 
 Without a pipeline it checks the installation: CRDs, admission policies, your
 rights, the operator, its audit stream, the team console, that the pipelines in
@@ -81,12 +83,18 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandErro
     };
     let pipeline = get_pipeline(&cluster, name).await?;
     let broker = arguments.broker.reach(&cluster, &pipeline).await?;
-    let report = consumers::check(&broker, &pipeline, &arguments.cluster).await;
-    let report = report.map_err(|error| ConsumerCheckError {
+    let explain = |error| ConsumerCheckError {
         source: Box::new(error),
         forwarding_note: broker.forwarding_note(),
         connection_note: arguments.broker.connection_note(&pipeline.spec.broker_for_replays()),
-    })?;
+    };
+    let client = broker.client();
+    if let Some(topic_check) = client.topic_check() {
+        let report =
+            topics::check(&*client, topic_check, &pipeline, &arguments.cluster).await.map_err(explain)?;
+        return Ok(report.outcome().max(arguments.output.print(&report, &report.text())));
+    }
+    let report = consumers::check(&broker, &pipeline, &arguments.cluster).await.map_err(explain)?;
     Ok(report.outcome().max(arguments.output.print(&report, &report.text())))
 }
 

@@ -138,6 +138,10 @@ pub(super) enum ClientCodeError {
          docs/reference/pipelines.md for what consumers do on failure"
     )]
     UnsupportedMode(RetryMode),
+    #[error(
+        "the pipeline is on Kafka, and this command has code only for RabbitMQ: docs/reference/kafka.md lists the headers that Redrive reads"
+    )]
+    OnKafka,
 }
 
 pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
@@ -154,6 +158,9 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
         Ok(spec) => spec,
         Err(why) => return fail(why),
     };
+    if spec.broker.kafka().is_some() {
+        return fail(ClientCodeError::OnKafka);
+    }
     if spec.has_external_dlq() && arguments.without_cause {
         return fail(ClientCodeError::ExternalWithoutCause);
     }

@@ -91,6 +91,20 @@ pub(super) struct Manifest {
 }
 
 impl Manifest {
+    /// A problem of the whole document.
+    pub(super) fn problem(&self, message: String) -> ManifestProblem {
+        problem(&self.file, Some(self.document), None, message)
+    }
+
+    /// The refusal of a command or flag that needs RabbitMQ, if the pipeline is on Kafka.
+    pub(super) fn refuse_on_kafka(&self, feature: &str) -> Option<ManifestProblem> {
+        self.spec.broker.kafka()?;
+        Some(self.problem(format!(
+            "{feature} works only with RabbitMQ, and the pipeline {:?} is on Kafka: leave it out. `redrive plan -f FILE` prints the manifests of its topics",
+            self.name
+        )))
+    }
+
     /// Validates the spec and returns the pipeline with this identity.
     pub(super) fn pipeline(&self, identity: Identity) -> Result<Pipeline, Vec<validate::Problem>> {
         let pipeline = validate::validate(identity, self.spec.to_topology())?;
@@ -267,10 +281,13 @@ fn pipeline(
     let mismatches = schema::check_spec(&mut spec);
     let fits = mismatches.is_empty();
     problems.extend(mismatches.into_iter().map(|mismatch| place.problem(&mismatch.path, mismatch.message)));
-    let declines_parking_lot = spec["deadLetter"]["parkingLot"] == false;
+    let written = spec.clone();
     match serde_json::from_value::<RetryPipelineSpec>(spec) {
         Ok(spec) => {
-            if declines_parking_lot && spec.preset_needs_parking_lot() {
+            for violation in spec.kafka_violations(&written) {
+                problems.push(place.at(&format!("spec.{}", violation.field), &violation.message));
+            }
+            if written["deadLetter"]["parkingLot"] == false && spec.preset_needs_parking_lot() {
                 problems.push(place.at("spec.deadLetter.parkingLot", PRESET_NEEDS_QUEUE));
             }
             let manifest = Manifest {
@@ -320,7 +337,7 @@ fn beyond_the_schema(
     {
         found.push(place.at(key.field(), &error.to_string()));
     }
-    if let Some(message) = names::problem("the vhost", manifest.spec.vhost()) {
+    if let Some(message) = manifest.spec.vhost.as_ref().and_then(|vhost| names::problem("the vhost", vhost)) {
         found.push(place.at("spec.vhost", &message));
     }
     let expanded = manifest.pipeline(unchecked).err().unwrap_or_default();

@@ -8,6 +8,7 @@ mod compare;
 mod cost;
 mod definitions;
 pub(super) mod delete;
+mod kafka;
 mod local;
 mod notes;
 mod ownership;
@@ -23,7 +24,7 @@ use super::broker_access::BrokerAccess;
 use super::capacity::{Capacity, Load};
 use super::cluster::{Cluster, DefaultNamespace};
 use super::input_files::InputFiles;
-use super::manifest::{Manifest, ManifestProblem, Manifests};
+use super::manifest::{ManifestProblem, Manifests};
 use super::output::{OutputFormat, print_json};
 use super::units::{Days, MessageRate, Percent, Size, Version};
 use super::{CommandError, CommandOutcome, fail, print_problem};
@@ -42,7 +43,8 @@ nothing to do.
 
 The command plans only RetryPipelines; it skips other kinds, but a misspelt kind
 or API group is an error. It never writes to a broker. REDRIVE_BROKER_URI and
-REDRIVE_BROKER_CA replace --broker and --ca.
+REDRIVE_BROKER_CA replace --broker and --ca. For a pipeline on Kafka it reads no
+broker, and prints KafkaTopic manifests for Strimzi.
 
 Examples:
   redrive plan -f orders.yaml
@@ -52,7 +54,8 @@ Examples:
       --message-size 4KiB --failure-percent 5
 
 JSON and YAML output have the apiVersion plan.redrive.dev/v1 and the fields
-outcome, pipelines, skipped and errors. Within v1, new releases only add fields.";
+outcome, pipelines, kafkaPipelines, skipped and errors. Within v1, new releases
+only add fields.";
 
 /// The RabbitMQ version to plan for, unless the arguments name another version or a broker.
 const DEFAULT_VERSION: &str = "4.3";
@@ -156,6 +159,15 @@ enum PlanTarget {
 }
 
 impl PlanSettings {
+    /// The flag whose result would be incomplete with a pipeline on Kafka.
+    fn rabbitmq_feature(&self) -> Option<&'static str> {
+        match self.output {
+            PlanOutput::Definitions => Some("--output definitions"),
+            PlanOutput::Asyncapi => Some("--output asyncapi"),
+            PlanOutput::Text | PlanOutput::Json | PlanOutput::Yaml => self.load.map(|_| "--capacity"),
+        }
+    }
+
     fn new(arguments: PlanArguments) -> Result<Self, CommandError> {
         let target = match (arguments.broker.or_environment().endpoint()?, arguments.rabbitmq) {
             (Some(_), Some(_)) => {
@@ -200,7 +212,9 @@ pub(super) fn run(arguments: PlanArguments) -> CommandOutcome {
             for problem in &report.errors {
                 print_problem(problem);
             }
-            super::print(&if is_summary { summary::render(&report) } else { text::render(&report) })
+            let mut out = if is_summary { summary::render(&report) } else { text::render(&report) };
+            report.kafka_pipelines.iter().for_each(|planned| planned.write(&mut out));
+            super::print(&out)
         }
         PlanOutput::Json => print_json(&report),
         PlanOutput::Yaml => OutputFormat::Yaml.print(&report, ""),
@@ -222,8 +236,14 @@ fn print_whole(report: &PlanReport, document: fn(&PlanReport) -> serde_json::Val
 }
 
 fn plan(settings: &PlanSettings, manifests: Manifests) -> PlanReport {
-    let Manifests { pipelines, skipped, problems } = manifests;
+    let Manifests { mut pipelines, skipped, problems } = manifests;
     let mut report = PlanReport::new(skipped, problems);
+    for manifest in pipelines.extract_if(.., |manifest| manifest.spec.broker.kafka().is_some()) {
+        match settings.rabbitmq_feature().and_then(|feature| manifest.refuse_on_kafka(feature)) {
+            Some(refusal) => report.errors.push(refusal),
+            None => report.kafka_pipelines.push(kafka::PlannedTopics::new(manifest)),
+        }
+    }
     let broker_state = match &settings.target {
         PlanTarget::Empty(version) => PlanBroker::empty(version),
         PlanTarget::Broker(_) if pipelines.is_empty() => return report.finish(),
@@ -242,16 +262,10 @@ fn plan(settings: &PlanSettings, manifests: Manifests) -> PlanReport {
                 planned.capacity = settings.load.map(|load| Capacity::new(&load, &planned.pipeline));
                 report.pipelines.push(planned);
             }
-            Err(messages) => report.errors.extend(messages.into_iter().map(|message| of(manifest, message))),
+            Err(messages) => {
+                report.errors.extend(messages.into_iter().map(|message| manifest.problem(message)))
+            }
         }
     }
     report.finish()
-}
-
-fn of(manifest: &Manifest, message: String) -> ManifestProblem {
-    ManifestProblem {
-        file: Some(manifest.file.clone()),
-        document: Some(manifest.document),
-        ..ManifestProblem::of_no_file(message)
-    }
 }

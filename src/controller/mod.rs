@@ -18,6 +18,7 @@ mod delivery_counts;
 mod dlq_identity;
 pub mod dlq_replay;
 mod events;
+mod kafka_clients;
 mod kubernetes_cluster;
 mod metrics;
 mod patch_status;
@@ -55,6 +56,7 @@ use self::retry_pipeline::watch_pipelines;
 use self::shared_pipeline::SharedPipeline;
 use crate::api::RetryPipeline;
 use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::interface::QueueObserver;
 use crate::brokers::rabbitmq::{BrokerMeter, WriteSupervision};
 use crate::kubernetes::rabbitmq_cluster;
 use crate::ops::metrics::{Metrics, Reconciles};
@@ -106,6 +108,7 @@ pub(crate) struct Context {
     pub(crate) secrets: Arc<secrets::Secrets>,
     pub(crate) clusters: Arc<rabbitmq_cluster::Clusters>,
     pub(crate) vhosts: vhost::VhostWorkers,
+    pub(crate) kafka_clients: kafka_clients::KafkaClients,
     pub(crate) claims: Arc<claims::QueueClaims>,
     pub(crate) broker_events: Arc<BrokerEvents>,
     pub(crate) event_sources: broker_events::EventSources,
@@ -122,6 +125,21 @@ pub(crate) struct Context {
     pub(crate) replays: dlq_replay::Replays,
     pub(crate) reconciles: Reconciles,
     pub(crate) convergence: metrics::Convergence,
+}
+
+impl Context {
+    /// The budget of the broker that a pipeline was last read from.
+    fn budget_of(&self, uid: &str) -> Option<Arc<broker_budget::BrokerBudget>> {
+        self.vhosts.budget_of(uid).or_else(|| Some(self.kafka_clients.get(uid)?.budget))
+    }
+
+    /// The client with which a pipeline was last read.
+    fn observer_of(&self, uid: &str) -> Option<Arc<dyn QueueObserver>> {
+        match self.kafka_clients.get(uid) {
+            Some(client) => Some(client.broker),
+            None => Some(Arc::new(self.vhosts.client_of(uid)?)),
+        }
+    }
 }
 
 /// Why the operator can't start or continue.
@@ -280,6 +298,7 @@ fn context(
         store: store.clone(),
         namespaces: (!settings.namespaces.is_empty()).then_some(listed),
     };
+    let kafka_clients = kafka_clients::KafkaClients::new(guard.clone(), term.clone());
     let vhosts = vhost::VhostWorkers::new(vhost::VhostWorkerContext {
         guard,
         broker_events: broker_events.clone(),
@@ -287,13 +306,7 @@ fn context(
         claims: claims.clone(),
         pipelines: Arc::new(pipelines),
         triggers,
-        settings: vhost::WorkerSettings {
-            poll_interval: settings.poll_interval,
-            broker_time_percent: settings.broker_time_percent,
-            proof_interval: settings.proof_interval,
-            stuck_after: settings.stuck_after,
-            shutdown: shutdown.clone(),
-        },
+        settings: worker_settings(&settings, shutdown),
     });
     let context = Arc::new(Context {
         client: client.clone(),
@@ -301,6 +314,7 @@ fn context(
         secrets,
         clusters,
         vhosts,
+        kafka_clients,
         claims,
         broker_events,
         event_sources: broker_events::EventSources::default(),
@@ -322,6 +336,16 @@ fn context(
     let resources = metrics::Resources(Arc::downgrade(&context));
     metrics.register(|registry| registry.register_collector(Box::new(resources)));
     context
+}
+
+fn worker_settings(settings: &OperatorSettings, shutdown: &CancellationToken) -> vhost::WorkerSettings {
+    vhost::WorkerSettings {
+        poll_interval: settings.poll_interval,
+        broker_time_percent: settings.broker_time_percent,
+        proof_interval: settings.proof_interval,
+        stuck_after: settings.stuck_after,
+        shutdown: shutdown.clone(),
+    }
 }
 
 /// Reconciles until the shutdown.

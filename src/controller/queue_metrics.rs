@@ -45,15 +45,9 @@ impl QueueMetrics {
         observed: &Observed,
         activity: &QueueActivity,
     ) {
-        let mut all = self.lock();
-        let before = all.remove(&pipeline.identity.uid).unwrap_or_default();
         let numbers = |wanted: &DesiredQueue| {
             let name = &wanted.queue.name;
             let totals = observed.queues.get(name)?.totals;
-            let filled = totals.messages.is_some_and(|messages| messages > 0).then(|| {
-                let before = before.iter().find(|before| before.name == *name);
-                before.and_then(|before| before.filled).unwrap_or_else(SystemTime::now)
-            });
             Some(QueueNumbers {
                 name: name.clone(),
                 role: wanted.role.clone(),
@@ -63,11 +57,22 @@ impl QueueMetrics {
                 dead_lettering: activity.dead_lettering(name),
                 consumers: activity.consumers(name),
                 deliveries: activity.deliveries(name),
-                filled,
+                filled: None,
             })
         };
         let numbers = desired.queues.iter().filter_map(numbers).collect();
-        all.insert(pipeline.identity.uid.clone(), numbers);
+        self.replace(&pipeline.identity.uid, numbers);
+    }
+
+    /// Replaces the figures of a pipeline, and sets `filled` from the previous ones.
+    pub(crate) fn replace(&self, uid: &str, mut queues: Vec<QueueNumbers>) {
+        let mut all = self.lock();
+        let before = all.remove(uid).unwrap_or_default();
+        for queue in queues.iter_mut().filter(|queue| queue.totals.messages > Some(0)) {
+            let before = before.iter().find(|before| before.name == queue.name);
+            queue.filled = Some(before.and_then(|before| before.filled).unwrap_or_else(SystemTime::now));
+        }
+        all.insert(uid.to_owned(), queues);
     }
 
     pub(crate) fn forget(&self, uid: &str) {

@@ -10,17 +10,19 @@ use std::time::{Duration, Instant};
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};
 
+use crate::api::RetryPipelineSpec;
+use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::rabbitmq::Endpoint;
-use crate::kubernetes::connection_secret::{ConnectionSecretError, InvalidConnection, read_endpoint};
+use crate::kubernetes::connection_secret::{
+    ConnectionSecret, ConnectionSecretError, InvalidConnection, SecretConnection,
+};
 
 /// Why a Secret gives no endpoint.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SecretError {
     /// It does not exist.
-    #[error(
-        "the Secret {0:?} does not exist in this namespace: create it with the keys uri, username and password"
-    )]
-    NotFound(String),
+    #[error("the Secret {name:?} does not exist in this namespace: create it with {keys}")]
+    NotFound { name: String, keys: &'static str },
     /// A key is missing or malformed.
     #[error("the Secret {name:?} can't be used: {source}")]
     Invalid {
@@ -43,11 +45,28 @@ pub(crate) enum SecretError {
     },
 }
 
+impl SecretError {
+    pub(crate) fn invalid(key: &SecretKey, source: InvalidConnection) -> Self {
+        Self::Invalid { name: key.1.clone(), source }
+    }
+
+    /// The error with advice for the pipeline's product.
+    pub(crate) fn for_pipeline(self, spec: &RetryPipelineSpec) -> Self {
+        match self {
+            Self::NotFound { name, .. } if spec.broker.kafka().is_some() => {
+                Self::NotFound { name, keys: "the key bootstrapServers" }
+            }
+            Self::Invalid { name, source } => Self::Invalid { name, source: source.for_pipeline(spec) },
+            other => other,
+        }
+    }
+}
+
 /// Namespace and name of a Secret.
 pub(crate) type SecretKey = (String, String);
 
 struct Cached {
-    endpoint: Arc<Endpoint>,
+    connection: Arc<SecretConnection>,
     /// When reading began.
     read: Instant,
 }
@@ -58,7 +77,7 @@ pub(crate) struct Secrets {
     fresh_for: Duration,
     cache: Mutex<HashMap<SecretKey, Cached>>,
     /// The last endpoint of each name, for pipelines that are deleted after their Secret.
-    last: Mutex<HashMap<SecretKey, Arc<Endpoint>>>,
+    last: Mutex<HashMap<SecretKey, Arc<SecretConnection>>>,
     /// A lock for each Secret, so that a thousand pipelines at startup cause one request.
     reading: Mutex<HashMap<SecretKey, Arc<tokio::sync::Mutex<()>>>>,
 }
@@ -68,49 +87,76 @@ impl Secrets {
         Self { client, fresh_for, cache: Mutex::default(), last: Mutex::default(), reading: Mutex::default() }
     }
 
-    /// The endpoint of a Secret, at most half a poll interval old. Failures are not cached.
-    pub(crate) async fn endpoint(&self, key: &SecretKey) -> Result<Arc<Endpoint>, SecretError> {
+    /// The content of a Secret, at most half a poll interval old. Failures are not cached.
+    pub(crate) async fn connection(&self, key: &SecretKey) -> Result<Arc<SecretConnection>, SecretError> {
         let is_fresh = |read: Instant| read.elapsed() < self.fresh_for;
         match self.cached(key, is_fresh) {
-            Some(endpoint) => Ok(endpoint),
+            Some(connection) => Ok(connection),
             None => self.read_in_turn(key, is_fresh).await,
         }
     }
 
-    /// The endpoint from a read that started after this call. Concurrent callers share one read.
-    pub(crate) async fn current_endpoint(&self, key: &SecretKey) -> Result<Arc<Endpoint>, SecretError> {
+    /// The content from a read that started after this call. Concurrent callers share one read.
+    pub(crate) async fn current_connection(
+        &self,
+        key: &SecretKey,
+    ) -> Result<Arc<SecretConnection>, SecretError> {
         let asked = Instant::now();
         self.read_in_turn(key, |read| read >= asked).await
+    }
+
+    /// The endpoint of [`Self::connection`], for any product.
+    pub(crate) async fn any_endpoint(&self, key: &SecretKey) -> Result<BrokerEndpoint, SecretError> {
+        Ok(self.connection(key).await?.endpoint.clone())
+    }
+
+    /// As [`Self::connection`], for RabbitMQ.
+    pub(crate) async fn endpoint(&self, key: &SecretKey) -> Result<Arc<Endpoint>, SecretError> {
+        self.connection(key).await?.rabbitmq().map_err(|error| SecretError::invalid(key, error))
+    }
+
+    /// As [`Self::current_connection`], for RabbitMQ.
+    pub(crate) async fn current_endpoint(&self, key: &SecretKey) -> Result<Arc<Endpoint>, SecretError> {
+        self.current_connection(key).await?.rabbitmq().map_err(|error| SecretError::invalid(key, error))
+    }
+
+    /// Reads a Secret for RabbitMQ now.
+    pub(crate) async fn read(&self, key: &SecretKey) -> Result<Arc<Endpoint>, SecretError> {
+        self.refresh(key).await?.rabbitmq().map_err(|error| SecretError::invalid(key, error))
+    }
+
+    /// The endpoint from the last successful read of a Secret for RabbitMQ.
+    pub(crate) fn last_known(&self, key: &SecretKey) -> Option<Arc<Endpoint>> {
+        self.last.lock().unwrap_or_else(PoisonError::into_inner).get(key)?.rabbitmq().ok()
     }
 
     async fn read_in_turn(
         &self,
         key: &SecretKey,
         is_fresh: impl Fn(Instant) -> bool,
-    ) -> Result<Arc<Endpoint>, SecretError> {
+    ) -> Result<Arc<SecretConnection>, SecretError> {
         let gate = {
             let mut reading = self.reading.lock().unwrap_or_else(PoisonError::into_inner);
             reading.entry(key.clone()).or_default().clone()
         };
         let _turn = gate.lock().await;
         match self.cached(key, is_fresh) {
-            Some(endpoint) => Ok(endpoint),
-            None => self.read(key).await,
+            Some(connection) => Ok(connection),
+            None => self.refresh(key).await,
         }
     }
 
-    /// Reads a Secret now.
-    pub(crate) async fn read(&self, key: &SecretKey) -> Result<Arc<Endpoint>, SecretError> {
+    async fn refresh(&self, key: &SecretKey) -> Result<Arc<SecretConnection>, SecretError> {
         let read = Instant::now();
         let result = self.fetch(key).await;
         let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
         match &result {
-            Ok(endpoint) => {
-                cache.insert(key.clone(), Cached { endpoint: endpoint.clone(), read });
+            Ok(connection) => {
+                cache.insert(key.clone(), Cached { connection: connection.clone(), read });
                 self.last
                     .lock()
                     .unwrap_or_else(PoisonError::into_inner)
-                    .insert(key.clone(), endpoint.clone());
+                    .insert(key.clone(), connection.clone());
             }
             Err(_) => {
                 cache.remove(key);
@@ -120,26 +166,24 @@ impl Secrets {
         result
     }
 
-    /// The endpoint from the last successful read of a Secret.
-    pub(crate) fn last_known(&self, key: &SecretKey) -> Option<Arc<Endpoint>> {
-        self.last.lock().unwrap_or_else(PoisonError::into_inner).get(key).cloned()
-    }
-
-    fn cached(&self, key: &SecretKey, is_fresh: impl Fn(Instant) -> bool) -> Option<Arc<Endpoint>> {
+    fn cached(&self, key: &SecretKey, is_fresh: impl Fn(Instant) -> bool) -> Option<Arc<SecretConnection>> {
         let cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
-        cache.get(key).filter(|cached| is_fresh(cached.read)).map(|cached| cached.endpoint.clone())
+        cache.get(key).filter(|cached| is_fresh(cached.read)).map(|cached| cached.connection.clone())
     }
 
-    async fn fetch(&self, (namespace, name): &SecretKey) -> Result<Arc<Endpoint>, SecretError> {
+    async fn fetch(&self, (namespace, name): &SecretKey) -> Result<Arc<SecretConnection>, SecretError> {
         let secrets: Api<Secret> = Api::namespaced(self.client.clone(), namespace);
-        match read_endpoint(&secrets, name).await {
-            Ok(endpoint) => Ok(Arc::new(endpoint)),
+        let read = async { ConnectionSecret::read(&secrets, name).await?.resolve(&secrets).await };
+        match read.await {
+            Ok(connection) => Ok(Arc::new(connection)),
             Err(ConnectionSecretError::Invalid(source)) => {
                 Err(SecretError::Invalid { name: name.clone(), source })
             }
             Err(ConnectionSecretError::Request { name, source }) => Err(match *source {
                 kube::Error::Api(status) if status.code == 403 => SecretError::Forbidden(name),
-                kube::Error::Api(status) if status.is_not_found() => SecretError::NotFound(name),
+                kube::Error::Api(status) if status.is_not_found() => {
+                    SecretError::NotFound { name, keys: "the keys uri, username and password" }
+                }
                 source => SecretError::Unreadable { name, source },
             }),
         }

@@ -4,13 +4,20 @@
 //! could read any password of the namespace. The connection Secret names the second Secret, which must be marked as
 //! credentials of a broker, so that the right to create Secrets doesn't reveal other passwords either.
 
+mod kafka;
+
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, ResourceExt as _};
 
-use crate::api::annotations::BROKER_CREDENTIALS;
+use crate::api::RetryPipelineSpec;
+use crate::api::annotations::{BROKER_CREDENTIALS, GRANTS};
+use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::rabbitmq::{Endpoint, EndpointError};
+
+pub(crate) use self::kafka::kafka_options;
 
 /// The key of a connection Secret that names the second Secret.
 const REFERENCE_KEY: &str = "credentialsSecret";
@@ -38,8 +45,8 @@ pub(crate) enum ConnectionSecretError {
 pub(crate) enum InvalidConnection {
     #[error(transparent)]
     Key(#[from] EndpointError),
-    #[error("the key {REFERENCE_KEY} is not a name: write the name of a Secret in the same namespace")]
-    MalformedReference,
+    #[error("the key {0} is not a name: write the name of a Secret in the same namespace")]
+    MalformedReference(&'static str),
     #[error("its {REFERENCE_KEY} {0:?} does not exist in this namespace: create it, or correct the name")]
     MissingCredentials(String),
     #[error(
@@ -51,12 +58,71 @@ pub(crate) enum InvalidConnection {
     ConflictingKey { key: &'static str, name: String },
     #[error("in its {REFERENCE_KEY} {name:?}, {source}")]
     CredentialsKey { name: String, source: EndpointError },
+    #[error(
+        "it has the address of a Kafka cluster: name it in spec.broker.kafka.secretRef, or name a Secret for RabbitMQ"
+    )]
+    NotRabbitMq,
+    #[error("it is not for Kafka: write HOST:PORT into its key bootstrapServers, and leave out the key uri")]
+    NotKafka,
+    #[error(
+        "its caSecret {0:?} does not exist in this namespace, or has no key ca.crt: copy the Secret CLUSTER-cluster-ca-cert here"
+    )]
+    MissingCa(String),
+    #[error(
+        "its caSecret {0:?} belongs to a KafkaUser, whose ca.crt may not verify the brokers: name the Secret CLUSTER-cluster-ca-cert"
+    )]
+    CaOfUser(String),
+    #[error("its key ca.crt conflicts with its caSecret: remove one of them")]
+    ConflictingCa,
+    #[error(
+        "its {REFERENCE_KEY} {0:?} has none of the keys password, sasl.jaas.config, token and user.key: give the KafkaUser an authentication"
+    )]
+    EmptyCredentials(String),
+    /// The text of the client's error, whose type only a build with Kafka has.
+    #[error("{0}")]
+    KafkaSetting(String),
 }
 
-/// A connection Secret whose second Secret has not been read yet.
+impl InvalidConnection {
+    /// A Secret without Kafka's keys is read as one for RabbitMQ, but a pipeline on Kafka must not ask for those keys.
+    pub(crate) fn for_pipeline(self, spec: &RetryPipelineSpec) -> Self {
+        match self {
+            Self::Key(_) | Self::CredentialsKey { .. } if spec.broker.kafka().is_some() => Self::NotKafka,
+            other => other,
+        }
+    }
+}
+
+/// The content of a connection Secret, with that of the Secrets that it names.
+#[derive(Debug)]
+pub(crate) struct SecretConnection {
+    pub(crate) endpoint: BrokerEndpoint,
+    /// Its annotation [`GRANTS`].
+    pub(crate) grants: Option<String>,
+}
+
+impl SecretConnection {
+    pub(crate) fn rabbitmq(&self) -> Result<Arc<Endpoint>, InvalidConnection> {
+        self.endpoint.rabbitmq().cloned().ok_or(InvalidConnection::NotRabbitMq)
+    }
+
+    /// The endpoint with the options of a pipeline, which must be for the same product.
+    pub(crate) fn for_pipeline(&self, spec: &RetryPipelineSpec) -> Result<BrokerEndpoint, InvalidConnection> {
+        match spec.broker.kafka() {
+            Some(_) => {
+                self.endpoint.with_kafka_options(kafka_options(spec)).ok_or(InvalidConnection::NotKafka)
+            }
+            None => Ok(self.rabbitmq()?.into()),
+        }
+    }
+}
+
+/// A connection Secret whose further Secrets have not been read yet.
 pub(crate) struct ConnectionSecret {
     values: SecretValues,
     credentials_name: Option<String>,
+    ca_name: Option<String>,
+    grants: Option<String>,
 }
 
 impl ConnectionSecret {
@@ -65,31 +131,62 @@ impl ConnectionSecret {
         Ok(Self::parse(secret)?)
     }
 
-    /// The name of the second Secret.
-    pub(crate) fn credentials_name(&self) -> Option<&str> {
-        self.credentials_name.as_deref()
+    /// The names of the further Secrets.
+    pub(crate) fn referenced_names(&self) -> Vec<&str> {
+        self.credentials_name.iter().chain(&self.ca_name).map(String::as_str).collect()
     }
 
-    /// The endpoint. Reads the second Secret, if there is one.
-    pub(crate) async fn into_endpoint(self, api: &Api<Secret>) -> Result<Endpoint, ConnectionSecretError> {
-        let Some(name) = self.credentials_name else {
-            return Ok(Endpoint::from_secret(&self.values).map_err(InvalidConnection::Key)?);
+    /// Reads the further Secrets, if there are any. The keys show which product the Secret is for.
+    pub(crate) async fn resolve(self, api: &Api<Secret>) -> Result<SecretConnection, ConnectionSecretError> {
+        let credentials =
+            read_referenced(api, self.credentials_name, InvalidConnection::MissingCredentials).await?;
+        let ca = read_referenced(api, self.ca_name, InvalidConnection::MissingCa).await?;
+        let endpoint = match credentials {
+            _ if kafka::is_for_kafka(&self.values) => kafka::to_endpoint(self.values, credentials, ca)?,
+            Some(credentials) => with_credentials(self.values, credentials)?.into(),
+            None => Endpoint::from_secret(&self.values).map_err(InvalidConnection::Key)?.into(),
         };
-        let credentials = api.get_opt(&name).await.map_err(|source| request_error(&name, source))?;
-        let credentials = credentials.ok_or(InvalidConnection::MissingCredentials(name))?;
-        Ok(with_credentials(self.values, credentials)?)
+        Ok(SecretConnection { endpoint, grants: self.grants })
+    }
+
+    /// As [`Self::resolve`], with the options of a pipeline.
+    pub(crate) async fn into_pipeline_endpoint(
+        self,
+        api: &Api<Secret>,
+        spec: &RetryPipelineSpec,
+    ) -> Result<BrokerEndpoint, ConnectionSecretError> {
+        match self.resolve(api).await {
+            Err(ConnectionSecretError::Invalid(error)) => Err(error.for_pipeline(spec).into()),
+            result => Ok(result?.for_pipeline(spec)?),
+        }
     }
 
     fn parse(secret: Secret) -> Result<Self, InvalidConnection> {
+        let grants = secret.annotations().get(GRANTS).cloned();
         let values = values_of(secret);
-        let credentials_name = values.get(REFERENCE_KEY).map(|value| parse_name(value)).transpose()?;
-        Ok(Self { values, credentials_name })
+        let name_in = |key: &'static str| values.get(key).map(|value| parse_name(key, value)).transpose();
+        let credentials_name = name_in(REFERENCE_KEY)?;
+        let ca_name = if kafka::is_for_kafka(&values) { name_in(kafka::CA_REFERENCE_KEY)? } else { None };
+        Ok(Self { values, credentials_name, ca_name, grants })
     }
 }
 
-/// The endpoint of the connection Secret with this name.
-pub(crate) async fn read_endpoint(api: &Api<Secret>, name: &str) -> Result<Endpoint, ConnectionSecretError> {
-    ConnectionSecret::read(api, name).await?.into_endpoint(api).await
+/// The endpoint of the connection Secret with this name, for any product.
+pub(crate) async fn read_any_endpoint(
+    api: &Api<Secret>,
+    name: &str,
+) -> Result<BrokerEndpoint, ConnectionSecretError> {
+    Ok(ConnectionSecret::read(api, name).await?.resolve(api).await?.endpoint)
+}
+
+async fn read_referenced(
+    api: &Api<Secret>,
+    name: Option<String>,
+    missing: fn(String) -> InvalidConnection,
+) -> Result<Option<Secret>, ConnectionSecretError> {
+    let Some(name) = name else { return Ok(None) };
+    let secret = api.get_opt(&name).await.map_err(|source| request_error(&name, source))?;
+    Ok(Some(secret.ok_or_else(|| missing(name))?))
 }
 
 fn request_error(name: &str, source: kube::Error) -> ConnectionSecretError {
@@ -103,30 +200,29 @@ fn values_of(secret: Secret) -> SecretValues {
 }
 
 /// The name becomes part of a request's path, which the client library doesn't escape.
-fn parse_name(value: &[u8]) -> Result<String, InvalidConnection> {
+fn parse_name(key: &'static str, value: &[u8]) -> Result<String, InvalidConnection> {
     let name = value.trim_ascii();
     let is_allowed = |byte: &u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.');
     let has_valid_start = name.first().is_some_and(u8::is_ascii_alphanumeric);
     if !has_valid_start || name.len() > MAX_NAME || !name.iter().all(is_allowed) {
-        return Err(InvalidConnection::MalformedReference);
+        return Err(InvalidConnection::MalformedReference(key));
     }
     Ok(String::from_utf8_lossy(name).into_owned())
 }
 
 /// A `User` of RabbitMQ's topology operator can't annotate the Secret that it generates, but owns it.
-fn is_broker_credentials(secret: &Secret) -> bool {
-    match secret.annotations().get(BROKER_CREDENTIALS) {
-        Some(value) => value == "true",
-        None => {
-            let mut owners = secret.owner_references().iter();
-            owners.any(|owner| owner.kind == "User" && owner.api_version.starts_with("rabbitmq.com/"))
-        }
-    }
+fn is_of_rabbitmq_user(secret: &Secret) -> bool {
+    let mut owners = secret.owner_references().iter();
+    owners.any(|owner| owner.kind == "User" && owner.api_version.starts_with("rabbitmq.com/"))
+}
+
+fn is_broker_credentials(secret: &Secret, is_generated: fn(&Secret) -> bool) -> bool {
+    secret.annotations().get(BROKER_CREDENTIALS).map_or_else(|| is_generated(secret), |value| value == "true")
 }
 
 fn with_credentials(mut values: SecretValues, credentials: Secret) -> Result<Endpoint, InvalidConnection> {
     let name = credentials.name_any();
-    if !is_broker_credentials(&credentials) {
+    if !is_broker_credentials(&credentials, is_of_rabbitmq_user) {
         return Err(InvalidConnection::UnmarkedCredentials(name));
     }
     let mut generated = values_of(credentials);

@@ -44,6 +44,7 @@ pub(crate) fn assert_golden(name: &str, found: &str) {
 #[case("existing-dlq")]
 #[case("external")]
 #[case("jitter")]
+#[case("kafka")]
 #[case("native")]
 #[case("none")]
 #[case("orders")]
@@ -73,6 +74,7 @@ fn every_pipeline_example_has_a_test_case() {
             "existing-dlq",
             "external",
             "jitter",
+            "kafka",
             "native",
             "none",
             "orders",

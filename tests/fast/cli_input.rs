@@ -146,7 +146,7 @@ fn unparsable_input_is_reported_with_its_location(#[case] input: &str, #[case] w
 #[case::huge_delay(&with("  retry: {delays: [5s, 3651d]}\n"), ", document 1, line 7: spec.retry.delays[1]: expands to 315446400000 ms: the broker takes at most 315360000000 ms, so write at most 3650d, jitter included\n")]
 #[case::many_delays(&with(&format!("  retry: {{delays: [{}]}}\n", ["1s"; 33].join(", "))), ", document 1, line 7: spec.retry.delays: has 33 entries: at most 32 are allowed\n")]
 #[case::both_delays(&with("  retry: {delays: [5s], backoff: {initial: 1s, factor: 2, steps: 2}}\n"), ", document 1, line 7: spec.retry: delays and backoff are mutually exclusive: keep one\n")]
-#[case::two_brokers(&manifest("  broker: {secretRef: {name: s}, clusterRef: {name: c}}\n  source: {queue: {name: q}}\n"), ", document 1, line 5: spec.broker: set exactly one of clusterRef, secretRef\n")]
+#[case::two_brokers(&manifest("  broker: {secretRef: {name: s}, clusterRef: {name: c}}\n  source: {queue: {name: q}}\n"), ", document 1, line 5: spec.broker: set exactly one of clusterRef, kafka, secretRef\n")]
 #[case::no_queue(&manifest("  broker: {secretRef: {name: s}}\n  source: {}\n"), ", document 1, line 6: spec.source.queue: is missing\n")]
 #[case::reserved_name(&manifest("  broker: {secretRef: {name: s}}\n  source: {queue: {name: amq.q}}\n"), ", document 1, line 6: spec.source.queue.name: the queue name \"amq.q\" begins with \"amq.\", which is reserved: use another name\n, document 1, line 4: spec.deadLetter.name: the queue name \"amq.q.dlq\" begins with \"amq.\", which is reserved: use another name\n, document 1, line 4: spec.retry.naming.template: the queue name \"amq.q.retry.0\" begins with \"amq.\", which is reserved: use another name\n")]
 #[case::native_without_numbers(

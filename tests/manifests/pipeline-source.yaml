@@ -3,19 +3,19 @@ case: no broker
 base: pipeline
 manifest: {spec: {broker: {secretRef: null}}}
 refused:
-  - 'spec.broker: set exactly one of clusterRef, secretRef'
+  - 'spec.broker: set exactly one of clusterRef, kafka, secretRef'
 ---
 case: two brokers
 base: pipeline
 manifest: {spec: {broker: {clusterRef: {name: rmq}}}}
 refused:
-  - 'spec.broker: set exactly one of clusterRef, secretRef'
+  - 'spec.broker: set exactly one of clusterRef, kafka, secretRef'
 ---
 case: a broker nobody knows
 base: pipeline
 manifest: {spec: {broker: {secretRef: null, uri: "http://rabbit:15672"}}}
 refused:
-  - 'spec.broker: set exactly one of clusterRef, secretRef'
+  - 'spec.broker: set exactly one of clusterRef, kafka, secretRef'
 ---
 case: settings in two places
 base: pipeline

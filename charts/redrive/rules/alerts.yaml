@@ -151,6 +151,19 @@ groups:
           top_cause: *top_cause
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedeadlettersexpiring
 
+      # RedrivePipelineNotReady reports a missing topic.
+      - alert: RedriveDeadLetterTopicUnhealthy
+        expr: |
+          max by (resource_namespace, pipeline, owner, reason) (
+            redrive_pipeline_condition{type="DeadLetterTopicHealthy",status="False",reason!="TopicNotFound"}
+          ) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The dead-letter topic of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} can lose or refuse records: {{ $labels.reason }}"
+          description: "Kafka may delete dead letters before they are replayed, or refuse large ones. Run `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to see which setting of the topic to change."
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedeadlettertopicunhealthy
+
       # last_over_time keeps a restart of the operator from paging again.
       - alert: RedriveDlqNearlyFull
         expr: |
@@ -332,7 +345,7 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: "The operator can't read vhost {{ $labels.vhost }} of {{ $labels.broker }}"
+          summary: "The operator can't read {{ if $labels.vhost }}vhost {{ $labels.vhost }} of {{ end }}{{ $labels.broker }}"
           description: "Redrive detects and repairs no drift there, and starts no replay. If the broker works, it still retries messages. Run `kubectl get retrypipelines -A -o wide`: the condition Ready names the cause, such as the network, the credentials or the certificate."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/broker.md#redrivebrokerunreachable
 

@@ -96,7 +96,8 @@ impl RetryPipeline {
         if self.spec.replay_policy.is_none() && self.spec.dead_letter.is_none() {
             missing.patch = Value::Null;
         } else if self.spec.replay_policy.is_none() {
-            missing.patch["spec"]["replayPolicy"] = Value::Null;
+            let originals = missing.queue_to_declare().map(|queue| json!({"originalsQueue": queue}));
+            missing.patch["spec"]["replayPolicy"] = originals.unwrap_or_default();
         }
         missing.patch["spec"]["replayPolicy"]["preset"] = json!(ReplayPreset::OnCall);
         missing.allows_unapproved_edits = false;
@@ -104,10 +105,22 @@ impl RetryPipeline {
     }
 }
 
+/// Leaves out the targets that no setting can add. Without a parking lot, edits need a queue for their originals.
+fn needs_on_broker(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Vec<PolicyNeed> {
+    let mut needs = needs.to_vec();
+    needs.retain(|need| !matches!(need, PolicyNeed::Target(kind) if !spec.broker_has_target(*kind)));
+    if needs.contains(&PolicyNeed::Edit) && !spec.broker_has_target(TargetKind::ParkingLot) {
+        needs.push(PolicyNeed::OriginalsQueue);
+    }
+    needs
+}
+
 /// Null if nothing is missing.
 fn spec_patch(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Value {
     let policy = spec.replay_policy.clone().unwrap_or_default();
     let mut limits = policy.resolved();
+    limits.allowed_targets.retain(|kind| spec.broker_has_target(*kind));
+    let needs = &needs_on_broker(spec, needs);
     let mut patch = Value::Null;
     let mut set = |field: &str, value: Value| patch["replayPolicy"][field] = value;
     for need in needs {
@@ -139,7 +152,8 @@ fn spec_patch(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Value {
         || (needs.contains(&PolicyNeed::Edit) && policy.originals_queue.is_none());
     let would_lose_parking_lot =
         needs.contains(&PolicyNeed::OriginalsQueue) && spec.preset_needs_parking_lot();
-    if (needs_parking_lot && !spec.has_parking_lot()) || would_lose_parking_lot {
+    let lacks_parking_lot = (needs_parking_lot && !spec.has_parking_lot()) || would_lose_parking_lot;
+    if lacks_parking_lot && spec.broker_has_target(TargetKind::ParkingLot) {
         patch["deadLetter"]["parkingLot"] = json!(true);
     }
     patch

@@ -3,6 +3,8 @@
 mod dead_letter;
 mod drift;
 mod framework_headers;
+mod kafka;
+mod kafka_rules;
 mod message_key;
 mod missing_settings;
 mod preset;
@@ -17,6 +19,7 @@ mod topology;
 pub use dead_letter::*;
 pub use drift::*;
 pub use framework_headers::*;
+pub use kafka::{KafkaBroker, RecordedLedger};
 pub use message_key::*;
 pub(crate) use missing_settings::{MissingSettings, PolicyNeed};
 pub use preset::ReplayPreset;
@@ -48,7 +51,7 @@ use crate::topology::read_safety::ReaderOptions;
     namespaced,
     status = "RetryPipelineStatus",
     derive = "PartialEq",
-    doc = "A complete, guarded retry topology on RabbitMQ for one work queue.",
+    doc = "A complete, guarded retry topology on RabbitMQ for one work queue, or the dead-letter topic of one work topic on Kafka.",
     validation = rules::OBJECT_NAME,
     printcolumn(name = "Ready", type_ = "string", json_path = r#".status.conditions[?(@.type=="Ready")].status"#, description = "Whether the topology is complete and matches the spec"),
     printcolumn(name = "Reason", type_ = "string", json_path = r#".status.conditions[?(@.type=="Ready")].reason"#, description = "The reason of the condition Ready"),
@@ -67,7 +70,8 @@ use crate::topology::read_safety::ReaderOptions;
 #[serde(rename_all = "camelCase")]
 #[schemars(
     extend("x-kubernetes-validations" = rules::retry_pipeline()),
-    transform = schema::spec
+    transform = schema::spec,
+    transform = kafka_rules::add_rules
 )]
 pub struct RetryPipelineSpec {
     /// The team that is responsible for this pipeline. Alerts show only `team`, as the label `owner`.
@@ -238,7 +242,13 @@ impl RetryPipelineSpec {
     #[must_use]
     pub fn broker_for_replays(&self) -> Broker {
         let own = self.replay_policy.as_ref().and_then(|policy| policy.secret_ref.clone());
-        own.map_or_else(|| self.broker.clone(), Broker::SecretRef)
+        match (own, &self.broker) {
+            (None, broker) => broker.clone(),
+            (Some(secret_ref), Broker::Kafka(kafka)) => {
+                Broker::Kafka(KafkaBroker { secret_ref, ..kafka.clone() })
+            }
+            (Some(secret_ref), Broker::ClusterRef(_) | Broker::SecretRef(_)) => Broker::SecretRef(secret_ref),
+        }
     }
 
     /// The mode of the circuit breaker, if there is one.
@@ -247,9 +257,9 @@ impl RetryPipelineSpec {
         Some(self.recovery.as_ref()?.circuit_breaker.as_ref()?.mode.unwrap_or_default())
     }
 
-    /// The virtual host that the pipeline lives in.
+    /// The virtual host that the pipeline lives in. Empty on a broker without virtual hosts.
     pub fn vhost(&self) -> &str {
-        self.vhost.as_deref().unwrap_or("/")
+        if self.broker.capabilities().has_vhosts { self.vhost.as_deref().unwrap_or("/") } else { "" }
     }
 
     /// What Redrive does if others change the pipeline's objects.
@@ -310,6 +320,9 @@ pub enum Broker {
     /// A Secret in the same namespace with the keys uri, username and password (or token instead of both), and optionally
     /// amqpUri, ca.crt, tls.crt and tls.key. Its key credentialsSecret can name a second Secret with the credentials.
     SecretRef(SecretRef),
+    /// A Kafka cluster. source.queue.name is then the work topic, and deadLetter.name the dead-letter topic. Both need
+    /// ownership External.
+    Kafka(KafkaBroker),
 }
 
 impl Broker {
@@ -320,6 +333,9 @@ impl Broker {
                 format!(
                     "address and credentials are from the Secret {name}: uri, amqpUri, username, password"
                 )
+            }
+            Self::Kafka(kafka) => {
+                format!("address and credentials are from the Secret {}", kafka.secret_ref.name)
             }
             Self::ClusterRef(cluster) => {
                 format!("address and credentials are from the RabbitmqCluster {}", cluster.name)

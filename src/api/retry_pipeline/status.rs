@@ -11,7 +11,8 @@ use super::super::conditions::ReplayReason;
 use super::super::{Condition, Duration, JsonObject, Time, is_false, schema};
 use super::{
     AuditLevel, ChosenQueueType, DeadLetterOwnership, DeadLetterSurvey, DeletionPolicy, Drift,
-    DriftDetection, DriftPolicy, NativeRetry, Ownership, RecoveryStatus, RetryMode, Settings, TargetKind,
+    DriftDetection, DriftPolicy, NativeRetry, Ownership, RecordedLedger, RecoveryStatus, RetryMode, Settings,
+    TargetKind,
 };
 
 /// The status of a pipeline, written by the operator.
@@ -34,12 +35,12 @@ pub struct RetryPipelineStatus {
     #[schemars(schema_with = "schema::arguments")]
     pub applied_spec: Option<JsonObject>,
 
-    /// Ready, AtLeastOnce, ConsumersHealthy, Drifted, Suspended, Stalled, Reconciling.
+    /// Ready, AtLeastOnce, ConsumersHealthy, DeadLetterTopicHealthy, Drifted, Suspended, Stalled, Reconciling.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
 
-    /// The broker's `internal_cluster_id`, recorded at the first contact. If the same reference
+    /// The broker's `internal_cluster_id` or Kafka's cluster id, recorded at the first contact. If the same reference
     /// leads to a broker with another id, Redrive stops all writes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 255))]
@@ -56,6 +57,11 @@ pub struct RetryPipelineStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub cluster_uid: Option<String>,
+
+    /// On Kafka: the ledger, recorded at the first contact. If it is deleted or replaced, the pipeline is not Ready,
+    /// because replays would repeat records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ledger: Option<RecordedLedger>,
 
     /// The settings that apply, with defaults.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -55,7 +55,8 @@ pub struct DeadLetterSurvey {
 }
 
 impl RetryPipeline {
-    /// Whether its DLQ may be read without a user's request. By default only a queue that Redrive has created is.
+    /// Whether its DLQ may be read without a user's request. By default only a queue that Redrive has created is,
+    /// unless reads are free.
     pub(crate) fn is_surveyed(&self) -> bool {
         let is_declared = || {
             let dlq = self.spec.dead_letter_name();
@@ -66,7 +67,8 @@ impl RetryPipeline {
                     && entry.names.contains(&dlq)
             })
         };
-        self.spec.dead_letter.as_ref().and_then(|dlq| dlq.survey).unwrap_or_else(is_declared)
+        let requested = self.spec.dead_letter.as_ref().and_then(|dlq| dlq.survey);
+        requested.unwrap_or_else(|| self.spec.broker.capabilities().has_free_reads || is_declared())
     }
 
     /// The time of the last replay, by a user or by recovery.

@@ -17,6 +17,9 @@ pub(super) struct OnCallReport {
     /// The command that allows them all.
     #[serde(skip_serializing_if = "Option::is_none")]
     command: Option<String>,
+    /// A queue that the command names, and that Redrive does not declare.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    originals_queue: Option<String>,
     has_message_key: bool,
 }
 
@@ -26,6 +29,10 @@ impl OnCallReport {
         Self {
             has_message_key: pipeline.spec.message_key.is_some(),
             forbidden_jobs: pipeline.forbidden_on_call_jobs(),
+            originals_queue: missing
+                .as_ref()
+                .and_then(|missing| missing.queue_to_declare())
+                .map(str::to_owned),
             command: missing.map(|missing| cluster.with_kubectl_flags(missing.command_in_namespace())),
         }
     }
@@ -52,6 +59,9 @@ impl OnCallReport {
             &format!("{jobs}. This patch allows them. Another user then approves each edit and discard:"),
         );
         out.extend(["  ", command, "\n"]);
+        if let Some(name) = &self.originals_queue {
+            write_finding(out, "  ", &format!("Also create {name}, which keeps the originals of edits."));
+        }
     }
 }
 

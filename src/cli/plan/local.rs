@@ -50,9 +50,14 @@ impl LocalArguments {
     pub(super) fn read(self) -> Result<(Endpoint, Vec<Manifest>), Vec<CommandError>> {
         // Environment variables may describe another broker, so they are ignored if `--broker` is given.
         let broker = if self.broker.is_given() { self.broker } else { self.broker.or_environment() };
-        let endpoint = broker.required_endpoint().map_err(only_error)?;
         let Manifests { mut pipelines, problems, .. } =
             Manifests::read(&self.files, &self.cluster.default_namespace().map_err(only_error)?);
+        let refusals = pipelines.iter().filter_map(|manifest| manifest.refuse_on_kafka("this command"));
+        let refusals = Vec::from_iter(refusals.map(CommandError::from));
+        if !refusals.is_empty() {
+            return Err(refusals);
+        }
+        let endpoint = broker.required_endpoint().map_err(only_error)?;
         for manifest in &mut pipelines {
             // A manifest exported from a cluster can have a UID and a consent. Both apply only to its operator.
             manifest.uid = None;

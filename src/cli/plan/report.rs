@@ -17,6 +17,7 @@
 //!             notes[]         {level: "info" | "warning", topic, text}
 //!             cost            {policyWrites, queues?, policies?, estimatedSeconds?}
 //!             capacity?       {load, rows[], total, assumptions[]}
+//! kafkaPipelines[]? file, document, namespace, name, manifests[] of KafkaTopics, notes[]
 //! skipped[]   file, document, kind, name
 //! errors[]    file?, document?, line?, field?, message
 //! ```
@@ -25,6 +26,7 @@ use serde::Serialize;
 use serde::ser::{SerializeStruct, Serializer};
 
 use super::cost::Cost;
+use super::kafka::PlannedTopics;
 use super::notes::Note;
 use crate::cli::CommandOutcome;
 use crate::cli::capacity::Capacity;
@@ -43,6 +45,8 @@ pub(super) struct PlanReport {
     #[serde(serialize_with = "outcome")]
     pub(super) outcome: CommandOutcome,
     pub(super) pipelines: Vec<PlannedPipeline>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) kafka_pipelines: Vec<PlannedTopics>,
     pub(super) skipped: Vec<Skipped>,
     pub(super) errors: Vec<ManifestProblem>,
 }
@@ -53,6 +57,7 @@ impl PlanReport {
             api_version: API_VERSION,
             outcome: CommandOutcome::Nothing,
             pipelines: Vec::new(),
+            kafka_pipelines: Vec::new(),
             skipped,
             errors,
         }

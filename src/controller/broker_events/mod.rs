@@ -121,7 +121,7 @@ impl Listeners {
         };
         tracing::warn!(namespace = secret.0, name = secret.1, %error, "can't use this Secret to read broker events");
         match error {
-            secrets::SecretError::NotFound(_) | secrets::SecretError::Invalid { .. } => None,
+            secrets::SecretError::NotFound { .. } | secrets::SecretError::Invalid { .. } => None,
             secrets::SecretError::Forbidden(_) | secrets::SecretError::Unreadable { .. } => {
                 self.secrets.last_known(secret)
             }

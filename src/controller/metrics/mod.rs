@@ -108,7 +108,9 @@ impl Collector for Resources {
                 families.replay(replay, owner);
             }
         }
-        for ((broker, vhost), up) in context.vhosts.reachable() {
+        for ((broker, vhost), up) in
+            context.vhosts.reachable().into_iter().chain(context.kafka_clients.reachable())
+        {
             let labels = MetricLabels(vec![("broker", broker), ("vhost", vhost)]);
             families.add("redrive_broker_up", "Whether the last read of a vhost succeeded", labels, flag(up));
         }

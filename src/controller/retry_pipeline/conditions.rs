@@ -26,7 +26,7 @@ pub(super) struct ConditionUpdate {
     pub(super) message: String,
 }
 
-fn update(
+pub(super) fn update(
     condition: PipelineCondition,
     status: &'static str,
     reason: PipelineReason,
@@ -355,7 +355,7 @@ pub(super) fn set(conditions: &mut Vec<Condition>, update: ConditionUpdate, gene
     put(conditions, condition.as_str(), status, reason.as_str(), message, generation);
 }
 
-fn listed(texts: Vec<String>) -> String {
+pub(super) fn listed(texts: Vec<String>) -> String {
     let more = texts.len().saturating_sub(NAMED);
     let mut text = texts.into_iter().take(NAMED).collect::<Vec<_>>().join("; ");
     if more > 0 {

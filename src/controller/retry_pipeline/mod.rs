@@ -1,7 +1,8 @@
 //! Reconciles a `RetryPipeline`.
 //!
 //! [`reconcile_pipeline`] shows all steps from an edited resource to its status: bring the resource up to date,
-//! [`declare`] its topology (resolve, validate, read the vhost, compare, record, write), and report.
+//! [`declare`] its topology (resolve, validate, read the vhost, compare, record, write), and report. A pipeline on Kafka
+//! has no topology, and continues in [`kafka`].
 
 mod applied;
 mod changes;
@@ -13,6 +14,7 @@ mod drift;
 mod finalizer;
 mod freshness;
 mod inventory;
+mod kafka;
 mod obstacle;
 mod own_objects;
 mod prepared;
@@ -22,6 +24,7 @@ mod report;
 mod resolve;
 mod state;
 mod takeover;
+mod topic_grants;
 mod unlisted_bindings;
 mod update_status;
 mod watched;
@@ -61,7 +64,7 @@ pub(crate) use cleanup::{deleted, has_unused_dlq};
 pub(crate) use connections::run as watch_connections;
 pub(crate) use freshness::{LastWritten, current};
 pub(crate) use report::{DriftNumbers, Reported};
-pub(crate) use resolve::{ResolveError, check_also, find, fresh_endpoint};
+pub(crate) use resolve::{ResolveError, check_also, replay_endpoint};
 pub(crate) use unlisted_bindings::UnlistedBindings;
 pub(crate) use watched::WatchedPipelines;
 
@@ -144,6 +147,8 @@ async fn reconcile_pipeline(object: Arc<RetryPipeline>, context: &Context) -> Re
     };
     let reported = if object.spec.suspend {
         Box::pin(report::report_suspended(&object, context)).await.map(|()| Ok(Action::await_change()))
+    } else if let Some(broker) = object.spec.broker.kafka() {
+        Box::pin(kafka::reconcile(&object, broker, context)).await
     } else {
         let mut inventory = None;
         match Box::pin(declare(&object, &mut inventory, context)).await {
@@ -176,7 +181,7 @@ async fn bring_up_to_date(
     let object = freshness::current(object, context).await?;
     // A suspended pipeline has a finalizer as well: its deletion still proceeds.
     let object = finalizer::ensure(object, context).await?;
-    if object.spec.suspend {
+    if object.spec.suspend || object.spec.broker.kafka().is_some() {
         return Ok(object);
     }
     replaced_broker::forget_replaced_broker(object, context).await
@@ -409,6 +414,7 @@ fn changed_broker(object: &RetryPipeline, found: Option<&String>) -> Option<Obst
 /// Removes a pipeline from its vhost worker, and drops the state that depends on the vhost.
 fn leave_vhost(uid: &str, context: &Context) {
     context.vhosts.forget(uid);
+    context.kafka_clients.forget(uid);
     context.queue_metrics.forget(uid);
     context.survey_times.forget(uid);
     context.unlisted_bindings.forget(uid);

@@ -223,7 +223,7 @@ pub(super) async fn report_suspended(object: &RetryPipeline, context: &Context) 
     save(object, &next, context).await
 }
 
-/// Writes a status, and publishes an event if Ready or ConsumersHealthy has changed.
+/// Writes a status, and publishes an event if Ready or a condition about health has changed.
 pub(super) async fn save(
     object: &RetryPipeline,
     next: &RetryPipelineStatus,
@@ -245,6 +245,8 @@ async fn write(
                 publish_transition(object, next, PipelineCondition::Ready, "Reconcile", context).await;
             }
             publish_transition(object, next, PipelineCondition::ConsumersHealthy, "Consume", context).await;
+            publish_transition(object, next, PipelineCondition::DeadLetterTopicHealthy, "Check", context)
+                .await;
         }
         // A deleted pipeline needs no status.
         Ok(None) | Err(WriteError::Gone) => {}

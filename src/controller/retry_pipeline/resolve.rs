@@ -6,8 +6,10 @@ use kube::ResourceExt;
 
 use super::super::Context;
 use super::super::secrets::{self, SecretKey};
+use super::topic_grants::{self, TopicGrantError};
 use crate::api::conditions::PipelineReason;
-use crate::api::{Broker, RetryPipeline};
+use crate::api::{RetryPipeline, SecretRef};
+use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::kubernetes::rabbitmq_cluster;
 use crate::kubernetes::rabbitmq_cluster::{
@@ -25,13 +27,17 @@ pub(crate) enum ResolveError {
     /// The connection Secret can't be used.
     #[error(transparent)]
     Secret(#[from] secrets::SecretError),
+    /// The connection Secret does not grant a topic.
+    #[error(transparent)]
+    Grant(#[from] TopicGrantError),
 }
 
 impl ResolveError {
     pub(crate) fn reason(&self) -> PipelineReason {
         match self {
             Self::Cluster(error) => error.reason(),
-            Self::Secret(secrets::SecretError::NotFound(_) | secrets::SecretError::Invalid { .. }) => {
+            Self::Grant(_) => PipelineReason::NamespaceNotAllowed,
+            Self::Secret(secrets::SecretError::NotFound { .. } | secrets::SecretError::Invalid { .. }) => {
                 PipelineReason::SecretNotFound
             }
             Self::Secret(secrets::SecretError::Forbidden(_) | secrets::SecretError::Unreadable { .. }) => {
@@ -43,7 +49,7 @@ impl ResolveError {
     /// Whether only a user's change can help. A missing Secret is not permanent: it is often created a
     /// moment later.
     pub(crate) fn is_permanent(&self) -> bool {
-        matches!(self, Self::Cluster(error) if error.is_permanent())
+        matches!(self, Self::Grant(_)) || matches!(self, Self::Cluster(error) if error.is_permanent())
     }
 
     /// Whether the credentials are missing or invalid, and not just temporarily unreadable.
@@ -51,6 +57,7 @@ impl ResolveError {
         match self {
             Self::Cluster(error) => error.is_missing(),
             Self::Secret(error) => is_gone(error),
+            Self::Grant(_) => false,
         }
     }
 
@@ -61,12 +68,12 @@ impl ResolveError {
 
     /// Whether Redrive must not contact the broker for this pipeline until the error is fixed.
     pub(crate) fn parks(&self) -> bool {
-        matches!(self, Self::Cluster(error) if error.parks())
+        matches!(self, Self::Grant(_)) || matches!(self, Self::Cluster(error) if error.parks())
     }
 }
 
 fn is_gone(error: &secrets::SecretError) -> bool {
-    matches!(error, secrets::SecretError::NotFound(_) | secrets::SecretError::Invalid { .. })
+    matches!(error, secrets::SecretError::NotFound { .. } | secrets::SecretError::Invalid { .. })
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -79,11 +86,11 @@ pub(super) enum BrokerReference {
 
 /// The broker reference of a pipeline.
 pub(super) fn source(object: &RetryPipeline) -> BrokerReference {
-    match &object.spec.broker {
-        Broker::SecretRef(secret) => {
+    match object.spec.broker.secret_ref() {
+        Some(secret) => {
             BrokerReference::Secret((object.namespace().unwrap_or_default(), secret.name.clone()))
         }
-        Broker::ClusterRef(_) => BrokerReference::Cluster(resource_of(object).unwrap_or_default()),
+        None => BrokerReference::Cluster(resource_of(object).unwrap_or_default()),
     }
 }
 
@@ -141,12 +148,15 @@ fn check_uses(
 }
 
 /// Checks that the owner of a pipeline's cluster grants its namespace these names as well. With a
-/// connection Secret every name is allowed.
+/// connection Secret for RabbitMQ every name is allowed.
 pub(crate) async fn check_also(
     object: &RetryPipeline,
     uses: &[UsedName],
     context: &Context,
 ) -> Result<(), ResolveError> {
+    if let Some(kafka) = object.spec.broker_for_replays().kafka() {
+        return kafka_endpoint(object, &kafka.secret_ref, uses, context, false).await.map(drop);
+    }
     let everything = context.settings.cluster_wide_rights;
     match resource_of(object) {
         Some(key) => check_uses(&*context.clusters.facts(&key).await?, object, uses, everything),
@@ -154,8 +164,50 @@ pub(crate) async fn check_also(
     }
 }
 
-/// Resolves a pipeline's broker. A cluster's allowed namespaces are checked before its Secrets and Service are read, so
-/// that any other namespace learns nothing about them.
+/// The endpoint for replays and surveys, with the credentials of `replayPolicy.secretRef` if that is set. `is_fresh`
+/// bypasses the cache, because the Secret may have been corrected.
+pub(crate) async fn replay_endpoint(
+    object: &RetryPipeline,
+    context: &Context,
+    is_fresh: bool,
+) -> Result<BrokerEndpoint, ResolveError> {
+    if let Some(kafka) = object.spec.broker_for_replays().kafka() {
+        return kafka_endpoint(object, &kafka.secret_ref, &object.spec.used_topics(), context, is_fresh)
+            .await;
+    }
+    let own = object.spec.replay_policy.as_ref().and_then(|policy| policy.secret_ref.as_ref());
+    let endpoint = match own.map(|secret| (object.namespace().unwrap_or_default(), secret.name.clone())) {
+        Some(key) if is_fresh => context.secrets.current_endpoint(&key).await?,
+        Some(key) => context.secrets.endpoint(&key).await?,
+        None => {
+            let found = find(object, context).await?;
+            if is_fresh { fresh_endpoint(object, context).await? } else { found.endpoint }
+        }
+    };
+    Ok(endpoint.into())
+}
+
+/// The endpoint of one of a pipeline's Secrets for Kafka, if that Secret grants `topics`.
+pub(super) async fn kafka_endpoint(
+    object: &RetryPipeline,
+    secret: &SecretRef,
+    topics: &[UsedName],
+    context: &Context,
+    is_fresh: bool,
+) -> Result<BrokerEndpoint, ResolveError> {
+    let namespace = object.namespace().unwrap_or_default();
+    let key = (namespace.clone(), secret.name.clone());
+    let connection = match is_fresh {
+        true => context.secrets.current_connection(&key).await,
+        false => context.secrets.connection(&key).await,
+    };
+    let connection = connection.map_err(|error| error.for_pipeline(&object.spec))?;
+    topic_grants::check(connection.grants.as_deref(), &secret.name, &namespace, topics)?;
+    Ok(connection.for_pipeline(&object.spec).map_err(|error| secrets::SecretError::invalid(&key, error))?)
+}
+
+/// Resolves a pipeline's RabbitMQ broker. A cluster's allowed namespaces are checked before its Secrets and Service are
+/// read, so that any other namespace learns nothing about them.
 pub(crate) async fn find(object: &RetryPipeline, context: &Context) -> Result<ResolvedBroker, ResolveError> {
     match source(object) {
         BrokerReference::Secret(key) => {

@@ -71,12 +71,7 @@ pub(super) fn status_after(
         status.client_contract = found.contract.iter().map(contract).collect();
     }
     status.inventory = inventory::write(&found.inventory);
-    let depths = found.depths.iter().filter_map(|(role, name, totals)| depth(role, name, *totals));
-    let dead_letters = status.dead_letter_queue().map(QueueDepth::total);
-    status.queues = depths.take(MAX_QUEUES).collect();
-    if status.dead_letter_queue().map(QueueDepth::total) != dead_letters {
-        status.dead_letters_counted = Some(now());
-    }
+    set_depths(&mut status, &found.depths);
     status.pending_plan = found.pending.as_ref().map(pending_plan);
     // While the detection method is not yet known, the reported one is kept.
     status.drift_detection = found.detection.as_ref().map(detection).or(status.drift_detection);
@@ -86,6 +81,15 @@ pub(super) fn status_after(
     status.retries_paused = found.has_paused_retries;
     status.cleanup = None;
     status
+}
+
+pub(super) fn set_depths(status: &mut RetryPipelineStatus, depths: &[(TopologyRole, String, Totals)]) {
+    let depths = depths.iter().filter_map(|(role, name, totals)| depth(role, name, *totals));
+    let dead_letters = status.dead_letter_queue().map(QueueDepth::total);
+    status.queues = depths.take(MAX_QUEUES).collect();
+    if status.dead_letter_queue().map(QueueDepth::total) != dead_letters {
+        status.dead_letters_counted = Some(now());
+    }
 }
 
 /// Keeps the DLQ's last depth, because messages that a survey holds don't count as ready.
@@ -145,7 +149,7 @@ pub(super) async fn record_inventory(
         .map_err(|error| format!("the inventory can't be recorded: {error}"))
 }
 
-fn effective(object: &RetryPipeline, pipeline: &Pipeline, shares_dlq: bool) -> Effective {
+pub(super) fn effective(object: &RetryPipeline, pipeline: &Pipeline, shares_dlq: bool) -> Effective {
     let spec = &object.spec;
     let retry = spec.retry.as_ref();
     let mode = spec.mode();
@@ -159,6 +163,7 @@ fn effective(object: &RetryPipeline, pipeline: &Pipeline, shares_dlq: bool) -> E
                 let namespace = cluster.namespace.clone().or_else(|| object.namespace()).unwrap_or_default();
                 format!("cluster {namespace}/{}", cluster.name)
             }
+            Broker::Kafka(kafka) => format!("kafka secret {}", kafka.secret_ref.name),
             Broker::SecretRef(secret) => format!("secret {}", secret.name),
         },
         vhost: spec.vhost().to_owned(),

@@ -66,8 +66,31 @@ fn mistake_is_reported_with_its_key(#[case] connection: &str, #[case] generated:
 
 #[test]
 fn reference_is_a_name_in_the_same_namespace() {
-    assert_eq!(parse_name(b"orders-user.v2\n").unwrap(), "orders-user.v2");
+    assert_eq!(parse_name(REFERENCE_KEY, b"orders-user.v2\n").unwrap(), "orders-user.v2");
     for name in ["other/name", "..", "name?watch=1", "a%2Fb", " ", "Name", &"a".repeat(MAX_NAME + 1)] {
-        assert!(parse_name(name.as_bytes()).is_err(), "{name}");
+        assert!(parse_name(REFERENCE_KEY, name.as_bytes()).is_err(), "{name}");
     }
+}
+
+fn of_kafka_user() -> Value {
+    json!({"labels": {"strimzi.io/kind": "KafkaUser"}})
+}
+
+#[rstest]
+#[case("", Some(secret(json!({}), "password=hidden")), None, "is not marked")]
+#[case("", Some(secret(owned_by("rabbitmq.com/v1beta1", "User"), "password=hidden")), None, "is not marked")]
+#[case("", Some(secret(of_kafka_user(), "ca.crt=hidden")), None, "has none of the keys")]
+#[case("password=hidden", Some(secret(of_kafka_user(), "password=hidden")), None, "key password conflicts")]
+#[case("", None, Some(secret(of_kafka_user(), "ca.crt=hidden")), "belongs to a KafkaUser")]
+#[case("", None, Some(secret(json!({}), "ca.key=hidden")), "has no key ca.crt")]
+#[case("ca.crt=hidden", None, Some(secret(json!({}), "ca.crt=hidden")), "key ca.crt conflicts")]
+fn mistake_in_the_secrets_for_kafka_is_named(
+    #[case] connection: &str,
+    #[case] user: Option<Secret>,
+    #[case] ca: Option<Secret>,
+    #[case] expected: &str,
+) {
+    let values = values_of(secret(json!({}), &format!("bootstrapServers=kafka:9093 {connection}")));
+    let error = kafka::to_endpoint(values, user, ca).unwrap_err().to_string();
+    assert!(error.contains(expected) && !error.contains("hidden"), "{error}");
 }

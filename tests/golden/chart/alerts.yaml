@@ -132,6 +132,22 @@ spec:
         labels:
           severity: warning
           team: messaging
+      - alert: RedriveDeadLetterTopicUnhealthy
+        annotations:
+          description: Kafka may delete dead letters before they are replayed, or refuse
+            large ones. Run `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace
+            }}` to see which setting of the topic to change.
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedeadlettertopicunhealthy
+          summary: 'The dead-letter topic of {{ $labels.resource_namespace }}/{{ $labels.pipeline
+            }} can lose or refuse records: {{ $labels.reason }}'
+        expr: |
+          max by (resource_namespace, pipeline, owner, reason) (
+            redrive_pipeline_condition{type="DeadLetterTopicHealthy",status="False",reason!="TopicNotFound"}
+          ) == 1
+        for: 15m
+        labels:
+          severity: warning
+          team: messaging
       - alert: RedriveDlqNearlyFull
         annotations:
           description: A full queue accepts no more dead letters. They are then held in
@@ -358,8 +374,8 @@ spec:
             -A -o wide`: the condition Ready names the cause, such as the network, the
             credentials or the certificate.'
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/broker.md#redrivebrokerunreachable
-          summary: The operator can't read vhost {{ $labels.vhost }} of {{ $labels.broker
-            }}
+          summary: The operator can't read {{ if $labels.vhost }}vhost {{ $labels.vhost
+            }} of {{ end }}{{ $labels.broker }}
         expr: |
           max by (broker, vhost) (redrive_broker_up) == 0
           or max by (broker, vhost) (

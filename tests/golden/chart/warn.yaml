@@ -270,7 +270,8 @@ spec:
   failurePolicy: Fail
   matchConditions:
   - expression: has(object.spec.recovery) && (request.operation == 'CREATE' || object.spec.?recovery
-      != oldObject.spec.?recovery || object.spec.?deadLetter != oldObject.spec.?deadLetter)
+      != oldObject.spec.?recovery || object.spec.?deadLetter != oldObject.spec.?deadLetter
+      || object.spec.broker != oldObject.spec.broker)
     name: the-rule-or-its-queue-changes
   matchConstraints:
     matchPolicy: Equivalent
@@ -322,7 +323,8 @@ spec:
       (!variables.rules[1].?includeUnknownAge.orValue(false) || variables.rules[0].?includeUnknownAge.orValue(false))
     name: keepsSelection
   - expression: object.spec.?deadLetter.?name == oldObject.spec.?deadLetter.?name &&
-      object.spec.?deadLetter.?ownership == oldObject.spec.?deadLetter.?ownership
+      object.spec.?deadLetter.?ownership == oldObject.spec.?deadLetter.?ownership &&
+      object.spec.broker.?kafka.?replayTopic == oldObject.spec.broker.?kafka.?replayTopic
     name: keepsQueue
   - expression: '(variables.rules[1].?pace.?messagesPerSecond.hasValue() ? variables.rules[1].pace.messagesPerSecond
       <= variables.rules[0].?pace.?messagesPerSecond.orValue(10) : !variables.rules[0].?pace.?messagesPerSecond.hasValue())

@@ -76,7 +76,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: A complete, guarded retry topology on RabbitMQ for one work queue.
+        description: A complete, guarded retry topology on RabbitMQ for one work queue, or the dead-letter topic of one work topic on Kafka.
         properties:
           spec:
             description: 'A retry pipeline: a work queue, its retries and its dead-letter queue.'
@@ -103,6 +103,69 @@ spec:
                     required:
                     - name
                     type: object
+                  kafka:
+                    description: A Kafka cluster. source.queue.name is then the work topic, and deadLetter.name the dead-letter topic. Both need ownership External.
+                    properties:
+                      consumerGroup:
+                        description: 'The application''s consumer group. Its lag is the depth of the work topic, and replays leave the dead letters of other groups. Default: all groups that read the work topic. Immutable.'
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'the name is longer than 255 bytes, the broker''s limit: shorten it'
+                          rule: size(bytes(self)) <= 255
+                        - message: 'the name contains a control character: remove it'
+                          rule: '!self.matches(''\\p{Cc}'')'
+                        - message: 'the name starts or ends with whitespace: remove it'
+                          rule: self == self.trim()
+                        - message: 'the management API can''t address . and ..: choose another name'
+                          rule: self != '.' && self != '..'
+                      ledgerTopic:
+                        description: 'The topic that records which dead letters were replayed or discarded. Redrive creates it if it is missing, and never deletes it. Default: the name of the dead-letter topic, with the suffix ".redrive". Immutable.'
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'the name is longer than 255 bytes, the broker''s limit: shorten it'
+                          rule: size(bytes(self)) <= 255
+                        - message: 'the name contains a control character: remove it'
+                          rule: '!self.matches(''\\p{Cc}'')'
+                        - message: 'the name starts or ends with whitespace: remove it'
+                          rule: self == self.trim()
+                        - message: 'the management API can''t address . and ..: choose another name'
+                          rule: self != '.' && self != '..'
+                        - message: 'names that start with amq. or redrive. are reserved: choose another name'
+                          rule: '!self.startsWith(''amq.'') && !self.startsWith(''redrive.'')'
+                      replayTopic:
+                        description: 'An existing topic that only this application reads, and to which replays publish instead of the work topic. Default: the work topic, where every consumer group receives them.'
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'the name is longer than 255 bytes, the broker''s limit: shorten it'
+                          rule: size(bytes(self)) <= 255
+                        - message: 'the name contains a control character: remove it'
+                          rule: '!self.matches(''\\p{Cc}'')'
+                        - message: 'the name starts or ends with whitespace: remove it'
+                          rule: self == self.trim()
+                        - message: 'the management API can''t address . and ..: choose another name'
+                          rule: self != '.' && self != '..'
+                        - message: 'names that start with amq. or redrive. are reserved: choose another name'
+                          rule: '!self.startsWith(''amq.'') && !self.startsWith(''redrive.'')'
+                      secretRef:
+                        description: A Secret in the same namespace with the addresses of the brokers and of any schema registry. Its keys credentialsSecret and caSecret can name the Secrets of a KafkaUser and of the cluster's CA.
+                        properties:
+                          name:
+                            description: Its name.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                    required:
+                    - secretRef
+                    type: object
                   secretRef:
                     description: A Secret in the same namespace with the keys uri, username and password (or token instead of both), and optionally amqpUri, ca.crt, tls.crt and tls.key. Its key credentialsSecret can name a second Secret with the credentials.
                     properties:
@@ -116,8 +179,8 @@ spec:
                     type: object
                 type: object
                 x-kubernetes-validations:
-                - message: set exactly one of clusterRef, secretRef
-                  rule: '[has(self.clusterRef), has(self.secretRef)].filter(set, set).size() == 1'
+                - message: set exactly one of clusterRef, kafka, secretRef
+                  rule: '[has(self.clusterRef), has(self.kafka), has(self.secretRef)].filter(set, set).size() == 1'
               deadLetter:
                 description: 'The queue for messages that failed for good. Default: "{queue}.dlq", without limits.'
                 properties:
@@ -239,7 +302,7 @@ spec:
                     - message: 'a duration of zero has no meaning here: write 1ms or more'
                       rule: self >= duration('1ms')
                   survey:
-                    description: 'Whether the operator reads the queue when its depth changes, to report causes and the oldest dead letter. Default: true if Redrive declared the queue and it has no consumer.'
+                    description: 'Whether the operator reads the queue when its depth changes, to report causes and the oldest dead letter. Default: true if Redrive declared the queue and it has no consumer, and on Kafka.'
                     type: boolean
                 type: object
                 x-kubernetes-validations:
@@ -1164,6 +1227,12 @@ spec:
             - source
             type: object
             x-kubernetes-validations:
+            - message: 'broker.kafka.consumerGroup is immutable: create a new RetryPipeline for another group'
+              rule: '!has(self.broker.kafka) || !has(oldSelf.broker.kafka) || (has(self.broker.kafka.consumerGroup) ? self.broker.kafka.consumerGroup : '''') == (has(oldSelf.broker.kafka.consumerGroup) ? oldSelf.broker.kafka.consumerGroup : '''')'
+            - message: 'broker.kafka can''t be added or removed: create a new RetryPipeline for another broker'
+              rule: has(self.broker.kafka) == has(oldSelf.broker.kafka)
+            - message: 'broker.kafka.ledgerTopic is immutable, because replays would repeat the records of the old ledger: create a new RetryPipeline'
+              rule: '!has(self.broker.kafka) || !has(oldSelf.broker.kafka) || (has(self.broker.kafka.ledgerTopic) ? self.broker.kafka.ledgerTopic : '''') == (has(oldSelf.broker.kafka.ledgerTopic) ? oldSelf.broker.kafka.ledgerTopic : '''')'
             - message: 'broker.clusterRef is immutable: create a new RetryPipeline for another broker'
               rule: has(self.broker.clusterRef) == has(oldSelf.broker.clusterRef) && (!has(self.broker.clusterRef) || self.broker.clusterRef == oldSelf.broker.clusterRef)
             - message: 'vhost is immutable: create a new RetryPipeline in the other vhost'
@@ -1220,6 +1289,94 @@ spec:
               rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || !(has(self.source.exchange) || has(self.source.bindings) && self.source.bindings.size() > 0 || has(self.source.exclusiveBindings) && self.source.exclusiveBindings || has(self.source.deliveryLimit) || has(self.source.queue.maxLength) || has(self.source.queue.maxLengthBytes) || has(self.source.queue.maxPriority) || has(self.source.queue.messageTTL) || has(self.source.queue.consumerTimeout))'
             - message: 'with an External dead-letter queue Redrive writes no policy and adopts nothing: leave out settings, mergePolicy and adopt'
               rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || !(has(self.settings) || has(self.mergePolicy) && self.mergePolicy || has(self.adopt) && self.adopt)'
+            - message: 'on Kafka the application owns its topics: set source.ownership and deadLetter.ownership to External'
+              rule: '!has(self.broker.kafka) || has(self.source) && has(self.source.ownership) && self.source.ownership == ''External'' && has(self.deadLetter) && has(self.deadLetter.ownership) && self.deadLetter.ownership == ''External'''
+            - message: 'on Kafka, replayPolicy.allowedTargets can list only WorkQueue, Queue and Discard: remove the others'
+              rule: '!has(self.broker.kafka) || !(has(self.replayPolicy) && has(self.replayPolicy.allowedTargets)) || self.replayPolicy.allowedTargets.all(target, target in ["WorkQueue","Queue","Discard"])'
+            - message: 'edits need a topic for the original records, and Kafka has no parking lot: name an existing topic in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
+              rule: '!has(self.broker.kafka) || !has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || !(has(self.replayPolicy.allowEdit) ? self.replayPolicy.allowEdit : has(self.replayPolicy.preset))'
+            - message: 'deadLetter.name is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don''t start with two underscores'
+              rule: '!has(self.broker.kafka) || (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).matches(''^[A-Za-z0-9._-]{1,249}$'') && !(has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).startsWith(''__'')'
+            - message: 'source.queue.name is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don''t start with two underscores'
+              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.name)) || self.source.queue.name.matches(''^[A-Za-z0-9._-]{1,249}$'') && !self.source.queue.name.startsWith(''__'')'
+            - message: 'broker.kafka.replayTopic is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don''t start with two underscores'
+              rule: '!has(self.broker.kafka) || !(has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.replayTopic)) || self.broker.kafka.replayTopic.matches(''^[A-Za-z0-9._-]{1,249}$'') && !self.broker.kafka.replayTopic.startsWith(''__'')'
+            - message: 'broker.kafka.ledgerTopic is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don''t start with two underscores'
+              rule: '!has(self.broker.kafka) || !(has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.ledgerTopic)) || self.broker.kafka.ledgerTopic.matches(''^[A-Za-z0-9._-]{1,249}$'') && !self.broker.kafka.ledgerTopic.startsWith(''__'')'
+            - message: 'replayPolicy.originalsQueue is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don''t start with two underscores'
+              rule: '!has(self.broker.kafka) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsQueue)) || self.replayPolicy.originalsQueue.matches(''^[A-Za-z0-9._-]{1,249}$'') && !self.replayPolicy.originalsQueue.startsWith(''__'')'
+            - message: 'the work topic, dead-letter topic, replayTopic, ledger and originalsQueue must differ: give each its own name'
+              rule: '!has(self.broker.kafka) || !((has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) in [(has(self.source) && has(self.source.queue) && has(self.source.queue.name) ? self.source.queue.name : ''''), (has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.replayTopic) ? self.broker.kafka.replayTopic : ''no replays''), (has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.ledgerTopic) ? self.broker.kafka.ledgerTopic : (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) + ''.redrive''), (has(self.replayPolicy) && has(self.replayPolicy.originalsQueue) ? self.replayPolicy.originalsQueue : ''no originals'')]) && !((has(self.source) && has(self.source.queue) && has(self.source.queue.name) ? self.source.queue.name : '''') in [(has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.replayTopic) ? self.broker.kafka.replayTopic : ''no replays''), (has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.ledgerTopic) ? self.broker.kafka.ledgerTopic : (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) + ''.redrive''), (has(self.replayPolicy) && has(self.replayPolicy.originalsQueue) ? self.replayPolicy.originalsQueue : ''no originals'')]) && !((has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.replayTopic) ? self.broker.kafka.replayTopic : ''no replays'') in [(has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.ledgerTopic) ? self.broker.kafka.ledgerTopic : (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) + ''.redrive''), (has(self.replayPolicy) && has(self.replayPolicy.originalsQueue) ? self.replayPolicy.originalsQueue : ''no originals'')]) && !((has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.ledgerTopic) ? self.broker.kafka.ledgerTopic : (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) + ''.redrive'') in [(has(self.replayPolicy) && has(self.replayPolicy.originalsQueue) ? self.replayPolicy.originalsQueue : ''no originals'')])'
+            - message: 'the ledger''s default name would be longer than 249 characters: set broker.kafka.ledgerTopic'
+              rule: '!has(self.broker.kafka) || has(self.broker.kafka.ledgerTopic) || (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).size() <= 241'
+            - message: 'adopt does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.adopt))'
+            - message: 'deadLetter.additionalQueues does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.deadLetter) && has(self.deadLetter.additionalQueues))'
+            - message: 'deadLetter.allowUnknownSettings does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.deadLetter) && has(self.deadLetter.allowUnknownSettings))'
+            - message: 'deadLetter.groupSize does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.deadLetter) && has(self.deadLetter.groupSize))'
+            - message: 'deadLetter.maxLength does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.deadLetter) && has(self.deadLetter.maxLength))'
+            - message: 'deadLetter.parkingLot does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.deadLetter) && has(self.deadLetter.parkingLot))'
+            - message: 'deadLetter.quarantine does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.deadLetter) && has(self.deadLetter.quarantine))'
+            - message: 'deadLetter.queueType does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.deadLetter) && has(self.deadLetter.queueType))'
+            - message: 'deadLetter.retention does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.deadLetter) && has(self.deadLetter.retention))'
+            - message: 'deleteAdopted does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.deleteAdopted))'
+            - message: 'deletionPolicy does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.deletionPolicy))'
+            - message: 'driftPolicy does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.driftPolicy))'
+            - message: 'mergePolicy does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.mergePolicy))'
+            - message: 'recovery.circuitBreaker does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.recovery) && has(self.recovery.circuitBreaker))'
+            - message: 'recovery.includeUnknownAge does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.recovery) && has(self.recovery.includeUnknownAge))'
+            - message: 'recovery.select.firstDeathQueues does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.recovery) && has(self.recovery.select) && has(self.recovery.select.firstDeathQueues))'
+            - message: 'recovery.select.reasons does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.recovery) && has(self.recovery.select) && has(self.recovery.select.reasons))'
+            - message: 'recovery.select.routingKeys does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.recovery) && has(self.recovery.select) && has(self.recovery.select.routingKeys))'
+            - message: 'replayPolicy.stringHeaders does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.replayPolicy) && has(self.replayPolicy.stringHeaders))'
+            - message: 'retry does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.retry))'
+            - message: 'settings does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.settings))'
+            - message: 'source.bindings does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.bindings))'
+            - message: 'source.deliveryLimit does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.deliveryLimit))'
+            - message: 'source.exchange does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.exchange))'
+            - message: 'source.exclusiveBindings does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.exclusiveBindings))'
+            - message: 'source.queue.consumerTimeout does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.consumerTimeout))'
+            - message: 'source.queue.groupSize does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.groupSize))'
+            - message: 'source.queue.maxLength does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxLength))'
+            - message: 'source.queue.maxLengthBytes does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxLengthBytes))'
+            - message: 'source.queue.maxPriority does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxPriority))'
+            - message: 'source.queue.messageTTL does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.messageTTL))'
+            - message: 'source.queue.singleActiveConsumer does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.singleActiveConsumer))'
+            - message: 'source.queue.type does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.type))'
+            - message: 'vhost does not apply to Kafka: leave it out'
+              rule: '!has(self.broker.kafka) || !(has(self.vhost))'
           status:
             default:
               observedGeneration: -1
@@ -1239,7 +1396,7 @@ spec:
                 maxLength: 64
                 type: string
               brokerId:
-                description: The broker's `internal_cluster_id`, recorded at the first contact. If the same reference leads to a broker with another id, Redrive stops all writes.
+                description: The broker's `internal_cluster_id` or Kafka's cluster id, recorded at the first contact. If the same reference leads to a broker with another id, Redrive stops all writes.
                 maxLength: 255
                 type: string
               cleanup:
@@ -1293,7 +1450,7 @@ spec:
                 maxLength: 64
                 type: string
               conditions:
-                description: Ready, AtLeastOnce, ConsumersHealthy, Drifted, Suspended, Stalled, Reconciling.
+                description: Ready, AtLeastOnce, ConsumersHealthy, DeadLetterTopicHealthy, Drifted, Suspended, Stalled, Reconciling.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -1810,6 +1967,20 @@ spec:
                 description: The UID of the resource that the inventory belongs to. A restore from a backup may copy the inventory to a resource with another UID.
                 maxLength: 64
                 type: string
+              ledger:
+                description: 'On Kafka: the ledger, recorded at the first contact. If it is deleted or replaced, the pipeline is not Ready, because replays would repeat records.'
+                properties:
+                  topic:
+                    description: The topic's name.
+                    maxLength: 255
+                    type: string
+                  topicId:
+                    description: The topic's id, if the broker reports one.
+                    maxLength: 64
+                    type: string
+                required:
+                - topic
+                type: object
               observedGeneration:
                 description: The generation of the spec that this status describes. A new resource has -1.
                 format: int64
@@ -1910,7 +2081,7 @@ spec:
                           format: int64
                           type: integer
                         reason:
-                          description: NoAttemptLeft, Poison, TooOld, UnknownAge, DeliveryLimit, NotSelected, Unmovable or Incompatible.
+                          description: NoAttemptLeft, Poison, TooOld, BeforeLedger, UnknownAge, DeliveryLimit, NotSelected, Unmovable or Incompatible.
                           maxLength: 64
                           type: string
                         remedy:

@@ -201,7 +201,10 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
         observed_generation: Some(i64::MAX),
         last_transition_time: now(),
     };
-    status.conditions = PipelineCondition::ALL.iter().map(condition).collect();
+    // Only a pipeline on Kafka has this condition, and it has no inventory.
+    let kinds =
+        PipelineCondition::ALL.iter().filter(|kind| **kind != PipelineCondition::DeadLetterTopicHealthy);
+    status.conditions = kinds.map(condition).collect();
     let finding = DriftFinding {
         time: now(),
         object: message.clone(),

@@ -1,0 +1,115 @@
+//! Reconciles a pipeline on Kafka: resolve the Secrets, check the topics, declare the ledger, count and report.
+//!
+//! The application owns its topics, and Kafka publishes no events, so the pipeline is polled. Its deletion changes
+//! nothing on the broker.
+
+mod poll;
+mod status;
+
+use std::time::Duration;
+
+use kube::ResourceExt;
+use kube::runtime::controller::Action;
+
+use self::poll::PolledTopics;
+use super::obstacle::Obstacle;
+use super::{Reconciled, applied, changed_broker, report, resolve, uid, update_status};
+use crate::api::annotations::ACCEPT_BROKER;
+use crate::api::{KafkaBroker, RetryPipeline, RetryPipelineStatus};
+use crate::brokers::interface::BrokerError;
+use crate::controller::Context;
+use crate::controller::api_server::WriteError;
+use crate::controller::backoff::jittered;
+use crate::controller::dlq_identity::DlqIdentity;
+use crate::controller::vhost::VhostError;
+
+/// The pause before an unfinished count continues.
+const COUNT_PAUSE: Duration = Duration::from_secs(1);
+
+pub(super) async fn reconcile(
+    object: &RetryPipeline,
+    kafka: &KafkaBroker,
+    context: &Context,
+) -> Result<Reconciled, WriteError> {
+    let uid = uid(object);
+    let interval = context.settings.poll_interval;
+    context.convergence.begin(
+        &uid,
+        object.metadata.generation.unwrap_or_default(),
+        applied::is_settled(object),
+    );
+    let mut next = object.status.clone().unwrap_or_default();
+    let pause = match observe(object, kafka, &mut next, context).await {
+        Ok(polled) => {
+            status::record_poll(&mut next, object, &polled);
+            context.queue_metrics.replace(&uid, polled.queues);
+            polled.blocker.is_none().then_some(if polled.is_counting { COUNT_PAUSE } else { interval })
+        }
+        Err(obstacle) => {
+            // Recovery and surveys must not continue with the client.
+            if obstacle.parks() || matches!(obstacle, Obstacle::BrokerChanged { .. }) {
+                super::leave_vhost(&uid, context);
+            }
+            let is_stalled = obstacle.stalls(object, interval, jiff::Timestamp::now());
+            status::record_obstacle(&mut next, object, &obstacle, is_stalled);
+            None
+        }
+    };
+    report::save(object, &next, context).await?;
+    // Only a poll notices a new topic, ACL or Secret, so even a stalled pipeline is polled.
+    let Some(pause) = pause else {
+        return Ok(Err(Action::requeue(context.backoff.next(&uid).min(jittered(interval)))));
+    };
+    context.backoff.reset(&uid);
+    context.convergence.end(&uid);
+    Ok(Ok(Action::requeue(jittered(pause))))
+}
+
+/// Polls the cluster. `next` receives the cluster's identity and the effective settings.
+async fn observe(
+    object: &RetryPipeline,
+    kafka: &KafkaBroker,
+    next: &mut RetryPipelineStatus,
+    context: &Context,
+) -> Result<PolledTopics, Obstacle> {
+    let pipeline = object.to_pipeline().map_err(Obstacle::Invalid)?;
+    let topics = object.spec.used_topics();
+    let endpoint =
+        resolve::kafka_endpoint(object, &kafka.secret_ref, &topics, context, !object.is_ready()).await?;
+    // The team console reads with the Secret for replays, and relies on Ready for its grants.
+    resolve::replay_endpoint(object, context, false).await?;
+
+    let clients = &context.kafka_clients;
+    let client = clients.connect(&uid(object), &endpoint, &context.settings);
+    let to_obstacle = |error: BrokerError| {
+        clients.record_poll(&uid(object), !error.concerns_connection());
+        Obstacle::Vhost(VhostError::Broker(error))
+    };
+    record_cluster(object, client.broker.id().await.map_err(to_obstacle)?, next)?;
+    let _turn = client.reads.acquire().await;
+    let polled =
+        poll::poll(&*client.broker, &object.spec, &mut next.ledger, clients).await.map_err(to_obstacle)?;
+    clients.record_poll(&uid(object), true);
+
+    let users = DlqIdentity::on(next.broker_id.as_deref(), object).pipelines(&context.store);
+    let shares_dlq = users.iter().any(|other| other.metadata.uid != object.metadata.uid);
+    next.effective = Some(update_status::effective(object, &pipeline, shares_dlq));
+    next.broker_address_hash = Some(endpoint.address_hash());
+    Ok(polled)
+}
+
+/// Records the id of the first cluster, or of one that a user has accepted.
+fn record_cluster(
+    object: &RetryPipeline,
+    found: Option<String>,
+    next: &mut RetryPipelineStatus,
+) -> Result<(), Obstacle> {
+    if let Some(obstacle) = changed_broker(object, found.as_ref()) {
+        if object.annotations().get(ACCEPT_BROKER).map(|id| id.trim()) != found.as_deref() {
+            return Err(obstacle);
+        }
+        next.ledger = None;
+    }
+    next.broker_id = found.or(next.broker_id.take());
+    Ok(())
+}

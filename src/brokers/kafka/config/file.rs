@@ -12,8 +12,10 @@ use super::error::ConfigError;
 
 const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
 
-/// Settings that only kcat has, and whose values can contain a backslash. kcat has no escapes.
-const KCAT_SETTINGS: [&str; 7] = [
+/// Settings that only kcat has.
+const KCAT_SETTINGS: [&str; 9] = [
+    "metadata.broker.list",
+    "sasl.mechanisms",
     "sasl.username",
     "sasl.password",
     "sasl.oauthbearer.client.secret",
@@ -40,8 +42,8 @@ pub(super) fn to_text(bytes: &[u8]) -> String {
 
 /// The last of repeated settings counts, as in both clients.
 pub(super) fn parse(text: &str) -> Result<BTreeMap<String, String>, ConfigError> {
-    let lines: Vec<_> = text.lines().map(escape_kcat_line).collect();
-    let text = lines.join("\n");
+    let text = if is_for_kcat(text) { text.replace('\\', r"\\") } else { text.to_owned() };
+    let lines: Vec<_> = text.lines().collect();
     let mut values = BTreeMap::new();
     for line in PropertiesIter::new_with_encoding(text.as_bytes(), UTF_8) {
         let line = line.map_err(|error| ConfigError::Syntax(error.line_number().unwrap_or(1)))?;
@@ -59,11 +61,10 @@ pub(super) fn parse(text: &str) -> Result<BTreeMap<String, String>, ConfigError>
     Ok(values)
 }
 
-fn escape_kcat_line(line: &str) -> String {
-    match line.split_once('=') {
-        Some((name, _)) if KCAT_SETTINGS.contains(&name.trim()) => line.replace('\\', r"\\"),
-        _ => line.to_owned(),
-    }
+/// kcat has no escapes, so its backslashes are part of the values.
+fn is_for_kcat(text: &str) -> bool {
+    let names = Vec::from_iter(text.lines().filter_map(|line| Some(line.split_once('=')?.0.trim())));
+    !names.contains(&"sasl.jaas.config") && names.iter().any(|name| KCAT_SETTINGS.contains(name))
 }
 
 fn is_setting_name(name: &str) -> bool {

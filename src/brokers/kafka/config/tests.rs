@@ -46,6 +46,14 @@ fn files_of_java_and_kcat_give_the_same_login_in_every_encoding() {
     }
 }
 
+#[rstest]
+#[case::kcat("ssl.key.location", r"a\\b")]
+#[case::java("ssl.keystore.location", r"a\b")]
+fn backslash_is_an_escape_only_in_a_file_for_java(#[case] other_setting: &str, #[case] expected: &str) {
+    let settings = super::file::parse(&format!("ssl.key.password=a\\\\b\n{other_setting}=key")).unwrap();
+    assert_eq!(settings["ssl.key.password"], expected);
+}
+
 #[test]
 fn files_of_java_and_kcat_give_the_same_token_endpoint_and_registry() {
     let common = "security.protocol=SASL_SSL\nsasl.oauthbearer.token.endpoint.url=https://login/token\n\

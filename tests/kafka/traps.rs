@@ -34,6 +34,41 @@ async fn topic_with_two_groups_needs_allow_fanout_and_a_retry_topic_does_not() {
 }
 
 #[tokio::test]
+async fn work_topic_that_only_a_healthy_group_reads_is_refused() {
+    let orders = Orders::create(&[]).await;
+    orders.kafka.commit(&orders.kafka.name("analytics"), &orders.topic, 0, 0).await;
+    orders.dead_letter(&["a"]).await;
+
+    orders.replay(&[]).fails().has("billing\" does not read").has("without members");
+
+    assert_eq!(orders.count(&[]), 1);
+}
+
+#[tokio::test]
+async fn restore_does_not_bypass_the_checks_of_a_replay_and_warns_of_duplicates() {
+    let mut orders = Orders::create(&[]).await;
+    let kafka = orders.kafka.clone();
+    let events = kafka.name("events");
+    kafka.create_topic(&events, 1, &[]).await;
+    orders.dead_letter(&["a", "b"]).await;
+    for group in ["alerts", "archive"] {
+        kafka.commit(&kafka.name(group), &events, 0, 0).await;
+        kafka.commit(&kafka.name(group), &orders.dlt, 0, 0).await;
+    }
+    let export = orders.export();
+    orders.replay(&["--limit=1"]).succeeds();
+
+    orders.run("restore", &[export]).succeeds().has("1 of 2 records: the original still waits");
+
+    for (topic, wanted) in [(events, "several consumer groups"), (orders.topic.clone(), "is the work topic")]
+    {
+        orders.dlt = topic;
+        orders.run("restore", &[export]).fails().has(wanted);
+    }
+    assert_eq!(orders.replayed().await, ["a"]);
+}
+
+#[tokio::test]
 async fn compacted_target_is_refused_and_any_other_gets_a_warning_about_order() {
     let orders = Orders::create(&[("cleanup.policy", "compact,delete")]).await;
     orders.dead_letter(&["a"]).await;

@@ -143,7 +143,11 @@ impl ExportMessages {
                 return Err(RestoreError::OtherWorkQueue(number));
             }
             let properties = relocate::restore(&line.message, &self.queue.name, writer.user());
-            let warnings = warnings(&line, &properties);
+            if let Some(why) = writer.refusal(&line.message) {
+                return Err(RestoreError::Exit(why));
+            }
+            let mut warnings = warnings(&line, &properties);
+            warnings.extend(writer.warning(&line.message));
             writer.check(&properties).map_err(|error| RestoreError::Unpublishable(number, error))?;
             let prepared = AppendedMessage { properties, body: line.message.body };
             return Ok(Some(RestoredMessage { prepared, line_bytes: text.len(), warnings }));

@@ -4,7 +4,7 @@ use futures::future::BoxFuture;
 
 use super::error::BrokerError;
 use crate::replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
-use crate::replay::message::Properties;
+use crate::replay::message::{Message, Properties};
 
 /// A connection that publishes to one queue, and to no other.
 pub(crate) trait QueueWriter: Send + Sync {
@@ -13,6 +13,16 @@ pub(crate) trait QueueWriter: Send + Sync {
 
     /// Refuses properties that would make the broker close the connection.
     fn check(&self, properties: &Properties) -> Result<(), UnpublishableMessage>;
+
+    /// Why this queue is the wrong place for an exported message, with the remedy.
+    fn refusal(&self, _exported: &Message) -> Option<String> {
+        None
+    }
+
+    /// What the user should know before an exported message is added to this queue.
+    fn warning(&self, _exported: &Message) -> Option<&'static str> {
+        None
+    }
 
     /// Publishes in order, and waits for all confirms.
     fn append<'a>(&'a mut self, batch: &'a [AppendedMessage]) -> BoxFuture<'a, BatchReceipt>;

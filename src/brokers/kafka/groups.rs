@@ -83,8 +83,10 @@ impl GroupFinder {
         ranges: &OffsetRanges,
     ) -> Result<Option<ReadingGroup>, BrokerError> {
         let named = Vec::from_iter(own.map(|name| GroupName::Consumer(name.to_owned())));
-        if let Some(group) = self.read_groups(named, false, topic, ranges).await?.groups.pop() {
-            return Ok(Some(group));
+        let mut named = self.read_groups(named, true, topic, ranges).await?;
+        // The lag of another group must not stand in for that of a hidden one.
+        if !named.groups.is_empty() || !named.is_complete {
+            return Ok(named.groups.pop());
         }
         let last = self.searches().get(&topic.name).cloned();
         let groups = match last {

@@ -58,7 +58,9 @@ impl KafkaTransfer {
     ) -> Result<Self, BrokerError> {
         let check = KafkaPlanCheck::read(&cluster, settings, None).await?;
         let mut refusal = check.refusal();
-        if refusal.is_none() {
+        // A ledger that was deleted since the plan must stay missing, so that the next replay asks for a start time.
+        let had_ledger = settings.end_offsets.as_ref().is_some_and(|planned| planned.ledger_id.is_some());
+        if refusal.is_none() && !had_ledger {
             // The broker reports the user's ACLs on the ledger only once it exists.
             refusal = cluster.dead_letter_topic(&settings.from).create_ledger().await?.refusal();
         }

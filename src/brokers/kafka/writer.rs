@@ -6,20 +6,24 @@ use futures::future::{BoxFuture, ready};
 
 use super::client::{Operation, PendingRecord, ProduceError, RecordProducer};
 use super::cluster_view::ClusterView;
+use super::ledger::OffsetSet;
 use super::target_watch::TopicWatch;
 use crate::brokers::interface::{
     AppendedMessage, BatchReceipt, BrokerError, QueueLock, QueueRoom, QueueWriteError, QueueWriter,
     UnpublishableMessage, WriteOutcome,
 };
 use crate::replay::exits::{ExitQuery, OutgoingMessages};
-use crate::replay::message::Properties;
-use crate::replay::record::{NewRecord, RecordView};
-use crate::replay::topic::{TopicFacts, TopicLookup};
+use crate::replay::message::{Message, Properties};
+use crate::replay::record::{NewRecord, RecordSource, RecordView};
+use crate::replay::topic::{ReadingGroups, TopicFacts, TopicLookup, is_dead_letter_name};
 
 pub(super) struct TopicWriter {
     producer: RecordProducer,
     topic: TopicFacts,
     user: String,
+    readers: ReadingGroups,
+    /// The records that still wait for a replay; `None` if the user can't find that out.
+    unsettled: Option<OffsetSet>,
 }
 
 impl TopicWriter {
@@ -31,7 +35,19 @@ impl TopicWriter {
             }
             facts => facts?,
         };
-        Ok(Self { producer: client.producer().await?, topic, user: client.endpoint().user() })
+        let snapshot = cluster.dead_letter_topic(name).snapshot().await.ok();
+        Ok(Self {
+            producer: client.producer().await?,
+            topic,
+            user: client.endpoint().user(),
+            readers: cluster.search_groups(name).await?,
+            unsettled: snapshot.filter(|found| !found.ledger.may_lack_entries()).map(|found| found.unsettled),
+        })
+    }
+
+    /// The groups of a dead-letter topic expect dead letters. Those of any other topic would handle them as work.
+    fn may_be_work_topic(&self, exported: &Message) -> bool {
+        exported.routing_key != self.topic.name && !is_dead_letter_name(&self.topic.name)
     }
 
     /// A record returns to the partition from which it was exported, if the topic has that partition.
@@ -55,6 +71,33 @@ impl QueueWriter for TopicWriter {
 
     fn check(&self, _: &Properties) -> Result<(), UnpublishableMessage> {
         Ok(())
+    }
+
+    fn refusal(&self, exported: &Message) -> Option<String> {
+        let name = &self.topic.name;
+        let why = if !self.may_be_work_topic(exported) {
+            return None;
+        } else if self.readers.groups.len() > 1 {
+            format!("several consumer groups read {name:?} ({})", self.readers.describe())
+        } else if RecordSource::of(&exported.properties).topic.as_ref() == Some(name) {
+            format!("{name:?} is the work topic of these records")
+        } else {
+            return None;
+        };
+        Some(format!("{why}: restore the file to a dead-letter topic, and replay it from there"))
+    }
+
+    fn warning(&self, exported: &Message) -> Option<&'static str> {
+        if self.may_be_work_topic(exported) && !self.readers.is_complete {
+            return Some(
+                "it is unknown which consumer groups get the record: that needs the ACL Describe on all groups",
+            );
+        }
+        let record = RecordView::of(&exported.properties)?;
+        let is_waiting = self.topic.id.as_deref() == Some(record.topic_id)
+            && self.unsettled.as_ref()?.contains(record.position);
+        is_waiting
+            .then_some("the original still waits in this topic, so a replay would deliver the record twice")
     }
 
     fn append<'a>(&'a mut self, batch: &'a [AppendedMessage]) -> BoxFuture<'a, BatchReceipt> {

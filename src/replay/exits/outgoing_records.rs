@@ -14,6 +14,8 @@ const MAX_GROUP_LENGTH: usize = 255;
 pub(crate) struct OutgoingRecords {
     /// The first consumer groups in which they have failed.
     pub(crate) groups: BTreeSet<String>,
+    /// Whether some go to the topic in which they have failed.
+    pub(crate) returns_to_work_topic: bool,
     pub(crate) has_key_without_partition: bool,
     /// The highest partition in which a record with a key has failed.
     pub(crate) highest_partition: Option<u32>,
@@ -25,6 +27,7 @@ impl OutgoingRecords {
     pub(super) fn add(&mut self, message: &Outgoing) {
         let Some(record) = RecordView::of(&message.properties) else { return };
         let source = RecordSource::of(&message.properties);
+        self.returns_to_work_topic |= source.topic.as_ref() == Some(&message.routing_key);
         if record.key.is_some() {
             let partition = source.partition.and_then(|partition| u32::try_from(partition).ok());
             self.has_key_without_partition |= partition.is_none();

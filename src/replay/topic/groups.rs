@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use crate::topology::routes::notes::list_names;
+
 /// Both numbers count offsets, which include the markers of transactions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct GroupPosition {
@@ -43,6 +45,16 @@ pub(crate) struct ReadingGroups {
 }
 
 impl ReadingGroups {
+    /// Their names, and which of them are stopped.
+    pub(crate) fn describe(&self) -> String {
+        let all = list_names(self.groups.iter().map(|group| &group.name));
+        let stopped = self.groups.iter().filter(|group| group.members == Some(0));
+        match list_names(stopped.map(|group| &group.name)).as_str() {
+            "" => all,
+            stopped => format!("{all}; without members: {stopped}"),
+        }
+    }
+
     /// The group whose lag counts as the topic's depth: the user's `own`, else the slowest running group, else the one
     /// that has read the most. An abandoned group would otherwise hide all progress. `None` if it is unknown.
     pub(crate) fn watched(&self, own: Option<&str>) -> Option<ReadingGroup> {

@@ -2,6 +2,7 @@
 
 use super::facts::TopicFacts;
 use super::groups::ReadingGroups;
+use super::names::retry_delay;
 use crate::replay::exits::OutgoingRecords;
 use crate::replay::plan::preflight::{
     GROUPS_UNKNOWN_CHECK, NO_CONSUMER_CHECK, PARTITION_UNKNOWN_CHECK, PreflightFinding,
@@ -71,6 +72,7 @@ impl TopicTarget {
             self.check_fanout(),
             self.check_hidden_groups(),
             self.check_failed_groups(records),
+            self.check_failed_group_reads(records),
             self.check_consumers(),
             self.check_lag(),
             self.check_partitions(records),
@@ -93,7 +95,7 @@ impl TopicTarget {
         let name = &self.topic.name;
         let groups = list_names(self.readers.groups.iter().map(|group| &group.name));
         let count = self.readers.groups.len();
-        let reached = format!("{count} consumer groups read {name:?} ({groups})");
+        let reached = format!("{count} consumer groups read {name:?} ({})", self.readers.describe());
         Some(match count {
             0 => return None,
             1 => PreflightFinding::info("TargetGroup", format!("the consumer group {groups} reads {name:?}")),
@@ -148,6 +150,31 @@ impl TopicTarget {
         })
     }
 
+    /// Otherwise the records would count as replayed, although only a healthy group has got them.
+    fn check_failed_group_reads(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
+        // Spring appends the suffix of a retry topic to the name of its group.
+        let is_same = |a: &str, b: &str| a == b || retry_delay(a, b).or(retry_delay(b, a)).is_some();
+        let readers = &self.readers.groups;
+        let mut failed = self.request.consumer_group.iter().chain(&records.groups);
+        let absent = failed.find(|failed| !readers.iter().any(|reader| is_same(failed, &reader.name)))?;
+        if readers.is_empty() || !self.readers.is_complete {
+            return None;
+        }
+        let name = &self.topic.name;
+        let problem = format!(
+            "the group {absent:?} does not read {name:?}, so only others would get its records ({})",
+            self.readers.describe()
+        );
+        // Without a pipeline, every target counts as the run's work topic.
+        let has_pipeline = self.request.names == SettingNames::Fields;
+        let is_work_topic = records.returns_to_work_topic || has_pipeline && *name == self.request.work_topic;
+        if is_work_topic && !self.request.allows_fanout {
+            let remedy = self.request.or_allow_fanout("start that group");
+            return Some(PreflightFinding::error("TargetOtherGroup", format!("{problem}: {remedy}")));
+        }
+        Some(PreflightFinding::warning("TargetOtherGroup", problem))
+    }
+
     fn check_consumers(&self) -> Option<PreflightFinding> {
         let name = &self.topic.name;
         let group = self.readers.watched(self.request.consumer_group.as_deref());
@@ -193,7 +220,7 @@ impl TopicTarget {
         let TopicFacts { name, partitions, .. } = &self.topic;
         let is_unplaced = records.has_key_without_partition || records.highest_partition >= Some(*partitions);
         let message = format!(
-            "the partition of some records in {name:?} is unknown, so Redrive places their keys as Java's producer does: if the topic's producers use another partitioner, as librdkafka does by default, two consumers can work on one key at the same time"
+            "the partition of some records in {name:?} is unknown, so Redrive places their keys as Java's producer does: if the topic's producers use another partitioner, as librdkafka does by default, two consumers can work on one key at the same time. If a header has the partition, name it in frameworkHeaders.partition"
         );
         (is_unplaced && *partitions > 1).then(|| PreflightFinding::warning(PARTITION_UNKNOWN_CHECK, message))
     }

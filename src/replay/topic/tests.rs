@@ -135,6 +135,18 @@ fn recovery_through_a_replay_topic_needs_its_settings_but_not_all_groups() {
     assert_eq!(check(&target), "Error TargetForbidden, Warning TargetGroupsUnknown");
 }
 
+#[rstest]
+#[case("orders", "billing", "")]
+#[case("orders", "billing-audit", "Error TargetOtherGroup")]
+#[case("orders-retry-1000", "billing-retry-1000", "")]
+#[case("repairs", "analytics", "Warning TargetOtherGroup")]
+fn failed_group_must_read_the_target(#[case] name: &str, #[case] reader: &str, #[case] wanted: &str) {
+    let mut target = target(&[reader], true);
+    target.topic.name = name.to_owned();
+    target.request.consumer_group = Some("billing".to_owned());
+    assert_eq!(check(&target), wanted);
+}
+
 #[test]
 fn limit_of_the_lag_is_refused_if_the_lag_is_unknown() {
     let mut target = target(&[], false);

@@ -40,8 +40,26 @@ impl OffsetSet {
         Ok(())
     }
 
+    pub(crate) fn contains(&self, position: RecordPosition) -> bool {
+        self.0.get(&position.partition).is_some_and(|offsets| offsets.contains(unsigned(position.offset)))
+    }
+
     pub(crate) fn count(&self) -> u64 {
         self.0.values().map(RoaringTreemap::len).sum()
+    }
+
+    /// A partition with an offset that its range has not reached. A broker may not know a new partition yet.
+    pub(super) fn find_beyond(&self, ranges: &BTreeMap<i32, Range<i64>>) -> Option<i32> {
+        self.0.iter().find_map(|(partition, offsets)| {
+            (offsets.max()? >= unsigned(ranges.get(partition)?.end)).then_some(*partition)
+        })
+    }
+
+    pub(super) fn with(mut self, other: &Self) -> Self {
+        for (partition, offsets) in &other.0 {
+            *self.0.entry(*partition).or_default() |= offsets;
+        }
+        self
     }
 
     pub(crate) fn without(mut self, other: &Self) -> Self {

@@ -52,7 +52,7 @@ impl LedgerStatus {
     }
 
     /// Whether records may count as unsettled although a ledger lists them. With a file, the user has accepted that.
-    pub(super) fn may_lack_entries(&self) -> bool {
+    pub(crate) fn may_lack_entries(&self) -> bool {
         match self.access {
             LedgerAccess::Hidden => self.file.is_none(),
             LedgerAccess::Unsafe(_) => true,

@@ -31,7 +31,9 @@ spec:
   matchConditions:
     # The other fields of a pipeline that is older than the floor can still be edited.
     - name: the-guardrails-change
-      expression: request.operation == 'CREATE' || object.spec.?replayPolicy != oldObject.spec.?replayPolicy
+      expression: >-
+        request.operation == 'CREATE' || object.spec.?replayPolicy != oldObject.spec.?replayPolicy
+        || object.spec.broker.?kafka.?replayTopic != oldObject.spec.broker.?kafka.?replayTopic
   variables:
     # The floor of namespaces without the annotation, in the same format. Empty: none. Only this expression may
     # differ between clusters.
@@ -72,6 +74,11 @@ spec:
       expression: >-
         object.spec.?replayPolicy.?allowedTargets.orValue(
         ['WorkQueue', 'Quarantine', 'ParkingLot'] + (variables.hasPreset ? ['Discard'] : []))
+    # A replay topic can be any topic, like the target Queue.
+    - name: choosesReplayTopic
+      expression: >-
+        object.spec.broker.?kafka.?replayTopic.hasValue() && (request.operation == 'CREATE'
+        || object.spec.broker.?kafka.?replayTopic != oldObject.spec.broker.?kafka.?replayTopic)
     - name: weaker
       expression: >-
         ('requireApproval=true' in variables.entries && !variables.asksApproval
@@ -86,6 +93,8 @@ spec:
         .map(entry, entry.split('=')[1].split('|'))
         .filter(allowed, !variables.targets.all(target, target in allowed))
         .map(allowed, 'set allowedTargets to no more than ' + allowed.join(' and '))
+        + (variables.choosesReplayTopic && variables.entries.exists(entry, entry.startsWith('allowedTargets=')
+        && !('Queue' in entry.split('=')[1].split('|'))) ? ['leave out broker.kafka.replayTopic'] : [])
         + ('allowBody=false' in variables.entries && variables.allowsBody
         ? [variables.hasPreset ? 'set allowBody to false' : 'leave out allowBody'] : [])
         + ('allowBody=false' in variables.entries && '*' in object.spec.?replayPolicy.?visibleHeaders.orValue([])

@@ -151,6 +151,8 @@ words! {
         TopicSizeLimited,
         /// The retention of the dead-letter topic is about to delete records that were not replayed or discarded.
         RecordsExpiring,
+        /// The consumer group doesn't read the work topic, so the application's dead letters may not be counted.
+        GroupNotFound,
         /// The ledger was deleted or recreated, so replays would repeat records.
         LedgerReplaced,
     }

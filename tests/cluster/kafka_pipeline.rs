@@ -170,7 +170,12 @@ async fn condition_and_check_report_each_problem_of_the_dead_letter_topic() {
     };
     assert_reported("TopicNotFound").await;
     assert_eq!(scene.kafka.topics().await, [scene.work_topic.as_str()]);
-    scene.kafka.create_topic(&topic, 1, &[("cleanup.policy", "compact")]).await;
+    scene.kafka.commit(&scene.kafka.name("other"), &scene.work_topic, 0, 0).await;
+    scene.kafka.create_topic(&topic, 1, &[]).await;
+    assert_reported("GroupNotFound").await;
+    scene.kafka.commit(&scene.group, &scene.work_topic, 0, 0).await;
+    scene.until_health("Healthy").await;
+    scene.kafka.set_config(&topic, "cleanup.policy", "compact").await;
     assert_reported("TopicCompacted").await;
     scene.kafka.set_config(&topic, "cleanup.policy", "delete").await;
     scene.kafka.set_config(&topic, "max.message.bytes", "100000").await;

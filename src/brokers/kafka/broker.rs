@@ -28,8 +28,12 @@ use crate::brokers::interface::{
 use crate::replay::plan::preflight::PreflightFinding;
 use crate::replay::settings::RunSettings;
 use crate::replay::topic::{
-    TopicLookup, check_dead_letter_topic, missing_topic_finding, unreadable_topic_finding,
+    TopicLookup, check_dead_letter_topic, check_own_group, missing_topic_finding, unknown_expiry_finding,
+    unreadable_topic_finding,
 };
+
+/// How long a check searches for the oldest dead letter, which can follow many records of other groups.
+const EXPIRY_CHECK_TIME: Duration = Duration::from_secs(10);
 
 /// Clones share their connections and their counts. A new client reads a dead-letter topic again to count it.
 #[derive(Clone)]
@@ -77,12 +81,22 @@ impl Kafka {
             Some(name) => self.cluster.find_topic(name).await?,
             None => TopicLookup::Missing,
         };
+        let mut further = Vec::new();
         let mut oldest = None;
         if topic.may_read && topic.settings.is_some_and(|settings| settings.retention.is_some()) {
-            oldest = self.dead_letter_topic(name).oldest_time().await?;
+            match tokio::time::timeout(EXPIRY_CHECK_TIME, self.dead_letter_topic(name).oldest_time()).await {
+                Ok(time) => oldest = time?,
+                Err(_) => further.push(unknown_expiry_finding(name)),
+            }
         }
         let age = oldest.and_then(|time| Duration::try_from(Timestamp::now().duration_since(time)).ok());
-        Ok(check_dead_letter_topic(&topic, work_topic.found(), age))
+        if let Some(own) = &self.cluster.options.consumer_group
+            && let Some(work_topic) = work_topic.found()
+        {
+            let watched = self.cluster.read_watched_group(&work_topic.name).await?.map(|group| group.name);
+            further.extend(check_own_group(own, watched.as_deref(), &work_topic.name));
+        }
+        Ok([check_dead_letter_topic(&topic, work_topic.found(), age), further].concat())
     }
 }
 
@@ -102,6 +116,14 @@ impl Broker for Kafka {
         Box::pin(async move {
             let status = self.dead_letter_topic(topic).ledger_status().await?;
             Ok(Some(to_ledger_state(status, self.cluster.client.endpoint())))
+        })
+    }
+
+    fn predates_ledger<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
+        Box::pin(async move {
+            let topic = self.dead_letter_topic(topic);
+            let Some(start) = topic.ledger_status().await?.start else { return Ok(true) };
+            Ok(topic.oldest_time().await?.is_some_and(|oldest| oldest < start))
         })
     }
 

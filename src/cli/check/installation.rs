@@ -186,13 +186,11 @@ async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPa
         };
         let guard = AddressGuard::new(true, []);
         let address = AuditAddress { endpoint, location };
-        match connect_to_audit_broker(&address, &guard).await {
-            Err(error @ (BrokerError::Unreachable { .. } | BrokerError::Timeout { .. })) => {
-                let message =
-                    format!("{error}. If only pods reach it, the plan of a replay checks it: use --dry-run");
-                return Ok(CheckedPart::new(part, PartState::NotChecked, message));
-            }
-            Ok(()) | Err(_) => {}
+        let connected = connect_to_audit_broker(&address, &guard).await;
+        if let Err(error @ (BrokerError::Unreachable { .. } | BrokerError::Timeout { .. })) = connected {
+            let message =
+                format!("{error}. If only pods reach it, the plan of a replay checks it: use --dry-run");
+            return Ok(CheckedPart::new(part, PartState::NotChecked, message));
         }
         address.to_client(&guard).check().await?;
         Ok(CheckedPart::new(part, PartState::Works, format!("{address} accepts records")))

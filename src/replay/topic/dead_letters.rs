@@ -22,6 +22,31 @@ pub(crate) fn unreadable_topic_finding(topic: &str) -> PreflightFinding {
     PreflightFinding::error("DeadLetterTopicForbidden", message)
 }
 
+pub(crate) fn unknown_expiry_finding(topic: &str) -> PreflightFinding {
+    let message = format!(
+        "it is unknown whether records of {topic:?} expire soon: its oldest dead letters were not found in time"
+    );
+    PreflightFinding::warning("DeadLetterTopicUnknown", message)
+}
+
+/// A mistyped group hides the dead letters of the real one. `watched` is the group whose lag counts, if it is known.
+pub(crate) fn check_own_group(
+    own: &str,
+    watched: Option<&str>,
+    work_topic: &str,
+) -> Option<PreflightFinding> {
+    let Some(watched) = watched else {
+        let message = format!(
+            "it is unknown whether the consumer group {own:?} reads {work_topic:?}: check its name, and grant the ACL Describe on that group"
+        );
+        return Some(PreflightFinding::warning("ConsumerGroupUnknown", message));
+    };
+    let message = format!(
+        "the consumer group {own:?} has no members and no offsets on {work_topic:?}, and dead letters of other groups are not counted: start the consumer, or correct the group's name"
+    );
+    (watched != own).then(|| PreflightFinding::warning("ConsumerGroupMissing", message))
+}
+
 /// The most severe findings first. `oldest_age` is that of the oldest record that was neither replayed nor discarded.
 pub(crate) fn check_dead_letter_topic(
     topic: &TopicFacts,

@@ -15,7 +15,8 @@ mod target;
 mod tests;
 
 pub(crate) use self::dead_letters::{
-    FAILURE_HEADERS_ROOM, check_dead_letter_topic, missing_topic_finding, unreadable_topic_finding,
+    FAILURE_HEADERS_ROOM, check_dead_letter_topic, check_own_group, missing_topic_finding,
+    unknown_expiry_finding, unreadable_topic_finding,
 };
 pub(crate) use self::exits::{list_topic_exits, originals_problem, to_permit};
 pub(crate) use self::facts::{TopicFacts, TopicLookup, TopicSettings};

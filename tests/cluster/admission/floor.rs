@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use crate::admission::people::Person;
 use crate::admission::place::{Place, pipeline};
+use crate::manifests::{base, merged};
 
 const EDITOR: &str = "editor@example.com";
 const GUARD: &str = "guard@example.com";
@@ -247,5 +248,20 @@ async fn namespace_without_a_floor_uses_the_cluster_floor_if_set() {
     // The namespace's own floor replaces it.
     let (editor, _) = under_floor(&place, 0, "audit=BestEffort").await;
     editor.try_create(&pipeline("orders", &anything)).await.unwrap();
+    place.leave().await;
+}
+
+#[tokio::test]
+async fn replay_topic_needs_the_verb_guard_if_the_floor_forbids_other_queues() {
+    let place = Place::new("replay-topic").await;
+    let (editor, guard) = under_floor(&place, 0, "allowedTargets=WorkQueue|Quarantine|ParkingLot").await;
+    let refusal = weaker(&format!("{}-0", place.namespace), "leave out broker.kafka.replayTopic");
+    let with_topic = |name: &str| json!({"spec": {"broker": {"kafka": {"replayTopic": name}}}});
+    let created = editor.create(&merged(&base("kafka"), &with_topic("payroll"))).await;
+    assert_eq!(created.err().as_ref(), Some(&refusal));
+    editor.create(&base("kafka")).await.unwrap();
+    guard.edit_pipeline("orders", with_topic("orders-retry")).await.unwrap();
+    editor.edit_pipeline("orders", json!({"spec": {"replayPolicy": {"maxRate": 5}}})).await.unwrap();
+    assert_eq!(editor.edit_pipeline("orders", with_topic("payroll")).await.err(), Some(refusal));
     place.leave().await;
 }

@@ -175,6 +175,7 @@ spec:
   failurePolicy: Fail
   matchConditions:
   - expression: request.operation == 'CREATE' || object.spec.?replayPolicy != oldObject.spec.?replayPolicy
+      || object.spec.broker.?kafka.?replayTopic != oldObject.spec.broker.?kafka.?replayTopic
     name: the-guardrails-change
   matchConstraints:
     matchPolicy: Equivalent
@@ -234,6 +235,9 @@ spec:
   - expression: 'object.spec.?replayPolicy.?allowedTargets.orValue( [''WorkQueue'',
       ''Quarantine'', ''ParkingLot''] + (variables.hasPreset ? [''Discard''] : []))'
     name: targets
+  - expression: object.spec.broker.?kafka.?replayTopic.hasValue() && (request.operation
+      == 'CREATE' || object.spec.broker.?kafka.?replayTopic != oldObject.spec.broker.?kafka.?replayTopic)
+    name: choosesReplayTopic
   - expression: '(''requireApproval=true'' in variables.entries && !variables.asksApproval
       ? [''set requireApproval to true''] : []) + variables.entries.filter(entry, entry.startsWith(''messagesWithoutApproval=''))
       .map(entry, int(entry.split(''='')[1])).filter(most, variables.withoutApproval
@@ -243,11 +247,14 @@ spec:
       ''set maxRate to '' + string(most) + '' at most'') + variables.entries.filter(entry,
       entry.startsWith(''allowedTargets='')) .map(entry, entry.split(''='')[1].split(''|''))
       .filter(allowed, !variables.targets.all(target, target in allowed)) .map(allowed,
-      ''set allowedTargets to no more than '' + allowed.join('' and '')) + (''allowBody=false''
-      in variables.entries && variables.allowsBody ? [variables.hasPreset ? ''set allowBody
-      to false'' : ''leave out allowBody''] : []) + (''allowBody=false'' in variables.entries
-      && ''*'' in object.spec.?replayPolicy.?visibleHeaders.orValue([]) ? [''list visibleHeaders
-      by name instead of *''] : []) + (''audit=Required'' in variables.entries && object.spec.?replayPolicy.?audit.orValue(''BestEffort'')
+      ''set allowedTargets to no more than '' + allowed.join('' and '')) + (variables.choosesReplayTopic
+      && variables.entries.exists(entry, entry.startsWith(''allowedTargets='') && !(''Queue''
+      in entry.split(''='')[1].split(''|''))) ? [''leave out broker.kafka.replayTopic'']
+      : []) + (''allowBody=false'' in variables.entries && variables.allowsBody ? [variables.hasPreset
+      ? ''set allowBody to false'' : ''leave out allowBody''] : []) + (''allowBody=false''
+      in variables.entries && ''*'' in object.spec.?replayPolicy.?visibleHeaders.orValue([])
+      ? [''list visibleHeaders by name instead of *''] : []) + (''audit=Required'' in
+      variables.entries && object.spec.?replayPolicy.?audit.orValue(''BestEffort'')
       != ''Required'' ? [''set audit to Required''] : [])'
     name: weaker
   - expression: authorizer.group('redrive.dev').resource('retrypipelines').namespace(object.metadata.namespace)

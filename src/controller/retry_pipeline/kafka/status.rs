@@ -12,10 +12,11 @@ use crate::api::{RetryPipeline, RetryPipelineStatus};
 use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 
 /// The checks that make a dead-letter topic unhealthy, the most urgent first.
-const TOPIC_PROBLEMS: [(&str, PipelineReason); 5] = [
+const TOPIC_PROBLEMS: [(&str, PipelineReason); 6] = [
     ("DeadLetterTopicMissing", PipelineReason::TopicNotFound),
     ("DeadLetterTopicCompacted", PipelineReason::TopicCompacted),
     ("DeadLettersExpiring", PipelineReason::RecordsExpiring),
+    ("ConsumerGroupMissing", PipelineReason::GroupNotFound),
     ("DeadLetterTopicTooSmall", PipelineReason::TopicTooSmall),
     ("DeadLetterTopicLimited", PipelineReason::TopicSizeLimited),
 ];

@@ -79,9 +79,9 @@ const PLUGIN: &str = "kubectl-redrive";
 /// The flags of [`cluster::Cluster`].
 const CLUSTER_FLAGS: [&str; 5] = ["-n", "--namespace", "--context", "--kubeconfig", "--as"];
 
-/// Retry topology and dead-letter replay for RabbitMQ, as Kubernetes resources.
+/// Dead-letter replay for RabbitMQ and Kafka, and retry topology for RabbitMQ.
 #[derive(Debug, Parser)]
-#[command(name = "redrive", version, about, disable_help_subcommand = true, max_term_width = 80)]
+#[command(name = "redrive", version, disable_help_subcommand = true, max_term_width = 80)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,

@@ -387,6 +387,18 @@ pub(super) fn refuse_flags(
     }
 }
 
+/// A broker with a ledger identifies each message by its position.
+pub(super) fn check_message_ids(broker: Capabilities, ids: &[String]) -> Result<(), BrokerAccessError> {
+    let is_number = |text: &str| text.parse::<u64>().is_ok();
+    let is_position = |id: &str| {
+        id.split_once(':').is_some_and(|(partition, offset)| is_number(partition) && is_number(offset))
+    };
+    match ids.iter().find(|id| broker.has_ledger && !is_position(id)) {
+        Some(id) => Err(BrokerAccessError::NotPosition(id.clone())),
+        None => Ok(()),
+    }
+}
+
 /// `None` without a terminal or an answer.
 fn prompt_once(
     answer: &OnceLock<Option<String>>,

@@ -9,7 +9,7 @@ mod text;
 use std::io::IsTerminal as _;
 
 use self::commands::InspectCommands;
-use super::broker_access::BrokerAccess;
+use super::broker_access::{BrokerAccess, check_message_ids};
 use super::cluster::Cluster;
 use super::escape::clean;
 use super::output::OutputFormat;
@@ -152,6 +152,7 @@ pub(super) fn run(arguments: &InspectArguments) -> Ending {
 async fn inspect(arguments: &InspectArguments) -> Result<Ending, CommandError> {
     let check = |queue: &mut ReadableQueue| Ok(arguments.require_shown(queue)?);
     let chosen = arguments.queue.choose(&arguments.broker, &arguments.cluster, check).await?;
+    check_message_ids(chosen.broker.endpoint.capabilities(), arguments.message_id.as_slice())?;
     let is_short =
         arguments.output == OutputFormat::Text && !arguments.details && std::io::stdout().is_terminal();
     let request = arguments.to_request(&chosen, is_short)?;

@@ -61,7 +61,7 @@ pub(super) struct QueueArguments {
 
     /// Use this queue or topic of --broker, without a cluster and a pipeline. With a pipeline, use this queue of its
     /// deadLetter.additionalQueues.
-    #[arg(long, value_name = "QUEUE", conflicts_with_all = ["quarantine", "parking_lot"])]
+    #[arg(long, alias = "topic", value_name = "QUEUE", conflicts_with_all = ["quarantine", "parking_lot"])]
     queue: Option<String>,
 
     /// The vhost of --queue. Default: the vhost in the broker's address, or /.

@@ -18,7 +18,7 @@ use crate::actions::plan_listing::PlanListing;
 use crate::api::conditions::ReplayReason;
 use crate::api::conditions::ReplayReason::{Cancelled, PreflightFailed};
 use crate::api::{DlqReplay, ReplayEdit, ReplaySummary, Time};
-use crate::brokers::interface::{Capabilities, LedgerState};
+use crate::brokers::interface::{Broker, BrokerError, Capabilities};
 use crate::replay::json_difference::compact;
 use crate::replay::setting_names::SettingNames;
 use crate::topology::names::shell_word;
@@ -92,8 +92,9 @@ impl ConsoleReplay {
         }
     }
 
-    fn ledger_warnings(&self, ledger: &LedgerState) -> Vec<String> {
+    async fn ledger_warnings(&self, broker: &dyn Broker, queue: &str) -> Result<Vec<String>, BrokerError> {
         let mut warnings = Vec::new();
+        let Some(ledger) = broker.ledger(queue).await? else { return Ok(warnings) };
         if ledger.admin_commands.is_some() {
             warnings.push(match &ledger.file {
                 Some(file) => format!("{ONLY_THIS_MACHINE} The ledger is the file {file:?}"),
@@ -102,10 +103,10 @@ impl ConsoleReplay {
                 }
             });
         }
-        if needs_start_time(ledger, &self.request.spec) {
-            warnings.push(format!("{NO_HISTORY} To leave out older ones, search with \"Newer than\""));
+        if needs_start_time(broker, queue, &self.request.spec).await? {
+            warnings.push(format!("{NO_HISTORY} To set a start time, search with \"Newer than\""));
         }
-        warnings
+        Ok(warnings)
     }
 
     /// Reports the counts and the files in the terminal, because a stopped console shows no page.
@@ -141,8 +142,9 @@ impl ConsoleReplay {
         .await;
         let mut direct = direct.map_err(|error| self.explain(&error))?;
         let mut warnings = direct.unplanned.warnings(SettingNames::Form);
-        let ledger = broker.client().ledger(&queue.name).await.map_err(|error| error.to_string())?;
-        warnings.extend(ledger.iter().flat_map(|ledger| self.ledger_warnings(ledger)));
+        warnings.extend(
+            self.ledger_warnings(&*broker.client(), &queue.name).await.map_err(|error| error.to_string())?,
+        );
         let audit = directory.join(direct.default_audit_file());
         *self.state() = ConsoleReplayState {
             parts: direct.parts.iter().map(|part| part.replay.clone()).collect(),

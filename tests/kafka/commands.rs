@@ -60,7 +60,8 @@ async fn replay_stops_when_records_fail_again() {
     let incident = Incident::new().await;
     let group = incident.kafka.name("billing");
     incident.kafka.consume(&group, &incident.work_topic, Some(&incident.dead_letter_topic)).await;
-    let guard = "--min-returns 1 --sample 1 --canary-messages 1 --canary-after 1s --canary-tries 1";
+    // A test is watched for --canary-after, and the topic is counted once a second.
+    let guard = "--min-returns 1 --sample 1 --canary-messages 1 --canary-after 5s --canary-tries 1";
     let replay = incident.run(&format!("replay -y --batch 1 --pause 5s {guard}"), 4);
     assert_has(&replay.out, "Failed again");
     assert_kafka_words(&(replay.out + &replay.err));
@@ -97,21 +98,28 @@ async fn restore_refuses_a_line_that_is_not_a_record() {
 }
 
 #[tokio::test]
-async fn only_the_first_replay_asks_for_a_start_time() {
+async fn replay_asks_for_a_start_time_while_records_are_older_than_the_ledger() {
     let incident = Incident::new().await;
     incident.run_on_terminal(REPLAY, "\nn\n", 1);
     assert_eq!(incident.kafka.topics().await.len(), 2, "a declined replay has created the ledger");
     assert_has(&incident.run_on_terminal(REPLAY, "yesterday\n1h\ny\n", 0).err, "Write an age");
     assert_eq!(incident.replayed().await, 2);
-    incident.run_on_terminal(REPLAY, "y\n", 0);
+    incident.run_on_terminal(REPLAY, "all\ny\n", 0);
     assert_has(&incident.run(&format!("{REPLAY} -y"), 0).out, "No record is left");
-    assert_eq!(incident.replayed().await, 6);
+    let later =
+        TestRecord::new("later").failed_in_spring(&incident.work_topic, "billing", "shop.Timeout", "");
+    incident.kafka.produce(&incident.dead_letter_topic, &[later]).await;
+    incident.run_on_terminal(REPLAY, "y\n", 0);
+    assert_eq!(incident.replayed().await, 7);
 }
 
 #[tokio::test]
 async fn user_with_two_acls_answers_for_the_ledger_and_the_unknown_facts() {
     let mut incident = Incident::new().await.with_two_acls().await;
     assert_has(&incident.run("inspect", 0).err, "needs Read on the ledger");
+    let status = expect_code(&mut incident.on_broker("status"), "", 2);
+    assert_has(&status.out, "shop.Timeout");
+    assert_has(&status.err, "causes include replayed records");
     let refused = incident.run(&format!("{REPLAY} -y"), 6).err;
     assert_has(&refused, "--ledger FILE");
     assert_has(&refused, "kafka-acls.sh");
@@ -166,6 +174,7 @@ async fn record_without_headers_is_replayed_to_a_named_topic() {
 #[case("replay --broker kafka://HOST --queue a --routing-key b", "--routing-key does not apply")]
 #[case("replay --broker http://HOST --queue a --allow-fanout", "it needs a pipeline")]
 #[case("status --broker http://HOST --ledger file", "--ledger needs --broker kafka://")]
+#[case("replay --broker kafka://HOST --topic a --message-id 1-4", "write PARTITION:OFFSET")]
 #[case("import --broker kafka://HOST --vhost shop", "needs RabbitMQ")]
 #[case("status --broker kafka://ann:secret@HOST", "--broker contains a login")]
 #[case("status --broker kafka://HOST --schema-registry http://ann:secret@HOST", "basic.auth.user.info")]

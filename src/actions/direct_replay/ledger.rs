@@ -1,8 +1,8 @@
-//! What a user must know before a replay or a discard on a broker with a ledger. Pure.
+//! What a user must know before a replay or a discard on a broker with a ledger.
 
 use super::DirectReplay;
 use crate::api::{DlqReplaySpec, ReplayOperation};
-use crate::brokers::interface::LedgerState;
+use crate::brokers::interface::{Broker, BrokerError};
 use crate::replay::plan::preflight::UNKNOWN_CHECKS;
 
 pub(crate) const DISCARD_ERASES_NOTHING: &str = "A discard erases nothing. The ledger hides the messages from Redrive, \
@@ -10,14 +10,18 @@ pub(crate) const DISCARD_ERASES_NOTHING: &str = "A discard erases nothing. The l
 pub(crate) const ONLY_THIS_MACHINE: &str =
     "Only this machine will know of this replay; others and recovery may repeat it.";
 pub(crate) const NO_HISTORY: &str =
-    "Redrive has not replayed this queue before, and can't see which messages were replayed by other means.";
+    "Some messages are older than Redrive's ledger, and another tool may have replayed them.";
 
 /// Whether the replay may repeat what another tool has replayed, because it has no lower bound and names no messages.
-pub(crate) fn needs_start_time(ledger: &LedgerState, spec: &DlqReplaySpec) -> bool {
+pub(crate) async fn needs_start_time(
+    broker: &dyn Broker,
+    queue: &str,
+    spec: &DlqReplaySpec,
+) -> Result<bool, BrokerError> {
     let is_bounded = spec.select.as_ref().is_some_and(|select| {
         select.failed_after.is_some() || select.newer_than.is_some() || !select.message_ids.is_empty()
     });
-    !ledger.has_history && !is_bounded && spec.operation() == ReplayOperation::Replay
+    Ok(!is_bounded && spec.operation() == ReplayOperation::Replay && broker.predates_ledger(queue).await?)
 }
 
 impl DirectReplay {

@@ -70,6 +70,11 @@ pub(crate) trait Broker: QueueObserver {
     /// An id that another broker behind the same address would not have; `None` if the user may not read it.
     fn id(&self) -> BoxFuture<'_, Result<Option<String>, BrokerError>>;
 
+    /// Whether the queue has messages from before the start of its ledger, which another tool may have replayed.
+    fn predates_ledger<'a>(&'a self, _queue: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
+        Box::pin(async { Ok(false) })
+    }
+
     /// As [`Self::ledger`], but first creates the ledger and records its start, if the user may.
     fn prepare_ledger<'a>(
         &'a self,

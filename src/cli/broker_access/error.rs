@@ -29,6 +29,8 @@ pub(in crate::cli) enum BrokerAccessError {
         "this command needs RabbitMQ as --broker: docs/reference/brokers.md lists what works on each broker"
     )]
     NeedsRabbitMq,
+    #[error("--message-id {0:?}: write PARTITION:OFFSET, such as 2:1045, or find a key with --search")]
+    NotPosition(String),
     #[error("--broker has the port of Kafka: write kafka://HOST:PORT, or for RabbitMQ http://USER@HOST:PORT")]
     MissingKafkaScheme,
     #[error("{flag} contains a login: put it into --client-config, as {setting}")]

@@ -65,7 +65,7 @@ const CLUSTER_ARGUMENTS: [&str; 16] = [
 pub(super) struct DirectArguments {
     /// Replay this queue of --broker. Each message returns to the queue in which it failed, unless --to is queue:NAME
     /// or discard. With --to origin, messages that an alternate exchange has collected return to their exchange.
-    #[arg(long, value_name = "QUEUE", group = "direct")]
+    #[arg(long, alias = "topic", value_name = "QUEUE", group = "direct")]
     queue: Option<String>,
 
     /// The vhost of --queue. Default: the vhost in the broker's address, or /.
@@ -213,7 +213,9 @@ async fn review_and_run(
     match direct.refusal() {
         Some(refusal) if refusal != PlanRefusal::Empty => return Ok(untouched(&refusal.to_string())),
         Some(refusal) if direct.in_queue > 0 || !warnings.is_empty() => {
-            return Ok(untouched(&format!("{refusal}: `redrive inspect` shows their causes")));
+            let may_be_settled = capabilities().has_ledger && warnings.is_empty();
+            let scope = if may_be_settled { " that is not replayed or discarded already" } else { "" };
+            return Ok(untouched(&format!("{refusal}{scope}: `redrive inspect` shows their causes")));
         }
         _ => {}
     }
@@ -356,6 +358,13 @@ fn describe_unplanned(DirectReplay { unplanned, routes, .. }: &DirectReplay) -> 
         out += &format!(
             "This is the DLQ of {queue:?}. To move all selected {} there, add --to {target}\n",
             worded("messages")
+        );
+    }
+    if unplanned.without_queue > 0 && !capabilities().has_exchanges {
+        out += &format!(
+            "To name the target of all selected {}, add --to {}:NAME\n",
+            worded("messages"),
+            worded("queue")
         );
     }
     out

@@ -49,7 +49,7 @@ impl FromStr for QueueOrExchange {
         };
         place.ok_or_else(|| {
             "write dead-letter, work-queue, origin, parking-lot, discard, quarantine:CATEGORY, queue:NAME or \
-             exchange:NAME"
+             exchange:NAME; on Kafka also topic:NAME"
                 .to_owned()
         })
     }

@@ -10,7 +10,7 @@ use crate::actions::export::ExportSummary;
 use crate::api::rules::NO_CAUSE_ID;
 use crate::api::{DeathReason, Duration, MAX_SELECTED_FINGERPRINTS, Selection, Time};
 use crate::brokers::interface::Capabilities;
-use crate::cli::broker_access::{BrokerAccessError, refuse_flags};
+use crate::cli::broker_access::{BrokerAccessError, check_message_ids, refuse_flags};
 use crate::cli::wording::worded;
 use crate::replay::cause;
 use crate::replay::fingerprint::Fingerprint;
@@ -122,6 +122,7 @@ impl SelectionArguments {
 
     /// Fails for a selector that no message of this broker can match.
     pub(in crate::cli) fn refuse_inapplicable(&self, broker: Capabilities) -> Result<(), BrokerAccessError> {
+        check_message_ids(broker, &self.message_ids)?;
         if broker.has_exchanges {
             return Ok(());
         }

@@ -13,7 +13,7 @@ use crate::actions::overview::{DeadLetterOverview, OverviewMonitor, QueueOvervie
 use crate::actions::port_forward::ReachedBroker;
 use crate::brokers::interface::DiscoveredQueue;
 use crate::cli::replay::text::paragraph;
-use crate::cli::wording::{capabilities, worded};
+use crate::cli::wording::worded;
 use crate::topology::routes::notes::list_names;
 use crate::topology::routes::roles::RouteRole;
 
@@ -35,13 +35,13 @@ pub(super) async fn read(
     let is_hidden = |row: &mut QueueOverviewRow| !row.queue.routes.role.keeps_messages() && !arguments.all;
     let others = Vec::from_iter(overview.queues.extract_if(.., is_hidden).map(|row| row.queue));
     let mut text = to_text(arguments, &overview, &others);
-    let filled =
-        |row: &&QueueOverviewRow| row.queue.routes.role.keeps_messages() && row.queue.messages > Some(0);
+    let filled = |row: &&QueueOverviewRow| {
+        row.queue.routes.role.keeps_messages() && (row.queue.messages > Some(0) || row.causes.is_some())
+    };
     if let Some(worst) = overview.queues.iter().find(filled) {
         let command = arguments.broker.command("inspect", &worst.queue.vhost, &worst.queue.name);
         let _ = write!(text, "\nSee why the {} have failed:\n{}", worded("messages"), command.to_block());
     }
-    overview.omissions.extend(describe_uncounted(&overview.queues));
     let value = json!({"queues": overview.queues, "omissions": overview.omissions});
     Ok(StatusScreen { value, text, warnings: overview.omissions })
 }
@@ -63,16 +63,6 @@ fn describe_causes(arguments: &StatusArguments, overview: &DeadLetterOverview) -
     });
     let table = arguments.table(["QUEUE", "CAUSE", "MESSAGES", "ACTIVITY", "AS OF", "ERROR"], rows.flatten());
     if table.is_empty() { table } else { format!("\n{table}") }
-}
-
-/// A broker with a ledger counts by reading, which needs rights and time.
-fn describe_uncounted(rows: &[QueueOverviewRow]) -> Option<String> {
-    let queues = rows.iter().map(|row| &row.queue);
-    let uncounted = queues.filter(|queue| queue.routes.role.keeps_messages() && queue.messages.is_none());
-    let names = list_names(uncounted.map(|queue| &queue.name));
-    let why =
-        worded("A count needs Read on the queue and on its ledger. For a very large queue, add --watch.");
-    (capabilities().has_ledger && !names.is_empty()).then(|| format!("Not counted: {names}. {why}"))
 }
 
 fn describe_copies(rows: &[QueueOverviewRow]) -> String {

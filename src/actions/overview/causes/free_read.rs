@@ -14,6 +14,7 @@ use crate::brokers::interface::Broker;
 use crate::replay::framework::FrameworkTable;
 use crate::replay_worker::clock::now;
 use crate::replay_worker::survey::SurveyCounter;
+use crate::topology::routes::notes::list_names;
 
 /// An overview reads only the fullest queues, and only their first messages.
 const MAX_QUEUES: usize = 10;
@@ -21,7 +22,7 @@ const MAX_MESSAGES: u64 = 20_000;
 
 struct CountedRead {
     /// The queue's count when the read was requested.
-    depth: u64,
+    depth: Option<u64>,
     result: Result<CauseRead, CauseReadError>,
 }
 
@@ -44,7 +45,16 @@ impl FreeCauseReader {
         overview: &mut DeadLetterOverview,
     ) {
         let mut rows = Vec::from_iter(overview.queues.iter_mut());
-        rows.retain(|row| row.queue.routes.role.keeps_messages() && row.queue.messages > Some(0));
+        rows.retain(|row| row.queue.routes.role.keeps_messages() && row.queue.messages != Some(0));
+        // A count can also be missing because the broker has not answered yet.
+        rows.retain(|row| row.queue.messages.is_some() || overview.unlisted.is_empty());
+        let uncounted =
+            list_names(rows.iter().filter(|row| row.queue.messages.is_none()).map(|row| &row.queue.name));
+        if !uncounted.is_empty() {
+            overview.omissions.push(broker.capabilities().words.translate(&format!(
+                "Not counted: {uncounted}. A count needs Read on the queue and on its ledger. Without the ledger, causes include replayed messages."
+            )));
+        }
         rows.sort_by_key(|row| Reverse(row.queue.messages));
         let mut reasons = OmissionReasons::default();
         for row in rows.into_iter().take(MAX_QUEUES) {
@@ -62,7 +72,7 @@ impl FreeCauseReader {
         row: &QueueOverviewRow,
         attempt: &OverviewAttempt,
     ) -> Result<CauseList, CauseReadError> {
-        let depth = row.queue.messages.unwrap_or_default().unsigned_abs();
+        let depth = row.queue.messages.map(i64::unsigned_abs);
         let mut queue = ReadableQueue::without_pipeline(row.queue.vhost.clone(), row.queue.name.clone());
         queue.frameworks = self.frameworks.clone();
         let key = (queue.vhost.clone(), queue.name.clone());
@@ -73,8 +83,9 @@ impl FreeCauseReader {
         };
         let answer = self.reads.get(key, attempt, is_outdated, request).ok_or(CauseReadError::Pending)?;
         let read = answer.value.result.as_ref().map_err(Clone::clone)?;
-        let mut causes = read.to_list(row.age.time().filter(|_| answer.value.depth == depth), attempt.now);
-        causes.compare_depths(read.depth, depth);
+        let mut causes = read
+            .to_list(row.age.time().filter(|_| depth.is_some() && answer.value.depth == depth), attempt.now);
+        causes.compare_depths(read.depth, depth.unwrap_or(read.depth));
         if row.has_retries {
             causes.allow_for_hidden_failures();
         }

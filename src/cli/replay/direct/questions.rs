@@ -29,6 +29,9 @@ pub(super) async fn ask_before_plan(
     spec: &mut DlqReplaySpec,
 ) -> Result<Option<String>, CommandError> {
     let Some(mut ledger) = chosen.broker.client().ledger(&chosen.queue.name).await? else { return Ok(None) };
+    if let Some(file) = ledger.file.as_ref().filter(|file| !file.exists()) {
+        eprintln!("warning: --ledger: {file:?} is a new file, so it lists no earlier replay");
+    }
     if let Some(commands) = &ledger.admin_commands {
         eprintln!("You may not write the shared ledger {:?}. An administrator can change that:", ledger.name);
         commands.iter().for_each(|command| eprintln!("  {}", clean(command)));
@@ -50,7 +53,7 @@ pub(super) async fn ask_before_plan(
             ledger.name
         )));
     }
-    if needs_start_time(&ledger, spec) {
+    if needs_start_time(&*chosen.broker.client(), &chosen.queue.name, spec).await? {
         ask_start_time(arguments, spec)?;
     }
     Ok(None)
@@ -80,7 +83,7 @@ async fn switch_to_file(
 fn ask_start_time(arguments: &ReplayArguments, spec: &mut DlqReplaySpec) -> Result<(), CommandError> {
     let reason = worded(NO_HISTORY);
     if !may_ask(arguments) {
-        eprintln!("note: {reason} To leave out older ones, add --failed-after or --newer-than.");
+        eprintln!("note: {reason} To set a start time, add --failed-after or --newer-than.");
         return Ok(());
     }
     eprint!("{}", wrap(&reason));

@@ -149,7 +149,7 @@ pub(in crate::console) async fn show(
                     ("Requested by", restore.requester.as_ref().map(|user| html! { (user.name) })),
                     ("Approved by", state.approver.as_ref().map(|name| html! { (name) })),
                 ]))
-                @for warning in &state.warnings { p.notice.warn { (capitalized(warning)) "." } }
+                @for warning in &state.warnings { p.notice.warn { (capitalized(&worded(warning))) "." } }
                 (next_step)
                 @if !state.phase.is_open() { div.actions { a.button href=(back) { "Back to " (queue.name) } } }
             }

@@ -108,6 +108,35 @@ async fn next_replay_with_rights_shares_the_entries_of_the_file() {
     assert_eq!(orders.replayed().await, Vec::from_iter((0..30).map(|number| number.to_string())));
 }
 
+#[tokio::test]
+async fn ledger_that_is_ahead_of_its_topic_hides_nothing_and_forbids_replays() {
+    let orders = create_incident().await;
+    orders.replay(&["--limit=1"]).succeeds();
+    let entries = orders.bodies(&orders.ledger).await;
+    let settled = entries.iter().find(|entry| entry.contains("[[0,0]]")).unwrap();
+    let before_truncation = TestRecord::new(settled.replace("[[0,0]]", "[[150,200]]")).key("earlier");
+    orders.kafka.produce(&orders.ledger, &[before_truncation]).await;
+
+    orders.replay(&[]).fails().has("beyond the end of partition 0");
+
+    orders.run("inspect", &[]).has("beyond the end of partition 0");
+    assert_eq!(orders.count(&[]), 200);
+}
+
+#[tokio::test]
+async fn record_that_the_target_rejects_stays_unsettled_and_the_result_says_why() {
+    let mut orders = Orders::create(&[("max.message.bytes", "4000")]).await;
+    orders.dead_letter(&["small", &"x".repeat(3_000)]).await;
+    let user = orders.log_in().await;
+    orders.kafka.allow(&user, Resource::OwnTopics, &["READ", "WRITE", "CREATE"]).await;
+
+    let printed = orders.replay(&["--allow-unknown-settings", "--window=1"]).fails();
+
+    printed.has("rejected a record as too large").lacks("nroutable").lacks("routed");
+    assert_eq!(orders.replayed().await, ["small"]);
+    assert_eq!(orders.count(&[]), 1);
+}
+
 #[rstest]
 #[case::expiring(1, "delete", "set its cleanup.policy to compact")]
 #[case::compacted_and_expiring(1, "compact,delete", "set its cleanup.policy to compact")]

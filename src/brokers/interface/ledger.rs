@@ -28,6 +28,12 @@ pub(crate) struct LedgerState {
 impl LedgerState {
     /// Why a read may show too much.
     pub(crate) fn read_warning(&self) -> Option<String> {
+        // No ACL is missing, so the ledger itself is unfit.
+        if let Some(why) = self.refusal.as_ref().filter(|_| self.admin_commands.is_none()) {
+            return Some(format!(
+                "some of these messages may have been replayed or discarded already: {why}"
+            ));
+        }
         self.is_hidden.then(|| {
             format!(
                 "some of these messages may have been replayed or discarded already: to leave them out, the user \

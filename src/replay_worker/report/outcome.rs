@@ -51,6 +51,10 @@ pub(in crate::replay_worker) fn outcome_of(
             |end| outcome(end.reason, &end.why),
         ),
         ReplayOutcome::Stopped(why) => outcome(ReplayReason::Stopped, &why),
+        ReplayOutcome::Unroutable if !plan.broker.capabilities().has_exchanges => outcome(
+            ReplayReason::Stopped,
+            "the target has rejected a record as too large or invalid: raise its max.message.bytes, or grant DescribeConfigs on it, so that a new replay can skip large records",
+        ),
         ReplayOutcome::Unroutable if matches!(plan.run.target, ReplayTarget::Queue(_)) => outcome(
             ReplayReason::Unroutable,
             "a target queue or its binding was deleted: declare it again, then create a new replay",

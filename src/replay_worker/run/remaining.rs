@@ -43,7 +43,14 @@ impl<'a> ExactRun<'a> {
 
     fn account(&self, found: FoundMessages) {
         let limit = self.worker.task.plan.total();
-        self.worker.progress.update(|progress| account(self.planned, limit, found, progress));
+        let has_routes = self.worker.task.plan.broker.capabilities().has_exchanges;
+        self.worker.progress.update(|progress| {
+            // The engine knows a record that its topic has rejected as unroutable.
+            if !has_routes {
+                progress.unmovable += std::mem::take(&mut progress.unroutable);
+            }
+            account(self.planned, limit, found, progress);
+        });
     }
 }
 

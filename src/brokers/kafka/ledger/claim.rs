@@ -224,7 +224,14 @@ impl LedgerClaim {
         if identify(&topic) != self.about {
             return Err(LedgerError::TopicReplaced(topic.name));
         }
-        self.topic.snapshot_of(topic).await
+        let snapshot = self.topic.snapshot_of(topic).await?;
+        if self.ledger_id.is_some() && snapshot.ledger.topic_id != self.ledger_id {
+            self.check_ledger(&*self.topic.shared.lock().await)?;
+        }
+        match snapshot.ledger.refusal() {
+            Some(why) => Err(LedgerError::Unusable(why)),
+            None => Ok(snapshot),
+        }
     }
 
     pub(crate) async fn renew(&self) -> Result<(), LedgerError> {

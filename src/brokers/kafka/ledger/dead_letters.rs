@@ -9,7 +9,7 @@ use tokio::sync::Mutex as AsyncMutex;
 use super::entry::TopicIdentity;
 use super::error::LedgerError;
 use super::file::{FileContents, LedgerFile};
-use super::index::SharedIndex;
+use super::index::{RecordIndex, SharedIndex};
 use super::offset_set::OffsetSet;
 use super::reader::ReadSource;
 use super::shared::SharedLedger;
@@ -76,6 +76,12 @@ pub(crate) struct DeadLetterTopic {
     counting: AsyncMutex<()>,
 }
 
+/// The ledger topic and the file together, before they are compared with the topic.
+struct KnownLedger {
+    status: LedgerStatus,
+    settled: OffsetSet,
+}
+
 impl DeadLetterTopic {
     pub(crate) fn name(&self) -> &str {
         &self.name
@@ -114,9 +120,14 @@ impl DeadLetterTopic {
         let mut shared = self.shared.lock().await;
         shared.refresh(&identify(&topic)).await?;
         shared.create().await?;
-        let access = shared.access.clone();
+        let is_missing = shared.access == LedgerAccess::Missing;
         drop(shared);
-        Ok(LedgerStatus { access, ..self.snapshot_of(topic).await?.ledger })
+        let mut status = self.snapshot_of(topic).await?.ledger;
+        // Another reader's refresh does not know that the attempt has failed.
+        if is_missing && status.access == LedgerAccess::Creatable {
+            status.access = LedgerAccess::Missing;
+        }
+        Ok(status)
     }
 
     /// Reads no record of the dead-letter topic.
@@ -138,29 +149,26 @@ impl DeadLetterTopic {
 
     /// Uses the entries of the ledger topic that were read so far.
     pub(super) async fn snapshot_of(&self, topic: Topic) -> Result<TopicSnapshot, LedgerError> {
-        let ranges = self.client.offset_ranges(&topic).await?;
+        // What is known is copied first, so that only a truncated log can end before it.
+        let KnownLedger { status: mut ledger, mut settled } = self.read_ledgers(identify(&topic)).await?;
+        let source = self.to_source(topic);
+        let examined = source.index.lock().examined.clone();
+        let ranges = self.client.offset_ranges(&source.topic).await?;
+        if let Some(partition) = settled.find_beyond(&ranges) {
+            ledger.access = LedgerAccess::Unsafe(format!(
+                "lists offsets beyond the end of partition {partition}, so the topic has lost records, and new ones would be hidden: start a new ledger, and select replays by time"
+            ));
+            settled = OffsetSet::default();
+        }
         let mut all = OffsetSet::default();
         all.try_extend(ranges.clone())?;
-        let local = match &self.file {
-            Some(file) => file.read(identify(&topic)).await?,
-            None => FileContents::default(),
-        };
-        let shared = self.shared.lock().await;
-        if shared.contents.about != identify(&topic) {
-            return Err(LedgerError::TopicReplaced(topic.name));
-        }
         let total = all.count();
-        let unsettled = all.without(&shared.contents.settled).without(&local.settled);
-        let ledger = LedgerStatus {
-            topic: shared.name.clone(),
-            access: shared.access.clone(),
-            topic_id: shared.id(),
-            file: self.file.as_ref().map(|file| file.path.clone()),
-            start: shared.contents.started.or(local.started),
-            settled: total - unsettled.count(),
-        };
-        let source = self.to_source(topic);
+        let unsettled = all.without(&settled);
+        ledger.settled = total - unsettled.count();
         let mut index = source.index.lock();
+        if examined.find_beyond(&ranges).is_some() {
+            *index = RecordIndex::default();
+        }
         index.examined.remove_expired(&ranges);
         index.vacant.remove_expired(&ranges);
         Ok(TopicSnapshot {
@@ -169,6 +177,26 @@ impl DeadLetterTopic {
             unsettled: unsettled.without(&index.vacant),
             ledger,
         })
+    }
+
+    async fn read_ledgers(&self, about: TopicIdentity) -> Result<KnownLedger, LedgerError> {
+        let local = match &self.file {
+            Some(file) => file.read(about.clone()).await?,
+            None => FileContents::default(),
+        };
+        let shared = self.shared.lock().await;
+        if shared.contents.about != about {
+            return Err(LedgerError::TopicReplaced(about.topic));
+        }
+        let status = LedgerStatus {
+            topic: shared.name.clone(),
+            access: shared.access.clone(),
+            topic_id: shared.id(),
+            file: self.file.as_ref().map(|file| file.path.clone()),
+            start: shared.contents.started.or(local.started),
+            settled: 0,
+        };
+        Ok(KnownLedger { status, settled: local.settled.with(&shared.contents.settled) })
     }
 
     /// Keeps the index for as long as the topic keeps its id.

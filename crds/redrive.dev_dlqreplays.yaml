@@ -38,6 +38,7 @@ spec:
     - description: Whether the replay edits its messages
       jsonPath: .status.plan.edit
       name: Edit
+      priority: 1
       type: boolean
     - jsonPath: .spec.pipelineRef.name
       name: Pipeline

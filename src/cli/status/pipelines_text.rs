@@ -93,7 +93,11 @@ fn recovery_cells(pipeline: &RetryPipeline) -> Option<[String; 5]> {
     let recovery = pipeline.recovery_status()?;
     let state = recovery_label(recovery).to_owned();
     let is_paused = pipeline.has_paused_retries();
-    let retries = if is_paused { "paused" } else { "on" }.to_owned();
+    let retries = match is_paused {
+        _ if !pipeline.spec.broker.capabilities().has_exchanges => "-".to_owned(),
+        true => "paused".to_owned(),
+        false => "on".to_owned(),
+    };
     let namespace = pipeline.namespace().unwrap_or_default();
     (recovery.state != RecoveryState::Idle || recovery.given_up > Some(0) || is_paused)
         .then(|| [namespace, pipeline.name_any(), count(recovery.given_up), state, retries])

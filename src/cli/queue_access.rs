@@ -234,13 +234,13 @@ impl ChosenQueue {
 
     /// Prints how the ledger and `--consumer-group` have affected a read.
     pub(super) async fn report_omissions(&self, access: &BrokerAccess) {
-        if let Some(group) = &access.kafka.consumer_group {
-            eprintln!("note: left out: any dead letters of other consumer groups than {group:?}");
-        }
         if let Some(file) = access.kafka.ledger.as_ref().filter(|file| !file.exists()) {
             eprintln!("warning: --ledger: {file:?} does not exist, so it hides nothing");
         }
         let Ok(Some(ledger)) = self.broker.client().ledger(&self.queue.name).await else { return };
+        if let Some(group) = access.kafka.consumer_group.as_ref().filter(|_| ledger.of_other_groups > 0) {
+            eprintln!("note: left out: {} of other consumer groups than {group:?}", ledger.of_other_groups);
+        }
         if let Some(warning) = ledger.read_warning() {
             eprintln!("warning: {}", worded(&warning));
         }

@@ -30,6 +30,8 @@ pub(crate) enum CoverageGap {
     OtherConsumers,
     /// The broker has not reported the unacknowledged messages.
     HeldNotReported,
+    /// A producer's open transaction hides the later records of its partition.
+    OpenTransaction,
 }
 
 /// The unacknowledged messages and consumers of other clients when a read starts.
@@ -104,6 +106,10 @@ impl ReadCoverage {
         Self::from_gaps(Vec::from_iter((read >= limit).then_some(CoverageGap::BeyondScanLimit(None))))
     }
 
+    pub(crate) fn with_gap(&self, gap: CoverageGap) -> Self {
+        Self::from_gaps([self.gaps(), &[gap]].concat())
+    }
+
     fn from_gaps(gaps: Vec<CoverageGap>) -> Self {
         if gaps.is_empty() {
             Self::Complete
@@ -133,8 +139,10 @@ impl ReadCoverage {
 
     /// Whether other clients may hold messages that the read has not seen.
     pub(crate) fn may_miss_held_messages(&self) -> bool {
-        use CoverageGap::{Held, HeldNotReported, OtherConsumers};
-        self.gaps().iter().any(|gap| matches!(gap, Held(_) | OtherConsumers | HeldNotReported))
+        use CoverageGap::{Held, HeldNotReported, OpenTransaction, OtherConsumers};
+        self.gaps()
+            .iter()
+            .any(|gap| matches!(gap, Held(_) | OtherConsumers | HeldNotReported | OpenTransaction))
     }
 
     /// The number of messages that the read has certainly missed.
@@ -166,7 +174,7 @@ impl CoverageGap {
         match self {
             Self::Held(count) | Self::ExpiredOrTaken(count) => Some(count),
             Self::BeyondScanLimit(count) => count,
-            Self::OtherConsumers | Self::HeldNotReported => None,
+            Self::OtherConsumers | Self::HeldNotReported | Self::OpenTransaction => None,
         }
     }
 
@@ -190,6 +198,9 @@ impl CoverageGap {
                 "{subject}, because other clients consume from the queue and can hold them unacknowledged: stop \
                  those clients, and read again"
             ),
+            Self::OpenTransaction => {
+                format!("{subject}, because an open transaction hides them: read again when it has ended")
+            }
             Self::HeldNotReported => format!(
                 "{subject}, because the management API did not report whether another client holds any: read again"
             ),

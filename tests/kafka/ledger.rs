@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 
 use rstest::rstest;
 
-use crate::kafka::{Resource, TestRecord};
+use crate::kafka::{Resource, TestRecord, Transaction};
 use crate::orders::{Orders, UNATTENDED};
 use crate::patience::eventually;
 
@@ -135,6 +135,31 @@ async fn record_that_the_target_rejects_stays_unsettled_and_the_result_says_why(
     printed.has("rejected a record as too large").lacks("nroutable").lacks("routed");
     assert_eq!(orders.replayed().await, ["small"]);
     assert_eq!(orders.count(&[]), 1);
+}
+
+#[tokio::test]
+async fn record_stays_with_its_group_after_it_has_failed_in_another_one() {
+    let orders = Orders::create(&[]).await;
+    let again = orders.failed_in("billing-replay", orders.failed("again"));
+    let other = orders.failed_in("shipping", TestRecord::new("other"));
+    orders.kafka.produce(&orders.dlt, &[orders.failed("first"), again, other]).await;
+    let group = ["--consumer-group", &orders.billing];
+
+    orders.run("inspect", &group).succeeds().has("left out: 1 of other consumer groups");
+    orders.replay(&group).succeeds();
+
+    assert_eq!(orders.replayed().await, ["first", "again"]);
+}
+
+#[tokio::test]
+async fn open_transaction_makes_a_read_incomplete_and_the_returns_unknown() {
+    let orders = Orders::create(&[]).await;
+    orders.dead_letter(&["a"]).await;
+    orders.kafka.consume(&orders.billing, &orders.topic, Some(&orders.dlt)).await;
+    orders.kafka.produce_in_transaction(&orders.dlt, &[orders.failed("open")], Transaction::LeaveOpen).await;
+
+    orders.run("inspect", &[]).has("an open transaction hides them");
+    orders.run("replay", &["--yes"]).has("an open transaction hides them").has("hides the end of");
 }
 
 #[rstest]

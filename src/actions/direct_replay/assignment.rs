@@ -56,6 +56,7 @@ pub(crate) struct UnplannedMessages {
     held: u64,
     /// Messages that left the queue during the read.
     gone: u64,
+    has_open_transaction: bool,
     pub(crate) missing_fingerprints: u64,
     superseded: u64,
     /// The number of messages to which the edit does not apply, and the reason for the first one.
@@ -106,6 +107,7 @@ impl UnplannedMessages {
             .map(|(count, why)| format!("some messages {why} ({count} in all)"))
             .chain(self.schema_failure.map(|why| format!("some bodies are not decoded, because {why}")))
             .chain(uneditable)
+            .chain(self.has_open_transaction.then(|| CoverageGap::OpenTransaction.describe(names)))
             .collect()
     }
 
@@ -268,6 +270,7 @@ impl TargetAssignment {
                 CoverageGap::BeyondScanLimit(count) => unplanned.unread = count.unwrap_or(unread),
                 CoverageGap::Held(count) => unplanned.held = count,
                 CoverageGap::ExpiredOrTaken(count) => unplanned.gone = count,
+                CoverageGap::OpenTransaction => unplanned.has_open_transaction = true,
                 // The plan has a finding for other consumers.
                 CoverageGap::OtherConsumers | CoverageGap::HeldNotReported => {}
             }
@@ -362,12 +365,12 @@ impl TargetAssignment {
         {
             draft.add(&message, fingerprint, variant);
         }
-        messages.causes.add(values, &[]);
         *messages.by_work_queue.entry(failed_in.map(|queue| cut(&queue, MAX_PLAN_VALUE))).or_default() += 1;
         let movable = messages.counter.movable();
         let listed =
             (movable < MAX_LISTED_MESSAGES).then(|| ListedMessage::new(&message, fingerprint, &self.queue));
-        messages.counter.add_listed(message, fingerprint);
+        messages.counter.add_listed(message, fingerprint, &values);
+        messages.causes.add(values, &[]);
         if messages.counter.movable() > movable || messages.fingerprints.len() <= MAX_LISTED_MESSAGES {
             self.first_messages.extend(listed);
         }

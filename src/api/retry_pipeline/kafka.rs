@@ -6,10 +6,8 @@ use serde::{Deserialize, Serialize};
 use super::super::schema;
 use super::{Broker, RetryPipelineSpec, SecretRef};
 use crate::replay::capabilities::Capabilities;
+pub(super) use crate::replay::topic::LEDGER_SUFFIX;
 use crate::topology::rights::UsedName;
-
-/// The default ledger is named after the dead-letter topic, with this suffix.
-pub(super) const LEDGER_SUFFIX: &str = ".redrive";
 
 /// A Kafka cluster, and how the application uses it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]

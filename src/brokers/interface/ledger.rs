@@ -23,6 +23,8 @@ pub(crate) struct LedgerState {
     pub(crate) has_history: bool,
     /// The replayed and discarded messages that the broker still has.
     pub(crate) settled: u64,
+    /// The dead letters of other consumer groups that this client's reads have left out.
+    pub(crate) of_other_groups: u64,
 }
 
 impl LedgerState {

@@ -144,7 +144,9 @@ impl ClusterView {
     }
 
     pub(super) async fn count_dead_letters(&self, name: &str) -> Result<u64, BrokerError> {
-        self.dead_letters.get(name).count().await?.ok_or_else(|| self.uncounted(name, "Read on its ledger"))
+        self.dead_letters.get(name).count().await?.ok_or_else(|| {
+            self.uncounted(name, "Read on its ledger, or end the open transaction that hides them")
+        })
     }
 
     fn uncounted(&self, topic: &str, acl: &str) -> BrokerError {

@@ -11,7 +11,7 @@ use crate::brokers::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, PlanCheck, QueueState, QueueSurroundings, ReadResult,
     ScanError, ScanSink,
 };
-use crate::replay::coverage::{OtherClients, ReadCounts, ReadCoverage};
+use crate::replay::coverage::{CoverageGap, OtherClients, ReadCounts, ReadCoverage};
 use crate::replay::end_offsets::EndOffsets;
 use crate::replay::fill_level::FillLevel;
 use crate::replay::pipeline_queues::PipelineQueues;
@@ -45,6 +45,7 @@ pub(crate) struct OpenTopic {
     context: Arc<dyn TopicContext>,
     /// `None` if the topic does not exist.
     snapshot: Option<TopicSnapshot>,
+    has_open_transaction: bool,
     settings: QueueState,
     ready: OnceLock<u64>,
 }
@@ -54,6 +55,10 @@ impl OpenTopic {
         topic: Arc<DeadLetterTopic>,
         context: Arc<dyn TopicContext>,
     ) -> Result<Self, BrokerError> {
+        let has_open_transaction = match topic.wait_for_transactions().await {
+            Err(BrokerError::NotFound { .. }) => false,
+            have_ended => !have_ended?,
+        };
         let snapshot = match topic.snapshot().await {
             Err(LedgerError::Broker(BrokerError::NotFound { .. })) => None,
             snapshot => Some(snapshot?),
@@ -70,7 +75,7 @@ impl OpenTopic {
             room: FillLevel::Free,
             ..QueueState::default()
         };
-        let open = Self { topic, context, snapshot, settings, ready: OnceLock::new() };
+        let open = Self { topic, context, snapshot, has_open_transaction, settings, ready: OnceLock::new() };
         open.count_within(0).await?;
         Ok(open)
     }
@@ -117,7 +122,7 @@ impl OpenTopic {
     }
 }
 
-/// No other client can hide a record.
+/// No other reader can hide a record.
 fn to_result(counts: ReadCounts) -> ReadResult {
     let others = OtherClients { unacknowledged: Some(0), consumers: 0 };
     ReadResult { coverage: ReadCoverage::of_queue(counts, others), counts }
@@ -190,7 +195,12 @@ impl DeadLetterQueue for OpenTopic {
         sink: &'a mut dyn ScanSink,
     ) -> BoxFuture<'a, Result<ReadResult, ScanError>> {
         Box::pin(async move {
-            stop.run_until_cancelled(self.read_records(limit, sink)).await.ok_or(ScanError::Cancelled)?
+            let read = stop.run_until_cancelled(self.read_records(limit, sink)).await;
+            let mut result = read.ok_or(ScanError::Cancelled)??;
+            if self.has_open_transaction {
+                result.coverage = result.coverage.with_gap(CoverageGap::OpenTransaction);
+            }
+            Ok(result)
         })
     }
 

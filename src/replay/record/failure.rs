@@ -1,10 +1,11 @@
 //! Where and when a record has failed, according to the framework that has written it.
 
 use super::RecordView;
-use super::rewrite::arrival_millis;
+use super::rewrite::{ORIGIN_PARTITION, arrival_millis};
 use crate::replay::framework::{RecordColumns, record_rows};
 use crate::replay::header_types::read_integer;
 use crate::replay::message::Properties;
+use crate::replay::record_view::OrderedValue;
 
 /// Where a record has failed. Each part is `None` if its writer does not record it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -15,11 +16,11 @@ pub(crate) struct RecordSource {
 }
 
 impl RecordSource {
-    /// The topic and the partition are from the same row.
+    /// The topic and the partition are from the same row, unless the user's row has given a replay the partition.
     pub(crate) fn of(properties: &Properties) -> Self {
+        let read_partition = |name: &str| i32::try_from(read_integer(properties.header(name)?)?).ok();
         let place = record_rows(properties).find_map(|row| {
-            let partition = row.record?.partition.and_then(|name| properties.header(name));
-            let partition = partition.and_then(read_integer).and_then(|number| i32::try_from(number).ok());
+            let partition = row.record?.partition.and_then(read_partition);
             let topic = row.work_queue.iter().find_map(|location| location.read_topic(properties));
             (topic.is_some() || partition.is_some()).then(|| Self {
                 topic: topic.map(str::to_owned),
@@ -27,7 +28,12 @@ impl RecordSource {
                 group: None,
             })
         });
-        Self { group: consumer_group(properties).map(str::to_owned), ..place.unwrap_or_default() }
+        let place = place.unwrap_or_default();
+        Self {
+            topic: place.topic,
+            partition: read_partition(ORIGIN_PARTITION).or(place.partition),
+            group: consumer_group(properties).map(str::to_owned),
+        }
     }
 }
 
@@ -39,6 +45,18 @@ fn columns(properties: &Properties) -> impl Iterator<Item = RecordColumns> {
 pub(crate) fn consumer_group(properties: &Properties) -> Option<&str> {
     columns(properties)
         .find_map(|row| properties.header(row.group?)?.as_text().filter(|name| !name.is_empty()))
+}
+
+/// Whether a record names groups, and has never failed in `own`. After a replay, it can fail in a retry topic's group.
+pub(crate) fn is_of_other_group(properties: &Properties, own: &str) -> bool {
+    let has_failed_earlier = |mut record: RecordView<'_>| {
+        record.order.any(|header| {
+            header.value == OrderedValue::Earlier(Some(own.as_bytes()))
+                && columns(properties).any(|row| row.group == Some(header.name))
+        })
+    };
+    consumer_group(properties).is_some_and(|last| last != own)
+        && !RecordView::of(properties).is_some_and(has_failed_earlier)
 }
 
 /// When a record arrived in its dead-letter topic, in seconds since 1970. `None` if its writer has copied the timestamp

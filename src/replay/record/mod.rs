@@ -10,9 +10,9 @@ mod tests;
 use std::borrow::Cow;
 use std::collections::btree_map::Entry;
 
-pub(crate) use self::failure::{RecordSource, consumer_group};
+pub(crate) use self::failure::{RecordSource, consumer_group, is_of_other_group};
 pub(super) use self::failure::{failure_time, lacks_content};
-pub(super) use self::rewrite::{has_altered_name, prepare_replay, record_arrival};
+pub(super) use self::rewrite::{has_altered_name, prepare_replay, record_arrival, record_custom_partition};
 use super::framework::{binary_number_bytes, matching_record_rows};
 use super::message::{HeaderTable, HeaderValue, Message, Properties};
 use super::record_view::{HeaderOrder, OrderedHeader, OrderedValue, RESERVED_HEADER};
@@ -50,6 +50,13 @@ pub(crate) struct NewRecord {
 }
 
 impl Record {
+    /// The bytes of its key, its value and its headers.
+    pub(crate) fn content_size(&self) -> usize {
+        let size = |part: &Option<Vec<u8>>| part.as_ref().map_or(0, Vec::len);
+        let headers: usize = self.headers.iter().map(|header| header.name.len() + size(&header.value)).sum();
+        size(&self.key) + size(&self.value) + headers
+    }
+
     /// The message has the id `PARTITION:OFFSET`, the topic as its routing key, and the last value of each header.
     pub(crate) fn into_message(self, topic: &str, topic_id: &str) -> Message {
         let position = RecordPosition { partition: self.partition, offset: self.offset };

@@ -23,3 +23,6 @@ pub(crate) use self::facts::{TopicFacts, TopicLookup, TopicSettings};
 pub(crate) use self::groups::{GroupPosition, ReadingGroup, ReadingGroups};
 pub(crate) use self::names::{is_dead_letter_name, retry_delay, topic_routes};
 pub(crate) use self::target::{TargetRequest, TopicTarget};
+
+/// Follows the name of a dead-letter topic in the default name of its ledger.
+pub(crate) const LEDGER_SUFFIX: &str = ".redrive";

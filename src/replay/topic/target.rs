@@ -130,7 +130,8 @@ impl TopicTarget {
 
     /// Groups that share a dead-letter topic each write their own copy of a record.
     fn check_failed_groups(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
-        if records.groups.len() < 2 {
+        // With a selected group, every record has failed in it, even if it has failed in another one since.
+        if records.groups.len() < 2 || self.request.consumer_group.is_some() {
             return None;
         }
         let select = match self.request.names {

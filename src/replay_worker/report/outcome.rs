@@ -132,10 +132,14 @@ fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
     let interrupted = format!(
         "more may have been {moved} while a worker was interrupted, or may have been purged or taken by another reader: the worker's log or the audit stream shows which"
     );
+    let gone = match plan.broker.capabilities().has_ledger {
+        true => "were taken by another replay or discard, or have expired",
+        false => "no longer in the queue",
+    };
     let others = [
         (unexplained, "stayed".to_owned()),
         (progress.quarantined, "went to the quarantine replay-limit".to_owned()),
-        (progress.disappeared.unwrap_or_default(), "no longer in the queue".to_owned()),
+        (progress.disappeared.unwrap_or_default(), gone.to_owned()),
         (progress.uncounted.unwrap_or_default(), interrupted),
     ];
     let clauses = stayed.chain(others).filter(|(count, _)| *count > 0);

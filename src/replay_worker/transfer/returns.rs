@@ -38,6 +38,8 @@ impl ReturnTracker {
         let other_client = coverage.may_miss_held_messages().then(|| {
             if coverage.gaps().contains(&CoverageGap::HeldNotReported) {
                 format!("the broker does not report whether another client holds messages of {name}")
+            } else if coverage.gaps().contains(&CoverageGap::OpenTransaction) {
+                format!("an open transaction hides the end of {name}")
             } else {
                 format!("another client reads {name}")
             }

@@ -9,6 +9,8 @@ use krafka::{ProtocolErrorKind, TimestampType};
 use crate::replay::record::{Record, RecordHeader};
 
 const MAX_DECOMPRESSED_BYTES: usize = 64 * 1024 * 1024;
+/// Several readers can be open at once, so the rest of a larger batch is decoded again later.
+const MAX_KEPT_BYTES: usize = 2 * 1024 * 1024;
 /// What follows the version in the key of a control record.
 const ABORT_MARKER: &[u8] = &[0, 0];
 
@@ -57,6 +59,7 @@ impl FetchedBatches {
         if self.bytes.is_empty() {
             return Ok(None);
         }
+        let undecoded = self.bytes.clone();
         let batch = RecordBatch::decode_with_limit(&mut self.bytes, MAX_DECOMPRESSED_BYTES)?;
         if self.bytes.is_empty() {
             // An empty slice would keep the response in memory.
@@ -72,7 +75,17 @@ impl FetchedBatches {
                 self.aborted.retain(|transaction| !has_batch(transaction));
             }
         } else if !(batch.attributes.is_transactional && self.aborted.iter().any(has_batch)) {
-            records.extend(batch.records.iter().filter_map(|record| self.to_record(&batch, record)));
+            let mut kept = 0;
+            for record in &batch.records {
+                let Some(record) = self.to_record(&batch, record) else { continue };
+                if kept >= MAX_KEPT_BYTES && record.offset > self.offsets.start {
+                    self.bytes = undecoded;
+                    self.offsets.start = record.offset;
+                    return Ok(Some(records));
+                }
+                kept += record.content_size();
+                records.push(record);
+            }
         }
         self.offsets.start = self.offsets.start.max(last_offset.saturating_add(1));
         Ok(Some(records))
@@ -116,6 +129,22 @@ mod tests {
         batch.records =
             (0..2).map(|delta| protocol::Record::new(None, None).with_offset_delta(delta)).collect();
         batch.encode().unwrap().to_vec()
+    }
+
+    #[test]
+    fn large_batch_is_decoded_in_parts_and_gives_each_record_once() {
+        let value = Some(Bytes::from(vec![0; MAX_KEPT_BYTES / 2]));
+        let mut batch = RecordBatch::new();
+        batch.last_offset_delta = 2;
+        batch.records =
+            (0..3).map(|delta| protocol::Record::new(None, value.clone()).with_offset_delta(delta)).collect();
+        let bytes = [batch.encode().unwrap().to_vec(), batch_of_two(3)].concat();
+        let mut fetched = FetchedBatches::new(0, 0..5, bytes.into(), Vec::new()).unwrap();
+
+        let parts = std::iter::from_fn(|| fetched.decode_next().unwrap());
+
+        let offsets = parts.map(|records| Vec::from_iter(records.iter().map(|record| record.offset)));
+        assert_eq!(Vec::from_iter(offsets), [vec![0, 1], vec![2], vec![3, 4]]);
     }
 
     #[test]

@@ -2,9 +2,11 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use tokio::sync::Mutex as AsyncMutex;
+use tokio::time::{Instant, sleep};
 
 use super::entry::TopicIdentity;
 use super::error::LedgerError;
@@ -16,11 +18,14 @@ use super::shared::SharedLedger;
 use super::snapshot::TopicSnapshot;
 use super::status::{LedgerAccess, LedgerStatus};
 use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::{KafkaClient, Operation, Topic};
+use crate::brokers::kafka::client::{KafkaClient, OffsetAt, Operation, Topic};
 use crate::brokers::kafka::registry::SchemaReader;
 use crate::brokers::kafka_options::{KafkaOptions, LEDGER_CONFIGS};
+use crate::replay::topic::LEDGER_SUFFIX;
 
-pub(crate) const LEDGER_SUFFIX: &str = ".redrive";
+/// Most transactions end within this time.
+const TRANSACTION_WAIT: Duration = Duration::from_secs(2);
+const TRANSACTION_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Beyond this number, the caches of topics that are not in use are dropped.
 const MAX_CACHED_TOPICS: usize = 4096;
@@ -87,14 +92,31 @@ impl DeadLetterTopic {
         &self.name
     }
 
-    /// The unsettled records; `None` if the ledger can't be read. Safe to cancel: the next call continues.
+    /// The unsettled records; `None` if the ledger can't be read, or an open transaction may hide the only ones.
+    /// Safe to cancel: the next call continues.
     pub(crate) async fn count(&self) -> Result<Option<u64>, BrokerError> {
         let _turn = self.counting.lock().await;
         let snapshot = self.snapshot().await?;
         if snapshot.ledger.may_lack_entries() {
             return Ok(None);
         }
-        Ok(Some(snapshot.find_records().await?.count()))
+        let count = snapshot.find_records().await?.count();
+        Ok((count > 0 || self.wait_for_transactions().await?).then_some(count))
+    }
+
+    /// Whether the transactions that are open now end in time. An open one hides all later records of its partition.
+    pub(crate) async fn wait_for_transactions(&self) -> Result<bool, BrokerError> {
+        let topic = self.describe().await?;
+        let written = self.client.offsets(&topic, OffsetAt::HighWatermark).await?;
+        let deadline = Instant::now() + TRANSACTION_WAIT;
+        loop {
+            let stable = self.client.offsets(&topic, OffsetAt::LastStable).await?;
+            let have_ended = written.iter().all(|(partition, end)| stable.get(partition) >= Some(end));
+            if have_ended || Instant::now() >= deadline {
+                return Ok(have_ended);
+            }
+            sleep(TRANSACTION_POLL_INTERVAL).await;
+        }
     }
 
     /// The oldest timestamp among the first unsettled records of all partitions.
@@ -171,6 +193,8 @@ impl DeadLetterTopic {
         }
         index.examined.remove_expired(&ranges);
         index.vacant.remove_expired(&ranges);
+        index.of_other_groups.remove_expired(&ranges);
+        ledger.of_other_groups = index.of_other_groups.clone().without(&settled).count();
         Ok(TopicSnapshot {
             source: source.clone(),
             ranges,
@@ -195,6 +219,7 @@ impl DeadLetterTopic {
             file: self.file.as_ref().map(|file| file.path.clone()),
             start: shared.contents.started.or(local.started),
             settled: 0,
+            of_other_groups: 0,
         };
         Ok(KnownLedger { status, settled: local.settled.with(&shared.contents.settled) })
     }

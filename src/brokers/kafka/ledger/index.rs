@@ -9,6 +9,7 @@ pub(super) struct RecordIndex {
     pub(super) examined: OffsetSet,
     /// Offsets without a dead letter: transaction markers, and records that are aborted, removed or another group's.
     pub(super) vacant: OffsetSet,
+    pub(super) of_other_groups: OffsetSet,
     /// The number and the size of the records that were read, for their mean size.
     pub(super) records_read: u64,
     pub(super) bytes_read: u64,

@@ -18,10 +18,11 @@ mod state;
 mod status;
 
 pub(super) use self::claim::{LedgerClaim, RENEWAL_INTERVAL};
-pub(crate) use self::dead_letters::{DeadLetterTopic, DeadLetterTopics, LEDGER_SUFFIX};
+pub(crate) use self::dead_letters::{DeadLetterTopic, DeadLetterTopics};
 pub(super) use self::error::LedgerError;
 pub(super) use self::offset_set::OffsetSet;
 pub(super) use self::reader::{DeadLetter, MergedReader};
 pub(super) use self::snapshot::TopicSnapshot;
 pub(crate) use self::status::{LedgerAccess, LedgerStatus};
 pub(crate) use crate::brokers::kafka_options::LEDGER_CONFIGS;
+pub(super) use crate::replay::topic::LEDGER_SUFFIX;

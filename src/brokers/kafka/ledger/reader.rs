@@ -14,7 +14,7 @@ use super::offset_set::{OffsetSet, PartitionOffsets};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::{KafkaClient, RecordReader, Topic};
 use crate::replay::message::Message;
-use crate::replay::record::{Record, RecordPosition, consumer_group};
+use crate::replay::record::{Record, RecordPosition, is_of_other_group};
 
 /// Each open partition keeps one fetch in memory. A further one is opened when one has ended.
 const MAX_OPEN_PARTITIONS: usize = 16;
@@ -157,14 +157,14 @@ impl ReadSource {
     fn to_dead_letter(&self, record: Record) -> Option<DeadLetter> {
         let position = RecordPosition { partition: record.partition, offset: record.offset };
         let timestamp = record.timestamp;
-        let parts = record.headers.iter().map(|header| &header.value).chain([&record.key, &record.value]);
-        let bytes = parts.flatten().map(Vec::len).sum();
+        let bytes = record.content_size();
         let message = record.into_message(&self.topic.name, self.topic.id.as_deref().unwrap_or_default());
         let mut index = self.index.lock();
         if let Some(own) = &self.group
-            && consumer_group(&message.properties).is_some_and(|group| group != own)
+            && is_of_other_group(&message.properties, own)
         {
             index.vacant.insert(position);
+            index.of_other_groups.insert(position);
             return None;
         }
         index.records_read += 1;

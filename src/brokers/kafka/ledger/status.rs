@@ -16,6 +16,8 @@ pub(crate) struct LedgerStatus {
     pub(crate) start: Option<Timestamp>,
     /// The settled records that the dead-letter topic still has.
     pub(crate) settled: u64,
+    /// The unsettled records of other consumer groups that this client's reads have left out.
+    pub(crate) of_other_groups: u64,
 }
 
 /// What the user can do with the ledger topic.

@@ -9,9 +9,11 @@ use kube::Api;
 use super::cluster::Connected;
 use super::error::{ActionError, chain};
 use crate::api::{Broker, RetryPipeline};
-use crate::brokers::endpoint::BrokerEndpoint;
 use crate::kubernetes::connection_secret::{ConnectionSecret, ConnectionSecretError, read_any_endpoint};
 use crate::kubernetes::rabbitmq_cluster::{Clusters, resource_of};
+
+/// For code that only passes an endpoint on.
+pub(crate) type BrokerEndpoint = crate::brokers::endpoint::BrokerEndpoint;
 
 /// The endpoint of one of a pipeline's brokers. For a RabbitmqCluster it has the credentials of the default user.
 pub(crate) async fn of_broker(

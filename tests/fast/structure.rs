@@ -103,7 +103,7 @@ const ABOVE_THE_INTERFACE: [&str; 7] = [
 const COMMANDS_FOR_DEAD_LETTERS: [&str; 4] = ["cli/inspect", "cli/export", "cli/status", "cli/queue_access"];
 
 /// They turn an address or a Secret into a broker.
-const CONNECTING: [&str; 2] = ["actions/port_forward", "actions/credentials"];
+const CONNECTING: [&str; 3] = ["actions/port_forward", "actions/port_forward/kafka", "actions/credentials"];
 
 #[test]
 fn code_for_dead_letters_knows_only_the_interface_of_brokers() {

@@ -12,11 +12,10 @@ use super::cache::{AnswerCache, OverviewAttempt};
 use super::rows::NO_ANSWER;
 use super::watched_broker::{REQUEST_PAUSE, SETTINGS_AGE, WatchedBroker, in_turn};
 use crate::actions::cluster::Connected;
-use crate::actions::credentials;
+use crate::actions::credentials::{self, BrokerEndpoint};
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::RetryPipeline;
-use crate::brokers::endpoint::BrokerEndpoint;
 use crate::kubernetes::rabbitmq_cluster::{ClusterFacts, ClusterName, Clusters, check_names, resource_of};
 use crate::topology::rights::UsedName;
 
@@ -82,11 +81,7 @@ impl BrokerConnector for UserConnector {
         endpoint: BrokerEndpoint,
     ) -> BoxFuture<'a, Result<ReachedBroker, ActionError>> {
         let cluster = Connected { client: self.client(), namespace: namespace.to_owned() };
-        Box::pin(async move {
-            let refused = || ActionError::Forbidden(LiveCountError::AdvertisedAddresses.to_string());
-            let endpoint = endpoint.rabbitmq().ok_or_else(refused)?;
-            ReachedBroker::unasked(&cluster, endpoint.as_ref().clone()).await
-        })
+        Box::pin(async move { ReachedBroker::unasked(&cluster, &endpoint).await })
     }
 
     fn client(&self) -> Client {
@@ -220,13 +215,10 @@ impl BrokerConnections {
         let answer = answer.ok_or(LiveCountError::NoAnswer)?;
         let credentials = answer.value.as_ref().map_err(ActionError::clone)?;
         // A tenant chooses the address, and the user has not asked to connect to it.
-        let verified =
-            credentials.endpoint.rabbitmq().filter(|endpoint| endpoint.address_hash() == *address_hash);
-        if !connector.trusts_addresses() && verified.is_none() {
+        if !connector.trusts_addresses() && credentials.endpoint.address_hash() != *address_hash {
             return Err(LiveCountError::OtherAddress);
         }
-        let may_read_messages =
-            connector.trusts_addresses() || verified.is_some_and(|endpoint| endpoint.has_one_host());
+        let may_read_messages = connector.trusts_addresses() || credentials.endpoint.has_one_host();
 
         let id_or_namespace = status.broker_id.clone().unwrap_or_else(|| namespace.clone());
         let login = BrokerLogin { fingerprint: credentials.fingerprint.clone(), id_or_namespace };

@@ -86,7 +86,10 @@ impl DlqReplay {
     pub(crate) fn to_settings(&self, pipeline: &RetryPipeline) -> Result<RunSettings, InvalidRun> {
         let checked = pipeline.to_pipeline().map_err(InvalidRun::Pipeline)?;
         pipeline.spec.refuse_inapplicable_fields(&self.spec).map_err(InvalidRun::Replay)?;
-        let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
+        let mut policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
+        let targets = policy.resolved().allowed_targets.into_iter();
+        policy.allowed_targets =
+            Some(targets.filter(|kind| pipeline.spec.broker_has_target(*kind)).collect());
         let namespace = self.namespace().unwrap_or_default();
         let uid = self.uid().unwrap_or_default();
         let name = RunName { namespace: &namespace, name: &self.name_any(), uid: &uid };

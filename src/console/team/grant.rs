@@ -9,13 +9,12 @@ use kube::ResourceExt;
 use super::visibility::{BodyVisibility, MessageData, Visibility};
 use super::{TeamCluster, TeamUser};
 use crate::actions::cluster::Connected;
-use crate::actions::credentials;
+use crate::actions::credentials::{self, BrokerEndpoint};
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::rights::{is_permitted, is_permitted_on};
 use crate::api::{ReplayFrom, RetryPipeline};
-use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::LockPolicy;
 use crate::replay::fingerprint::Fingerprint;
 

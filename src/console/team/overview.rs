@@ -13,6 +13,7 @@ use kube::{Client, ResourceExt};
 use super::grant::{read_secret, usable_secret};
 use super::{TeamCluster, TeamUser};
 use crate::actions::cluster::Connected;
+use crate::actions::credentials::BrokerEndpoint;
 use crate::actions::error::ActionError;
 use crate::actions::overview::{
     BrokerConnector, ClusterQuery, DeadLetterOverview, LiveAccess, OverviewMonitor, dead_letter_queue,
@@ -20,7 +21,6 @@ use crate::actions::overview::{
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::rights::{is_permitted, is_permitted_on};
 use crate::api::{DlqReplay, QueueDepth, RetryPipeline};
-use crate::brokers::endpoint::BrokerEndpoint;
 
 const PARALLEL_NAMESPACES: usize = 8;
 /// The maximum number of a namespace's pipelines that are checked for a role with `resourceNames`.

@@ -9,7 +9,7 @@ use super::finished_replays::MAY_HAVE_RUN;
 use super::history;
 use crate::api::conditions::{ReplayCondition, ReplayReason};
 use crate::api::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline, Time};
-use crate::replay::plan::preflight::{GROUPS_UNKNOWN_CHECK, SETTINGS_UNKNOWN_CHECK};
+use crate::replay::plan::preflight::{GROUPS_UNKNOWN_CHECK, PARTITION_UNKNOWN_CHECK, SETTINGS_UNKNOWN_CHECK};
 
 /// Whether a replay is approved.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,9 +63,15 @@ impl Allowance {
 }
 
 /// A finding that a user must judge, even if the pipeline requires no approval.
-fn doubtful_finding(replay: &DlqReplay) -> Option<&str> {
+fn doubtful_finding<'a>(replay: &'a DlqReplay, pipeline: &RetryPipeline) -> Option<&'a str> {
+    let unknown_partition =
+        replay.finding(PARTITION_UNKNOWN_CHECK).filter(|_| !pipeline.spec.uses_replay_topic(&replay.spec));
     let unknown_groups = replay.finding(GROUPS_UNKNOWN_CHECK).filter(|_| !replay.spec.allow_fanout);
-    replay.finding(MAY_HAVE_RUN).or(replay.finding(SETTINGS_UNKNOWN_CHECK)).or(unknown_groups)
+    replay
+        .finding(MAY_HAVE_RUN)
+        .or(replay.finding(SETTINGS_UNKNOWN_CHECK))
+        .or(unknown_groups)
+        .or(unknown_partition)
 }
 
 /// Whether a replay may move the messages of its plan.
@@ -101,7 +107,7 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
             }
         });
     }
-    if let Some(finding) = doubtful_finding(replay) {
+    if let Some(finding) = doubtful_finding(replay, pipeline) {
         return missing(finding);
     }
     let Some(budget) = budget(pipeline) else {
@@ -125,7 +131,7 @@ pub(super) fn explain_unverifiable(replay: &DlqReplay, pipeline: &RetryPipeline,
     let always_needs_policies = replay.is_automatic()
         || replay.spec.approval.is_some()
         || replay.spec.always_needs_approval(pipeline.spec.replay_policy.as_ref());
-    match doubtful_finding(replay).filter(|_| !always_needs_policies) {
+    match doubtful_finding(replay, pipeline).filter(|_| !always_needs_policies) {
         Some(finding) if budget(pipeline).is_none() && replay.finding(MAY_HAVE_RUN).is_some() => {
             format!("{finding}, which the operator can't verify")
         }

@@ -9,10 +9,11 @@ use super::planning::PlanFailure;
 use super::stored_plans::WITHHELD_CHECK;
 use super::{decoded, line, recovery_inputs, resolve};
 use crate::api::conditions::{ReplayReason, cut};
-use crate::api::{DlqReplay, Finding, MAX_FINDING, RetryPipeline, Severity};
+use crate::api::{DlqReplay, Finding, MAX_FINDING, ReplayPlan, RetryPipeline, Severity};
 use crate::brokers::interface::{DeadLetterQueue, OpenOptions, ScanError};
 use crate::controller::Context;
 use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
+use crate::replay::plan::preflight::PARTITION_UNKNOWN_CHECK;
 use crate::replay::run::ReplayTarget;
 use crate::replay_worker::plan;
 use crate::replay_worker::plan::NewPlan;
@@ -80,12 +81,37 @@ pub(super) async fn make_plan(
         failure(message, error.can_pass())
     })?;
     refuse_discard_of_retries(&mut plan.shown.findings, &run.target);
+    require_recorded_ledger(&plan.shown, pipeline)?;
+    if replay.is_automatic() && !pipeline.spec.uses_replay_topic(&replay.spec) {
+        refuse_unknown_partitions(&mut plan.shown.findings);
+    }
     if !run.withheld.is_empty() {
         plan.shown.findings.push(withheld_finding(plan.messages.is_some()));
     }
     plan.shown.findings.extend(check_headers(pipeline));
     plan.shown.findings.extend(check_audit(context).await);
     Ok(plan)
+}
+
+/// The pipeline reports a lost ledger only after its next poll.
+fn require_recorded_ledger(plan: &ReplayPlan, pipeline: &RetryPipeline) -> Result<(), PlanFailure> {
+    let recorded = pipeline.status.as_ref().and_then(|status| status.ledger.as_ref()?.topic_id.as_ref());
+    let Some((recorded, read)) = recorded.zip(plan.end_offsets.as_ref()) else { return Ok(()) };
+    if read.ledger_id.as_ref() == Some(recorded) {
+        return Ok(());
+    }
+    let why = "the pipeline's ledger was deleted or recreated, or can't be read, so the replay would repeat records: \
+               check the pipeline's conditions, and the ACL Read on the ledger";
+    Err(PlanFailure::permanent(ReplayReason::PreflightFailed, why.to_owned()))
+}
+
+/// Recovery can't ask a user.
+fn refuse_unknown_partitions(findings: &mut [Finding]) {
+    if let Some(finding) = findings.iter_mut().find(|finding| finding.check == PARTITION_UNKNOWN_CHECK) {
+        finding.severity = Severity::Error;
+        finding.message =
+            cut(&format!("recovery needs a replayTopic, because {}", finding.message), MAX_FINDING);
+    }
 }
 
 /// Only an exact plan can leave out single messages.

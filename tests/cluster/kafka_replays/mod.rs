@@ -206,7 +206,21 @@ async fn edit_keeps_its_original_and_an_export_can_be_restored() {
         .await;
     assert_eq!(scene.kafka.records(&scene.work).await[0].last_header("tenant"), Some(&b"b"[..]));
     assert_eq!(scene.values(&originals).await, numbered("order", 1));
-    scene.command(&["restore", &file, "orders", "--yes"], 0).await;
+    scene.command(&["restore", &file, "orders"], 0).await;
     assert!(scene.command(&["inspect", "orders"], 0).await.contains(": 1 record"));
+    scene.world.leave().await;
+}
+
+#[tokio::test]
+async fn replay_is_refused_if_the_ledger_was_deleted_since_the_last_poll() {
+    let mut scene = KafkaScene::new("kafka-lost-ledger").await;
+    scene.world.settings.poll_interval = Duration::from_secs(3_600);
+    scene.fail("order", 2).await;
+    scene.start(json!({})).await;
+    scene.kafka.delete_topic(&format!("{}.redrive", scene.dead_letters)).await;
+    scene.world.replay("fix", json!({})).await;
+    let text = text_of(&scene.world.until_phase("fix", "PreflightFailed").await, "Succeeded");
+    assert!(text.contains("ledger"), "{text}");
+    assert!(scene.values(&scene.work).await.is_empty());
     scene.world.leave().await;
 }

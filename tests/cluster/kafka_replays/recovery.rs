@@ -105,3 +105,16 @@ async fn outage_under_live_traffic_gets_only_tests_and_is_recovered_afterwards()
     assert_eq!(scene.values(&scene.work).await, expected);
     scene.world.leave().await;
 }
+
+#[tokio::test]
+async fn key_without_a_recorded_partition_blocks_recovery_and_needs_an_approval() {
+    let mut scene = KafkaScene::new("kafka-partition").await;
+    scene.kafka.consume(&scene.group, &scene.work, None).await;
+    scene.start(json!({"recovery": {"delays": ["5s"]}})).await;
+    scene.kafka.produce(&scene.dead_letters, &[TestRecord::new("order").key("customer")]).await;
+    let status = until_recovery(&scene, "is blocked", |status| status["reason"] == "ReplayFailed").await;
+    assert!(status["message"].to_string().contains("recovery needs a replayTopic"), "{status}");
+    scene.world.replay("fix", json!({})).await;
+    scene.world.until_phase("fix", "AwaitingApproval").await;
+    scene.world.leave().await;
+}

@@ -21,6 +21,11 @@ impl RetryPipelineSpec {
         self.replay_topic().unwrap_or(&self.source.queue.name)
     }
 
+    /// A replay topic has no live records, whose partitions a replay would have to match.
+    pub(crate) fn uses_replay_topic(&self, replay: &DlqReplaySpec) -> bool {
+        self.replay_topic().is_some() && replay.to() == (ReplayTo::WorkQueue {})
+    }
+
     fn replay_topic(&self) -> Option<&String> {
         self.broker.kafka()?.replay_topic.as_ref()
     }

@@ -7,7 +7,7 @@ use super::framework::{
 };
 use super::message::{HeaderValue, Message, Properties};
 use super::pipeline_queues::{DeadLetterQueueUse, OWN_HEADERS};
-use super::record::is_record;
+use super::record::{is_record, record_custom_partition};
 
 /// The maximum depth of nested envelopes. An envelope that is replayed unopened fails again, and gets wrapped in
 /// another.
@@ -120,6 +120,9 @@ impl ConsumerPreparation<'_> {
         for format in framework::formats(message).collect::<Vec<_>>() {
             let problems = [self.handle_hazard(format, message), self.reset(format, message)];
             found = found.or(problems.into_iter().flatten().next().map(|problem| (format.name, problem)));
+        }
+        if is_record(&message.properties) {
+            record_custom_partition(&mut message.properties, self.context.frameworks);
         }
         if let Some(counter) = self.context.frameworks.custom_header(FrameworkColumn::RetryCount)
             && let Some(headers) = &mut message.properties.headers

@@ -42,10 +42,14 @@ pub struct FrameworkHeaders {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "rules::application_header")]
     pub retry_count: Option<String>,
+    /// The header with the partition in which a Kafka record failed, as digits or as four big-endian bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "rules::application_header")]
+    pub partition: Option<String>,
 }
 
 impl FrameworkHeaders {
-    fn columns(&self) -> [(FrameworkColumn, Option<&String>); 6] {
+    fn columns(&self) -> [(FrameworkColumn, Option<&String>); 7] {
         [
             (FrameworkColumn::ErrorType, self.error_type.as_ref()),
             (FrameworkColumn::ErrorMessage, self.error_message.as_ref()),
@@ -53,6 +57,7 @@ impl FrameworkHeaders {
             (FrameworkColumn::WorkQueue, self.work_queue.as_ref()),
             (FrameworkColumn::FailureTime, self.failure_time.as_ref()),
             (FrameworkColumn::RetryCount, self.retry_count.as_ref()),
+            (FrameworkColumn::Partition, self.partition.as_ref()),
         ]
     }
 

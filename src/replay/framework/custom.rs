@@ -17,6 +17,7 @@ pub(crate) enum FrameworkColumn {
     WorkQueue,
     FailureTime,
     RetryCount,
+    Partition,
 }
 
 impl FrameworkColumn {
@@ -29,6 +30,7 @@ impl FrameworkColumn {
             Self::WorkQueue => "workQueue",
             Self::FailureTime => "failureTime",
             Self::RetryCount => "retryCount",
+            Self::Partition => "partition",
         }
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{CustomFrameworkRow, FieldLocation, FrameworkColumn, FrameworkFormat, FrameworkTable, formats};
 use crate::replay::message::Message;
+use crate::replay::record_view::is_record;
 
 /// The maximum length of a name in `frameworkHeaders`.
 const MAX_NAME_BYTES: usize = 127;
@@ -28,7 +29,8 @@ impl RowSuggestion {
             self.row.remove(&column);
             return;
         }
-        let Some(column) = guess_column(header) else { return };
+        let of_record = || guess_record_column(header).filter(|_| is_record(&message.properties));
+        let Some(column) = guess_column(header).or_else(of_record) else { return };
         if self.confirmed.contains(&column) || self.row.contains_key(&column) {
             return;
         }
@@ -51,6 +53,9 @@ fn locations(row: &FrameworkFormat, column: FrameworkColumn) -> Vec<FieldLocatio
         FrameworkColumn::StackTrace => [row.frames, row.exception].concat(),
         FrameworkColumn::WorkQueue => [row.work_queue, row.work_queue_parts, row.topic].concat(),
         FrameworkColumn::FailureTime => row.failure_time.to_vec(),
+        FrameworkColumn::Partition => {
+            Vec::from_iter(row.record.and_then(|columns| columns.partition).map(FieldLocation::Header))
+        }
         FrameworkColumn::RetryCount => {
             let counters = row.retry_state.iter().filter(|state| !row.work_queue.contains(state));
             counters.copied().chain(row.attempts.map(|(counter, _)| counter)).collect()
@@ -58,9 +63,26 @@ fn locations(row: &FrameworkFormat, column: FrameworkColumn) -> Vec<FieldLocatio
     }
 }
 
+fn is_plain_name(header: &str) -> bool {
+    header.len() <= MAX_NAME_BYTES
+        && header.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
+}
+
+fn guess_record_column(header: &str) -> Option<FrameworkColumn> {
+    let separated = separate_words(header);
+    let mut words = separated.rsplit(['-', '_', '.']);
+    let column = match words.next()? {
+        "topic" => FrameworkColumn::WorkQueue,
+        "partition" => FrameworkColumn::Partition,
+        _ => return None,
+    };
+    let names_origin =
+        words.any(|word| ORIGIN_WORDS.contains(&word) || ["src", "orig", "failed"].contains(&word));
+    (names_origin && is_plain_name(header)).then_some(column)
+}
+
 fn guess_column(header: &str) -> Option<FrameworkColumn> {
-    let is_plain = header.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
-    if !is_plain || header.len() > MAX_NAME_BYTES {
+    if !is_plain_name(header) {
         return None;
     }
     let separated = separate_words(header);

@@ -1,7 +1,7 @@
 //! The changes to a moved record, in addition to those to every message.
 
 use super::RecordView;
-use crate::replay::framework::record_rows;
+use crate::replay::framework::{FrameworkColumn, FrameworkTable, record_rows};
 use crate::replay::header_types::read_integer;
 use crate::replay::message::{HeaderValue, Properties};
 
@@ -9,6 +9,23 @@ use crate::replay::message::{HeaderValue, Properties};
 const ORIGIN_TIMESTAMP: &str = "x-redrive-origin-timestamp";
 /// On a set-aside or restored record: the timestamp that it had in its dead-letter topic.
 const ARRIVAL_TIMESTAMP: &str = "x-redrive-arrival-timestamp";
+/// On a replayed record: the partition from the user's row, for the publisher, which doesn't know that row.
+pub(super) const ORIGIN_PARTITION: &str = "x-redrive-origin-partition";
+
+pub(in crate::replay) fn record_custom_partition(properties: &mut Properties, frameworks: &FrameworkTable) {
+    let value = frameworks.custom_header(FrameworkColumn::Partition).and_then(|name| properties.header(name));
+    let partition = value.and_then(|value| match value {
+        HeaderValue::Text(bytes) if bytes.starts_with(&[0]) => {
+            bytes.as_slice().try_into().ok().map(u32::from_be_bytes).map(u64::from)
+        }
+        _ => read_integer(value),
+    });
+    let headers = properties.headers.get_or_insert_default();
+    headers.remove(ORIGIN_PARTITION);
+    if let Some(partition) = partition {
+        headers.insert(ORIGIN_PARTITION.to_owned(), HeaderValue::Text(partition.to_string().into_bytes()));
+    }
+}
 
 pub(super) fn arrival_millis(properties: &Properties) -> Option<u64> {
     let own = u64::try_from(RecordView::of(properties)?.timestamp).ok();

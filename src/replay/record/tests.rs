@@ -5,12 +5,13 @@ use rstest::rstest;
 
 use super::*;
 use crate::replay::cause::{Cause, CauseVariant};
+use crate::replay::compatibility::ConsumerPreparation;
 use crate::replay::edit::MessageEdit;
 use crate::replay::end_offsets::EndOffsets;
 use crate::replay::export::{ExportReader, ExportRules, ExportedMessage};
 use crate::replay::failure::FailureContext;
 use crate::replay::fingerprint::Fingerprint;
-use crate::replay::framework::{FrameworkColumn, FrameworkTable};
+use crate::replay::framework::{FrameworkColumn, FrameworkTable, RowSuggestion};
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::relocate::restore;
 use crate::replay::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnKey};
@@ -191,6 +192,22 @@ fn cause_of_a_record_without_an_error_names_no_routing_key() {
         FailureContext::built_in(&PipelineQueues::default()),
     );
     assert_eq!(cause.summary_with_properties(), "no error recorded, type shop.Order");
+}
+
+#[rstest]
+#[case("src.partition=1024", Some(1024))]
+#[case("src.partition=\0\0\0\x02", Some(2))]
+#[case("src.partition=none x-redrive-origin-partition=5", None)]
+fn suggested_row_gives_a_replay_its_partition(#[case] text: &str, #[case] wanted: Option<i32>) {
+    let mut message = read(record(&format!("src.topic=orders {text}")));
+    let mut suggestion = RowSuggestion::default();
+    suggestion.add("src.topic", &message, TABLE);
+    suggestion.add("src.partition", &message, TABLE);
+    let frameworks = &FrameworkTable::with_row(suggestion.row().clone());
+    let context = FailureContext { queues: &PipelineQueues::default(), frameworks };
+    assert_eq!(context.return_queue(&message).as_deref(), Some("orders"));
+    ConsumerPreparation { context, keep_expiration: false, now: 0 }.prepare(&mut message);
+    assert_eq!(RecordSource::of(&message.properties).partition, wanted);
 }
 
 #[test]

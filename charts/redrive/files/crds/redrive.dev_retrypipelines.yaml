@@ -361,6 +361,16 @@ spec:
                       rule: size(bytes(self)) <= 127 && !self.matches('\\p{Cc}')
                     - message: 'Redrive or the broker manages this header: leave it out'
                       rule: '!self.matches(''^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$'')'
+                  partition:
+                    description: The header with the partition in which a Kafka record failed, as digits or as four big-endian bytes.
+                    maxLength: 127
+                    minLength: 1
+                    type: string
+                    x-kubernetes-validations:
+                    - message: a header's name has 1 to 127 bytes, and no control characters
+                      rule: size(bytes(self)) <= 127 && !self.matches('\\p{Cc}')
+                    - message: 'Redrive or the broker manages this header: leave it out'
+                      rule: '!self.matches(''^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$'')'
                   retryCount:
                     description: The header that counts the retries so far. A replay removes it.
                     maxLength: 127
@@ -394,9 +404,9 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: 'no header is named: write at least one, such as errorMessage: x-failure-reason'
-                  rule: has(self.errorType) || has(self.errorMessage) || has(self.stackTrace) || has(self.workQueue) || has(self.failureTime) || has(self.retryCount)
+                  rule: has(self.errorType) || has(self.errorMessage) || has(self.stackTrace) || has(self.workQueue) || has(self.failureTime) || has(self.retryCount) || has(self.partition)
                 - message: 'two fields name the same header: keep one of them'
-                  rule: (!has(self.errorType) || !has(self.errorMessage) || self.errorType != self.errorMessage) && (!has(self.errorType) || !has(self.stackTrace) || self.errorType != self.stackTrace) && (!has(self.errorType) || !has(self.workQueue) || self.errorType != self.workQueue) && (!has(self.errorType) || !has(self.failureTime) || self.errorType != self.failureTime) && (!has(self.errorType) || !has(self.retryCount) || self.errorType != self.retryCount) && (!has(self.errorMessage) || !has(self.stackTrace) || self.errorMessage != self.stackTrace) && (!has(self.errorMessage) || !has(self.workQueue) || self.errorMessage != self.workQueue) && (!has(self.errorMessage) || !has(self.failureTime) || self.errorMessage != self.failureTime) && (!has(self.errorMessage) || !has(self.retryCount) || self.errorMessage != self.retryCount) && (!has(self.stackTrace) || !has(self.workQueue) || self.stackTrace != self.workQueue) && (!has(self.stackTrace) || !has(self.failureTime) || self.stackTrace != self.failureTime) && (!has(self.stackTrace) || !has(self.retryCount) || self.stackTrace != self.retryCount) && (!has(self.workQueue) || !has(self.failureTime) || self.workQueue != self.failureTime) && (!has(self.workQueue) || !has(self.retryCount) || self.workQueue != self.retryCount) && (!has(self.failureTime) || !has(self.retryCount) || self.failureTime != self.retryCount)
+                  rule: (!has(self.errorType) || !has(self.errorMessage) || self.errorType != self.errorMessage) && (!has(self.errorType) || !has(self.stackTrace) || self.errorType != self.stackTrace) && (!has(self.errorType) || !has(self.workQueue) || self.errorType != self.workQueue) && (!has(self.errorType) || !has(self.failureTime) || self.errorType != self.failureTime) && (!has(self.errorType) || !has(self.retryCount) || self.errorType != self.retryCount) && (!has(self.errorType) || !has(self.partition) || self.errorType != self.partition) && (!has(self.errorMessage) || !has(self.stackTrace) || self.errorMessage != self.stackTrace) && (!has(self.errorMessage) || !has(self.workQueue) || self.errorMessage != self.workQueue) && (!has(self.errorMessage) || !has(self.failureTime) || self.errorMessage != self.failureTime) && (!has(self.errorMessage) || !has(self.retryCount) || self.errorMessage != self.retryCount) && (!has(self.errorMessage) || !has(self.partition) || self.errorMessage != self.partition) && (!has(self.stackTrace) || !has(self.workQueue) || self.stackTrace != self.workQueue) && (!has(self.stackTrace) || !has(self.failureTime) || self.stackTrace != self.failureTime) && (!has(self.stackTrace) || !has(self.retryCount) || self.stackTrace != self.retryCount) && (!has(self.stackTrace) || !has(self.partition) || self.stackTrace != self.partition) && (!has(self.workQueue) || !has(self.failureTime) || self.workQueue != self.failureTime) && (!has(self.workQueue) || !has(self.retryCount) || self.workQueue != self.retryCount) && (!has(self.workQueue) || !has(self.partition) || self.workQueue != self.partition) && (!has(self.failureTime) || !has(self.retryCount) || self.failureTime != self.retryCount) && (!has(self.failureTime) || !has(self.partition) || self.failureTime != self.partition) && (!has(self.retryCount) || !has(self.partition) || self.retryCount != self.partition)
               mergePolicy:
                 description: 'For an External source that has a policy of its own: true merges the keys of that policy into Redrive''s policy until the pipeline is deleted, false (default) refuses the pipeline.'
                 type: boolean

@@ -91,6 +91,9 @@ impl<'a> FailureContext<'a> {
     /// The queue to which a replay without a pipeline returns a message. That is [`Failure::queue`], unless the message
     /// has only expired there, on the dead-letter route of the queue in which it failed.
     pub(crate) fn return_queue(self, message: &Message) -> Option<String> {
+        if is_record(&message.properties) {
+            return framework::work_queue(message, self.frameworks);
+        }
         let last = Failure::read(message, self).queue;
         let entries = death::deaths(message).entries;
         let before_delays = || {

@@ -3,6 +3,9 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+/// Up to this size, a scan of the headers is faster than a search, because most names differ in their length.
+const MAX_SCANNED_HEADERS: usize = 11;
+
 /// A header's value. It has every type that RabbitMQ supports, so that a replay changes no type.
 #[derive(Clone, Debug, PartialEq)]
 pub enum HeaderValue {
@@ -232,7 +235,11 @@ impl From<&str> for HeaderValue {
 impl Properties {
     /// The header of that name.
     pub fn header(&self, name: &str) -> Option<&HeaderValue> {
-        self.headers.as_ref()?.get(name)
+        let headers = self.headers.as_ref()?;
+        if headers.len() > MAX_SCANNED_HEADERS {
+            return headers.get(name);
+        }
+        headers.iter().find(|(other, _)| *other == name).map(|(_, value)| value)
     }
 }
 

@@ -149,20 +149,18 @@ impl MessageStatistics {
     /// The values that [`Self::add`] counts. They outlive the message.
     #[must_use]
     pub fn values(&self, message: &Message) -> MessageValues {
-        let header = |name: &str| message.properties.header(name).and_then(HeaderValue::printed);
-        let collected = || self.queues.collected_route(message).map(|_| origin::by_arrival(message));
-        let origin =
-            origin::origin(message).or_else(collected).map(|origin| match origin.exchange.as_str() {
-                "" => origin.routing_key,
-                exchange => format!("{exchange}: {}", origin.routing_key),
-            });
-        let origin = self.record_origin(message).or(origin);
-        let origin = Some(origin.unwrap_or_else(|| "unknown origin".to_owned()));
-        let context = FailureContext { queues: &self.queues, frameworks: &self.frameworks };
-        let cause = CauseValues::read(message, context);
+        let cause = CauseValues::read(message, self.context());
         let cause = if self.counts_variants { cause.with_variant(message, &self.frameworks) } else { cause };
+        self.values_with_cause(message, cause)
+    }
+
+    /// As [`Self::values`], for a caller that has read the cause.
+    pub(super) fn values_with_cause(&self, message: &Message, cause: CauseValues) -> MessageValues {
+        let header = |name: &str| message.properties.header(name).and_then(HeaderValue::printed);
+        let origin = self.record_origin(message).or_else(|| self.published_origin(message));
+        let origin = Some(origin.unwrap_or_else(|| "unknown origin".to_owned()));
         let parts = [
-            Failure::read(message, context).reason,
+            Failure::read(message, self.context()).reason,
             self.frameworks.error_type(message),
             header("x-opt-category"),
             header("x-error-stack-hash"),
@@ -170,6 +168,18 @@ impl MessageStatistics {
         ];
         let attributes = [origin].into_iter().chain(self.headers.iter().map(|name| header(name))).collect();
         MessageValues { cause, parts, attributes }
+    }
+
+    fn context(&self) -> FailureContext<'_> {
+        FailureContext { queues: &self.queues, frameworks: &self.frameworks }
+    }
+
+    fn published_origin(&self, message: &Message) -> Option<String> {
+        let collected = || self.queues.collected_route(message).map(|_| origin::by_arrival(message));
+        origin::origin(message).or_else(collected).map(|origin| match origin.exchange.as_str() {
+            "" => origin.routing_key,
+            exchange => format!("{exchange}: {}", origin.routing_key),
+        })
     }
 
     /// The work topic of a record, with the group of its failed consumer.

@@ -9,7 +9,7 @@ use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::files::open_durable;
-use super::saved_messages::{SavedMessageIndex, SavedMessages};
+use super::saved_messages::{SavedMessageIndex, SavedMessages, SelectedMessages};
 use super::{DirectReplay, DirectReplayError, DirectReplayPart};
 use crate::replay::export::UnfinishedDiscard;
 use crate::replay::fingerprint::Fingerprint;
@@ -17,28 +17,27 @@ use crate::replay::fingerprint::Fingerprint;
 #[derive(Clone)]
 pub(super) struct Archive {
     path: PathBuf,
-    index: SavedMessageIndex,
+    index: Arc<SavedMessageIndex>,
 }
 
 impl Archive {
     /// Writes and syncs a new file. An error leaves no file.
     fn create(
         path: PathBuf,
-        messages: &SavedMessages,
+        messages: &SelectedMessages,
         marker: Option<&UnfinishedDiscard>,
         stop: &CancellationToken,
     ) -> io::Result<Self> {
         let file = open_durable(&path, true)?;
-        let messages =
-            messages.export_to(file, marker, stop).inspect_err(|_| drop(fs::remove_file(&path)))?;
-        Ok(Self { path, index: messages.index })
+        messages.export_to(&file, marker, stop).inspect_err(|_| drop(fs::remove_file(&path)))?;
+        Ok(Self { path, index: messages.to_index() })
     }
 
     /// Keeps one line for each audit record, so that a restore does not duplicate the other messages. A message is
     /// recorded before it is `removed`. The file is unchanged after an error. Returns the number of lines.
     fn reduce(&self, recorded: Vec<Fingerprint>, removed: u64) -> io::Result<u64> {
         let file = Arc::new(File::open(&self.path)?);
-        let kept = SavedMessages { file, index: self.index.clone() }.select(recorded);
+        let kept = SavedMessages { file, index: self.index.clone(), has_line_ends: true }.select(recorded);
         if kept.count() < removed {
             return Err(io::Error::other("it does not match the audit records"));
         }
@@ -123,16 +122,17 @@ mod tests {
     use super::super::saved_messages::SavedMessageWriter;
     use super::*;
 
-    /// Its second message has the fingerprint 2, and the other three have 1.
+    /// Its second message has the fingerprint 2, and the other three have 1. The draft has further messages.
     fn unfinished_archive(directory: &Path) -> Archive {
         let mut draft = SavedMessageWriter::temporary(directory).unwrap();
         for (number, fingerprint) in [1, 2, 1, 1].into_iter().enumerate() {
+            draft.add(Fingerprint(9), br#"{"body":"of another part"}"#).unwrap();
             draft.add(Fingerprint(fingerprint), format!(r#"{{"body":{number}}}"#).as_bytes()).unwrap();
         }
         let marker = UnfinishedDiscard { uid: "u1".to_owned(), audit_file: "audit".to_owned() };
         Archive::create(
             directory.join("archive"),
-            &draft.finish().unwrap(),
+            &draft.finish().unwrap().select([1, 1, 1, 2].map(Fingerprint)),
             Some(&marker),
             &CancellationToken::new(),
         )

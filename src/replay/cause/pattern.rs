@@ -25,7 +25,7 @@ const BEFORE_INPUT: [&str; 9] =
 
 /// The message with ids, numbers, addresses, times and quoted inputs replaced, and with single spaces.
 pub(super) fn pattern(message: &str) -> String {
-    let mut pattern = String::new();
+    let mut pattern = String::with_capacity(message.len().min(MAX_CHARACTERS));
     let mut rest = message.trim();
     while !rest.is_empty() && pattern.len() < 4 * MAX_CHARACTERS {
         let (length, is_variable) = next_token(&pattern, rest);
@@ -39,7 +39,8 @@ pub(super) fn pattern(message: &str) -> String {
         }
         rest = after;
     }
-    truncate(&pattern, MAX_CHARACTERS).to_owned()
+    pattern.truncate(truncate(&pattern, MAX_CHARACTERS).len());
+    pattern
 }
 
 /// The routing key with its variable words replaced.
@@ -72,7 +73,9 @@ pub(super) fn word_length(text: &str) -> usize {
     if !text.starts_with(char::is_alphanumeric) {
         return 0;
     }
-    let end = text.find(|letter: char| !letter.is_alphanumeric() && !"_-.:@+%".contains(letter));
+    let end = text.find(|letter: char| {
+        !letter.is_alphanumeric() && !matches!(letter, '_' | '-' | '.' | ':' | '@' | '+' | '%')
+    });
     text[..end.unwrap_or(text.len())].trim_end_matches(|letter: char| !letter.is_alphanumeric()).len()
 }
 

@@ -102,6 +102,7 @@ impl CauseGroup {
 }
 
 /// What [`CauseStatistics`] counts of one message.
+#[derive(Clone)]
 pub struct CauseValues {
     pub(in crate::replay) id: String,
     pub(in crate::replay) cause: Cause,

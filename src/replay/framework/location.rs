@@ -108,7 +108,10 @@ impl FieldLocation {
     }
 
     pub(crate) fn read_text(self, message: &Message) -> Option<String> {
-        self.read(message)?.as_text().map(str::to_owned)
+        match self {
+            Self::Header(name) => message.properties.header(name)?.as_text().map(str::to_owned),
+            _ => self.read(message)?.as_text().map(str::to_owned),
+        }
     }
 
     /// The name of a topic in a record's header.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use super::failure_route::FailureRoute;
 use super::finding::PreflightFinding;
 use super::messages::{MAX_EXACT_PLAN, PlannedMessages};
-use crate::replay::cause::VariantSummary;
+use crate::replay::cause::{CauseValues, VariantSummary};
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
 use crate::replay::compatibility::{IncompatibleFormat, is_amqp10};
 use crate::replay::exits::OutgoingMessages;
@@ -15,7 +15,7 @@ use crate::replay::message::Message;
 use crate::replay::record::is_record;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
 use crate::replay::size;
-use crate::replay::statistics::{MessageHistogram, MessageStatistics};
+use crate::replay::statistics::{MessageHistogram, MessageStatistics, MessageValues};
 use crate::topology::routes::notes::RouteNote;
 
 /// The maximum number of fingerprints that are remembered to count duplicates; 8 bytes each.
@@ -122,14 +122,25 @@ impl SelectionCounter {
     }
 
     /// Counts a message.
-    pub fn add(&mut self, message: Message) {
+    pub fn add(&mut self, mut message: Message) {
         let fingerprint = Fingerprint::of(&message);
-        self.count(message, fingerprint, false);
+        self.classifier.prepare(&mut message);
+        let values = self.statistics.values(&message);
+        self.count(message, values, fingerprint, false);
     }
 
-    /// Adds a message as if the selection listed its fingerprint.
-    pub(crate) fn add_listed(&mut self, message: Message, fingerprint: Fingerprint) {
-        self.count(message, fingerprint, true);
+    /// Adds a message as if the selection listed its fingerprint. `cause` includes the variant.
+    pub(crate) fn add_listed(&mut self, mut message: Message, fingerprint: Fingerprint, cause: &CauseValues) {
+        let count_headers = |message: &Message| message.properties.headers.as_ref().map(BTreeMap::len);
+        let headers_before = count_headers(&message);
+        self.classifier.prepare(&mut message);
+        // The cause of a record depends only on its headers. That of another message depends on the queues too.
+        let values = if is_record(&message.properties) && count_headers(&message) == headers_before {
+            self.statistics.values_with_cause(&message, cause.clone())
+        } else {
+            self.statistics.values(&message)
+        };
+        self.count(message, values, fingerprint, true);
     }
 
     /// Counts a message that belongs to another replay as not selected.
@@ -144,9 +155,7 @@ impl SelectionCounter {
         *self.counts.left.entry(KeptReason::NotSelected).or_default() += unlisted;
     }
 
-    fn count(&mut self, mut message: Message, id: Fingerprint, is_listed: bool) {
-        self.classifier.prepare(&mut message);
-        let values = self.statistics.values(&message);
+    fn count(&mut self, message: Message, values: MessageValues, id: Fingerprint, is_listed: bool) {
         let properties = &message.properties;
         let headers = size::header_frame(properties);
         let body = message.body.len();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io::{Read, Write};
+use std::sync::Arc;
 
 use flate2::Compression;
 use flate2::read::DeflateDecoder;
@@ -33,7 +34,9 @@ impl PlannedMessages {
 
     /// The SHA-256 of the stored form.
     pub(crate) fn digest(&self) -> String {
-        format!("{:x}", Sha256::digest(self.to_bytes()))
+        let mut digest = Sha256::new();
+        self.0.iter().for_each(|fingerprint| digest.update(fingerprint.0.to_be_bytes()));
+        format!("{:x}", digest.finalize())
     }
 
     pub(crate) fn count(&self) -> u64 {
@@ -54,7 +57,9 @@ pub(crate) struct PlanPosition(usize);
 /// has moved, so an equal message that arrives later stays.
 #[derive(Clone, Debug)]
 pub(crate) struct PlanChecklist {
-    sorted: Vec<(Fingerprint, PlanPosition)>,
+    messages: Arc<PlannedMessages>,
+    /// The positions, ordered by their fingerprints.
+    sorted: Arc<Vec<u32>>,
     /// At the first entry of each fingerprint: how many of its entries this pass has used.
     used: Vec<u32>,
     pass: u32,
@@ -70,22 +75,26 @@ pub(crate) struct PlanChecklist {
 
 impl PlanChecklist {
     /// `saved` is the result of an earlier worker's [`Self::save`], or empty.
-    pub(crate) fn new(messages: &PlannedMessages, limit: Option<u64>, saved: &[u8]) -> Self {
-        let mut sorted: Vec<_> = messages.0.iter().copied().zip((0..).map(PlanPosition)).collect();
-        sorted.sort_unstable();
+    pub(crate) fn new(messages: &Arc<PlannedMessages>, limit: Option<u64>, saved: &[u8]) -> Self {
+        let fingerprint = |position: &u32| messages.0[*position as usize];
+        let mut sorted = Vec::from_iter((0..).take(messages.0.len()));
+        sorted.sort_by_key(fingerprint);
         let mut moved = vec![0; sorted.len().div_ceil(8)];
         if DeflateDecoder::new(saved).read_exact(&mut moved).is_err() {
             moved.fill(0);
         }
         let mut is_repeated = vec![false; sorted.len()];
-        for (_, position) in
-            sorted.chunk_by(|one, next| one.0 == next.0).filter(|equal| equal.len() > 1).flatten()
+        for position in sorted
+            .chunk_by(|one, next| fingerprint(one) == fingerprint(next))
+            .filter(|equal| equal.len() > 1)
+            .flatten()
         {
-            is_repeated[position.0] = true;
+            is_repeated[*position as usize] = true;
         }
         Self {
             used: vec![0; sorted.len()],
-            sorted,
+            messages: messages.clone(),
+            sorted: Arc::new(sorted),
             pass: 0,
             moved,
             is_repeated,
@@ -124,10 +133,11 @@ impl PlanChecklist {
         if std::mem::replace(&mut self.pass, pass) != pass {
             self.rewind();
         }
-        let first = self.sorted.partition_point(|(planned, _)| *planned < fingerprint);
+        let first = self.sorted.partition_point(|position| self.fingerprint_at(*position) < fingerprint);
         loop {
             let entry = self.sorted.get(first + *self.used.get(first)? as usize);
-            let (_, position) = *entry.filter(|(planned, _)| *planned == fingerprint)?;
+            let entry = entry.filter(|position| self.fingerprint_at(**position) == fingerprint)?;
+            let position = PlanPosition(*entry as usize);
             self.used[first] += 1;
             if !self.has_moved(position) && !self.withheld.contains(&position) {
                 return Some(position);
@@ -136,7 +146,7 @@ impl PlanChecklist {
     }
 
     pub(crate) fn contains(&self, fingerprint: Fingerprint) -> bool {
-        self.sorted.binary_search_by_key(&fingerprint, |(planned, _)| *planned).is_ok()
+        self.sorted.binary_search_by_key(&fingerprint, |position| self.fingerprint_at(*position)).is_ok()
     }
 
     pub(crate) fn count_moved(&self) -> u64 {
@@ -160,6 +170,10 @@ impl PlanChecklist {
         self.withheld.extend(self.is_repeated[position.0].then_some(position));
     }
 
+    fn fingerprint_at(&self, position: u32) -> Fingerprint {
+        self.messages.0[position as usize]
+    }
+
     fn has_moved(&self, PlanPosition(position): PlanPosition) -> bool {
         self.moved[position / 8] & 1 << (position % 8) != 0
     }
@@ -169,8 +183,8 @@ impl PlanChecklist {
 mod tests {
     use super::*;
 
-    fn plan(numbers: &[u64]) -> PlannedMessages {
-        PlannedMessages(numbers.iter().copied().map(Fingerprint).collect())
+    fn plan(numbers: &[u64]) -> Arc<PlannedMessages> {
+        Arc::new(PlannedMessages(numbers.iter().copied().map(Fingerprint).collect()))
     }
 
     fn positions(checklist: &mut PlanChecklist, pass: u32, queue: &[u64]) -> Vec<Option<usize>> {
@@ -211,7 +225,8 @@ mod tests {
     fn stored_plan_keeps_its_digest_unless_it_is_edited() {
         let messages = plan(&[7, u64::MAX]);
         let bytes = plan(&[7, u64::MAX]).to_bytes();
-        assert_eq!(PlannedMessages::from_bytes(&bytes), messages);
+        assert_eq!(PlannedMessages::from_bytes(&bytes), *messages);
+        assert_eq!(messages.digest(), format!("{:x}", Sha256::digest(&bytes)));
         assert_ne!(PlannedMessages::from_bytes(&bytes[..15]).digest(), messages.digest());
         assert_ne!(plan(&[u64::MAX, 7]).digest(), messages.digest());
     }

@@ -236,7 +236,7 @@ async fn transaction_markers_and_uncommitted_records_are_neither_counted_nor_rep
     orders.kafka.produce_in_transaction(&orders.dlt, &[orders.failed("open")], Transaction::LeaveOpen).await;
 
     assert_eq!(orders.count(&[]), 1);
-    orders.replay(&[]).succeeds();
+    orders.replay(&[]).fails().has("every selected record was moved").has("an open transaction hides them");
 
     assert_eq!(orders.replayed().await, ["committed"]);
 }

@@ -60,7 +60,6 @@ async fn replay_stops_when_records_fail_again() {
     let incident = Incident::new().await;
     let group = incident.kafka.name("billing");
     incident.kafka.consume(&group, &incident.work_topic, Some(&incident.dead_letter_topic)).await;
-    // A test is watched for --canary-after, and the topic is counted once a second.
     let guard = "--min-returns 1 --sample 1 --canary-messages 1 --canary-after 5s --canary-tries 1";
     let replay = incident.run(&format!("replay -y --batch 1 --pause 5s {guard}"), 4);
     assert_has(&replay.out, "Failed again");

@@ -26,7 +26,7 @@ enum GuardState {
         arrivals: SuspectArrivals,
         request: Option<(CommandNumber, Duration)>,
     },
-    /// The run publishes test messages; `unsent` is the number still to publish.
+    /// The run waits for its next test.
     Waiting {
         until: Duration,
         why: String,
@@ -42,6 +42,8 @@ enum GuardState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct WatchedTest {
     until: Duration,
+    /// When the last answered check was requested. Only one from `until` on has seen all returns.
+    checked: Duration,
     /// Arrivals that a count has shown to be other dead letters.
     others: u64,
     /// Test messages that a count has found.
@@ -192,7 +194,7 @@ impl GuardStateMachine {
     pub(super) fn end_pass(&mut self, guard: &RunGuard, now: Duration) {
         if self.is_test_sent() {
             let until = now + guard.canary.after.min(MAX_WATCH);
-            self.state = GuardState::Watching(WatchedTest { until, others: 0, returned: 0 });
+            self.state = GuardState::Watching(WatchedTest { until, checked: now, others: 0, returned: 0 });
         }
     }
 
@@ -232,7 +234,7 @@ impl GuardStateMachine {
                 self.state = GuardState::Testing { unsent: guard.canary.messages.max(1) };
             }
             GuardState::Watching(test) => {
-                if !outbox.is_due(test.until, now) {
+                if test.checked < test.until {
                     return GuardDemand::Watch;
                 }
                 self.state = GuardState::Open;
@@ -246,7 +248,9 @@ impl GuardStateMachine {
 
     /// Evaluates a check while a test is watched, by the arrivals since its pass began.
     pub(super) fn watch(&mut self, check: DepthCheck, pass: &Pass, guard: &RunGuard, now: Duration) {
-        let GuardState::Watching(test) = self.state else { return };
+        let GuardState::Watching(test) = &mut self.state else { return };
+        test.checked = check.time;
+        let test = *test;
         let arrived = check.ready.saturating_sub(check.expected);
         let unusual = returned(arrived, self.replay_guard.usual(), now.saturating_sub(pass.began));
         let suspect = unusual.saturating_sub(test.others);

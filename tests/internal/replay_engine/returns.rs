@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::kinds::Kinds;
 use super::properties::{Run, Step, controls, unlimited};
 use crate::replay::outcome::{Activity, ReplayOutcome, RunEnd};
+use crate::replay::run::ReplayControls;
 
 const ALL: Kinds = Kinds { unselected: 0, discarded: 0, over_limit: 0, unroutable: 0 };
 const MESSAGES: u32 = 400;
@@ -21,7 +22,10 @@ fn pause(run: &Run) -> Option<String> {
 /// Runs until the replay ends or pauses. For each moved message, `own` messages of the run and `others` unrelated
 /// messages are dead-lettered.
 fn run_while_messages_die(own: u32, others: u32) -> Run {
-    let mut controls = controls(100, BATCH, 20);
+    run_until_paused(controls(100, BATCH, 20), own, others)
+}
+
+fn run_until_paused(mut controls: ReplayControls, own: u32, others: u32) -> Run {
     (controls.guard.stop_on_return_percent, controls.guard.sample, controls.guard.min_returns) =
         (20, SAMPLE, 10);
     let mut run = Run::new(MESSAGES, ALL, controls, unlimited(None));
@@ -60,6 +64,25 @@ fn test_messages_fail_although_another_replay_has_taken_the_earlier_failures() {
     );
     let canary = controls(1, 1, 1).guard.canary;
     assert_eq!(run.broker.published() - before, canary.messages * canary.tries);
+}
+
+#[test]
+fn test_message_that_returns_between_the_last_two_checks_fails_the_test() {
+    let step = Duration::from_millis(5);
+    let mut controls = controls(100, BATCH, 20);
+    controls.guard.canary.after = 100 * step;
+    controls.guard.canary.messages = 1;
+    controls.guard.canary.tries = 1;
+    let mut run = run_until_paused(controls, 1, 0);
+    let before = run.broker.published();
+    while run.broker.published() == before {
+        advance(&mut run, step, 0, 0);
+    }
+    (0..50).for_each(|_| advance(&mut run, step, 0, 0));
+    while run.broker.ended.is_none() {
+        advance(&mut run, step, 1, 0);
+    }
+    assert_eq!(run.broker.published() - before, 1);
 }
 
 #[test]

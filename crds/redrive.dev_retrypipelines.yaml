@@ -1387,6 +1387,8 @@ spec:
               rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.type))'
             - message: 'vhost does not apply to Kafka: leave it out'
               rule: '!has(self.broker.kafka) || !(has(self.vhost))'
+            - message: 'frameworkHeaders.partition applies only to Kafka: leave it out'
+              rule: has(self.broker.kafka) || !(has(self.frameworkHeaders) && has(self.frameworkHeaders.partition))
           status:
             default:
               observedGeneration: -1

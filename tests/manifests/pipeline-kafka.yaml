@@ -167,3 +167,9 @@ refused:
   - "spec: source.queue.name is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don't start with two underscores"
   - "spec: broker.kafka.replayTopic is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don't start with two underscores"
   - "spec: replayPolicy.originalsQueue is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don't start with two underscores"
+---
+case: a header for the partition without Kafka
+base: pipeline
+manifest: {spec: {frameworkHeaders: {errorType: error, partition: part}}}
+refused:
+  - "spec: frameworkHeaders.partition applies only to Kafka: leave it out"

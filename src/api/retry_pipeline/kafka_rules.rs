@@ -75,6 +75,7 @@ const TARGETS: [TargetKind; 3] = [TargetKind::WorkQueue, TargetKind::Queue, Targ
 const MAX_TOPIC_NAME: usize = 249;
 
 const NOT_APPLICABLE: &str = "does not apply to Kafka: leave it out";
+const PARTITION_WITHOUT_KAFKA: &str = "frameworkHeaders.partition applies only to Kafka: leave it out";
 const NEEDS_EXTERNAL: &str =
     "on Kafka the application owns its topics: set source.ownership and deadLetter.ownership to External";
 const INVALID_TOPIC: &str = "is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don't start with two underscores";
@@ -95,6 +96,8 @@ pub(super) fn add_rules(spec: &mut Schema) {
     for (rule, message) in policy_rules().into_iter().chain(topic_rules()).chain(fields) {
         schema::push_rules(spec, &[(&format!("!has(self.broker.kafka) || {rule}"), &message)]);
     }
+    let partition = format!("has(self.broker.kafka) || !({})", has("frameworkHeaders.partition"));
+    schema::push_rules(spec, &[(&partition, PARTITION_WITHOUT_KAFKA)]);
 }
 
 /// The paths of the fields below `parent` that don't apply. `members` leads from a schema or a value to its fields.
@@ -176,7 +179,10 @@ impl RetryPipelineSpec {
 
     /// The violations of the rules for Kafka. `written` is this spec as its file has it, without defaults.
     pub(crate) fn kafka_violations(&self, written: &Value) -> Vec<Problem> {
-        let Some(kafka) = self.broker.kafka() else { return Vec::new() };
+        let Some(kafka) = self.broker.kafka() else {
+            let partition = written["frameworkHeaders"]["partition"].as_str();
+            return Vec::from_iter(partition.map(|_| problem("frameworkHeaders", PARTITION_WITHOUT_KAFKA)));
+        };
         let inapplicable = find_inapplicable(written, "", |value| value);
         let mut problems = Vec::from_iter(inapplicable.iter().map(|path| problem(path, NOT_APPLICABLE)));
         if self.source.ownership() != Ownership::External || !self.has_external_dlq() {

@@ -53,7 +53,7 @@ impl KafkaFixture {
 
     fn client_of(&self, user: &User) -> Arc<dyn Broker> {
         let config = self.kafka.client_config(user);
-        let endpoint = KafkaEndpoint::from_file(None, Some(config.path())).unwrap();
+        let endpoint = KafkaEndpoint::from_file(None, Some(config.path()), &[]).unwrap();
         KafkaBroker::client(endpoint, KafkaOptions::default(), AddressGuard::new(true, []))
     }
 

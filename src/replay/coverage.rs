@@ -106,6 +106,7 @@ impl ReadCoverage {
         Self::from_gaps(Vec::from_iter((read >= limit).then_some(CoverageGap::BeyondScanLimit(None))))
     }
 
+    #[cfg(feature = "kafka")]
     pub(crate) fn with_gap(&self, gap: CoverageGap) -> Self {
         Self::from_gaps([self.gaps(), &[gap]].concat())
     }

@@ -24,7 +24,7 @@ pub(super) struct ClusterView {
     pub(super) client: KafkaClient,
     pub(super) options: KafkaOptions,
     dead_letters: DeadLetterTopics,
-    /// The topics that were used as dead-letter topics, whatever their names.
+    /// The topics that were used as dead-letter topics, under any name.
     opened: Mutex<BTreeSet<String>>,
     groups: GroupFinder,
     rates: Mutex<HashMap<String, ProduceRate>>,

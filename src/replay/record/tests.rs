@@ -1,5 +1,3 @@
-#![allow(clippy::unwrap_used)] // a test fails by panicking
-
 use proptest::prelude::*;
 use rstest::rstest;
 

@@ -84,7 +84,7 @@ pub struct RecoveryTiming {
 }
 
 impl RecoveryTiming {
-    /// For consumers that commit offsets. A commit also passes each failed record, whatever the dead letters show.
+    /// For consumers that commit offsets. A commit also passes each failed record.
     pub(crate) fn for_offsets() -> Self {
         Self { counts_offsets: true, usual_acknowledgements: 1, most_acknowledgements: 1, ..Self::default() }
     }

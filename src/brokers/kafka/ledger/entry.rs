@@ -93,7 +93,6 @@ impl SettledRanges {
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
     use super::*;
 

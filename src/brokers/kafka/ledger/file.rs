@@ -156,7 +156,6 @@ impl FileCursor {
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
     use std::fs;
 

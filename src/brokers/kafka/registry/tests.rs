@@ -1,5 +1,3 @@
-#![allow(clippy::unwrap_used)] // a test fails by panicking
-
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use axum::http::{StatusCode, Uri};

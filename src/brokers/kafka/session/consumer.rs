@@ -23,7 +23,7 @@ pub(super) struct PassConsumer {
     pub(super) claim: Arc<LedgerClaim>,
     pub(super) schemas: SchemaReader,
     pub(super) deliveries: watch::Sender<Deliveries>,
-    /// The records of the plan come first, as in a queue, whatever timestamps the later ones have.
+    /// The records of the plan come first, as in a queue, even if later ones have older timestamps.
     pub(super) planned: Option<EndOffsets>,
 }
 

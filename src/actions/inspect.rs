@@ -154,7 +154,7 @@ impl InspectionCounter {
             cause.set_activity(has_counted_all && self.statistics.has_failure_times(&cause.ids), report.time);
         }
         report.hidden_headers = self.details.hidden_headers();
-        report.suggested_framework_headers = self.details.suggestion.row().clone();
+        report.suggested_framework_headers = self.details.header_names.suggestion.row().clone();
         if self.request.search.is_some() {
             let mut not_searched = self.search_gaps.describe();
             not_searched.extend(report.not_read.iter().cloned());

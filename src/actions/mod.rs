@@ -14,6 +14,7 @@ pub(crate) mod edit_examples;
 pub(crate) mod error;
 pub(crate) mod explanation;
 pub(crate) mod export;
+pub(crate) mod header_names;
 pub(crate) mod input_file;
 pub(crate) mod inspect;
 pub(crate) mod list;

@@ -16,6 +16,7 @@ use self::details::SHOWN_BODY_BYTES;
 use self::failure_times::FailureTimes;
 use self::records::CompressedRecords;
 pub(super) use self::search::ContentQuery;
+use crate::actions::header_names::HeaderNameSample;
 use crate::actions::plan_listing::ListedMessage;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::replay::body_traits::{BodyStatistics, TraitCount};
@@ -23,6 +24,7 @@ use crate::replay::cause::{Cause, CauseSummary, CauseVariant, cause_of_id};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::framework::redelivery_warning;
 use crate::replay::message::{Message, truncate};
+use crate::replay::record::is_record;
 use crate::replay::search::{SearchGaps, SearchableText};
 use crate::replay::statistics::MessageStatistics;
 use crate::replay::{body, origin};
@@ -89,6 +91,10 @@ pub(super) struct MessageIndex {
     /// Whether the scan has ended, and each of the pipeline's messages has a row.
     pub(super) is_complete: bool,
     pub(super) redelivery_warning: Option<String>,
+    /// Empty in the team console, whose users see no hidden header.
+    pub(super) header_names: HeaderNameSample,
+    /// The records for which neither a header nor a pipeline names a work topic.
+    pub(super) without_topic: u64,
     pub(super) gaps: SearchGaps,
     /// The gaps of a search for a key.
     pub(super) key_gaps: SearchGaps,
@@ -129,6 +135,8 @@ impl MessageIndex {
             of_other_queues: 0,
             is_complete: false,
             redelivery_warning: None,
+            header_names: HeaderNameSample::default(),
+            without_topic: 0,
             gaps: SearchGaps::default(),
             key_gaps: SearchGaps::default(),
             has_exact_bodies: true,
@@ -155,6 +163,7 @@ impl MessageIndex {
             self.of_other_queues += 1;
             return;
         }
+        self.add_header_hints(&message);
         if self.rows.len() >= MAX_ROWS
             || self.row_bytes >= MAX_ROW_BYTES
             || self.bytes() >= self.max_bytes / 8 * 7
@@ -186,6 +195,15 @@ impl MessageIndex {
         self.rows.push(row);
     }
 
+    fn add_header_hints(&mut self, message: &Message) {
+        if !self.queue.is_isolated {
+            self.header_names.add(message, &self.queue.frameworks);
+        }
+        if self.queue.pipeline.is_none() && is_record(&message.properties) {
+            self.without_topic += u64::from(self.queue.failure_context().return_queue(message).is_none());
+        }
+    }
+
     /// Frees the memory that only [`Self::add`] needs, and that [`Self::bytes`] does not count.
     pub(super) fn finish(&mut self) {
         let traits = self.causes.keys().map(|id| (id.clone(), self.traits(id)));
@@ -195,6 +213,7 @@ impl MessageIndex {
         self.statistics = IndexStatistics::Finished(self.summaries(), traits);
         self.queue.queues.routes = None;
         self.recent_strings = HashSet::new();
+        self.header_names.names.clear();
         self.arrivals.finish();
         self.rows.shrink_to_fit();
         [&mut self.bodies, &mut self.fields, &mut self.details]

@@ -6,7 +6,8 @@ use std::process::{Child, Stdio};
 use regex::Regex;
 use reqwest::header::{CONTENT_TYPE, COOKIE, LOCATION, ORIGIN, SET_COOKIE};
 
-use crate::incident::{Incident, TIMEOUT_TEXT, assert_kafka_words};
+use crate::incident::{Incident, TIMEOUT_TEXT, assert_has, assert_kafka_words};
+use crate::kafka::TestRecord;
 use crate::patience::eventually;
 
 struct Console {
@@ -79,6 +80,7 @@ async fn console_shows_causes_and_replays_to_several_groups_only_on_request() {
     console.page_with("/", &topic).await;
     let list = console.page_with(&topic, "6 records read").await;
     assert_kafka_words(&list);
+    assert!(!list.contains("frameworkHeaders") && !list.contains("No known header"), "{list}");
     for kind in ["causes", "messages"] {
         assert_kafka_words(
             &console.page_with(&find(&list, &format!(r"{topic}/{kind}/\w+")), TIMEOUT_TEXT).await,
@@ -95,4 +97,18 @@ async fn console_shows_causes_and_replays_to_several_groups_only_on_request() {
     assert_kafka_words(&console.page_with(&run, "Back to the topic").await);
     assert_eq!(incident.replayed().await, 6);
     console.page_with(&topic, "6 that the ledger lists").await;
+}
+
+#[tokio::test]
+async fn console_suggests_unknown_headers_and_counts_records_without_a_topic() {
+    let incident = Incident::new().await;
+    let record = TestRecord::new("own").header("lastError", "no stock").header("src.topic", "orders");
+    incident.kafka.produce(&incident.dead_letter_topic, &[record]).await;
+    let console = Console::start(&incident).await;
+
+    let page =
+        console.page_with(&format!("/queues/-/{}", incident.dead_letter_topic), "7 records read").await;
+
+    assert_has(&page, "frameworkHeaders:\n  errorMessage: lastError\n  workQueue: src.topic");
+    assert_has(&page, "No known header names the work topic of 1 record.");
 }

@@ -3,32 +3,25 @@
 use std::collections::{BTreeSet, HashMap};
 
 use super::causes::{CauseReport, TraitReport};
+use crate::actions::header_names::HeaderNameSample;
 use crate::replay::body_traits::BodyStatistics;
-use crate::replay::edit::is_managed_header;
-use crate::replay::framework::{FrameworkTable, RowSuggestion, counted_headers};
+use crate::replay::framework::{FrameworkTable, counted_headers};
 use crate::replay::header_spread::HeaderStatistics;
 use crate::replay::message::{HeaderValue, Message};
-use crate::replay::record::is_record;
 use crate::replay::trace_link::{TraceUrl, trace_id};
 
 const MAX_TRACED_CAUSES: usize = 1_000;
 const MAX_HIDDEN_HEADERS: usize = 10;
-/// The maximum number of distinct header names that are checked for being hidden.
-const MAX_HEADER_NAMES: usize = 100;
-/// The number of messages from which those names are taken.
-const HEADER_NAME_SAMPLE: u64 = 1_000;
 
 #[derive(Default)]
 pub(super) struct CauseDetails {
     frameworks: FrameworkTable,
-    pub(super) suggestion: RowSuggestion,
     visible_headers: BTreeSet<String>,
     shows_all_headers: bool,
     trace_url: Option<TraceUrl>,
-    messages: u64,
     bodies: BodyStatistics,
     headers: HeaderStatistics,
-    header_names: BTreeSet<String>,
+    pub(super) header_names: HeaderNameSample,
     /// By cause id, the link of the first message that has a trace.
     traces: HashMap<String, String>,
 }
@@ -77,22 +70,7 @@ impl CauseDetails {
             self.visible_headers.iter().filter_map(|name| Some((name, message.properties.header(name)?)));
         let unnamed = Vec::from_iter(self.unnamed_headers(message));
         self.headers.add(cause_id, time, visible.chain(unnamed));
-        self.messages += 1;
-        for (name, _) in
-            message.properties.shown_headers().take_while(|_| self.messages <= HEADER_NAME_SAMPLE)
-        {
-            if is_record(&message.properties)
-                && self.frameworks.is_failure_header_in(&message.properties, name)
-            {
-                continue;
-            }
-            if self.header_names.len() < MAX_HEADER_NAMES && !self.header_names.contains(name) {
-                self.header_names.insert(name.clone());
-                if !is_managed_header(name) {
-                    self.suggestion.add(name, message, &self.frameworks);
-                }
-            }
-        }
+        self.header_names.add(message, &self.frameworks);
         if self.traces.len() < MAX_TRACED_CAUSES && !self.traces.contains_key(cause_id) {
             self.traces.extend(self.trace_link(message).map(|link| (cause_id.to_owned(), link)));
         }
@@ -105,6 +83,7 @@ impl CauseDetails {
     pub(super) fn hidden_headers(&self) -> Vec<String> {
         let hidden = self
             .header_names
+            .names
             .difference(&self.visible_headers)
             .filter(|name| !self.shows_all_headers && !self.frameworks.is_failure_header(name));
         hidden.take(MAX_HIDDEN_HEADERS).cloned().collect()

@@ -9,6 +9,7 @@ mod diagram;
 pub(super) mod direct_replay;
 mod edit;
 pub(super) mod export;
+mod header_hints;
 mod header_values;
 pub(super) mod history;
 mod later_messages;

@@ -11,7 +11,9 @@ use super::layout::PageLayout;
 use super::notes::ShownNotes;
 use super::parts::{ago, capitalized, external_link, readiness, seconds};
 use super::search::QueueSearch;
-use super::{ConsoleState, PageResult, diagram, lists, message_list, overview, recovery, restore};
+use super::{
+    ConsoleState, PageResult, diagram, header_hints, lists, message_list, overview, recovery, restore,
+};
 use crate::actions::list;
 use crate::actions::overview::retain_open;
 use crate::api::DlqReplay;
@@ -94,6 +96,7 @@ fn results(
                 Some((index, Ok(rows))) if !rows.is_empty() => {
                     (lists::causes(search, progress, index, MessageGroup::of_causes(index, rows), order, notes))
                     (search.actions(progress))
+                    (header_hints::notices(index))
                 }
                 _ if progress.is_pending() => { p.empty { (worded("The causes appear while the queue is read.")) } }
                 Some(_) if search.filter.is_filtered() => {

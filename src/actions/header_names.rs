@@ -1,0 +1,36 @@
+//! The names of the application's headers in the first messages of a read. Pure.
+
+use std::collections::BTreeSet;
+
+use crate::replay::edit::is_managed_header;
+use crate::replay::framework::{FrameworkTable, RowSuggestion};
+use crate::replay::message::Message;
+use crate::replay::record::is_record;
+
+const MAX_NAMES: usize = 100;
+const MAX_MESSAGES: u64 = 1_000;
+
+#[derive(Default)]
+pub(crate) struct HeaderNameSample {
+    pub(crate) names: BTreeSet<String>,
+    /// The headers that seem to record a failure.
+    pub(crate) suggestion: RowSuggestion,
+    messages: u64,
+}
+
+impl HeaderNameSample {
+    pub(crate) fn add(&mut self, message: &Message, frameworks: &FrameworkTable) {
+        if self.messages >= MAX_MESSAGES {
+            return;
+        }
+        self.messages += 1;
+        for (name, _) in message.properties.shown_headers() {
+            if is_record(&message.properties) && frameworks.is_failure_header_in(&message.properties, name) {
+                continue;
+            }
+            if self.names.len() < MAX_NAMES && self.names.insert(name.clone()) && !is_managed_header(name) {
+                self.suggestion.add(name, message, frameworks);
+            }
+        }
+    }
+}

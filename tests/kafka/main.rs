@@ -20,5 +20,6 @@ mod console;
 mod incident;
 mod ledger;
 mod orders;
+mod returns;
 mod schemas;
 mod traps;

@@ -48,7 +48,7 @@ pub(crate) use self::session::{
     CountedQueue, Delivered, PendingPublish, Published, ReadCommand, Requeue, SessionEnded, SessionOutput,
     SessionSignal, TransferSession,
 };
-pub(crate) use self::topics::TopicCheck;
+pub(crate) use self::topics::{PartitionEnds, TopicCheck};
 pub(crate) use self::transfer::{ExitWatch, TargetCheck, TargetReport, Transfer, TransferFacts};
 pub(crate) use crate::replay::capabilities::Capabilities;
 use crate::replay::settings::RunSettings;

@@ -9,7 +9,7 @@ use jiff::Timestamp;
 
 use super::KafkaOptions;
 use super::audit_topic::AuditTopic;
-use super::client::KafkaClient;
+use super::client::{KafkaClient, OffsetAt};
 use super::cluster_view::ClusterView;
 use super::config::KafkaEndpoint;
 use super::context::OtherTopics;
@@ -22,8 +22,8 @@ use super::writer::{TopicWriter, UnneededLock};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::{
     Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth,
-    LedgerState, ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, TopicCheck,
-    Transfer,
+    LedgerState, ListedQueue, OpenOptions, PartitionEnds, QueueLock, QueueObserver, QueueWriter, ScanError,
+    TopicCheck, Transfer,
 };
 use crate::replay::plan::preflight::PreflightFinding;
 use crate::replay::settings::RunSettings;
@@ -278,6 +278,21 @@ impl TopicCheck for Kafka {
         Box::pin(
             async move { Ok(self.cluster.read_watched_group(topic).await?.and_then(|group| group.members)) },
         )
+    }
+
+    fn read_ends<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<PartitionEnds, BrokerError>> {
+        let client = &self.cluster.client;
+        Box::pin(async move {
+            client.offsets(&client.describe_topic(topic).await?, OffsetAt::HighWatermark).await
+        })
+    }
+
+    fn is_consumed_until<'a>(
+        &'a self,
+        topic: &'a str,
+        ends: &'a PartitionEnds,
+    ) -> BoxFuture<'a, Result<bool, BrokerError>> {
+        Box::pin(self.cluster.is_consumed_until(topic, ends))
     }
 }
 

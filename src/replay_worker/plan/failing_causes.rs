@@ -34,8 +34,17 @@ pub(super) fn check_failing_causes(
         severity: Severity::Warning,
         check: "StillFailing".to_owned(),
         message: format!(
-            "still failing: {}. {count} of the selected messages may fail again",
-            names.join(", ")
+            "still failing: {}. {} of the selected messages may fail again",
+            names.join(", "),
+            describe_count(count.unsigned_abs(), run.limits.messages)
         ),
     })
+}
+
+/// The counts of the causes include the messages beyond the limit.
+fn describe_count(failing: u64, limit: Option<u64>) -> String {
+    match limit {
+        Some(limit) if limit < failing => format!("Up to {limit}"),
+        _ => failing.to_string(),
+    }
 }

@@ -22,6 +22,7 @@ impl Worker {
         let before = self.progress.update(|progress| progress.target_depth_before);
         // An earlier depth may lack the moved messages.
         let at_least = if before.is_some() { at_least.max(DEPTH_INTERVAL) } else { at_least };
+        let ends = self.task.read_target_ends().await;
         self.report_waiting(format!("waiting {} for messages that come back", span(at_least)));
         let mut drain = TargetDrain::new(before.unwrap_or_default().unsigned_abs());
         let began = Instant::now();
@@ -38,7 +39,7 @@ impl Worker {
             {
                 check.add_gap(format!("the settings of the target can't be read: {error}"));
             }
-            let depth = self.task.target_depth().await;
+            let depth = self.task.unfinished_depth(&ends).await;
             if depth.is_none() && before.is_none() {
                 check.add_gap("the broker does not report the depth of the target");
                 return Some(());

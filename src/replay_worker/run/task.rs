@@ -7,7 +7,9 @@ use std::time::Duration;
 use super::round::RoundClassifier;
 use super::start::needs_duplicate_room;
 use crate::api::{ReplayPlan, ReplayProgress};
-use crate::brokers::interface::{BrokerError, ExitWatch, LockPolicy, OpenOptions, ScanError, Transfer};
+use crate::brokers::interface::{
+    BrokerError, ExitWatch, LockPolicy, OpenOptions, PartitionEnds, ScanError, Transfer,
+};
 use crate::replay::adaptive::{ReplayRound, TargetSample};
 use crate::replay::classifier::{PlanScope, ReplayClassifier};
 use crate::replay::engine::{EngineOptions, PendingTest, ReadExtent, Setup};
@@ -141,6 +143,33 @@ impl ReplayTask {
     /// them.
     pub(super) async fn target_depth(&self) -> Option<u64> {
         self.depth_of(&self.draining | &self.delay_queues()).await
+    }
+
+    /// Where the targets end now, by topic. Empty on a broker with queues.
+    pub(super) async fn read_target_ends(&self) -> BTreeMap<String, PartitionEnds> {
+        let mut all = BTreeMap::new();
+        let Some(topics) = self.plan.broker.topic_check() else { return all };
+        for topic in &self.plan.shown.routes {
+            if let Ok(ends) = topics.read_ends(topic).await.inspect_err(log_unknown_depth) {
+                all.insert(topic.clone(), ends);
+            }
+        }
+        all
+    }
+
+    /// As [`Self::target_depth`], without the topics that are consumed up to their `ends`. Consumers commit only from
+    /// time to time, so live traffic keeps the lag of a topic above zero.
+    pub(super) async fn unfinished_depth(&self, ends: &BTreeMap<String, PartitionEnds>) -> Option<u64> {
+        let mut queues = &self.draining | &self.delay_queues();
+        if let Some(topics) = self.plan.broker.topic_check() {
+            for (topic, ends) in ends {
+                if topics.is_consumed_until(topic, ends).await.inspect_err(log_unknown_depth).unwrap_or(false)
+                {
+                    queues.remove(topic);
+                }
+            }
+        }
+        self.depth_of(queues).await
     }
 
     pub(super) async fn depth_of(&self, queues: BTreeSet<String>) -> Option<u64> {

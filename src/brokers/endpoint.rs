@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::address_guard::AddressGuard;
 use super::interface::{Broker, Capabilities};
 #[cfg(feature = "kafka")]
-use super::kafka::{Kafka, config::KafkaEndpoint, config::SecretSource};
+use super::kafka::{Kafka, config::ConfigError, config::KafkaEndpoint, config::SecretSource};
 use super::kafka_options::KafkaOptions;
 use super::rabbitmq::{Endpoint, RabbitMq};
 
@@ -14,6 +14,17 @@ use super::rabbitmq::{Endpoint, RabbitMq};
 #[cfg(not(feature = "kafka"))]
 pub(crate) const NO_KAFKA: &str =
     "this build of Redrive has no Kafka client: use a release, or build it with --features kafka";
+
+/// Why a Secret yields no endpoint. It names a setting, never its value.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum KafkaSecretError {
+    #[cfg(feature = "kafka")]
+    #[error(transparent)]
+    Setting(#[from] ConfigError),
+    #[cfg(not(feature = "kafka"))]
+    #[error("{NO_KAFKA}")]
+    NoClient,
+}
 
 #[derive(Clone, Debug)]
 pub(crate) enum BrokerEndpoint {
@@ -26,21 +37,19 @@ pub(crate) enum BrokerEndpoint {
 }
 
 impl BrokerEndpoint {
-    /// From the keys of a Secret for Kafka. `ca` verifies the brokers. The error names a setting, never its value.
+    /// From the keys of a Secret for Kafka. `ca` verifies the brokers.
     #[cfg_attr(not(feature = "kafka"), expect(unused_variables))]
     pub(crate) fn from_kafka_secret(
         data: &BTreeMap<String, Vec<u8>>,
         ca: Option<&[u8]>,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, KafkaSecretError> {
         #[cfg(not(feature = "kafka"))]
-        return Err(NO_KAFKA.to_owned());
+        return Err(KafkaSecretError::NoClient);
         #[cfg(feature = "kafka")]
-        match KafkaEndpoint::from_secret(SecretSource { data, ca }) {
-            Ok(endpoint) => {
-                Ok(Self::Kafka { endpoint: Arc::new(endpoint), options: KafkaOptions::default() })
-            }
-            Err(error) => Err(error.to_string()),
-        }
+        Ok(Self::Kafka {
+            endpoint: Arc::new(KafkaEndpoint::from_secret(SecretSource { data, ca })?),
+            options: KafkaOptions::default(),
+        })
     }
 
     /// `None` for another broker.

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) const MAX_TOPIC_LENGTH: usize = 249;
+
 /// The lag keeps compaction from removing an entry whose replacement is newer than the start of a read.
 pub(crate) const LEDGER_CONFIGS: [(&str, &str); 3] =
     [("cleanup.policy", "compact"), ("min.compaction.lag.ms", "3600000"), ("segment.ms", "86400000")];

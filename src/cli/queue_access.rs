@@ -241,6 +241,7 @@ impl ChosenQueue {
         if let Some(group) = access.kafka.consumer_group.as_ref().filter(|_| ledger.of_other_groups > 0) {
             eprintln!("note: left out: {} of other consumer groups than {group:?}", ledger.of_other_groups);
         }
+        access.kafka.warn_of_new_ledger(&ledger);
         if let Some(warning) = ledger.read_warning() {
             eprintln!("warning: {}", worded(&warning));
         }

@@ -103,6 +103,7 @@ impl ConsoleReplay {
                 }
             });
         }
+        warnings.extend(ledger.copy_note());
         if needs_start_time(broker, queue, &self.request.spec).await? {
             warnings.push(format!("{NO_HISTORY} To set a start time, search with \"Newer than\""));
         }
@@ -146,6 +147,7 @@ impl ConsoleReplay {
             self.ledger_warnings(&*broker.client(), &queue.name).await.map_err(|error| error.to_string())?,
         );
         let audit = directory.join(direct.default_audit_file());
+        let archive = direct.default_archive(directory);
         *self.state() = ConsoleReplayState {
             parts: direct.parts.iter().map(|part| part.replay.clone()).collect(),
             warnings,
@@ -156,7 +158,7 @@ impl ConsoleReplay {
                 .map(str::to_owned)
                 .collect(),
             audit_file: Some(audit.clone()),
-            archives: direct.archives(&direct.default_archive(directory)),
+            archives: direct.archives(&archive),
             examples: direct.examples.clone(),
             listing: direct.listing.clone(),
             ..ConsoleReplayState::default()
@@ -169,9 +171,6 @@ impl ConsoleReplay {
         let Some(Ok(())) = self.cancel.run_until_cancelled(confirmed).await else {
             return Err("the plan has expired after one hour: make a new plan".to_owned().into());
         };
-        // Another replay may have taken the name since the plan.
-        let archive = direct.default_archive(directory);
-        self.state().archives = direct.archives(&archive);
         let audit_file = Box::pin(direct.prepare(&audit, Some(&archive), &self.cancel)).await;
         let audit_file = audit_file.map_err(|error| error.to_string())?;
         self.state().stage = ConsoleReplayStage::Running;

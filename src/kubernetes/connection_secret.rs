@@ -14,7 +14,7 @@ use kube::{Api, ResourceExt as _};
 
 use crate::api::RetryPipelineSpec;
 use crate::api::annotations::{BROKER_CREDENTIALS, GRANTS};
-use crate::brokers::endpoint::BrokerEndpoint;
+use crate::brokers::endpoint::{BrokerEndpoint, KafkaSecretError};
 use crate::brokers::rabbitmq::{Endpoint, EndpointError};
 
 pub(crate) use self::kafka::kafka_options;
@@ -78,9 +78,8 @@ pub(crate) enum InvalidConnection {
         "its {REFERENCE_KEY} {0:?} has none of the keys password, sasl.jaas.config, token and user.key: give the KafkaUser an authentication"
     )]
     EmptyCredentials(String),
-    /// The text of the client's error, whose type only a build with Kafka has.
-    #[error("{0}")]
-    KafkaSetting(String),
+    #[error(transparent)]
+    KafkaSetting(KafkaSecretError),
 }
 
 impl InvalidConnection {

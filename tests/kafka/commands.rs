@@ -183,3 +183,14 @@ async fn flags_that_do_not_apply_are_refused(#[case] words: &str, #[case] wanted
     let error = expect_code(&mut redrive(&Vec::from_iter(words.split(' '))), "", 1).err;
     assert!(error.contains(wanted) && !error.contains("secret"), "{error}");
 }
+
+#[tokio::test]
+async fn settings_of_the_application_are_named_once_as_not_applied() {
+    let incident = Incident::new().await;
+    std::fs::write(incident.directory.path().join("client"), "group.id=billing\nacks=1\nclient.id=shop")
+        .unwrap();
+    for command in ["inspect", "export", "replay --dry-run"] {
+        let printed = incident.run(&format!("{command} --client-config client"), 0).err;
+        assert_eq!(printed.matches("not applied: acks, group.id. To select").count(), 1, "{printed}");
+    }
+}

@@ -79,6 +79,42 @@ async fn second_replay_loses_nothing_and_repeats_at_most_a_window(
 }
 
 #[tokio::test]
+async fn waiting_replay_names_the_holder_and_explains_the_records_that_it_has_not_moved() {
+    let orders = create_incident().await;
+    let _first = SlowReplay::start(&orders).await;
+
+    let printed = orders.replay(&[]);
+
+    printed.has(r#"from the replay "redrive.cli/"#).has("of ANONYMOUS").has("taken by another replay");
+}
+
+#[tokio::test]
+async fn second_ledger_is_not_started_beside_the_default_one() {
+    let orders = create_incident().await;
+    orders.replay(&["--limit=1"]).succeeds();
+    let mistyped = format!("{}.redrvie", orders.dlt);
+    let flags = ["--ledger-topic", &mistyped];
+    let why = format!("whose ledger is {:?}", orders.ledger);
+
+    orders.run("inspect", &flags).has(&why);
+    orders.replay(&flags).fails().has(&why);
+
+    assert_eq!(orders.replayed().await, ["0"]);
+    assert!(!orders.kafka.topics().await.contains(&mistyped));
+}
+
+#[tokio::test]
+async fn named_ledger_gets_a_warning_until_its_first_replay() {
+    let orders = Orders::create(&[]).await;
+    orders.dead_letter(&["a"]).await;
+    let flags = ["--ledger-topic", &orders.kafka.name("ledger")];
+
+    orders.run("inspect", &flags).has("lists no earlier replay");
+    orders.replay(&flags).succeeds().has("lists no earlier replay");
+    orders.run("inspect", &flags).lacks("lists no earlier replay");
+}
+
+#[tokio::test]
 async fn replay_fails_if_its_ledger_is_deleted() {
     let orders = create_incident().await;
     let replay = SlowReplay::start(&orders).await;
@@ -98,11 +134,12 @@ async fn next_replay_with_rights_shares_the_entries_of_the_file() {
     orders.kafka.allow(&user, Resource::Topic(&orders.topic), &["WRITE"]).await;
     let flags = ["--ledger=ledger.jsonl", "--allow-unknown-settings", "--limit=10"];
     orders.replay(&flags).succeeds();
-    orders.replay(&flags).succeeds();
+    orders.replay(&flags).succeeds().lacks("into the ledger");
     assert_eq!(orders.count(&flags[..1]), 180);
 
     orders.kafka.allow(&user, Resource::Topic(&orders.ledger), &["READ", "WRITE", "CREATE"]).await;
-    orders.replay(&flags).succeeds();
+    orders.run("replay", &[flags[0], "--dry-run"]).has("(20 in all)").lacks("copied");
+    orders.replay(&flags).succeeds().has(r#"copied "ledger.jsonl" into the ledger"#);
 
     assert_eq!(orders.count(&[]), 170);
     assert_eq!(orders.replayed().await, Vec::from_iter((0..30).map(|number| number.to_string())));

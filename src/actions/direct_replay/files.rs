@@ -6,7 +6,17 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{self, Path, PathBuf};
 use std::sync::Arc;
 
+use jiff::Timestamp;
+
 use super::DirectReplay;
+use crate::actions::create::generated_name;
+
+/// The name identifies a replay's files and the messages that fail again. No cluster refuses a duplicate, so the time
+/// includes its microseconds.
+pub(super) fn replay_name(queue: &str, now: Timestamp) -> String {
+    let stem = queue.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
+    format!("{}-{:06}", generated_name(&stem, now).trim_start_matches('-'), now.subsec_microsecond())
+}
 
 /// Opens a file for appending, and syncs its directory entry. It fails for a pipe or a device, which can't be synced.
 pub(super) fn open_durable(path: &Path, must_be_new: bool) -> io::Result<Arc<File>> {
@@ -27,14 +37,19 @@ impl DirectReplay {
         format!("{}.audit.jsonl", self.name).into()
     }
 
-    /// An archive path that does not exist yet. Replays that start in the same second have the same name.
     pub(crate) fn default_archive(&self, directory: &Path) -> PathBuf {
-        let mut path = directory.join(format!("{}.archive.jsonl", self.name));
-        let mut number = 1;
-        while path.symlink_metadata().is_ok() {
-            number += 1;
-            path = directory.join(format!("{}-{number}.archive.jsonl", self.name));
-        }
-        path
+        directory.join(format!("{}.archive.jsonl", self.name))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn replays_that_start_in_the_same_second_have_different_names() {
+        let name = |time: &str| replay_name("orders.dlq", time.parse().unwrap());
+        assert_eq!(name("2026-11-29T22:00:05Z"), "orders-dlq-20261129-220005-000000");
+        assert_eq!(name("2026-11-29T22:00:05.000120Z"), "orders-dlq-20261129-220005-000120");
     }
 }

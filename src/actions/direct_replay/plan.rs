@@ -8,8 +8,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::assignment::{AssignedMessages, TargetAssignment};
 use super::draft::ArchiveDraft;
+use super::files::replay_name;
 use super::{DirectReplay, DirectReplayError, DirectReplayPart, NAMESPACE, pipelines};
-use crate::actions::create::generated_name;
 use crate::actions::edit_examples::EditExampleCollector;
 use crate::actions::missing::suggest_nearest;
 use crate::actions::plan_listing::{ListedMessage, PlanListing};
@@ -45,8 +45,7 @@ impl DirectReplay {
         archive_directory: Option<&Path>,
         stop: &CancellationToken,
     ) -> Result<Self, DirectReplayError> {
-        let stem = queue.name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
-        let name = generated_name(&stem, clock::now()).trim_start_matches('-').to_owned();
+        let name = replay_name(&queue.name, clock::now());
         let reader = ReaderOptions { is_periodic: spec.is_adaptive(), ..queue.reader };
         let readable = ReadableQueue { lock_policy: LockPolicy::Required, reader, ..queue.clone() };
         let whole = to_settings(spec, &name, "", &readable, "", names)?;

@@ -23,6 +23,8 @@ pub(crate) struct LedgerState {
     pub(crate) has_history: bool,
     /// The replayed and discarded messages that the broker still has.
     pub(crate) settled: u64,
+    /// The settled messages that `file` lists, and the shared ledger lacks.
+    pub(crate) only_in_file: u64,
     /// The dead letters of other consumer groups that this client's reads have left out.
     pub(crate) of_other_groups: u64,
 }
@@ -41,6 +43,19 @@ impl LedgerState {
                 "some of these messages may have been replayed or discarded already: to leave them out, the user \
                  needs Read on the ledger {:?}",
                 self.name
+            )
+        })
+    }
+
+    /// Set if the start of a replay or a discard would copy entries of the file into the shared ledger.
+    pub(crate) fn copy_note(&self) -> Option<String> {
+        let file = self.file.as_ref()?;
+        let may_write = self.admin_commands.is_none() && self.refusal.is_none();
+        (may_write && self.only_in_file > 0).then(|| {
+            format!(
+                "some replayed or discarded messages are listed only in {file:?} ({} in all): the next replay that \
+                 starts copies the list into the ledger {:?}",
+                self.only_in_file, self.name
             )
         })
     }

@@ -16,6 +16,7 @@ pub(super) fn to_ledger_state(status: LedgerStatus, endpoint: &KafkaEndpoint) ->
         admin_commands: is_forbidden.then(|| admin_commands(&status.topic, endpoint)),
         has_history: status.start.is_some(),
         settled: status.settled,
+        only_in_file: status.only_in_file,
         of_other_groups: status.of_other_groups,
         file: status.file,
         name: status.topic,

@@ -31,6 +31,7 @@ const LAG_INTERVAL: Duration = Duration::from_millis(500);
 pub(super) struct KafkaTransfer {
     cluster: Arc<ClusterView>,
     facts: TransferFacts,
+    replay: String,
     from: String,
     end_offsets: Option<EndOffsets>,
     first_ledger_id: Arc<OnceLock<String>>,
@@ -74,6 +75,7 @@ impl KafkaTransfer {
         };
         Ok(Self {
             cluster,
+            replay: settings.rewriting.request.clone(),
             from: settings.from.clone(),
             end_offsets: settings.end_offsets.clone(),
             first_ledger_id: Arc::default(),
@@ -143,6 +145,7 @@ impl Transfer for KafkaTransfer {
 
     fn connect(&self, output: SessionOutput) -> BoxFuture<'_, Result<Arc<dyn TransferSession>, BrokerError>> {
         let setup = SessionSetup {
+            replay: self.replay.clone(),
             topic: self.cluster.dead_letter_topic(&self.from),
             context: Arc::new(OtherTopics(self.cluster.clone())),
             placement: Arc::new(RecordedPartitions::new(self.cluster.client.clone())),

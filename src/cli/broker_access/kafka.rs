@@ -5,12 +5,13 @@ use std::path::PathBuf;
 use super::{BrokerAccess, BrokerAccessError, PASSWORD, TYPED_PASSWORD, prompt_once, read_secret, variable};
 use crate::api::RetryPipelineSpec;
 use crate::brokers::endpoint::BrokerEndpoint;
+use crate::brokers::interface::LedgerState;
 #[cfg(feature = "kafka")]
-use crate::brokers::kafka::{KafkaOptions, config::KafkaEndpoint};
+use crate::brokers::kafka::{KafkaOptions, config::ClientConfig};
+use crate::brokers::kafka_options::MAX_TOPIC_LENGTH;
 
 /// The heading of the flags in the help.
 pub(in crate::cli) const HEADING: &str = "Kafka";
-const MAX_TOPIC_LENGTH: usize = 249;
 
 /// Settings of a Kafka client by name. They replace those of `--client-config`.
 type ClientProperties = Vec<(&'static str, String)>;
@@ -52,6 +53,16 @@ impl KafkaArguments {
         flags.into_iter().filter_map(|(flag, value)| Some((flag, value?)))
     }
 
+    /// Only the default ledger can be found, so a mistyped name of another one looks like a new ledger.
+    pub(in crate::cli) fn warn_of_new_ledger(&self, ledger: &LedgerState) {
+        if self.ledger_topic.is_some() && !ledger.has_history && ledger.read_warning().is_none() {
+            eprintln!(
+                "warning: --ledger-topic: {:?} lists no earlier replay of this topic. If there was one, check the name",
+                ledger.name
+            );
+        }
+    }
+
     #[cfg(feature = "kafka")]
     fn to_endpoint(
         &self,
@@ -59,8 +70,10 @@ impl KafkaArguments {
         properties: &ClientProperties,
     ) -> Result<BrokerEndpoint, BrokerAccessError> {
         let overrides = Vec::from_iter(properties.iter().map(|(name, value)| (*name, value.as_str())));
-        let endpoint = KafkaEndpoint::from_file(Some(servers), self.client_config.as_deref(), &overrides)
-            .map_err(|error| BrokerAccessError::KafkaSettings(error.into()))?;
+        let ClientConfig { endpoint, unapplied } =
+            ClientConfig::from_file(Some(servers), self.client_config.as_deref(), &overrides)
+                .map_err(|error| BrokerAccessError::KafkaSettings(error.into()))?;
+        self.report_unapplied(&unapplied);
         let options = KafkaOptions {
             consumer_group: self.consumer_group.clone(),
             ledger_topic: self.ledger_topic.clone(),
@@ -68,6 +81,18 @@ impl KafkaArguments {
             ..KafkaOptions::default()
         };
         Ok(BrokerEndpoint::Kafka { endpoint: endpoint.into(), options })
+    }
+
+    /// A command can read its configuration several times.
+    #[cfg(feature = "kafka")]
+    fn report_unapplied(&self, names: &[String]) {
+        static REPORTED: std::sync::Once = std::sync::Once::new();
+        if names.is_empty() {
+            return;
+        }
+        let lacks_group = self.consumer_group.is_none() && names.iter().any(|name| name == "group.id");
+        let advice = if lacks_group { ". To select a group, add --consumer-group" } else { "" };
+        REPORTED.call_once(|| eprintln!("note: --client-config: not applied: {}{advice}", names.join(", ")));
     }
 
     #[cfg(not(feature = "kafka"))]

@@ -2,6 +2,7 @@
 
 mod given_flags;
 mod joint_progress;
+mod ledger_copy;
 mod questions;
 
 use std::fs::File;
@@ -194,7 +195,12 @@ pub(super) async fn run(
         Err(error) => return explain_missing_plan(error, arguments, &spec, &chosen),
     };
     direct.may_discard_retries = arguments.direct.discard_retries;
-    review_and_run(arguments, &spec, &chosen, direct).await
+    let is_copy_due = arguments.broker.kafka.ledger.is_some() && ledger_copy::announce(&chosen).await;
+    let ending = review_and_run(arguments, &spec, &chosen, direct).await?;
+    if is_copy_due {
+        ledger_copy::report(&chosen).await;
+    }
+    Ok(ending)
 }
 
 async fn review_and_run(

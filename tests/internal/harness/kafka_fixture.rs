@@ -7,7 +7,7 @@ use super::fixture::{BrokerFixture, DLQ, WORK_QUEUE};
 use crate::actions::readable_queue::ReadableQueue;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::{Broker, MessageVisitor};
-use crate::brokers::kafka::config::KafkaEndpoint;
+use crate::brokers::kafka::config::ClientConfig;
 use crate::brokers::kafka::{Kafka as KafkaBroker, KafkaOptions};
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::kafka::{Kafka, Resource, TestRecord, User, pki};
@@ -53,7 +53,7 @@ impl KafkaFixture {
 
     fn client_of(&self, user: &User) -> Arc<dyn Broker> {
         let config = self.kafka.client_config(user);
-        let endpoint = KafkaEndpoint::from_file(None, Some(config.path()), &[]).unwrap();
+        let endpoint = ClientConfig::from_file(None, Some(config.path()), &[]).unwrap().endpoint;
         KafkaBroker::client(endpoint, KafkaOptions::default(), AddressGuard::new(true, []))
     }
 

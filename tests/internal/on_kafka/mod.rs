@@ -13,14 +13,14 @@ use futures::future::BoxFuture;
 
 use crate::brokers::address_guard::{AddressGuard, PortForwarder};
 use crate::brokers::kafka::client::{KafkaClient, RecordReader};
-use crate::brokers::kafka::config::KafkaEndpoint;
+use crate::brokers::kafka::config::{ClientConfig, KafkaEndpoint};
 use crate::internal_tests::kafka::{Kafka, TestRecord};
 use crate::replay::record::NewRecord;
 
 fn endpoint(address: &str, config: &str) -> KafkaEndpoint {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, config).unwrap();
-    KafkaEndpoint::from_file(Some(address), Some(file.path()), &[]).unwrap()
+    ClientConfig::from_file(Some(address), Some(file.path()), &[]).unwrap().endpoint
 }
 
 fn client(address: &str, config: &str) -> KafkaClient {

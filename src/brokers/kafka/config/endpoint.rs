@@ -30,7 +30,14 @@ pub(crate) struct KafkaEndpoint {
     pub(crate) registry: Option<RegistryEndpoint>,
 }
 
-impl KafkaEndpoint {
+/// What a user's file and flags configure.
+pub(crate) struct ClientConfig {
+    pub(crate) endpoint: KafkaEndpoint,
+    /// The names of the settings for the application's consumers and producers.
+    pub(crate) unapplied: Vec<String>,
+}
+
+impl ClientConfig {
     /// `servers` and `overrides` replace the settings of the file.
     pub(crate) fn from_file(
         servers: Option<&str>,
@@ -52,9 +59,12 @@ impl KafkaEndpoint {
         for (name, value) in overrides {
             settings.replace(name, name, value);
         }
-        Self::from_settings(settings)
+        let unapplied = settings.take_application_settings();
+        Ok(Self { endpoint: KafkaEndpoint::from_settings(settings)?, unapplied })
     }
+}
 
+impl KafkaEndpoint {
     /// Never reads a file.
     pub(crate) fn from_secret(source: SecretSource<'_>) -> Result<Self, ConfigError> {
         let mut settings = source.to_settings()?;
@@ -65,6 +75,7 @@ impl KafkaEndpoint {
             ));
         }
         jaas::expand(&mut settings)?;
+        settings.take_application_settings();
         Self::from_settings(settings)
     }
 

@@ -16,7 +16,8 @@ mod settings;
 mod tests;
 mod tls;
 
-pub(crate) use self::endpoint::KafkaEndpoint;
+pub(crate) use self::endpoint::{ClientConfig, KafkaEndpoint};
+pub(crate) use self::error::ConfigError;
 pub(crate) use self::registry::RegistryEndpoint;
 pub(crate) use self::sasl::{OAuthSettings, PasswordMechanism, Sasl, TokenEndpoint, TokenSource};
 pub(crate) use self::secret::SecretSource;

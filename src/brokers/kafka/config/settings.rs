@@ -167,8 +167,15 @@ impl ClientSettings {
         })
     }
 
-    pub(super) fn refuse_remaining(mut self) -> Result<(), ConfigError> {
-        self.values.retain(|name, _| !APPLICATION_SETTINGS.iter().any(|prefix| name.starts_with(prefix)));
+    /// Returns the names of the settings that don't apply to Redrive.
+    pub(super) fn take_application_settings(&mut self) -> Vec<String> {
+        let taken = self
+            .values
+            .extract_if(.., |name, _| APPLICATION_SETTINGS.iter().any(|prefix| name.starts_with(prefix)));
+        taken.filter(|(_, setting)| !setting.value.is_empty()).map(|(_, setting)| setting.name).collect()
+    }
+
+    pub(super) fn refuse_remaining(self) -> Result<(), ConfigError> {
         let remaining = self.values.into_values().filter(|setting| !setting.value.is_empty());
         let names: Vec<_> = remaining.map(|setting| setting.name).collect();
         if names.is_empty() { Ok(()) } else { Err(ConfigError::Unsupported(names)) }

@@ -3,7 +3,6 @@ use std::collections::BTreeMap;
 use rstest::rstest;
 use tempfile::NamedTempFile;
 
-use super::error::ConfigError;
 use super::*;
 
 const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
@@ -17,7 +16,8 @@ fn temporary_file(content: impl AsRef<[u8]>) -> NamedTempFile {
 /// Also checks that a worker would get the same endpoint, and that it prints no password.
 fn from_file(content: impl AsRef<[u8]>) -> Result<KafkaEndpoint, ConfigError> {
     let endpoint =
-        KafkaEndpoint::from_file(Some("kafka://kafka:9092"), Some(temporary_file(content).path()), &[])?;
+        ClientConfig::from_file(Some("kafka://kafka:9092"), Some(temporary_file(content).path()), &[])?
+            .endpoint;
     assert_eq!(KafkaEndpoint::from_secret(SecretSource::new(&endpoint.to_secret())).unwrap(), endpoint);
     assert!(!format!("{endpoint:?}").contains("hunter"));
     Ok(endpoint)
@@ -96,7 +96,7 @@ fn bad_setting_is_refused_by_name_without_its_value(#[case] content: &str, #[cas
 #[case("SASL_SSL://a:1", None)]
 #[case("amqp://a:1", None)]
 fn servers_are_hosts_with_ports(#[case] servers: &str, #[case] expected: Option<&str>) {
-    let endpoint = KafkaEndpoint::from_file(Some(servers), None, &[]);
+    let endpoint = ClientConfig::from_file(Some(servers), None, &[]).map(|config| config.endpoint);
     assert_eq!(endpoint.ok().map(|endpoint| endpoint.address()).as_deref(), expected);
 }
 

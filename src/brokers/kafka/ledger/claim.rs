@@ -37,8 +37,10 @@ pub(crate) struct LedgerClaim {
     topic: Arc<DeadLetterTopic>,
     about: TopicIdentity,
     producer: RecordProducer,
-    /// A random name, which also makes the keys of its entries unique.
+    /// A random name, which makes the keys of its entries unique.
     name: String,
+    /// `name`, and after a space the replay and its user, which a waiting replay reports.
+    holder: String,
     /// The id of the ledger topic; `None` if only the file is written.
     pub(crate) ledger_id: Option<String>,
     file: Option<LockedFile>,
@@ -57,12 +59,15 @@ impl LedgerClaim {
     pub(crate) async fn take(
         topic: Arc<DeadLetterTopic>,
         producer: RecordProducer,
+        replay: &str,
         planned: Option<&EndOffsets>,
         wait: Duration,
     ) -> Result<Self, LedgerError> {
         let deadline = Instant::now() + wait;
         let last_holder = timeout(wait.max(POLL_INTERVAL), topic.last_holder.clone().lock_owned()).await;
-        let last_holder = last_holder.map_err(|_| LedgerError::in_use(topic.name()))?;
+        let Ok(last_holder) = last_holder else {
+            return Err(to_held_error(&*topic.shared.lock().await, topic.name()));
+        };
         let snapshot = topic.snapshot().await?;
         let about = identify(&snapshot.source.topic);
         check_unchanged(&snapshot, planned)?;
@@ -80,8 +85,18 @@ impl LedgerClaim {
         }
         let random = getrandom::u64().map_err(|error| LedgerError::Unusable(error.to_string()))?;
         let name = format!("{random:016x}");
-        let mut claim =
-            Self { topic, about, producer, name, ledger_id, file, last_entry: Mutex::default(), last_holder };
+        let holder = format!("{name} {replay} of {}", topic.client.endpoint().user());
+        let mut claim = Self {
+            topic,
+            about,
+            producer,
+            name,
+            holder,
+            ledger_id,
+            file,
+            last_entry: Mutex::default(),
+            last_holder,
+        };
         if claim.ledger_id.is_some() {
             claim.take_in_topic(deadline).await?;
             claim.append_file().await?;
@@ -103,12 +118,12 @@ impl LedgerClaim {
                 claimed_at = contents.claimed_at;
                 silent_since = Instant::now();
                 if silent_since >= deadline {
-                    return Err(LedgerError::in_use(self.topic.name()));
+                    return Err(to_held_error(&shared, self.topic.name()));
                 }
             }
             if is_free || silent_since.elapsed() >= LEASE {
-                *self.last_holder = Some(self.name.clone());
-                shared.write_claim(&self.producer, Some(self.name.clone())).await?;
+                *self.last_holder = Some(self.holder.clone());
+                shared.write_claim(&self.producer, Some(self.holder.clone())).await?;
                 if self.check_held(&shared).is_ok() {
                     return Ok(());
                 }
@@ -134,8 +149,8 @@ impl LedgerClaim {
 
     fn check_held(&self, shared: &SharedLedger) -> Result<(), LedgerError> {
         self.check_ledger(shared)?;
-        if shared.contents.holder.as_ref() != Some(&self.name) {
-            return Err(LedgerError::in_use(self.topic.name()));
+        if shared.contents.holder.as_ref() != Some(&self.holder) {
+            return Err(to_held_error(shared, self.topic.name()));
         }
         Ok(())
     }
@@ -235,7 +250,7 @@ impl LedgerClaim {
     }
 
     pub(crate) async fn renew(&self) -> Result<(), LedgerError> {
-        self.replace_holder(Some(self.name.clone())).await
+        self.replace_holder(Some(self.holder.clone())).await
     }
 
     pub(crate) async fn release(&self) -> Result<(), LedgerError> {
@@ -258,6 +273,13 @@ impl LedgerClaim {
             sleep(POLL_INTERVAL).await;
         }
     }
+}
+
+fn to_held_error(shared: &SharedLedger, topic: &str) -> LedgerError {
+    let Some((_, replay)) = shared.contents.holder.as_ref().and_then(|holder| holder.split_once(' ')) else {
+        return LedgerError::in_use(topic);
+    };
+    BrokerError::InUse { action: format!("take over the topic {topic:?} from the replay {replay:?}") }.into()
 }
 
 /// A plan is valid only for the topic and the ledger from which it was made.

@@ -85,6 +85,7 @@ pub(crate) struct DeadLetterTopic {
 struct KnownLedger {
     status: LedgerStatus,
     settled: OffsetSet,
+    only_in_file: OffsetSet,
 }
 
 impl DeadLetterTopic {
@@ -172,7 +173,8 @@ impl DeadLetterTopic {
     /// Uses the entries of the ledger topic that were read so far.
     pub(super) async fn snapshot_of(&self, topic: Topic) -> Result<TopicSnapshot, LedgerError> {
         // What is known is copied first, so that only a truncated log can end before it.
-        let KnownLedger { status: mut ledger, mut settled } = self.read_ledgers(identify(&topic)).await?;
+        let KnownLedger { status: mut ledger, mut settled, mut only_in_file } =
+            self.read_ledgers(identify(&topic)).await?;
         let source = self.to_source(topic);
         let examined = source.index.lock().examined.clone();
         let ranges = self.client.offset_ranges(&source.topic).await?;
@@ -187,6 +189,8 @@ impl DeadLetterTopic {
         let total = all.count();
         let unsettled = all.without(&settled);
         ledger.settled = total - unsettled.count();
+        only_in_file.remove_expired(&ranges);
+        ledger.only_in_file = only_in_file.count();
         let mut index = source.index.lock();
         if examined.find_beyond(&ranges).is_some() {
             *index = RecordIndex::default();
@@ -219,9 +223,11 @@ impl DeadLetterTopic {
             file: self.file.as_ref().map(|file| file.path.clone()),
             start: shared.contents.started.or(local.started),
             settled: 0,
+            only_in_file: 0,
             of_other_groups: 0,
         };
-        Ok(KnownLedger { status, settled: local.settled.with(&shared.contents.settled) })
+        let only_in_file = local.settled.without(&shared.contents.settled);
+        Ok(KnownLedger { status, settled: only_in_file.clone().with(&shared.contents.settled), only_in_file })
     }
 
     /// Keeps the index for as long as the topic keeps its id.

@@ -7,8 +7,9 @@ use super::state::LedgerContents;
 use super::status::LedgerAccess;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::{KafkaClient, OffsetAt, Operation, RecordProducer, Topic};
-use crate::brokers::kafka_options::LEDGER_CONFIGS;
+use crate::brokers::kafka_options::{LEDGER_CONFIGS, MAX_TOPIC_LENGTH};
 use crate::replay::record::NewRecord;
+use crate::replay::topic::LEDGER_SUFFIX;
 
 pub(super) struct SharedLedger {
     client: KafkaClient,
@@ -33,6 +34,30 @@ impl SharedLedger {
 
     /// Checks the topic, and reads its new records. Safe to cancel.
     pub(super) async fn refresh(&mut self, about: &TopicIdentity) -> Result<(), BrokerError> {
+        let access = self.read(about).await?;
+        let is_known = !matches!(access, LedgerAccess::Hidden | LedgerAccess::Unsafe(_));
+        self.access = if is_known && self.contents.started.is_none() {
+            self.check_default_ledger(about).await?.map_or(access, LedgerAccess::Unsafe)
+        } else {
+            access
+        };
+        Ok(())
+    }
+
+    /// Why this ledger must not be started: with two ledgers, each would repeat the replays of the other.
+    async fn check_default_ledger(&self, about: &TopicIdentity) -> Result<Option<String>, BrokerError> {
+        let name = format!("{}{LEDGER_SUFFIX}", about.topic);
+        if name == self.name || name.len() > MAX_TOPIC_LENGTH {
+            return Ok(None);
+        }
+        let mut default = Self::new(self.client.clone(), name.clone());
+        let is_fit = matches!(default.read(about).await?, LedgerAccess::Writable | LedgerAccess::ReadOnly);
+        Ok((is_fit && default.contents.started.is_some()).then(|| {
+            format!("lists no replay of this topic, whose ledger is {name:?}: use that ledger, or delete it to forget its replays")
+        }))
+    }
+
+    async fn read(&mut self, about: &TopicIdentity) -> Result<LedgerAccess, BrokerError> {
         let described = match self.client.describe_topic(&self.name).await {
             _ if about.topic_id.is_empty() => Err(LedgerAccess::Unsafe(
                 "needs topic ids, which this broker lacks: use Kafka 3.6 or newer".to_owned(),
@@ -49,11 +74,10 @@ impl SharedLedger {
             self.position = 0;
         }
         self.topic = described.as_ref().ok().cloned();
-        self.access = match described {
-            Ok(topic) => self.check_and_read(&topic).await?,
-            Err(access) => access,
-        };
-        Ok(())
+        match described {
+            Ok(topic) => self.check_and_read(&topic).await,
+            Err(access) => Ok(access),
+        }
     }
 
     async fn check_and_read(&mut self, topic: &Topic) -> Result<LedgerAccess, BrokerError> {

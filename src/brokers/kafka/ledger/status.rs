@@ -16,6 +16,8 @@ pub(crate) struct LedgerStatus {
     pub(crate) start: Option<Timestamp>,
     /// The settled records that the dead-letter topic still has.
     pub(crate) settled: u64,
+    /// The settled records that the file lists, and the ledger topic lacks.
+    pub(crate) only_in_file: u64,
     /// The unsettled records of other consumer groups that this client's reads have left out.
     pub(crate) of_other_groups: u64,
 }

@@ -8,6 +8,7 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::brokers::kafka::config::ClientConfig;
 use crate::replay::body::schema::SchemaFailure::{
     Mismatch, NotAllowed, Refused, TooLarge, Unknown, Unreachable,
 };
@@ -167,7 +168,7 @@ impl MockRegistry {
         tokio::spawn(axum::serve(listener, router).into_future());
         let url = format!("http://{address}/api/");
         let endpoint =
-            KafkaEndpoint::from_file(Some(&address), None, &[("schema.registry.url", &url)]).unwrap();
+            ClientConfig::from_file(Some(&address), None, &[("schema.registry.url", &url)]).unwrap().endpoint;
         Self { reader: SchemaReader::new(&endpoint, &AddressGuard::new(allow_local, [])), requests }
     }
 

@@ -31,6 +31,8 @@ use crate::replay::engine::Tag;
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct SessionSetup {
+    /// The replay as `namespace/name`.
+    pub(crate) replay: String,
     pub(crate) topic: Arc<DeadLetterTopic>,
     pub(crate) context: Arc<dyn TopicContext>,
     pub(crate) placement: Arc<dyn RecordPlacement>,
@@ -88,13 +90,14 @@ impl KafkaSession {
     }
 
     async fn take_claim(&self, wait: Duration) -> Result<LedgerClaim, LedgerError> {
-        let SessionSetup { topic, end_offsets, first_ledger_id, .. } = &self.setup;
+        let SessionSetup { replay, topic, end_offsets, first_ledger_id, .. } = &self.setup;
         let planned = end_offsets.clone().map(|planned| EndOffsets {
             ledger_id: planned.ledger_id.or_else(|| first_ledger_id.get().cloned()),
             ..planned
         });
         let claim =
-            LedgerClaim::take(topic.clone(), self.ledger_producer.clone(), planned.as_ref(), wait).await?;
+            LedgerClaim::take(topic.clone(), self.ledger_producer.clone(), replay, planned.as_ref(), wait)
+                .await?;
         if let Some(id) = &claim.ledger_id {
             first_ledger_id.get_or_init(|| id.clone());
         }

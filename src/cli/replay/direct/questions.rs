@@ -32,6 +32,7 @@ pub(super) async fn ask_before_plan(
     if let Some(file) = ledger.file.as_ref().filter(|file| !file.exists()) {
         eprintln!("warning: --ledger: {file:?} is a new file, so it lists no earlier replay");
     }
+    arguments.broker.kafka.warn_of_new_ledger(&ledger);
     if let Some(commands) = &ledger.admin_commands {
         eprintln!("You may not write the shared ledger {:?}. An administrator can change that:", ledger.name);
         commands.iter().for_each(|command| eprintln!("  {}", clean(command)));

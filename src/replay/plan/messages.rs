@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io::{Read, Write};
+use std::ops::Range;
 use std::sync::Arc;
 
 use flate2::Compression;
@@ -60,8 +61,10 @@ pub(crate) struct PlanChecklist {
     messages: Arc<PlannedMessages>,
     /// The positions, ordered by their fingerprints.
     sorted: Arc<Vec<u32>>,
-    /// At the first entry of each fingerprint: how many of its entries this pass has used.
+    /// At the first position of each fingerprint: how many of its positions this pass has used.
     used: Vec<u32>,
+    /// The position after the last match. Messages usually arrive in the order of the plan, and then need no search.
+    expected: u32,
     pass: u32,
     /// A bit for each position.
     moved: Vec<u8>,
@@ -95,6 +98,7 @@ impl PlanChecklist {
             used: vec![0; sorted.len()],
             messages: messages.clone(),
             sorted: Arc::new(sorted),
+            expected: 0,
             pass: 0,
             moved,
             is_repeated,
@@ -133,12 +137,18 @@ impl PlanChecklist {
         if std::mem::replace(&mut self.pass, pass) != pass {
             self.rewind();
         }
-        let first = self.sorted.partition_point(|position| self.fingerprint_at(*position) < fingerprint);
+        let expected = [self.expected];
+        let positions = if self.is_only_at(fingerprint, self.expected) {
+            &expected
+        } else {
+            &self.sorted[self.search(fingerprint)]
+        };
+        let first = *positions.first()? as usize;
         loop {
-            let entry = self.sorted.get(first + *self.used.get(first)? as usize);
-            let entry = entry.filter(|position| self.fingerprint_at(**position) == fingerprint)?;
-            let position = PlanPosition(*entry as usize);
+            let unused = *positions.get(self.used[first] as usize)?;
+            let position = PlanPosition(unused as usize);
             self.used[first] += 1;
+            self.expected = unused + 1;
             if !self.has_moved(position) && !self.withheld.contains(&position) {
                 return Some(position);
             }
@@ -170,6 +180,17 @@ impl PlanChecklist {
         self.withheld.extend(self.is_repeated[position.0].then_some(position));
     }
 
+    fn is_only_at(&self, fingerprint: Fingerprint, position: u32) -> bool {
+        self.messages.0.get(position as usize) == Some(&fingerprint) && !self.is_repeated[position as usize]
+    }
+
+    /// The entries of `sorted` with this fingerprint.
+    fn search(&self, fingerprint: Fingerprint) -> Range<usize> {
+        let start = self.sorted.partition_point(|position| self.fingerprint_at(*position) < fingerprint);
+        let end = self.sorted.partition_point(|position| self.fingerprint_at(*position) <= fingerprint);
+        start..end
+    }
+
     fn fingerprint_at(&self, position: u32) -> Fingerprint {
         self.messages.0[position as usize]
     }
@@ -198,6 +219,13 @@ mod tests {
             let found = positions(&mut checklist, pass, &[1, 7, 5, 7, 7, 3, 3, 9]);
             assert_eq!(found, [None, Some(0), None, Some(2), None, Some(1), None, None]);
         }
+    }
+
+    #[test]
+    fn checklist_matches_a_message_once_whether_it_arrives_in_order_or_not() {
+        let mut checklist = PlanChecklist::new(&plan(&[5, 3, 9]), None, &[]);
+        let found = positions(&mut checklist, 1, &[3, 5, 3, 9, 9]);
+        assert_eq!(found, [Some(1), Some(0), None, Some(2), None]);
     }
 
     #[test]

@@ -4,7 +4,7 @@ use sha2::{Digest, Sha256};
 
 use super::death;
 use super::message::{HeaderValue, Message, Properties};
-use super::record_view::identifying_items;
+use super::record_view::{RecordView, identifying_items};
 
 /// Headers that the broker changes with every delivery, even if a message is only inspected or read again after a
 /// crash. Hashing them would give the two copies different ids.
@@ -14,15 +14,19 @@ const COUNTERS: [&str; 2] = ["x-delivery-count", "x-acquired-count"];
 ///
 /// It is a hash of the run, the exchange and routing key, all properties and headers except the delivery counters, the
 /// body and the time of the last death. Reading the message again gives the same id. Two messages share an id only if
-/// they are equal in all of these, and the plan counts such messages.
+/// they are equal in all of these, and the plan counts such messages. The id of a Kafka record covers its topic id,
+/// position, timestamp and key instead.
 #[must_use]
 pub fn replay_id(run: &str, message: &Message) -> String {
-    let digest = digest(run, message);
+    let digest = match RecordView::of(&message.properties) {
+        Some(record) => record_digest(run, record),
+        None => digest(run, message),
+    };
     let id = digest[..16].iter().fold(0, |number, byte| number << 8 | u128::from(*byte));
     format!("{id:032x}")
 }
 
-/// The first 64 bits of the id, for counting duplicates.
+/// A hash of the whole message, for counting duplicates. For an AMQP message it is the first 64 bits of the id.
 #[must_use]
 pub fn short_id(run: &str, message: &Message) -> u64 {
     let digest = digest(run, message);
@@ -37,6 +41,18 @@ fn digest(run: &str, message: &Message) -> [u8; 32] {
     hash.properties(&message.properties);
     hash.number(death::last_time(message));
     hash.bytes(&message.body);
+    hash.0.finalize().into()
+}
+
+/// A truncated partition uses its offsets again, so the position alone is not enough.
+fn record_digest(run: &str, record: RecordView<'_>) -> [u8; 32] {
+    let mut hash = Hash(Sha256::new());
+    hash.bytes(run.as_bytes());
+    hash.bytes(record.topic_id.as_bytes());
+    hash.bytes(&record.position.partition.to_be_bytes());
+    hash.bytes(&record.position.offset.to_be_bytes());
+    hash.bytes(&record.timestamp.to_be_bytes());
+    hash.bytes(record.key.unwrap_or_default());
     hash.0.finalize().into()
 }
 

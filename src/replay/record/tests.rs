@@ -10,6 +10,7 @@ use crate::replay::export::{ExportReader, ExportRules, ExportedMessage};
 use crate::replay::failure::FailureContext;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::framework::{FrameworkColumn, FrameworkTable, RowSuggestion};
+use crate::replay::id::replay_id;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::relocate::restore;
 use crate::replay::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnKey};
@@ -318,4 +319,19 @@ fn key_is_hidden_with_the_body_and_earlier_values_with_their_header() {
     assert_eq!(by_key.evaluate(&message), Ok(true));
     assert!(by_key.variables().body && by_key.evaluate(&Message::default()).is_err());
     assert!(Expression::new("recordKey == ''", false).unwrap_err().message.contains("allowBody"));
+}
+
+#[test]
+fn equal_records_share_a_replay_id_only_at_the_same_position_and_in_the_same_run() {
+    let id = replay_id("run", &read(record("")));
+    assert_eq!(replay_id("run", &read(record(""))), id);
+    assert_ne!(replay_id("other", &read(record(""))), id);
+    for other in [
+        read(Record { partition: 2, ..record("") }),
+        read(Record { offset: 8, ..record("") }),
+        read(Record { timestamp: REPLAYED_AT, ..record("") }),
+        record("").into_message("orders-dlt", "recreated"),
+    ] {
+        assert_ne!(replay_id("run", &other), id);
+    }
 }

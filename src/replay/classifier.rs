@@ -305,7 +305,8 @@ impl ReplayClassifier {
         }
         match &self.target {
             ReplayTarget::Queue(queue) => {
-                let key = first_routing_key(&message, self.queues());
+                let key =
+                    self.replay_exchange.as_ref().and_then(|_| first_routing_key(&message, self.queues()));
                 let to = match (&self.replay_exchange, &key) {
                     (Some(exchange), Some(routing_key)) => PublishAddress { exchange, routing_key },
                     _ => PublishAddress { exchange: "", routing_key: queue },

@@ -154,10 +154,13 @@ impl<'a> FailureContext<'a> {
         // A library that leaves the retries to the broker counts one attempt.
         by_library.filter(|attempts| *attempts > 1).or_else(|| {
             let rejections = death::rejections(message);
+            if rejections == 0 {
+                return by_library;
+            }
             // A consumer that publishes a copy acknowledges its last attempt.
             let is_copy =
                 death::last(message).as_ref().is_some_and(|last| is_end_of_delay(last, message, self));
-            (rejections > 0).then(|| rejections.saturating_add(is_copy.into())).or(by_library)
+            Some(rejections.saturating_add(is_copy.into()))
         })
     }
 }

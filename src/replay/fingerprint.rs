@@ -1,6 +1,6 @@
 //! Fingerprints identify the messages of a queue, including those without an id.
 
-use std::fmt::{self, Write as _};
+use std::fmt;
 use std::str::FromStr;
 
 use super::id::short_id;
@@ -28,8 +28,9 @@ impl Fingerprint {
 
 impl fmt::Display for Fingerprint {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut digits = self.0.to_be_bytes().into_iter().flat_map(|byte| [byte >> 4, byte & 0xF]);
-        digits.try_for_each(|digit| formatter.write_char(LETTERS[usize::from(digit)].into()))
+        let to_letters = |byte: u8| [byte >> 4, byte & 0xF].map(|digit| LETTERS[usize::from(digit)]);
+        let letters = self.0.to_be_bytes().map(to_letters);
+        formatter.write_str(&String::from_utf8_lossy(letters.as_flattened()))
     }
 }
 

@@ -25,8 +25,8 @@ pub(super) enum TypedHeader {
 impl HeaderTypes {
     /// Converts the `typed` headers to this form. A value that can't be converted is not from Redrive, and is kept.
     pub(super) fn convert(self, headers: &mut HeaderTable, typed: &[(&str, TypedHeader)]) {
-        for (name, kind) in typed {
-            let Some(value) = headers.get_mut(*name) else { continue };
+        for (name, value) in headers {
+            let Some((_, kind)) = typed.iter().find(|(typed_name, _)| typed_name == name) else { continue };
             let converted = match self {
                 Self::Any => from_string(value, *kind),
                 Self::Strings => to_string(value),

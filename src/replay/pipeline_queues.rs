@@ -83,11 +83,13 @@ impl PipelineQueues {
 
     /// Removes the headers that a replay of another pipeline has written. Consumers copy them to follow-up messages.
     pub fn remove_foreign_headers(&self, message: &mut Message) {
-        let Some(headers) = &mut message.properties.headers else { return };
         // Released versions did not write the work queue.
-        let writer =
-            [header::WORK_QUEUE, origin::header::QUEUE].into_iter().find_map(|name| headers.get(name));
-        if writer.and_then(HeaderValue::as_text).is_some_and(|queue| !self.contains(queue)) {
+        let writer = [header::WORK_QUEUE, origin::header::QUEUE]
+            .into_iter()
+            .find_map(|name| message.properties.header(name));
+        if writer.and_then(HeaderValue::as_text).is_some_and(|queue| !self.contains(queue))
+            && let Some(headers) = &mut message.properties.headers
+        {
             headers.retain(|name, _| !name.starts_with(OWN_HEADERS));
         }
     }

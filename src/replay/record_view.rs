@@ -50,6 +50,7 @@ pub(crate) struct RecordView<'a> {
 
 impl<'a> RecordView<'a> {
     /// `None` for a message that is not a record.
+    #[inline]
     pub(crate) fn of(properties: &'a Properties) -> Option<Self> {
         use HeaderValue::{Bool, Bytes, I32, I64, Short, U32};
         let [
@@ -93,6 +94,7 @@ impl<'a> RecordView<'a> {
     }
 }
 
+#[inline]
 fn reserved_items(headers: &HeaderTable) -> Option<&[HeaderValue]> {
     match headers.first_key_value()? {
         (name, HeaderValue::Array(items)) if name == RESERVED_HEADER => {
@@ -103,6 +105,7 @@ fn reserved_items(headers: &HeaderTable) -> Option<&[HeaderValue]> {
     }
 }
 
+#[inline]
 pub(crate) fn is_record(properties: &Properties) -> bool {
     properties.headers.as_ref().and_then(reserved_items).is_some()
 }

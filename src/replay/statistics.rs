@@ -159,9 +159,13 @@ impl MessageStatistics {
         let header = |name: &str| message.properties.header(name).and_then(HeaderValue::printed);
         let origin = self.record_origin(message).or_else(|| self.published_origin(message));
         let origin = Some(origin.unwrap_or_else(|| "unknown origin".to_owned()));
+        let error_type = match &cause.cause {
+            Cause::Error { error_type: Some(known), .. } => Some(known.clone()),
+            _ => self.frameworks.error_type(message),
+        };
         let parts = [
             Failure::read(message, self.context()).reason,
-            self.frameworks.error_type(message),
+            error_type,
             header("x-opt-category"),
             header("x-error-stack-hash"),
             Some(self.age(cause.time).to_owned()),

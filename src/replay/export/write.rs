@@ -142,7 +142,9 @@ fn write_scalar<S: Serializer>(value: &HeaderValue, serializer: S) -> Result<S::
         HeaderValue::F32(number) if number.is_finite() => {
             number.to_string().parse::<f64>().ok().serialize(serializer)
         }
-        // Booleans, integers and void. NaN and infinity are strings.
+        HeaderValue::I32(number) => number.serialize(serializer),
+        HeaderValue::I64(number) => number.serialize(serializer),
+        // Booleans, other integers and void. NaN and infinity are strings.
         other => {
             other.printed().map(|text| text.parse().unwrap_or(Value::String(text))).serialize(serializer)
         }

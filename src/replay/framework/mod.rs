@@ -144,12 +144,16 @@ pub(super) fn formats_with(
 
 /// One bit for each row that applies to a record.
 pub(super) fn matching_record_rows(message: &Message) -> u32 {
-    // The first letters of the headers rule out most prefixes without a search.
+    // The first letters of the headers rule out most markers without a search.
     let initial = |name: &str| name.bytes().next().map_or(0, usize::from);
     let mut has_initial = [false; 256];
     message.properties.shown_headers().for_each(|(name, _)| has_initial[initial(name)] = true);
     let is_present = |marker: &FrameworkMarker| match marker {
-        FrameworkMarker::HeaderPrefix(prefix) if !has_initial[initial(prefix)] => false,
+        FrameworkMarker::HeaderPrefix(name) | FrameworkMarker::Field(FieldLocation::Header(name))
+            if !has_initial[initial(name)] =>
+        {
+            false
+        }
         _ => marker.is_in(message),
     };
     let applies = |row: &FrameworkFormat| row.markers.is_empty() || row.markers.iter().any(is_present);

@@ -24,7 +24,7 @@ use crate::brokers::rabbitmq::tls;
 /// Shorter than the library's own timeout, whose error does not name the broker.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
-const BUFFER_BYTES: usize = 64 * 1024;
+const BUFFER_BYTES: usize = 256 * 1024;
 
 const USE_PASSWORD: [u8; 2] = [5, 2];
 const PASSWORD_ACCEPTED: [u8; 2] = [1, 0];

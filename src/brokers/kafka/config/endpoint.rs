@@ -75,7 +75,6 @@ impl KafkaEndpoint {
             ));
         }
         jaas::expand(&mut settings)?;
-        settings.take_application_settings();
         Self::from_settings(settings)
     }
 

@@ -118,6 +118,14 @@ fn secret_cannot_name_a_local_file(#[case] key: &str, #[case] value: &str) {
     assert!(error.to_string().contains("names a file"), "{error}");
 }
 
+#[rstest]
+#[case("group.id", "orders")]
+#[case("client.properties", "group.id=orders")]
+fn setting_of_an_application_is_refused_in_a_secret(#[case] key: &str, #[case] value: &str) {
+    let error = from_secret(&[(key, value)]).unwrap_err();
+    assert!(error.to_string().contains("group.id"), "{error}");
+}
+
 #[test]
 fn secret_of_a_strimzi_user_with_a_password_uses_scram_sha_512() {
     let jaas = format!(r#"{SCRAM} username="app" password="hunter";"#);

@@ -24,8 +24,8 @@ pub(crate) use self::state::HeldMessage;
 use self::state::{Connection, SharedState};
 use self::writer::{MemoryLock, MemoryWriter};
 use super::interface::{
-    Broker, BrokerError, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth, ListedQueue,
-    OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
+    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth,
+    ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
 };
 use crate::replay::settings::RunSettings;
 use crate::topology::routes::roles::{QueueRoutes, RouteRole};
@@ -51,6 +51,12 @@ impl MemoryBroker {
 }
 
 impl Broker for MemoryBroker {
+    fn capabilities(&self) -> Capabilities {
+        let state = self.state.0.borrow();
+        let has_consumer_groups = state.queues.values().any(|queue| queue.offsets_per_message.is_some());
+        Capabilities { has_consumer_groups, ..Capabilities::RABBITMQ }
+    }
+
     fn id(&self) -> BoxFuture<'_, Result<Option<String>, BrokerError>> {
         Box::pin(async move { self.connect().map(|_| Some("memory".to_owned())) })
     }

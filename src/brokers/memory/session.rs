@@ -279,7 +279,8 @@ impl TransferSession for MemorySession {
             self.shared.connection.read(|state| {
                 let Some(queue) = state.queues.get(queue) else { return Ok(CountedQueue::Missing) };
                 let consumers = queue.consumers.len() as u64;
-                Ok(CountedQueue::Counted(QueueDepth { ready: queue.ready(), consumers, is_delayed: false }))
+                let ready = queue.activity().ready;
+                Ok(CountedQueue::Counted(QueueDepth { ready, consumers, is_delayed: false }))
             })
         })
     }

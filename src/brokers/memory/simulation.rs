@@ -1,4 +1,4 @@
-//! What a simulation needs beyond the other tests: consumers with a prefetch, delay queues, and statistics that lag.
+//! What a simulation needs beyond the other tests: consumers with a prefetch, delay queues, lagging statistics, offsets.
 
 use std::time::Duration;
 
@@ -39,6 +39,22 @@ impl MemoryBroker {
             let ClientActivity { ready, held, .. } = queue.statistics.unwrap_or_default();
             queue.statistics = Some(ClientActivity { ready, held, published_per_second, ..queue.counters });
         });
+    }
+
+    /// Shows only committed offsets and the lag, which includes the messages that a consumer holds.
+    pub(crate) fn count_offsets(&self, name: &str, per_message: u64) {
+        self.change_queue(name, |queue| queue.offsets_per_message = Some(per_message));
+    }
+
+    /// Updates the producers' rate by the growth of the end offset, and returns that offset.
+    pub(crate) fn report_rate(&self, name: &str, earlier_end: u64, elapsed: Duration) -> u64 {
+        self.change_queue(name, |queue| {
+            let activity = queue.activity();
+            let end = activity.acknowledged + activity.ready;
+            queue.counters.published_per_second =
+                end.saturating_sub(earlier_end) as f64 / elapsed.as_secs_f64();
+            end
+        })
     }
 
     /// Requests for counts time out while messages still move, as on a broker whose management API is overloaded.

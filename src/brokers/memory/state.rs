@@ -41,6 +41,8 @@ pub(super) struct MemoryQueue {
     pub(super) statistics: Option<ClientActivity>,
     /// Set for an application's delay queue. The test moves its messages.
     pub(super) delay: Option<Duration>,
+    /// Set if observers see only offsets, as on Kafka. An acknowledgement is then a commit.
+    pub(super) offsets_per_message: Option<u64>,
 }
 
 pub(super) struct StoredMessage {
@@ -64,6 +66,16 @@ impl MemoryQueue {
     }
 
     pub(super) fn activity(&self) -> ClientActivity {
+        if let Some(offsets) = self.offsets_per_message {
+            let committed = offsets * self.counters.acknowledged;
+            let lag = offsets * self.depth();
+            return ClientActivity {
+                ready: lag,
+                delivered: committed,
+                acknowledged: committed,
+                ..self.counters
+            };
+        }
         let ready = self.ready();
         ClientActivity { ready, held: self.depth() - ready, ..self.counters }
     }

@@ -4,6 +4,7 @@
 //! returned. Times count from the start of the replay.
 
 mod causes;
+mod commits;
 mod evidence;
 mod groups;
 mod live_failures;
@@ -15,6 +16,7 @@ mod tests;
 use std::time::Duration;
 
 pub(crate) use self::causes::RemainingCauses;
+use self::commits::UncommittedRecords;
 use self::evidence::RoundEvidence;
 pub use self::evidence::TargetCounts;
 pub(crate) use self::evidence::{FailureTime, TargetSample};
@@ -98,6 +100,8 @@ pub struct AdaptivePace {
     read_began: Duration,
     search_began: Option<Duration>,
     lowest_depth: Option<u64>,
+    /// `None` if the broker counts ready messages.
+    uncommitted: Option<UncommittedRecords>,
     moved: u64,
     empty_rounds: u64,
     /// The messages of a round whose result has stayed unknown. No further round follows it.
@@ -123,6 +127,7 @@ impl AdaptivePace {
             read_began: Duration::ZERO,
             search_began: None,
             lowest_depth: None,
+            uncommitted: None,
             moved: 0,
             empty_rounds: 0,
             unfinished: 0,
@@ -131,6 +136,11 @@ impl AdaptivePace {
 
     pub(crate) fn with_failure_time(self, failure_time: FailureTime) -> Self {
         Self { failure_time, ..self }
+    }
+
+    /// Whether the depth of the target is the lag of a consumer group.
+    pub(crate) fn with_lag(self, is_lag: bool) -> Self {
+        Self { uncommitted: is_lag.then(UncommittedRecords::default), ..self }
     }
 
     /// Whether an earlier replay has overloaded the dependency.
@@ -195,6 +205,9 @@ impl AdaptivePace {
     /// Ends a read, and decides the next step. `target` must be from before the read.
     pub(crate) fn next_step(&mut self, target: TargetSample, pace: &RunPace, now: Duration) -> AdaptiveStep {
         self.lowest_depth = self.lowest_depth.into_iter().chain(target.counts.depth).min();
+        if let Some(uncommitted) = &mut self.uncommitted {
+            uncommitted.add_sample(target.counts.delivered, self.read_began);
+        }
         // Reading takes a bounded share of the time, however deep the queue is.
         let read_time = now.saturating_sub(self.read_began);
         if let Some(wait) = self.await_result(target, read_time, now) {
@@ -222,6 +235,7 @@ impl AdaptivePace {
             messages: messages.iter().map(|message| message.id).collect(),
             per_second,
             max_target_depth: self.lowest_depth.unwrap_or_default()
+                + self.uncommitted.as_ref().map_or(0, |uncommitted| uncommitted.estimate)
                 + u64::from(per_second).max(MAX_TESTS) / 2,
             time_limit: 2 * WINDOW * slowdown,
             is_test,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::super::thresholds::{STATISTICS_INTERVAL, TEST_MESSAGES, WINDOW};
+use super::super::thresholds::{STATISTICS_INTERVAL, TEST_MESSAGES, TOLERANCE, WINDOW};
 use super::traffic::TrafficHistory;
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -38,7 +38,11 @@ impl ConsumerHealth {
         traffic: &TrafficHistory,
         discount: FalseAcknowledgements,
     ) -> Option<HealthEvent> {
-        self.successes = proven_successes(traffic, discount).unwrap_or_default();
+        let successes = match discount.are_offsets {
+            true => committed_successes(traffic, discount.for_returns),
+            false => proven_successes(traffic, discount),
+        };
+        self.successes = successes.unwrap_or_default();
         let last = traffic.last()?;
         self.depth = last.dead_letters;
         if self.successes > 0 {
@@ -72,8 +76,16 @@ fn proven_successes(traffic: &TrafficHistory, discount: FalseAcknowledgements) -
     let acknowledged = end.acknowledged - traffic.before(start)?.acknowledged;
     let depth_before = traffic.before(start + margin)?.dead_letters;
     let growth = traffic.last()?.dead_letters.saturating_sub(depth_before);
-    if discount.are_offsets && (growth > 0 || discount.for_returns > 0) {
-        return None;
-    }
     acknowledged.checked_sub(discount.per_dead_letter * growth)?.checked_sub(discount.for_returns)
+}
+
+/// A commit passes every record since the commit before it, which can be long ago. It proves successes only if few of
+/// its offsets have become dead letters.
+fn committed_successes(traffic: &TrafficHistory, returns: u64) -> Option<u64> {
+    let last = traffic.last()?;
+    let start = traffic.before(WINDOW)?;
+    let committed = traffic.before(STATISTICS_INTERVAL)?.acknowledged - start.acknowledged;
+    let depth_before = traffic.lowest_depth_since_commit(start);
+    let failures = last.dead_letters.saturating_sub(depth_before).saturating_add(returns);
+    committed.checked_sub((failures as f64 / TOLERANCE) as u64)
 }

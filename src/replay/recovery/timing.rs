@@ -291,7 +291,8 @@ mod tests {
     #[case::all_fail(10, 10, false)]
     #[case::all_fail_and_markers_take_offsets(40, 10, false)]
     #[case::none_fails(10, 0, true)]
-    fn commits_prove_successes_only_while_no_dead_letter_arrives(
+    #[case::few_fail(100, 1, true)]
+    fn commits_prove_successes_only_while_few_dead_letters_arrive(
         #[case] offsets_per_second: u64,
         #[case] failures_per_second: u64,
         #[case] others_succeed: bool,

@@ -133,6 +133,13 @@ impl TrafficHistory {
         self.starts(0).map(|sample| &sample.counters).find(|sample| now - sample.time >= millis(age))
     }
 
+    /// The lowest depth of the DLQ since the last sample before the commit that `sample` shows.
+    pub(super) fn lowest_depth_since_commit(&self, sample: &TrafficSample) -> u64 {
+        let earlier = self.starts(0).find(|earlier| earlier.counters.acknowledged < sample.acknowledged);
+        let since = earlier.map_or(0, |earlier| earlier.counters.time);
+        self.starts(since).map(|later| later.counters.dead_letters).min().unwrap_or_default()
+    }
+
     /// The counters of deliveries and of held messages have different ages. A delivery has therefore ended only if it
     /// was not held at any time of the following window.
     fn ended_deliveries(&self) -> u64 {

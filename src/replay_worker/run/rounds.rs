@@ -95,6 +95,7 @@ impl Worker {
             .testing_every_cause(criteria.recovery.is_none())
             .after_overload(self.task.plan.run.recovery.follows_overload)
             .with_failure_time(self.task.plan.run.failure_time)
+            .with_lag(self.task.plan.broker.capabilities().has_consumer_groups)
             .below(self.progress.update(|progress| progress.harmful_rate).map(i32::unsigned_abs))
     }
 

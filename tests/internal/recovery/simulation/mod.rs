@@ -1,9 +1,10 @@
 //! Recovery in simulated time: the real decisions, plans and workers on the in-memory broker, whose statistics lag as
-//! RabbitMQ's do. The consumers and their dependency are models.
+//! RabbitMQ's do, or show only offsets as Kafka's do. The consumers and their dependency are models.
 //!
 //! `REDRIVE_SEEDS` sets the number of seeds for each scenario. A failed test prints each status and each round.
 
 mod dependency;
+mod kafka;
 mod operator;
 mod outcome;
 mod promises;

@@ -32,6 +32,8 @@ pub(super) struct OperatorLog {
     /// Each status with its second.
     pub statuses: Vec<(u64, RecoveryStatus)>,
     pub replays: u64,
+    /// The replays for which recovery has claimed that other messages succeed.
+    pub replays_among_successes: u64,
     pub counts: u64,
     /// How often a new process has found the status marked as out of date.
     pub stale_statuses: u64,
@@ -155,6 +157,7 @@ impl Operator {
             sleep(START_TIME).await;
             worker.finish().await
         });
+        self.log.replays_among_successes += u64::from(replay.spec.recovery.as_ref().unwrap().others_succeed);
         self.last_replay = Some(replay);
         self.log.replays += 1;
     }

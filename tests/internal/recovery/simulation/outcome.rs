@@ -105,6 +105,8 @@ impl fmt::Display for Outcome {
             .field("failed_replays", &self.failed_replays())
             .field("most_replays", &self.most_replays())
             .field("replays", &self.log.replays)
+            .field("among_successes", &self.log.replays_among_successes)
+            .field("live_wait", &self.longest_live_wait())
             .field("collapses", &self.collapses)
             .field("limit", &self.status().rate_limit)
             .field("overload", &self.status().overload.as_ref().map(|overload| overload.rate))

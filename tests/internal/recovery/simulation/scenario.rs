@@ -12,6 +12,7 @@ pub(super) const DAY: u64 = 24 * HOUR;
 
 pub(super) const WORK_QUEUE: &str = "orders";
 pub(super) const DLQ: &str = "orders.dlq";
+pub(super) const REPLAY_TOPIC: &str = "orders.replay";
 
 pub(super) fn retry_queue(number: usize) -> String {
     format!("orders.retry.{number}")
@@ -25,6 +26,8 @@ pub(super) enum Framework {
     ReportsErrors,
     /// It publishes a failure to the DLQ without a time, as Spring does.
     Undated,
+    /// It publishes a failure to the DLQ with the same error for poison and for an outage.
+    OneError,
     /// It publishes a failure to the DLQ without any header.
     DropsHeaders,
     /// The broker retries replayed messages too.
@@ -46,6 +49,16 @@ pub(super) enum Consumer {
     Polls(u64),
     /// It handles this many messages per second.
     Slow(u32),
+}
+
+/// How an application uses Kafka.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct KafkaUse {
+    /// With 0 it commits each record.
+    pub commit_interval: u64,
+    /// It is 2 if each record has its own transaction.
+    pub offsets_per_record: u64,
+    pub has_replay_topic: bool,
 }
 
 /// How a dependency reacts to too many calls per second.
@@ -83,6 +96,8 @@ pub(super) struct Scenario {
     pub pipelines: usize,
     /// `spec.recovery`, as YAML.
     pub rule: &'static str,
+    /// `None` on RabbitMQ.
+    pub kafka: Option<KafkaUse>,
     pub framework: Framework,
     pub retries: &'static [u64],
     pub consumer: Consumer,
@@ -108,6 +123,7 @@ pub(super) struct Scenario {
 pub(super) const SMALL: Scenario = Scenario {
     pipelines: 1,
     rule: "{}",
+    kafka: None,
     framework: Framework::Rejects,
     retries: &[1, 2, 4],
     consumer: Consumer::Subscribed,
@@ -148,6 +164,10 @@ impl Scenario {
         self.outage.end + period * count
     }
 
+    pub(super) fn replay_topic(&self) -> Option<&'static str> {
+        self.kafka?.has_replay_topic.then_some(REPLAY_TOPIC)
+    }
+
     /// A Ready pipeline.
     pub(super) fn to_pipeline(&self) -> RetryPipeline {
         let delays = Vec::from_iter(self.retries.iter().map(|delay| format!("{delay}s")));
@@ -167,7 +187,7 @@ impl Scenario {
             "type": "Ready", "status": "True", "reason": "Reconciled", "message": "",
             "lastTransitionTime": "2026-01-01T00:00:00Z", "observedGeneration": 1,
         });
-        let pipeline = json!({
+        let mut pipeline = json!({
             "apiVersion": "redrive.dev/v1alpha1", "kind": "RetryPipeline",
             "metadata": {"name": "orders", "namespace": "shop", "generation": 1, "uid": "u"},
             "spec": {
@@ -178,6 +198,15 @@ impl Scenario {
             },
             "status": {"conditions": [ready], "queues": Vec::from_iter(queues)},
         });
+        if self.kafka.is_some() {
+            pipeline["status"]["queues"] = json!([]);
+            pipeline["spec"] = json!({
+                "broker": {"kafka": {"secretRef": {"name": "s"}, "replayTopic": self.replay_topic()}},
+                "source": {"ownership": "External", "queue": {"name": WORK_QUEUE}},
+                "deadLetter": {"ownership": "External", "name": DLQ},
+                "recovery": pipeline["spec"]["recovery"],
+            });
+        }
         serde_json::from_value(pipeline).unwrap()
     }
 }

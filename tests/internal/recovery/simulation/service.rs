@@ -13,6 +13,7 @@ use super::scenario::{Consumer, DLQ, Framework, HOUR, Scenario, WORK_QUEUE, retr
 use crate::brokers::interface::BrokerError;
 use crate::brokers::memory::{HeldMessage, MemoryBroker, MemoryConsumer};
 use crate::replay::message::{HeaderValue, Message, Outgoing};
+use crate::replay::run::millis;
 use crate::replay_worker::clock;
 
 #[derive(Clone, Debug, Default)]
@@ -57,7 +58,11 @@ impl Service {
         });
         for queue in service.queues() {
             service.broker.declare(&queue, (queue == WORK_QUEUE).then_some(DLQ));
-            tokio::spawn(service.clone().report_statistics(Some(queue)));
+            match scenario.kafka {
+                Some(_) if queue == DLQ => {}
+                Some(kafka) => service.broker.count_offsets(&queue, kafka.offsets_per_record),
+                None => drop(tokio::spawn(service.clone().report_statistics(Some(queue)))),
+            }
         }
         for (number, delay) in scenario.retries.iter().enumerate() {
             match scenario.framework {
@@ -68,9 +73,14 @@ impl Service {
                 _ => {}
             }
         }
-        tokio::spawn(service.clone().report_statistics(None));
+        match scenario.kafka {
+            Some(_) => tokio::spawn(service.clone().report_rate()),
+            None => tokio::spawn(service.clone().report_statistics(None)),
+        };
         tokio::spawn(service.clone().produce());
-        tokio::spawn(service.clone().consume());
+        for queue in [WORK_QUEUE].into_iter().chain(scenario.replay_topic()) {
+            tokio::spawn(service.clone().consume(queue));
+        }
         service
     }
 
@@ -78,6 +88,7 @@ impl Service {
         (0..self.scenario.retries.len())
             .map(retry_queue)
             .chain([WORK_QUEUE, DLQ].map(str::to_owned))
+            .chain(self.scenario.replay_topic().map(str::to_owned))
             .collect()
     }
 
@@ -102,6 +113,15 @@ impl Service {
             }
             published = total;
             sleep(Duration::from_secs(5)).await;
+        }
+    }
+
+    async fn report_rate(self: Arc<Self>) {
+        let period = Duration::from_secs(5);
+        let mut end = 0;
+        loop {
+            sleep(period).await;
+            end = self.broker.report_rate(WORK_QUEUE, end, period);
         }
     }
 
@@ -139,9 +159,9 @@ impl Service {
         message
     }
 
-    async fn consume(self: Arc<Self>) {
+    async fn consume(self: Arc<Self>, queue: &'static str) {
         loop {
-            let result = self.consume_until_closed().await;
+            let result = self.consume_until_closed(queue).await;
             let pause = match self.scenario.consumer {
                 Consumer::Polls(interval) if result.is_ok() => interval,
                 _ => 1,
@@ -150,19 +170,19 @@ impl Service {
         }
     }
 
-    async fn consume_until_closed(self: &Arc<Self>) -> Result<(), BrokerError> {
-        let consumer = Arc::new(self.broker.open_consumer(WORK_QUEUE)?);
+    async fn consume_until_closed(self: &Arc<Self>, queue: &str) -> Result<(), BrokerError> {
+        let consumer = Arc::new(self.broker.open_consumer(queue)?);
         let prefetch = Arc::new(Semaphore::new(self.scenario.prefetch));
         loop {
             match self.scenario.consumer {
-                Consumer::Polls(_) if self.broker.count_ready(WORK_QUEUE) == 0 => return Ok(()),
+                Consumer::Polls(_) if self.broker.count_ready(queue) == 0 => return Ok(()),
                 Consumer::Slow(rate) => sleep(Duration::from_secs(1) / rate).await,
                 _ => {}
             }
             let permit = prefetch.clone().acquire_owned().await;
             let held = consumer.receive().await?;
             if self.call(number_of(&held.message)) {
-                consumer.acknowledge(&held)?;
+                self.acknowledge(&consumer, held)?;
                 continue;
             }
             let failure = self.clone().fail(consumer.clone(), held);
@@ -172,6 +192,21 @@ impl Service {
                 drop(permit);
             });
         }
+    }
+
+    /// With a commit interval, the broker learns of it at the next commit.
+    fn acknowledge(&self, consumer: &Arc<MemoryConsumer>, held: HeldMessage) -> Result<(), BrokerError> {
+        let period = self.scenario.kafka.map_or(0, |kafka| 1_000 * kafka.commit_interval);
+        if period == 0 {
+            return consumer.acknowledge(&held);
+        }
+        let since_commit = (millis(self.began.elapsed()) + self.draw("commit", period)) % period;
+        let consumer = consumer.clone();
+        tokio::spawn(async move {
+            sleep(Duration::from_millis(period - since_commit)).await;
+            consumer.acknowledge(&held)
+        });
+        Ok(())
     }
 
     fn call(&self, number: usize) -> bool {
@@ -211,8 +246,9 @@ impl Service {
         let delay = delay.filter(|_| !self.pauses_retries.load(Ordering::Relaxed));
         let next_queue = delay.map_or(DLQ.to_owned(), |_| retry_queue(entry.retries));
         if is_copied {
-            consumer.acknowledge(&held)?;
-            self.broker.publish(&next_queue, self.with_error(held.message, entry.is_poison));
+            let copy = self.with_error(held.message.clone(), entry.is_poison);
+            self.acknowledge(&consumer, held)?;
+            self.broker.publish(&next_queue, copy);
         } else {
             consumer.reject(held, &next_queue)?;
         }
@@ -235,7 +271,8 @@ impl Service {
     fn with_error(&self, mut message: Message, is_poison: bool) -> Message {
         let headers = message.properties.headers.get_or_insert_default();
         if self.copies_to_dlq() {
-            headers.insert("x-error-type".to_owned(), if is_poison { "Invalid" } else { "Timeout" }.into());
+            let is_invalid = is_poison && self.scenario.framework != Framework::OneError;
+            headers.insert("x-error-type".to_owned(), if is_invalid { "Invalid" } else { "Timeout" }.into());
         }
         if self.copies_to_dlq() && self.scenario.framework != Framework::Undated {
             headers.insert("x-error-time".to_owned(), HeaderValue::Timestamp(clock::epoch_millis() / 1_000));

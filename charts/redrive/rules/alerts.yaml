@@ -354,7 +354,7 @@ groups:
       - alert: RedriveBrokerMetricsMissing
         expr: |
           count by (vhost) (
-            max by (vhost, queue) (redrive_queue_messages{role="source"})
+            max by (vhost, queue) (redrive_queue_messages{role="source",vhost!=""})
             unless on (vhost, queue) (
               rabbitmq_detailed_queue_messages
               and on (vhost, queue) rabbitmq_detailed_queue_consumers

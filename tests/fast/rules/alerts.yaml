@@ -1353,6 +1353,9 @@ tests:
         values: '0x4 stale _x9 0x30'
       - series: 'rabbitmq_alarms_memory_used_watermark{instance="restarted"}'
         values: '0x4 stale _x9 0x30'
+      # A pipeline on Kafka has no vhost, and needs no exporter.
+      - series: 'redrive_queue_messages{resource_namespace="kafka",pipeline="orders",owner="checkout",vhost="",queue="orders",role="source"}'
+        values: '0x40'
       - series: 'redrive_queue_messages{resource_namespace="never",pipeline="orders",owner="checkout",vhost="never",queue="orders.queue",role="source"}'
         values: '0x40'
       - series: 'redrive_queue_messages{resource_namespace="ended",pipeline="orders",owner="checkout",vhost="ended",queue="orders.queue",role="source"}'

@@ -1036,7 +1036,7 @@ spec:
                     description: Whether the replay edits its messages.
                     type: boolean
                   endOffsets:
-                    description: Present for a topic. The replay touches no record that has arrived later, whatever its timestamp.
+                    description: Present for a topic. The replay touches no record that has arrived later, regardless of its timestamp.
                     properties:
                       ledgerId:
                         description: The id of the ledger topic. The replay fails if it changes.

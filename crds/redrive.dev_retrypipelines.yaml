@@ -1714,7 +1714,7 @@ spec:
                         - External
                         type: string
                       retention:
-                        description: How long a dead letter is kept; absent if there is no limit.
+                        description: How long a dead letter is kept; absent if Redrive sets no limit, as for a topic.
                         format: duration
                         maxLength: 32
                         minLength: 2

@@ -21,6 +21,8 @@ pub(crate) enum RetryCountError {
     SharedQueue,
     #[error("no retry queue is known, but the application may retry by itself")]
     NoKnownQueue,
+    #[error("the operator counts no retry topics")]
+    InRetryTopics,
 }
 
 pub(crate) type RetryCount = Result<u64, RetryCountError>;

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 use crate::kafka::{Kafka, Listener, Resource, TestRecord, pki};
 use crate::support::command::{Ended, redrive};
+use crate::support::eventually;
 use crate::support::world::{POLL, World, condition, message};
 
 const HEALTH: &str = "DeadLetterTopicHealthy";
@@ -104,6 +105,20 @@ impl KafkaScene {
         self.world.until("orders", text, |pipeline| message(pipeline, "Ready").contains(text)).await
     }
 
+    /// Waits for this many further reconciliations.
+    async fn until_polls(&self, count: f64) {
+        let polls = || {
+            self.metric("controller_runtime_reconcile_time_seconds_count", "retrypipeline")
+                .unwrap_or_default()
+        };
+        let before = polls();
+        eventually("the pipeline is polled", async || {
+            let done = polls() - before;
+            if done >= count { Ok(()) } else { Err(format!("{done} polls")) }
+        })
+        .await;
+    }
+
     async fn check(&self, arguments: &[&str]) -> Ended {
         let mut command = redrive(&["check", "--namespace", &self.world.namespace]);
         command.args(arguments);
@@ -146,7 +161,7 @@ async fn pipeline_declares_only_its_ledger_and_reports_lag_and_causes() {
     let entries = scene.kafka.records(&scene.ledger).await.len();
     scene.world.stop().await;
     scene.world.start();
-    tokio::time::sleep(3 * POLL).await;
+    scene.until_polls(3.0).await;
     assert_eq!(scene.world.get("orders").await.metadata.resource_version, pipeline.metadata.resource_version);
     scene.world.delete("orders").await;
     scene.world.until_gone("orders").await;
@@ -247,6 +262,7 @@ async fn other_cluster_is_used_only_after_a_user_accepts_it() {
     scene.world.start();
     let advice = message(&scene.world.until_stalled("orders", "BrokerChanged").await, "Ready");
     assert!(!scene.has_ledger().await);
+    assert!(advice.contains("ledger") && !advice.contains("Rabbit"), "{advice}");
     let annotations = json!({"redrive.dev/accept-broker": advice.split('"').nth(1)});
     scene.world.patch("orders", json!({"metadata": {"annotations": annotations}})).await;
     scene.world.ready("orders").await;

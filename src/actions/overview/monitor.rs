@@ -106,6 +106,7 @@ impl OverviewMonitor {
             let counted = self.count(&pipelines, &query, attempt, &mut overview);
             add_other_queues(&counted, attempt, &mut overview);
             overview.omissions.extend(describe_set_aside(&counted));
+            overview.omissions.extend(describe_other_groups(&counted));
             overview.omissions.extend(describe_unseen_retries(&counted));
             overview.pipelines = self.to_rows(&counted, attempt);
             overview
@@ -134,7 +135,10 @@ impl OverviewMonitor {
             access: (query.access)(pipeline),
             connection: None,
             live: None,
-            retrying: Err(RetryCountError::NotCounted),
+            retrying: Err(match pipeline.spec.broker.kafka() {
+                Some(_) => RetryCountError::InRetryTopics,
+                None => RetryCountError::NotCounted,
+            }),
             has_replay: replayed.contains(&queue_of(pipeline)),
         }));
         // The number of brokers is limited, so the operator's counts decide which are asked.
@@ -193,6 +197,13 @@ fn describe_set_aside(pipelines: &[CountedPipeline]) -> Option<String> {
     let names = list_names(&Vec::from_iter(filled.map(|one| full_name(&one.pipeline))));
     (!names.is_empty())
         .then(|| format!("Not counted: the messages in quarantine or in the parking lot of {names}."))
+}
+
+fn describe_other_groups(pipelines: &[CountedPipeline]) -> Option<String> {
+    let limited = pipelines.iter().filter(|one| one.pipeline.spec.broker.consumer_group().is_some());
+    let names = list_names(&Vec::from_iter(limited.map(|one| full_name(&one.pipeline))));
+    (!names.is_empty())
+        .then(|| format!("Not counted: any dead letters of other consumer groups in the topics of {names}."))
 }
 
 /// The broker's id, the vhost and the name of a DLQ.

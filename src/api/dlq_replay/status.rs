@@ -134,7 +134,7 @@ pub struct ReplayPlan {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub cut_off: Option<Time>,
-    /// Present for a topic. The replay touches no record that has arrived later, whatever its timestamp.
+    /// Present for a topic. The replay touches no record that has arrived later, regardless of its timestamp.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end_offsets: Option<PlannedOffsets>,
     /// Whether the replay was suspended when it was planned. Such a plan is not made again when the replay starts.

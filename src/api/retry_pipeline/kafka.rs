@@ -59,6 +59,11 @@ impl Broker {
         }
     }
 
+    /// The group to which the pipeline's counts and replays are limited.
+    pub(crate) fn consumer_group(&self) -> Option<&str> {
+        self.kafka()?.consumer_group.as_deref()
+    }
+
     /// The connection Secret, for any product.
     pub(crate) fn secret_ref(&self) -> Option<&SecretRef> {
         match self {

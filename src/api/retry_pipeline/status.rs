@@ -249,7 +249,7 @@ pub struct EffectiveDeadLetter {
     /// The queue's type.
     #[serde(rename = "type")]
     pub type_: ChosenQueueType,
-    /// How long a dead letter is kept; absent if there is no limit.
+    /// How long a dead letter is kept; absent if Redrive sets no limit, as for a topic.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Duration>,
     /// The maximum number of dead letters; absent if there is no limit.

@@ -15,6 +15,7 @@ use crate::api::{
 };
 use crate::controller::api_server::{WriteError, written};
 use crate::controller::patch_status::{patch_status, set};
+use crate::replay::capabilities::Capabilities;
 
 /// Replays with a full record.
 const MAX_RECORDS: usize = 50;
@@ -55,10 +56,11 @@ fn short_hash(name: &str, spec_hash: &str) -> [u8; HASH_LENGTH] {
 pub(super) fn has_run(status: &RetryPipelineStatus, name: &str, spec_hash: &str) -> Option<String> {
     let same = |record: &&ReplayRecord| record.name == name && record.spec_hash == spec_hash;
     if let Some(record) = status.replays.iter().rev().find(same) {
+        let broker = if status.ledger.is_some() { Capabilities::KAFKA } else { Capabilities::RABBITMQ };
         return Some(format!(
             "a replay of this name and spec ended as {} and {} {} messages: use another name for a new replay",
             record.result,
-            record.operation.unwrap_or_default().participle(),
+            broker.translate_effect(record.operation.unwrap_or_default().participle()),
             record.moved
         ));
     }
@@ -215,6 +217,17 @@ mod tests {
         let mut spec = json!({"pipelineRef": {"name": "orders"}, "justification": "the fix is deployed"});
         spec.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
         serde_json::from_value(spec).unwrap()
+    }
+
+    #[test]
+    fn earlier_discard_with_a_ledger_claims_no_deletion() {
+        let discard = ReplayRecord { operation: Some(crate::api::ReplayOperation::Discard), ..record(0) };
+        let status = RetryPipelineStatus {
+            replays: vec![discard.clone()],
+            ledger: Some(Default::default()),
+            ..Default::default()
+        };
+        assert!(has_run(&status, &discard.name, &discard.spec_hash).unwrap().contains("discarded 7"));
     }
 
     #[test]

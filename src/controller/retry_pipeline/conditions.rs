@@ -326,6 +326,14 @@ pub(super) fn explain(object: &RetryPipeline, obstacle: &Obstacle) -> (PipelineR
         ),
         Obstacle::Vhost(error) => (PipelineReason::Progressing, error.to_string()),
         Obstacle::Unrecorded(error) => (PipelineReason::Progressing, error.clone()),
+        Obstacle::BrokerChanged { recorded, found } if object.spec.broker.kafka().is_some() => (
+            PipelineReason::BrokerChanged,
+            format!(
+                "spec.broker leads to the cluster {found}, but the pipeline's ledger is on {recorded}: correct the \
+                 Secret, or set the annotation redrive.dev/accept-broker: \"{found}\" to use the new cluster, where \
+                 copies of replayed records count as dead letters again"
+            ),
+        ),
         Obstacle::BrokerChanged { recorded, found } => (
             PipelineReason::BrokerChanged,
             format!(

@@ -152,7 +152,7 @@ fn forbidden(replay: &DlqReplay, pipeline: &RetryPipeline, has_stream: bool) -> 
         return None;
     }
     if replay.spec.always_needs_approval(pipeline.spec.replay_policy.as_ref()) {
-        return Some("the replay edits or deletes messages, which requires an approval");
+        return Some("the replay edits or discards messages, which requires an approval");
     }
     let free = policy.messages_without_approval?;
     let most = admission.and_then(|admission| admission.max_messages).unwrap_or(i64::MAX);

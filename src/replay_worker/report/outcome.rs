@@ -129,10 +129,16 @@ fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
         .iter()
         .map(|one| (one.count, format!("stayed ({})", one.reason.explanation())));
     let unexplained = if progress.stayed_because.is_empty() { progress.failed + progress.skipped } else { 0 };
+    let has_ledger = plan.broker.capabilities().has_ledger;
+    let removed = if has_ledger {
+        "expired or been taken by another replay"
+    } else {
+        "been purged or taken by another reader"
+    };
     let interrupted = format!(
-        "more may have been {moved} while a worker was interrupted, or may have been purged or taken by another reader: the worker's log or the audit stream shows which"
+        "more may have been {moved} while a worker was interrupted, or may have {removed}: the worker's log or the audit stream shows which"
     );
-    let gone = match plan.broker.capabilities().has_ledger {
+    let gone = match has_ledger {
         true => "were taken by another replay or discard, or have expired",
         false => "no longer in the queue",
     };

@@ -17,6 +17,7 @@ use crate::kafka::{Listener, Resource};
 use crate::status_command::until_status;
 use crate::support::replays::{moved, text_of};
 use crate::support::worker::Run;
+use crate::support::world::message;
 
 #[tokio::test]
 async fn approved_replay_moves_its_planned_records_once_and_audits_them() {
@@ -32,7 +33,8 @@ async fn approved_replay_moves_its_planned_records_once_and_audits_them() {
     let world = &scene.world;
     let is_surveyed =
         |pipeline: &RetryPipeline| json!(pipeline.status)["deadLetters"]["causes"][0]["count"] == 6;
-    world.until("orders", "has a cause", is_surveyed).await;
+    let ready = message(&world.until("orders", "has a cause", is_surveyed).await, "Ready");
+    assert!(ready.contains(&format!("groups other than {:?}", scene.group)), "{ready}");
     let text = scene.command(&["inspect", "orders"], 0).await;
     assert!(text.contains("6 records") && text.contains("the bank is silent"));
 
@@ -124,7 +126,9 @@ async fn status_contacts_no_address_of_a_tenant() {
     scene.start(json!({})).await;
     let status = until_status(&scene.world, "/pipelines/0/deadLetters", json!(2)).await;
     assert_eq!(status["pipelines"][0]["live"], false);
-    assert!(status["omissions"].to_string().contains("contacted only on request"), "{status}");
+    for omission in ["contacted only on request", "other consumer groups", "counts no retry topics"] {
+        assert!(status["omissions"].to_string().contains(omission), "{status}");
+    }
 
     scene.world.stop().await;
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();

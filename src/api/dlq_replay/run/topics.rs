@@ -1,6 +1,6 @@
 //! What differs for the replay of a pipeline on topics: its target, and the fields that don't apply.
 
-use super::super::{DlqReplaySpec, Expiration, ReplayTo};
+use super::super::{DlqReplaySpec, Expiration, ReplayFrom, ReplayTo};
 use crate::api::RetryPipelineSpec;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::run::ReplayTarget;
@@ -57,7 +57,9 @@ impl RetryPipelineSpec {
         }
         let to = replay.to();
         let select = replay.select.clone().unwrap_or_default();
+        let is_set_aside = matches!(replay.from(), ReplayFrom::Quarantine(_) | ReplayFrom::ParkingLot {});
         let fields = [
+            ("from", is_set_aside, "leave it out"),
             ("to", !self.broker_has_target(to.kind()), "write workQueue, queue or discard"),
             ("expiration", replay.expiration == Some(Expiration::Keep), "leave it out"),
             ("select.reasons", !select.reasons.is_empty(), "select causes instead"),
@@ -87,11 +89,13 @@ mod tests {
     use crate::api::{DlqReplay, InvalidRun, RetryPipeline};
 
     fn to_settings(mut replay: Value) -> Result<RunSettings, InvalidRun> {
+        // The replay topic counts as the target WorkQueue.
+        let allowed = if replay["to"].is_null() { "WorkQueue" } else { "Queue" };
         let pipeline = json!({
             "broker": {"kafka": {"secretRef": {"name": "kafka"}, "replayTopic": "billing-replay"}},
             "source": {"ownership": "External", "queue": {"name": "orders"}},
             "deadLetter": {"ownership": "External", "name": "orders-dlt"},
-            "replayPolicy": {"allowedTargets": ["WorkQueue", "Queue"]},
+            "replayPolicy": {"allowedTargets": [allowed]},
         });
         replay["pipelineRef"] = json!({"name": "orders"});
         replay["justification"] = json!("the fix is deployed");
@@ -111,6 +115,7 @@ mod tests {
     #[rstest]
     #[case(json!({"to": {"origin": {}}}), "write workQueue, queue or discard")]
     #[case(json!({"to": {"queue": {"name": "orders-dlt.redrive"}}}), "the pipeline's ledger")]
+    #[case(json!({"from": {"parkingLot": {}}}), "does not apply to Kafka")]
     #[case(json!({"expiration": "Keep"}), "does not apply to Kafka")]
     #[case(json!({"select": {"routingKeys": ["a"]}}), "recordKey")]
     fn field_that_does_not_apply_is_refused(#[case] replay: Value, #[case] expected: &str) {

@@ -25,7 +25,7 @@ pub(super) fn record_poll(status: &mut RetryPipelineStatus, object: &RetryPipeli
     let health = topic_health(&polled.findings);
     let mut updates = match &polled.blocker {
         Some(blocker) => of_blocker(blocker),
-        None => of_ready(&health),
+        None => of_ready(&health, object.spec.broker.consumer_group()),
     };
     updates.extend([
         health,
@@ -62,10 +62,15 @@ fn set_applicable(status: &mut RetryPipelineStatus, object: &RetryPipeline, upda
 }
 
 /// A topic that endangers its records leaves the pipeline Ready, so that they can still be replayed.
-fn of_ready(health: &ConditionUpdate) -> Vec<ConditionUpdate> {
+fn of_ready(health: &ConditionUpdate, group: Option<&str>) -> Vec<ConditionUpdate> {
     let mut message = "the topics exist, and the ledger is writable".to_owned();
     if health.status == "False" {
         message.extend([", but ", &health.message]);
+    }
+    if let Some(group) = group {
+        message += &format!(
+            "; counts, causes and replays leave out the dead letters of groups other than {group:?}"
+        );
     }
     vec![
         update(Ready, "True", PipelineReason::Reconciled, message),

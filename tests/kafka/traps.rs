@@ -1,5 +1,8 @@
 //! The ways in which a plain copy from a dead-letter topic does harm.
 
+mod compaction;
+mod share_group;
+
 use std::fs::File;
 
 use jiff::Timestamp;

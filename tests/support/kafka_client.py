@@ -115,7 +115,7 @@ class Client:
         return self.admin.list_topics(timeout=TIMEOUT).topics
 
     def topics(self):
-        return sorted(name for name in self.all_topics() if name.startswith(self.prefix))
+        return sorted(name for name in self.all_topics() if name.removeprefix("dlq.").startswith(self.prefix))
 
     def leader(self, topic, partition):
         return self.all_topics()[topic].partitions[partition].leader

@@ -173,12 +173,17 @@ class Client:
         consumer = self.new_consumer(self.prefix + "never-joined")
         consumer.list_topics(topic, TIMEOUT)
         consumer.assign([kafka.TopicPartition(topic, number, kafka.OFFSET_BEGINNING) for number in unread])
+        # Only an empty fetch reports the end of a partition, so a growing one would be read until its writer stops.
+        latest = {kafka.TopicPartition(topic, number): admin.OffsetSpec.latest() for number in unread}
+        ends = {key.partition: end.result(TIMEOUT).offset for key, end in self.admin.list_offsets(latest).items()}
         records = []
         while unread:
             record = consumer.poll(TIMEOUT)
             assert record is not None, f"partitions {unread} don't end"
             if not record.error():
                 records.append(to_json(record))
+                if record.offset() >= ends[record.partition()]:
+                    unread.discard(record.partition())
             elif record.error().code() == kafka.KafkaError._PARTITION_EOF:
                 unread.discard(record.partition())
             else:

@@ -225,11 +225,13 @@ cmd_kafka() {
         python) kafka_python ;;
         "other up "*) with_state_lock kafka-other kafka_other_up "$3" ;;
         "other down") kafka_remove kafka-other ;;
+        "other kill") daemon_kill kafka-other || die "the node does not run" ;;
+        "other data") echo "$STATE/kafka-other/data" ;;
         "trio up") with_state_lock kafka-trio kafka_trio_up ;;
         "trio down") kafka_remove $KAFKA_TRIO ;;
         "trio kill "[123]) daemon_kill "kafka-trio$3" || die "node $3 does not run" ;;
         "registry up") with_state_lock schema-registry schema_registry_up ;;
         "registry down") daemon_stop schema-registry ;;
-        *) die "usage: hack/dev kafka python | other up VERSION|down | trio up|down|kill N | registry up|down" ;;
+        *) die "usage: hack/dev kafka python | other up VERSION|down|kill|data | trio up|down|kill N | registry up|down" ;;
     esac
 }

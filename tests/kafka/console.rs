@@ -1,7 +1,7 @@
 //! `redrive console --broker kafka://…`, as a browser without JavaScript uses it.
 
 use std::io::{BufRead as _, BufReader};
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use regex::Regex;
 use reqwest::header::{CONTENT_TYPE, COOKIE, LOCATION, ORIGIN, SET_COOKIE};
@@ -10,7 +10,7 @@ use crate::incident::{Incident, TIMEOUT_TEXT, assert_has, assert_kafka_words};
 use crate::kafka::TestRecord;
 use crate::patience::eventually;
 
-struct Console {
+pub(crate) struct Console {
     process: Child,
     client: reqwest::Client,
     origin: String,
@@ -19,9 +19,13 @@ struct Console {
 
 impl Console {
     async fn start(incident: &Incident) -> Self {
+        Self::spawn(incident.on_broker("console --allow-writes")).await
+    }
+
+    pub(crate) async fn spawn(mut command: Command) -> Self {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let mut console = Self {
-            process: incident.on_broker("console --allow-writes").stdout(Stdio::piped()).spawn().unwrap(),
+            process: command.stdout(Stdio::piped()).spawn().unwrap(),
             client: reqwest::Client::builder()
                 .no_proxy()
                 .redirect(reqwest::redirect::Policy::none())
@@ -37,7 +41,7 @@ impl Console {
         console
     }
 
-    async fn page_with(&self, path: &str, wanted: &str) -> String {
+    pub(crate) async fn page_with(&self, path: &str, wanted: &str) -> String {
         eventually(wanted, async || {
             let request = self.client.get(format!("{}{path}", self.origin)).header(COOKIE, &self.cookie);
             let page = request.send().await.unwrap().text().await.unwrap();

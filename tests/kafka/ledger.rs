@@ -146,17 +146,17 @@ async fn next_replay_with_rights_shares_the_entries_of_the_file() {
 }
 
 #[tokio::test]
-async fn ledger_that_is_ahead_of_its_topic_hides_nothing_and_forbids_replays() {
+async fn ledger_that_is_ahead_within_one_epoch_hides_nothing_and_forbids_replays() {
     let orders = create_incident().await;
     orders.replay(&["--limit=1"]).succeeds();
     let entries = orders.bodies(&orders.ledger).await;
-    let settled = entries.iter().find(|entry| entry.contains("[[0,0]]")).unwrap();
-    let before_truncation = TestRecord::new(settled.replace("[[0,0]]", "[[150,200]]")).key("earlier");
+    let settled = entries.iter().find(|entry| entry.contains("[[0,0,")).unwrap();
+    let before_truncation = TestRecord::new(settled.replace("[[0,0,", "[[150,200,")).key("earlier");
     orders.kafka.produce(&orders.ledger, &[before_truncation]).await;
 
-    orders.replay(&[]).fails().has("beyond the end of partition 0");
+    orders.replay(&[]).fails().has("that partition 0 has lost");
 
-    orders.run("inspect", &[]).has("beyond the end of partition 0");
+    orders.run("inspect", &[]).has("that partition 0 has lost");
     assert_eq!(orders.count(&[]), 200);
 }
 

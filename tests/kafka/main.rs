@@ -19,6 +19,7 @@ mod commands;
 mod console;
 mod incident;
 mod ledger;
+mod lost_tail;
 mod orders;
 mod returns;
 mod schemas;

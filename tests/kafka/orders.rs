@@ -69,7 +69,10 @@ impl Printed {
 impl Orders {
     /// The work topic has four partitions and `configs`. The dead-letter topic has one partition, as with Spring.
     pub(crate) async fn create(configs: &[(&str, &str)]) -> Self {
-        let kafka = Kafka::connect();
+        Self::create_on(Kafka::connect(), configs).await
+    }
+
+    pub(crate) async fn create_on(kafka: Kafka, configs: &[(&str, &str)]) -> Self {
         let topic = kafka.name("orders");
         let dlt = kafka.name("orders-dlt");
         kafka.create_topic(&topic, 4, configs).await;

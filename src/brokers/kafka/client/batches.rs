@@ -19,6 +19,8 @@ pub(super) struct FetchedBatches {
     pub(super) partition: i32,
     /// The requested offsets that the fetch has covered, and that are not yet decoded.
     pub(super) offsets: Range<i64>,
+    /// Of the batch that was decoded last.
+    pub(super) leader_epoch: i32,
     bytes: Bytes,
     /// Those whose abort marker is still ahead.
     aborted: Vec<AbortedTransaction>,
@@ -46,7 +48,7 @@ impl FetchedBatches {
             end = end.max(header.last_offset().saturating_add(1));
         }
         let offsets = requested.start..end.min(requested.end);
-        Ok(Self { partition, offsets, bytes: bytes.slice(..length), aborted })
+        Ok(Self { partition, offsets, bytes: bytes.slice(..length), aborted, ..Self::default() })
     }
 
     /// Offsets whose records the broker has deleted.
@@ -65,6 +67,7 @@ impl FetchedBatches {
             // An empty slice would keep the response in memory.
             self.bytes = Bytes::new();
         }
+        self.leader_epoch = batch.partition_leader_epoch;
         let last_offset = batch.base_offset.saturating_add(batch.last_offset_delta.into());
         let has_batch = |transaction: &AbortedTransaction| {
             transaction.producer_id == batch.producer_id && transaction.first_offset <= last_offset
@@ -89,6 +92,15 @@ impl FetchedBatches {
         }
         self.offsets.start = self.offsets.start.max(last_offset.saturating_add(1));
         Ok(Some(records))
+    }
+
+    /// The first requested record, even if it is aborted or a transaction's marker.
+    pub(super) fn decode_first(mut self) -> krafka::Result<Option<Record>> {
+        if self.bytes.is_empty() {
+            return Ok(None);
+        }
+        let batch = RecordBatch::decode_with_limit(&mut self.bytes, MAX_DECOMPRESSED_BYTES)?;
+        Ok(batch.records.iter().find_map(|record| self.to_record(&batch, record)))
     }
 
     /// Copies the bytes, so that a record that is kept does not keep the whole response.
@@ -165,6 +177,17 @@ mod tests {
         batch.add_record(protocol::Record::new(None, None).with_header(vec![b'a', 0xff], "value"));
         let mut batches = FetchedBatches::new(0, 0..1, batch.encode().unwrap(), Vec::new()).unwrap();
         assert_eq!(batches.decode_next().unwrap().unwrap()[0].headers[0].name, "a\u{fffd}");
+    }
+
+    #[test]
+    fn first_record_can_be_a_marker_and_is_absent_after_compaction() {
+        let mut batch = RecordBatch::new();
+        batch.base_offset = 5;
+        batch.attributes.is_control_batch = true;
+        batch.add_record(protocol::Record::new(None, None));
+        let fetch = |offsets| FetchedBatches::new(0, offsets, batch.encode().unwrap(), Vec::new()).unwrap();
+        assert!(fetch(5..6).decode_first().unwrap().is_some());
+        assert!(fetch(4..5).decode_first().unwrap().is_none());
     }
 
     #[test]

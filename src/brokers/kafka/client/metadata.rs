@@ -2,7 +2,8 @@
 //!
 //! The library's own calls answer from a cache, and report no authorized operations on older brokers.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use bytes::BufMut;
@@ -42,7 +43,34 @@ impl Topic {
     }
 }
 
+/// For as long as it stays equal, the leader of a partition has not restarted.
+pub(crate) struct LeaderConnection(Weak<BrokerConnection>);
+
+impl PartialEq for LeaderConnection {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.ptr_eq(&other.0)
+    }
+}
+
 impl KafkaClient {
+    /// By partition. Sends no request if the leaders are known and connected.
+    pub(crate) async fn leader_connections(
+        &self,
+        topic: &Topic,
+    ) -> Result<BTreeMap<i32, LeaderConnection>, BrokerError> {
+        let name = topic.name.as_str();
+        self.call(KafkaCall::Topic(Operation::Describe, name), |kafka| async move {
+            let mut connections = BTreeMap::new();
+            for partition in 0..topic.partitions {
+                let connect = |_| kafka_metadata(&kafka).get_leader_connection(name, partition);
+                let connection = with_retries(&kafka, &[name], connect).await?;
+                connections.insert(partition, LeaderConnection(Arc::downgrade(&connection)));
+            }
+            Ok(connections)
+        })
+        .await
+    }
+
     pub(crate) async fn cluster_id(&self) -> Result<Option<String>, BrokerError> {
         Ok(self.metadata(&MetadataRequest::for_topics(Vec::new())).await?.cluster_id)
     }

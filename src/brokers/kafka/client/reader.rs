@@ -10,7 +10,7 @@ use super::fetch::PartitionFetch;
 use super::metadata::Topic;
 use super::offsets::OffsetRanges;
 use crate::brokers::interface::BrokerError;
-use crate::replay::record::Record;
+use crate::replay::record::{Record, RecordPosition};
 
 /// Reads committed records, ordered by partition and offset. It holds two fetches and one decoded batch.
 pub(crate) struct RecordReader {
@@ -24,6 +24,20 @@ pub(crate) struct RecordReader {
 }
 
 impl KafkaClient {
+    /// Even an aborted record or a transaction's marker. `None` if retention or compaction has removed it.
+    pub(crate) async fn read_at(
+        &self,
+        topic: &Topic,
+        position: RecordPosition,
+    ) -> Result<Option<Record>, BrokerError> {
+        let RecordPosition { partition, offset } = position;
+        let fetch = PartitionFetch { topic: topic.clone(), partition, offsets: offset..offset + 1 };
+        fetch.run(self.clone()).await?.decode_first().map_err(|error| {
+            let reason = format!("the record {partition}:{offset} is unreadable: {error}");
+            KafkaCall::Topic(Operation::Read, &topic.name).refused(ErrorCode::CorruptMessage, &reason)
+        })
+    }
+
     /// Sends no request. A range must not end after the last stable offset.
     pub(crate) async fn read(
         &self,
@@ -69,6 +83,11 @@ impl RecordReader {
             }
             self.start_fetch();
         }
+    }
+
+    /// The leader epoch in which the record that [`Self::next`] has just returned was written.
+    pub(crate) fn leader_epoch(&self) -> i32 {
+        self.batches.leader_epoch
     }
 
     fn start_fetch(&mut self) {

@@ -14,13 +14,14 @@ use super::dead_letters::{DeadLetterTopic, identify};
 use super::entry::{LedgerEntry, LedgerEvent, SettledRanges, TopicIdentity};
 use super::error::LedgerError;
 use super::file::LockedFile;
+use super::settled::RecordIdentity;
 use super::shared::SharedLedger;
 use super::snapshot::TopicSnapshot;
 use super::status::LedgerAccess;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::{OffsetRanges, Operation, RecordProducer};
 use crate::replay::end_offsets::EndOffsets;
-use crate::replay::record::{NewRecord, RecordPosition};
+use crate::replay::record::NewRecord;
 
 pub(crate) const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
 const LEASE: Duration = Duration::from_secs(12);
@@ -160,7 +161,7 @@ impl LedgerClaim {
         let Some(file) = &self.file else { return Ok(()) };
         let local = file.ledger.read(self.about.clone()).await?.settled;
         let mut shared = self.topic.shared.lock().await;
-        let entries = SettledRanges::default().extended(local.without(&shared.contents.settled).positions());
+        let entries = SettledRanges::default().extended(local.without(&shared.contents.settled).identities());
         self.append(&mut shared, "file", 0, entries).await
     }
 
@@ -173,7 +174,7 @@ impl LedgerClaim {
         if keys.len() <= surplus {
             return Ok(());
         }
-        let merged = SettledRanges::default().extended(shared.contents.settled.positions());
+        let merged = SettledRanges::default().extended(shared.contents.settled.identities());
         if keys.len() <= merged.len() + surplus {
             return Ok(());
         }
@@ -207,17 +208,17 @@ impl LedgerClaim {
         self.check_held(shared)
     }
 
-    /// Returns when the positions are durable in the ledger.
+    /// Returns when the records are durable in the ledger.
     ///
     /// # Errors
-    /// [`BrokerError::InUse`] if another replay has taken over. The positions are recorded nevertheless.
-    pub(crate) async fn settle(&self, mut positions: Vec<RecordPosition>) -> Result<(), LedgerError> {
-        positions.sort_unstable();
+    /// [`BrokerError::InUse`] if another replay has taken over. The records are listed nevertheless.
+    pub(crate) async fn settle(&self, mut records: Vec<RecordIdentity>) -> Result<(), LedgerError> {
+        records.sort_unstable();
         if let Some(file) = &self.file {
             let to_entry =
                 |ranges| LedgerEntry { about: self.about.clone(), event: LedgerEvent::Settled(ranges) };
             let entries =
-                SettledRanges::default().extended(positions.clone()).into_iter().map(to_entry).collect();
+                SettledRanges::default().extended(records.clone()).into_iter().map(to_entry).collect();
             file.append(entries).await?;
         }
         if self.ledger_id.is_none() {
@@ -225,7 +226,7 @@ impl LedgerClaim {
         }
         let mut last = self.last_entry.lock().await;
         let first = last.number;
-        let entries = std::mem::take(&mut last.ranges).extended(positions);
+        let entries = std::mem::take(&mut last.ranges).extended(records);
         last.number += entries.len() as u64;
         if let Some(open) = entries.last().filter(|entry| entry.count_gaps() < MAX_REWRITTEN_GAPS) {
             *last = OpenEntry { number: last.number - 1, ranges: open.clone() };

@@ -8,12 +8,13 @@ use jiff::Timestamp;
 use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::{Instant, sleep};
 
+use super::cache::{LogCache, SurvivingOffsets};
 use super::entry::TopicIdentity;
 use super::error::LedgerError;
 use super::file::{FileContents, LedgerFile};
-use super::index::{RecordIndex, SharedIndex};
 use super::offset_set::OffsetSet;
 use super::reader::ReadSource;
+use super::settled::SettledRecords;
 use super::shared::SharedLedger;
 use super::snapshot::TopicSnapshot;
 use super::status::{LedgerAccess, LedgerStatus};
@@ -61,7 +62,7 @@ impl DeadLetterTopics {
             shared: AsyncMutex::new(SharedLedger::new(self.client.clone(), ledger)),
             file: self.options.ledger_file.clone().map(LedgerFile::new),
             last_holder: Arc::default(),
-            last_source: Mutex::default(),
+            cache: AsyncMutex::default(),
             counting: AsyncMutex::default(),
         }
     }
@@ -76,7 +77,7 @@ pub(crate) struct DeadLetterTopic {
     pub(super) file: Option<LedgerFile>,
     /// The name in this client's last claim. It is locked for as long as that claim is in use.
     pub(super) last_holder: Arc<AsyncMutex<Option<String>>>,
-    last_source: Mutex<Option<Arc<ReadSource>>>,
+    cache: AsyncMutex<LogCache>,
     /// Keeps two counts from reading the same records.
     counting: AsyncMutex<()>,
 }
@@ -84,8 +85,8 @@ pub(crate) struct DeadLetterTopic {
 /// The ledger topic and the file together, before they are compared with the topic.
 struct KnownLedger {
     status: LedgerStatus,
-    settled: OffsetSet,
-    only_in_file: OffsetSet,
+    settled: SettledRecords,
+    only_in_file: SettledRecords,
 }
 
 impl DeadLetterTopic {
@@ -173,17 +174,21 @@ impl DeadLetterTopic {
     /// Uses the entries of the ledger topic that were read so far.
     pub(super) async fn snapshot_of(&self, topic: Topic) -> Result<TopicSnapshot, LedgerError> {
         // What is known is copied first, so that only a truncated log can end before it.
-        let KnownLedger { status: mut ledger, mut settled, mut only_in_file } =
+        let KnownLedger { status: mut ledger, settled, mut only_in_file } =
             self.read_ledgers(identify(&topic)).await?;
-        let source = self.to_source(topic);
-        let examined = source.index.lock().examined.clone();
-        let ranges = self.client.offset_ranges(&source.topic).await?;
-        if let Some(partition) = settled.find_beyond(&ranges) {
-            ledger.access = LedgerAccess::Unsafe(format!(
-                "lists offsets beyond the end of partition {partition}, so the topic has lost records, and new ones would be hidden: start a new ledger, and select replays by time"
-            ));
-            settled = OffsetSet::default();
-        }
+        let mut cache = self.cache.lock().await;
+        let ranges = cache.refresh(&self.client, &topic).await?;
+        let is_replaying = self.last_holder.try_lock().is_err();
+        let settled = match cache.find_surviving(&self.client, &topic, &ranges, settled, is_replaying).await?
+        {
+            SurvivingOffsets::Known(offsets) => offsets,
+            SurvivingOffsets::Unknown { partition } => {
+                ledger.access = LedgerAccess::Unsafe(format!(
+                    "lists records that partition {partition} has lost, and would hide new ones at their offsets: delete the ledger and any ledger file, and select replays by time"
+                ));
+                OffsetSet::default()
+            }
+        };
         let mut all = OffsetSet::default();
         all.try_extend(ranges.clone())?;
         let total = all.count();
@@ -191,16 +196,19 @@ impl DeadLetterTopic {
         ledger.settled = total - unsettled.count();
         only_in_file.remove_expired(&ranges);
         ledger.only_in_file = only_in_file.count();
-        let mut index = source.index.lock();
-        if examined.find_beyond(&ranges).is_some() {
-            *index = RecordIndex::default();
-        }
+        let mut index = cache.index.lock();
         index.examined.remove_expired(&ranges);
         index.vacant.remove_expired(&ranges);
         index.of_other_groups.remove_expired(&ranges);
         ledger.of_other_groups = index.of_other_groups.clone().without(&settled).count();
+        let source = ReadSource {
+            client: self.client.clone(),
+            topic,
+            group: self.group.clone(),
+            index: cache.index.clone(),
+        };
         Ok(TopicSnapshot {
-            source: source.clone(),
+            source: Arc::new(source),
             ranges,
             unsettled: unsettled.without(&index.vacant),
             ledger,
@@ -228,15 +236,6 @@ impl DeadLetterTopic {
         };
         let only_in_file = local.settled.without(&shared.contents.settled);
         Ok(KnownLedger { status, settled: only_in_file.clone().with(&shared.contents.settled), only_in_file })
-    }
-
-    /// Keeps the index for as long as the topic keeps its id.
-    fn to_source(&self, topic: Topic) -> Arc<ReadSource> {
-        let mut last = self.last_source.lock().unwrap_or_else(PoisonError::into_inner);
-        let same = last.as_ref().filter(|last| topic.id.is_some() && last.topic.id == topic.id);
-        let index = same.map_or_else(SharedIndex::default, |last| last.index.clone());
-        let source = ReadSource { client: self.client.clone(), topic, group: self.group.clone(), index };
-        last.insert(Arc::new(source)).clone()
     }
 }
 

@@ -6,6 +6,7 @@ use std::ops::Range;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::settled::RecordIdentity;
 use crate::replay::record::RecordPosition;
 
 /// How every entry begins.
@@ -49,25 +50,32 @@ impl LedgerEntry {
     }
 }
 
-/// The first and the last offset of each range, by partition.
+/// The first offset, the last offset, the leader epoch, and the checksum of the last record.
+type StoredRange = (i64, i64, i32, Option<u32>);
+
+/// By partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct SettledRanges(BTreeMap<i32, Vec<[i64; 2]>>);
+pub(super) struct SettledRanges(BTreeMap<i32, Vec<StoredRange>>);
 
 impl SettledRanges {
-    /// Appends positions, and continues in further entries where one would grow too large.
-    pub(super) fn extended(mut self, positions: impl IntoIterator<Item = RecordPosition>) -> Vec<Self> {
+    /// Appends records, and continues in further entries where one would grow too large.
+    pub(super) fn extended(mut self, records: impl IntoIterator<Item = RecordIdentity>) -> Vec<Self> {
         let mut entries = Vec::new();
         let mut count = self.count();
-        for RecordPosition { partition, offset } in positions {
+        for RecordIdentity { position, leader_epoch, checksum } in records {
+            let RecordPosition { partition, offset } = position;
             if count >= MAX_RANGES {
                 entries.push(std::mem::take(&mut self));
                 count = 0;
             }
             let ranges = self.0.entry(partition).or_default();
             match ranges.last_mut() {
-                Some([_, last]) if *last + 1 == offset => *last = offset,
+                Some((_, last, epoch, last_checksum)) if *last + 1 == offset && *epoch == leader_epoch => {
+                    *last = offset;
+                    *last_checksum = checksum;
+                }
                 _ => {
-                    ranges.push([offset, offset]);
+                    ranges.push((offset, offset, leader_epoch, checksum));
                     count += 1;
                 }
             }
@@ -85,9 +93,22 @@ impl SettledRanges {
         self.count().saturating_sub(self.0.len())
     }
 
-    pub(super) fn ranges(&self) -> impl Iterator<Item = (i32, Range<i64>)> {
+    /// The last record of each range.
+    pub(super) fn last_records(&self) -> impl Iterator<Item = RecordIdentity> {
         self.0.iter().flat_map(|(&partition, ranges)| {
-            ranges.iter().map(move |&[first, last]| (partition, first..last.saturating_add(1)))
+            ranges.iter().map(move |&(_, offset, leader_epoch, checksum)| RecordIdentity {
+                position: RecordPosition { partition, offset },
+                leader_epoch,
+                checksum,
+            })
+        })
+    }
+
+    pub(super) fn ranges(&self) -> impl Iterator<Item = (i32, Range<i64>, i32)> {
+        self.0.iter().flat_map(|(&partition, ranges)| {
+            ranges
+                .iter()
+                .map(move |&(first, last, epoch, _)| (partition, first..last.saturating_add(1), epoch))
         })
     }
 }
@@ -95,10 +116,23 @@ impl SettledRanges {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::brokers::kafka::ledger::settled::SettledRecords;
 
     fn settle(offsets: impl IntoIterator<Item = i64>) -> Vec<SettledRanges> {
-        SettledRanges::default()
-            .extended(offsets.into_iter().map(|offset| RecordPosition { partition: 2, offset }))
+        let positions = offsets.into_iter().map(|offset| RecordPosition { partition: 2, offset });
+        SettledRanges::default().extended(positions.map(|position| RecordIdentity {
+            position,
+            leader_epoch: 5,
+            checksum: Some(9),
+        }))
+    }
+
+    #[test]
+    fn merged_ranges_keep_their_epochs() {
+        let mut settled = SettledRecords::default();
+        settled.try_extend([(0, 0..2, 0), (0, 2..4, 0), (0, 4..8, 1), (0, 6..9, 2)]).unwrap();
+        let merged = SettledRanges::default().extended(settled.identities());
+        assert_eq!(Vec::from_iter(merged[0].ranges()), [(0, 0..4, 0), (0, 4..8, 1), (0, 6..9, 2)]);
     }
 
     #[test]
@@ -106,7 +140,10 @@ mod tests {
         let events = [
             (LedgerEvent::Started(Timestamp::UNIX_EPOCH), r#"{"started":"1970-01-01T00:00:00Z"}"#),
             (LedgerEvent::Claimed { holder: None, seen: 4 }, r#"{"claimed":{"holder":null,"seen":4}}"#),
-            (LedgerEvent::Settled(settle([0, 1, 2, 7]).remove(0)), r#"{"settled":{"2":[[0,2],[7,7]]}}"#),
+            (
+                LedgerEvent::Settled(settle([0, 1, 2, 7]).remove(0)),
+                r#"{"settled":{"2":[[0,2,5,9],[7,7,5,9]]}}"#,
+            ),
         ];
         for (event, json) in events {
             let about = TopicIdentity { topic: "dlt".to_owned(), topic_id: "id".to_owned() };
@@ -122,7 +159,7 @@ mod tests {
     fn scattered_offsets_are_split_into_entries_and_none_is_left_out() {
         let entries = settle((0..20_000).step_by(2));
         assert_eq!(entries.len(), 3);
-        let stored = entries.iter().flat_map(SettledRanges::ranges).flat_map(|(_, range)| range);
+        let stored = entries.iter().flat_map(SettledRanges::ranges).flat_map(|(_, range, _)| range);
         assert!(stored.eq((0..20_000).step_by(2)));
         assert!(settle([]).is_empty());
     }

@@ -11,7 +11,7 @@ use tokio::task::spawn_blocking;
 
 use super::entry::{ENTRY_PREFIX, LedgerEntry, LedgerEvent, TopicIdentity};
 use super::error::LedgerError;
-use super::offset_set::OffsetSet;
+use super::settled::SettledRecords;
 use super::state::LedgerContents;
 
 const MAX_LINE_BYTES: u64 = 1 << 20;
@@ -26,7 +26,7 @@ pub(super) struct LedgerFile {
 #[derive(Default)]
 pub(super) struct FileContents {
     pub(super) started: Option<Timestamp>,
-    pub(super) settled: OffsetSet,
+    pub(super) settled: SettledRecords,
 }
 
 /// The file under its lock, which the system releases even if the process is killed.
@@ -161,7 +161,7 @@ mod tests {
 
     use super::*;
 
-    const LINE: &str = r#"{"topic":"","topicId":"","event":{"settled":{"0":[[0,4]]}}}"#;
+    const LINE: &str = r#"{"topic":"","topicId":"","event":{"settled":{"0":[[0,4,0,null]]}}}"#;
 
     fn file_with(directory: &tempfile::TempDir, text: &str) -> LedgerFile {
         fs::write(directory.path().join("ledger"), text).unwrap();

@@ -1,9 +1,10 @@
 //! Makes a topic behave like a queue. Kafka can't delete a single record, so a ledger lists the *settled* ones: those
 //! that were replayed or discarded. Reads and counts leave them out.
 //!
-//! `offset_set`, `entry` and `state` are pure. `shared` and `file` store the entries, `claim` lets one replay at a time
-//! write them, and `dead_letters` combines them with the topic.
+//! `offset_set`, `settled`, `entry` and `state` are pure. `shared` and `file` store the entries, `claim` lets one replay
+//! at a time write them, and `dead_letters` combines them with the topic.
 
+mod cache;
 mod claim;
 mod dead_letters;
 mod entry;
@@ -12,6 +13,7 @@ mod file;
 mod index;
 mod offset_set;
 mod reader;
+mod settled;
 mod shared;
 mod snapshot;
 mod state;
@@ -22,6 +24,7 @@ pub(crate) use self::dead_letters::{DeadLetterTopic, DeadLetterTopics};
 pub(super) use self::error::LedgerError;
 pub(super) use self::offset_set::OffsetSet;
 pub(super) use self::reader::{DeadLetter, MergedReader};
+pub(super) use self::settled::RecordIdentity;
 pub(super) use self::snapshot::TopicSnapshot;
 pub(crate) use self::status::{LedgerAccess, LedgerStatus};
 pub(crate) use crate::brokers::kafka_options::LEDGER_CONFIGS;

@@ -8,7 +8,7 @@ use roaring::RoaringTreemap;
 use crate::replay::record::RecordPosition;
 
 /// Limits the memory that a range from a broker or from a ledger can take.
-const MAX_OFFSETS: u64 = 4_000_000_000;
+pub(super) const MAX_OFFSETS: u64 = 4_000_000_000;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the topic or its ledger has more than {MAX_OFFSETS} offsets: shorten the topic's retention")]
@@ -22,7 +22,7 @@ impl OffsetSet {
         self.0.entry(position.partition).or_default().insert(unsigned(position.offset));
     }
 
-    /// For a part of a range that [`Self::try_extend`] has accepted.
+    /// For a range that is known to fit within [`MAX_OFFSETS`].
     pub(super) fn insert_range(&mut self, partition: i32, range: Range<i64>) {
         self.0.entry(partition).or_default().insert_range(unsigned(range.start)..unsigned(range.end));
     }
@@ -84,6 +84,11 @@ impl OffsetSet {
         for (partition, offsets) in &mut self.0 {
             offsets.remove_range(..ranges.get(partition).map_or(0, |range| unsigned(range.start)));
         }
+    }
+
+    /// The partitions that have offsets.
+    pub(super) fn partitions(&self) -> impl Iterator<Item = i32> {
+        self.0.iter().filter(|(_, offsets)| !offsets.is_empty()).map(|(partition, _)| *partition)
     }
 
     pub(super) fn positions(&self) -> impl Iterator<Item = RecordPosition> {

@@ -11,6 +11,7 @@ use futures::future::try_join_all;
 
 use super::index::SharedIndex;
 use super::offset_set::{OffsetSet, PartitionOffsets};
+use super::settled::{RecordIdentity, to_checksum};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::{KafkaClient, RecordReader, Topic};
 use crate::replay::message::Message;
@@ -32,7 +33,7 @@ pub(super) struct ReadSource {
 }
 
 pub(crate) struct DeadLetter {
-    pub(crate) position: RecordPosition,
+    pub(crate) identity: RecordIdentity,
     timestamp: i64,
     /// The size of its key, value and headers.
     pub(crate) bytes: usize,
@@ -125,7 +126,7 @@ impl PartitionReader {
             self.pass_vacant(offset);
             self.wanted.advance_to(offset);
             if self.wanted.remaining.start == offset {
-                self.head = self.source.to_dead_letter(record);
+                self.head = self.source.to_dead_letter(record, self.records.leader_epoch());
                 self.wanted.advance_to(offset + 1);
             }
             self.passed.end = offset + 1;
@@ -154,8 +155,9 @@ impl ReadSource {
     }
 
     /// `None` for another group's record.
-    fn to_dead_letter(&self, record: Record) -> Option<DeadLetter> {
+    fn to_dead_letter(&self, record: Record, leader_epoch: i32) -> Option<DeadLetter> {
         let position = RecordPosition { partition: record.partition, offset: record.offset };
+        let identity = RecordIdentity { position, leader_epoch, checksum: Some(to_checksum(&record)) };
         let timestamp = record.timestamp;
         let bytes = record.content_size();
         let message = record.into_message(&self.topic.name, self.topic.id.as_deref().unwrap_or_default());
@@ -169,6 +171,6 @@ impl ReadSource {
         }
         index.records_read += 1;
         index.bytes_read += bytes as u64;
-        Some(DeadLetter { position, timestamp, bytes, message })
+        Some(DeadLetter { identity, timestamp, bytes, message })
     }
 }

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::entry::{LedgerEntry, LedgerEvent, TopicIdentity};
-use super::offset_set::{OffsetSet, TooManyOffsets};
+use super::offset_set::TooManyOffsets;
+use super::settled::SettledRecords;
 
 /// With more unknown records than this, the topic is no ledger, and is not read further.
 const MAX_FOREIGN_KEYS: usize = 100;
@@ -14,7 +15,7 @@ const MAX_FOREIGN_KEYS: usize = 100;
 pub(super) struct LedgerContents {
     pub(super) about: TopicIdentity,
     pub(super) started: Option<Timestamp>,
-    pub(super) settled: OffsetSet,
+    pub(super) settled: SettledRecords,
     pub(super) holder: Option<String>,
     /// The offset of the last valid claim, renewal or release.
     pub(super) claimed_at: Option<i64>,
@@ -62,7 +63,10 @@ impl LedgerContents {
                 self.claimed_at = Some(offset);
             }
             LedgerEvent::Claimed { .. } => {}
-            LedgerEvent::Settled(settled) => self.settled.try_extend(settled.ranges())?,
+            LedgerEvent::Settled(settled) => {
+                self.settled.try_extend(settled.ranges())?;
+                self.settled.add_checksums(settled.last_records());
+            }
         }
         Ok(())
     }
@@ -104,7 +108,7 @@ mod tests {
 
     #[test]
     fn entries_of_other_topics_hide_nothing_and_only_those_of_this_name_are_replaced() {
-        let settled = |last: i64| json!({"settled": {"0": [[0, last]]}});
+        let settled = |last: i64| json!({"settled": {"0": [[0, last, 0, null]]}});
         let contents = read([
             entry("dlt", "old", settled(9)),
             entry("other", "x", settled(9)),
@@ -116,7 +120,7 @@ mod tests {
 
     #[test]
     fn unknown_record_is_reported_until_its_tombstone() {
-        let endless = entry("dlt", "new", json!({"settled": {"0": [[0, i64::MAX]]}}));
+        let endless = entry("dlt", "new", json!({"settled": {"0": [[0, i64::MAX, 0, null]]}}));
         let mut contents = read([json!({"order": 7}), endless]);
         contents.add_record(2, vec![0], None);
         assert_eq!(contents.foreign_keys, [vec![1]].into());

@@ -39,7 +39,7 @@ impl PassConsumer {
             let mut messages = Vec::with_capacity(batch.len());
             self.deliveries.send_modify(|deliveries| {
                 messages.extend(
-                    batch.into_iter().map(|letter| (deliveries.deliver(letter.position), letter.message)),
+                    batch.into_iter().map(|letter| (deliveries.deliver(letter.identity), letter.message)),
                 );
             });
             if !messages.is_empty() && output.deliver(messages).await.is_err() {

@@ -2,16 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use crate::brokers::kafka::ledger::OffsetSet;
+use crate::brokers::kafka::ledger::{OffsetSet, RecordIdentity};
 use crate::replay::engine::Tag;
-use crate::replay::record::RecordPosition;
 
 #[derive(Default)]
 pub(super) struct Deliveries {
     /// The records of this pass. They don't count as ready.
     pub(super) delivered: OffsetSet,
     /// The records for the next entry of the ledger.
-    pub(super) acknowledged: Vec<RecordPosition>,
+    pub(super) acknowledged: Vec<RecordIdentity>,
     /// The engine leaves a channel only when all its records stay, so earlier channels get no acknowledgements.
     channel: Channel,
 }
@@ -22,7 +21,7 @@ struct Channel {
     number: u16,
     prefetch: u16,
     deliveries: u64,
-    unacknowledged: BTreeMap<u64, RecordPosition>,
+    unacknowledged: BTreeMap<u64, RecordIdentity>,
 }
 
 impl Deliveries {
@@ -35,11 +34,11 @@ impl Deliveries {
         usize::from(self.channel.prefetch).saturating_sub(self.channel.unacknowledged.len())
     }
 
-    pub(super) fn deliver(&mut self, position: RecordPosition) -> Tag {
+    pub(super) fn deliver(&mut self, record: RecordIdentity) -> Tag {
         let channel = &mut self.channel;
         channel.deliveries += 1;
-        channel.unacknowledged.insert(channel.deliveries, position);
-        self.delivered.insert(position);
+        channel.unacknowledged.insert(channel.deliveries, record);
+        self.delivered.insert(record.position);
         Tag { pass: channel.pass, channel: channel.number, number: channel.deliveries }
     }
 
@@ -47,7 +46,7 @@ impl Deliveries {
         if channel == self.channel.number {
             let numbers = if multiple { 0 } else { number }..=number;
             let removed = self.channel.unacknowledged.extract_if(numbers, |_, _| true);
-            self.acknowledged.extend(removed.map(|(_, position)| position));
+            self.acknowledged.extend(removed.map(|(_, record)| record));
         }
     }
 }

@@ -10,7 +10,7 @@ use super::failure::{Failure, FailureContext};
 use super::framework::{self, FrameworkTable, php};
 use super::message::{HeaderValue, Message};
 use super::pipeline_queues::PipelineQueues;
-use super::record::RecordView;
+use super::record::{RecordView, is_faithful_copy};
 use super::rewrite::header;
 use super::run::RunFence;
 use super::{death, envelope};
@@ -141,7 +141,8 @@ pub(crate) struct ReturnCounter {
     /// Dead letters that are neither recognised as returns, nor known to be other messages.
     pub(crate) unidentified: u64,
     /// The unidentified messages that the broker has dead-lettered, with an id that no remembered message has. A client
-    /// that publishes a copy to the queue may give it a new id.
+    /// that publishes a copy to the queue may give it a new id. For a record that a framework has copied, its key and
+    /// value count as the id.
     with_other_id: u64,
     /// The number of moved messages that the worker remembers.
     remembered: u64,
@@ -226,8 +227,9 @@ impl ReturnCounter {
             missing.into_iter().for_each(|count| *count -= 1);
         } else if (may_be_rebuilt || missing.is_some()) && !is_other() {
             self.unidentified += 1;
-            let has_other_id = has_id && !self.missing.contains_key(&key);
-            self.with_other_id += u64::from(has_other_id && Failure::read(message, context).reason.is_some());
+            let is_recognisable = has_id && Failure::read(message, context).reason.is_some()
+                || is_faithful_copy(&message.properties);
+            self.with_other_id += u64::from(is_recognisable && !self.missing.contains_key(&key));
         }
     }
 }

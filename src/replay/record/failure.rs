@@ -71,3 +71,10 @@ pub(in crate::replay) fn lacks_content(properties: &Properties) -> bool {
     RecordView::of(properties).is_some_and(|record| record.key.is_none() && record.has_null_value)
         && columns(properties).any(|row| row.may_omit_content)
 }
+
+/// Whether a dead letter has the headers of the failed record, or else its key and value. That applies to the frameworks
+/// that record its partition. An application's own code may wrap the value, and drop the headers.
+pub(in crate::replay) fn is_faithful_copy(properties: &Properties) -> bool {
+    columns(properties).any(|row| row.partition.is_some_and(|name| properties.header(name).is_some()))
+        && !lacks_content(properties)
+}

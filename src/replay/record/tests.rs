@@ -279,8 +279,7 @@ fn edit_replaces_all_values_of_a_header() {
     assert_eq!(NewRecord::from_parts(message.properties, message.body).headers, headers("c=1 a=3 c=2"));
 }
 
-#[test]
-fn returns_are_counted_in_any_order_even_without_the_replay_headers() {
+fn counter_after_moving(letters: &[Message]) -> ReturnCounter {
     let criteria = ReturnCriteria {
         request: "shop/run".to_owned(),
         queues: PipelineQueues::default(),
@@ -293,11 +292,30 @@ fn returns_are_counted_in_any_order_even_without_the_replay_headers() {
         }),
     };
     let fence = RunFence { count: 3, time: REPLAYED_AT.cast_unsigned() };
-    let letters = ["a", "b", "c"].map(|key| read(Record { key: Some(key.into()), ..record("") }));
     let mut moved = MovedKeys::default();
     letters.iter().for_each(|letter| moved.record(ReturnKey::of(letter), fence.time, &criteria));
     let earlier = EarlierMessages { count: 1, were_read: true, may_include_returns: false };
-    let mut counter = ReturnCounter::new(criteria, &moved, fence, earlier);
+    ReturnCounter::new(criteria, &moved, fence, earlier)
+}
+
+#[rstest]
+#[case::by_spring("kafka_dlt-original-partition=\0\0\0\x01", Some("other"), 0)]
+#[case::by_the_application("x-error-type=Timeout", Some("other"), 1)]
+#[case::without_content("__dlq.errors.partition=1", None, 1)]
+fn new_record_is_no_possible_return_if_a_framework_has_copied_other_content(
+    #[case] text: &str,
+    #[case] value: Option<&str>,
+    #[case] possible: u64,
+) {
+    let mut counter = counter_after_moving(&[read(record(""))]);
+    counter.add(fail_again(NewRecord { value: value.map(Vec::from), ..NewRecord::default() }, text));
+    assert_eq!(counter.observation(None).count_possible_returns(1), possible);
+}
+
+#[test]
+fn returns_are_counted_in_any_order_even_without_the_replay_headers() {
+    let letters = ["a", "b", "c"].map(|key| read(Record { key: Some(key.into()), ..record("") }));
+    let mut counter = counter_after_moving(&letters);
     let [with_headers, without_headers, older_copy] = letters;
     counter.add(fail_again(NewRecord::from_parts(without_headers.properties, without_headers.body), ""));
     counter.add(older_copy);

@@ -1,8 +1,10 @@
 //! Lists the topics of a cluster with their roles, and counts those that have failed records.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use futures::{StreamExt, stream};
+use tokio::time::Instant;
 
 use super::cluster_view::ClusterView;
 use super::ledger::LEDGER_SUFFIX;
@@ -12,6 +14,7 @@ use crate::topology::routes::roles::RouteRole;
 
 /// The first count of a dead-letter topic reads it, and holds some megabytes.
 const PARALLEL_COUNTS: usize = 4;
+const MAX_COUNT_AGE: Duration = Duration::from_secs(3);
 
 /// It reads no records, so the depths are unknown.
 pub(super) async fn discover_topics(cluster: &ClusterView) -> Result<Vec<DiscoveredQueue>, BrokerError> {
@@ -56,6 +59,20 @@ pub(super) async fn count_topics(
     cluster: &ClusterView,
     names: Vec<String>,
 ) -> Result<BTreeMap<String, u64>, BrokerError> {
+    repeat_if_slow(|| count_each(cluster, names.clone())).await
+}
+
+/// The first count of a large topic takes so long that it and the others are outdated. The second reads only new records.
+async fn repeat_if_slow<T, F>(count: impl Fn() -> F) -> Result<T, BrokerError>
+where
+    F: Future<Output = Result<T, BrokerError>>,
+{
+    let began = Instant::now();
+    let first = count().await?;
+    if began.elapsed() <= MAX_COUNT_AGE { Ok(first) } else { count().await }
+}
+
+async fn count_each(cluster: &ClusterView, names: Vec<String>) -> Result<BTreeMap<String, u64>, BrokerError> {
     let count = |name: String| async move { cluster.count(&name).await.map(|depth| Some((name, depth?))) };
     let mut counts = stream::iter(names).map(count).buffer_unordered(PARALLEL_COUNTS);
     let mut depths = BTreeMap::new();
@@ -66,4 +83,24 @@ pub(super) async fn count_topics(
         }
     }
     Ok(depths)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_slow_count_is_repeated_and_only_once() {
+        for (duration, wanted) in [(MAX_COUNT_AGE / 2, 1), (MAX_COUNT_AGE * 2, 2)] {
+            let calls = Cell::new(0);
+            let count = || async {
+                calls.set(calls.get() + 1);
+                tokio::time::sleep(duration).await;
+                Ok(calls.get())
+            };
+            assert_eq!(repeat_if_slow(count).await.unwrap(), wanted);
+        }
+    }
 }

@@ -81,7 +81,9 @@ impl BrokerWords {
         if self == Capabilities::RABBITMQ.words {
             return text.to_owned();
         }
-        replace_words(text, |word| {
+        // A topic keeps its replayed records.
+        let text = text.replace("no longer in the queue", "no longer among the dead letters");
+        replace_words(&text, |word| {
             let singular = word.strip_suffix('s').unwrap_or(word);
             let noun = match singular {
                 "queue" => self.queue,
@@ -121,6 +123,7 @@ mod tests {
     #[rstest]
     #[case("Messages stay in the queue.", "Records stay in the topic.")]
     #[case("QUEUE: the message's routing key", "TOPIC: the record's key")]
+    #[case("2 no longer in the queue", "2 no longer among the dead letters")]
     #[case("Delete 1 message, 2 deleted", "Discard 1 record, 2 discarded")]
     fn translation_keeps_number_and_case(#[case] text: &str, #[case] wanted: &str) {
         assert_eq!(Capabilities::KAFKA.translate_effect(text), wanted);

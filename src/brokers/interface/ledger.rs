@@ -27,6 +27,8 @@ pub(crate) struct LedgerState {
     pub(crate) only_in_file: u64,
     /// The dead letters of other consumer groups that this client's reads have left out.
     pub(crate) of_other_groups: u64,
+    /// The replay that is running or was killed, with its user.
+    pub(crate) claimed_by: Option<String>,
 }
 
 impl LedgerState {

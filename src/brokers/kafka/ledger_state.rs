@@ -18,6 +18,7 @@ pub(super) fn to_ledger_state(status: LedgerStatus, endpoint: &KafkaEndpoint) ->
         settled: status.settled,
         only_in_file: status.only_in_file,
         of_other_groups: status.of_other_groups,
+        claimed_by: status.claimed_by,
         file: status.file,
         name: status.topic,
     }

@@ -35,7 +35,8 @@ pub(in crate::cli) struct KafkaArguments {
     #[arg(long, value_name = "TOPIC", help_heading = HEADING, value_parser = topic_name)]
     ledger_topic: Option<String>,
 
-    /// Keep that list in this file, if you may not create or write the topic. Other users can then repeat your replay.
+    /// Keep that list in this file too. If you may not create or write the topic, only the file has it, and other users
+    /// can repeat your replay.
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     pub(in crate::cli) ledger: Option<PathBuf>,
 }

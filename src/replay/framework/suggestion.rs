@@ -73,7 +73,7 @@ fn guess_record_column(header: &str) -> Option<FrameworkColumn> {
     let mut words = separated.rsplit(['-', '_', '.']);
     let column = match words.next()? {
         "topic" => FrameworkColumn::WorkQueue,
-        "partition" => FrameworkColumn::Partition,
+        "partition" | "part" => FrameworkColumn::Partition,
         _ => return None,
     };
     let names_origin =

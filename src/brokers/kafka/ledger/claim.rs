@@ -277,7 +277,7 @@ impl LedgerClaim {
 }
 
 fn to_held_error(shared: &SharedLedger, topic: &str) -> LedgerError {
-    let Some((_, replay)) = shared.contents.holder.as_ref().and_then(|holder| holder.split_once(' ')) else {
+    let Some(replay) = shared.contents.claimed_by() else {
         return LedgerError::in_use(topic);
     };
     BrokerError::InUse { action: format!("take over the topic {topic:?} from the replay {replay:?}") }.into()

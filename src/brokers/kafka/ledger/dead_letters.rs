@@ -233,6 +233,7 @@ impl DeadLetterTopic {
             settled: 0,
             only_in_file: 0,
             of_other_groups: 0,
+            claimed_by: shared.contents.claimed_by().map(str::to_owned),
         };
         let only_in_file = local.settled.without(&shared.contents.settled);
         Ok(KnownLedger { status, settled: only_in_file.clone().with(&shared.contents.settled), only_in_file })

@@ -53,7 +53,9 @@ impl SharedLedger {
         let mut default = Self::new(self.client.clone(), name.clone());
         let is_fit = matches!(default.read(about).await?, LedgerAccess::Writable | LedgerAccess::ReadOnly);
         Ok((is_fit && default.contents.started.is_some()).then(|| {
-            format!("lists no replay of this topic, whose ledger is {name:?}: use that ledger, or delete it to forget its replays")
+            format!(
+                "lists no replay of this topic, whose ledger is {name:?}: correct the name, or leave it out"
+            )
         }))
     }
 

@@ -30,6 +30,11 @@ impl LedgerContents {
         Self { about, ..Self::default() }
     }
 
+    /// The holder without the random name of its claim.
+    pub(super) fn claimed_by(&self) -> Option<&str> {
+        Some(self.holder.as_ref()?.split_once(' ')?.1)
+    }
+
     pub(super) fn is_foreign_topic(&self) -> bool {
         self.foreign_keys.len() > MAX_FOREIGN_KEYS
     }

@@ -20,6 +20,8 @@ pub(crate) struct LedgerStatus {
     pub(crate) only_in_file: u64,
     /// The unsettled records of other consumer groups that this client's reads have left out.
     pub(crate) of_other_groups: u64,
+    /// The replay that has not released its claim, with its user.
+    pub(crate) claimed_by: Option<String>,
 }
 
 /// What the user can do with the ledger topic.

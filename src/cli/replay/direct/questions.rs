@@ -33,6 +33,12 @@ pub(super) async fn ask_before_plan(
         eprintln!("warning: --ledger: {file:?} is a new file, so it lists no earlier replay");
     }
     arguments.broker.kafka.warn_of_new_ledger(&ledger);
+    if let Some(replay) = &ledger.claimed_by {
+        eprintln!(
+            "warning: the replay {replay:?} has not ended. If it was killed, it may have published some of the \
+             remaining records already, at most its --window"
+        );
+    }
     if let Some(commands) = &ledger.admin_commands {
         eprintln!("You may not write the shared ledger {:?}. An administrator can change that:", ledger.name);
         commands.iter().for_each(|command| eprintln!("  {}", clean(command)));

@@ -55,6 +55,8 @@ pub(crate) struct RunSettings {
     pub(crate) withheld: Arc<HashSet<Fingerprint>>,
     /// Where a topic ended when the plan was made. The worker sets it.
     pub(crate) end_offsets: Option<EndOffsets>,
+    /// Whether the plan names its messages. The worker sets it.
+    pub(crate) has_exact_plan: bool,
     /// The settings of the replay guard.
     pub(crate) guard: RunGuard,
     /// The limits on messages, time and resources.

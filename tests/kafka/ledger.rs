@@ -85,8 +85,11 @@ async fn waiting_replay_names_the_holder_and_explains_the_records_that_it_has_no
 
     let printed = orders.replay(&[]);
 
-    printed.has(r#"from the replay "redrive.cli/"#).has("of ANONYMOUS").has("taken by another replay");
-    printed.has("If it was killed");
+    printed
+        .has("If it was killed")
+        .has(r#"from the replay "redrive.cli/"#)
+        .has("of ANONYMOUS")
+        .has("taken by another replay");
 }
 
 #[tokio::test]

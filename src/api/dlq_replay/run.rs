@@ -225,6 +225,7 @@ impl DlqReplaySpec {
             recovery: Default::default(),
             withheld: Default::default(),
             end_offsets: None,
+            has_exact_plan: false,
             guard,
             limits,
             asked,

@@ -17,7 +17,7 @@ mod placement;
 mod plan_check;
 mod queue;
 pub(crate) mod registry;
-mod session;
+pub(crate) mod session;
 mod target_watch;
 mod transfer;
 mod writer;

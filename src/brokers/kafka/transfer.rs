@@ -34,6 +34,7 @@ pub(super) struct KafkaTransfer {
     replay: String,
     from: String,
     end_offsets: Option<EndOffsets>,
+    has_exact_plan: bool,
     first_ledger_id: Arc<OnceLock<String>>,
     /// `None` for a discard.
     target: Option<String>,
@@ -78,6 +79,7 @@ impl KafkaTransfer {
             replay: settings.rewriting.request.clone(),
             from: settings.from.clone(),
             end_offsets: settings.end_offsets.clone(),
+            has_exact_plan: settings.has_exact_plan,
             first_ledger_id: Arc::default(),
             target: settings.target.only_queue(&facts.routes),
             watch: check.watch,
@@ -150,6 +152,7 @@ impl Transfer for KafkaTransfer {
             context: Arc::new(OtherTopics(self.cluster.clone())),
             placement: Arc::new(RecordedPartitions::new(self.cluster.client.clone())),
             end_offsets: self.end_offsets.clone(),
+            has_exact_plan: self.has_exact_plan,
             first_ledger_id: self.first_ledger_id.clone(),
         };
         Box::pin(KafkaSession::connect(setup, output))

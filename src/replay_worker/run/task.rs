@@ -41,6 +41,7 @@ pub(super) struct ReplayTask {
 impl ReplayTask {
     pub(super) fn new(mut plan: WorkerPlan, saved: &ReplayProgress) -> Self {
         plan.run.end_offsets = plan.shown.end_offsets.clone().map(Into::into);
+        plan.run.has_exact_plan = plan.messages.is_some();
         let WorkerPlan { run, shown, messages, .. } = &plan;
         let moved = saved.moved_positions.as_ref().map_or(&[][..], |moved| &moved.0);
         let checklist = messages.as_ref().map(|all| {

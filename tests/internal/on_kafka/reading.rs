@@ -1,6 +1,7 @@
 use super::{client, new_topic, open_reader, read_all};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::OffsetRanges;
+use crate::brokers::kafka::session::PartitionLeaders;
 use crate::internal_tests::kafka::{Kafka, TestRecord, Transaction};
 
 #[tokio::test]
@@ -90,4 +91,17 @@ async fn groups_are_listed_with_their_members_and_commits() {
     assert!(list.is_complete && list.names.contains(&group), "{list:?}");
     assert_eq!(client.committed_offsets(&group, &topic).await.unwrap(), [(1, 0)].into());
     assert_eq!(client.describe_group(&group).await.unwrap().topics, [topic.name].into());
+}
+
+#[tokio::test]
+async fn new_connection_to_a_leader_in_the_same_epoch_ends_a_session() {
+    let kafka = Kafka::connect();
+    let topic = new_topic(&kafka, 2, &[]).await;
+    let first = client(kafka.address(), "");
+    let mut leaders = PartitionLeaders::read(&first, &topic).await.unwrap();
+
+    leaders.check(&first).await.unwrap();
+    let error = leaders.check(&client(kafka.address(), "")).await.unwrap_err();
+
+    assert!(error.is_transient() && error.to_string().contains("connection has ended"), "{error}");
 }

@@ -3,22 +3,24 @@
 
 mod consumer;
 mod deliveries;
+mod leaders;
 mod publisher;
 
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Mutex as AsyncMutex, mpsc, watch};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use self::consumer::PassConsumer;
 use self::deliveries::Deliveries;
+pub(crate) use self::leaders::PartitionLeaders;
 pub(crate) use self::publisher::RecordPlacement;
 use self::publisher::{PublishRequest, Publisher};
 use super::client::RecordProducer;
-use super::ledger::{DeadLetterTopic, LedgerClaim, LedgerError, RENEWAL_INTERVAL};
+use super::ledger::{DeadLetterTopic, LedgerClaim, LedgerError, RENEWAL_INTERVAL, RecordIdentity};
 use super::queue::{OpenTopic, TopicContext};
 use crate::brokers::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ReadCommand, Requeue, ScanError,
@@ -37,6 +39,7 @@ pub(crate) struct SessionSetup {
     pub(crate) context: Arc<dyn TopicContext>,
     pub(crate) placement: Arc<dyn RecordPlacement>,
     pub(crate) end_offsets: Option<EndOffsets>,
+    pub(crate) has_exact_plan: bool,
     /// Shared by all sessions of a run. The plan lacks the id of a ledger that the run creates.
     pub(crate) first_ledger_id: Arc<OnceLock<String>>,
 }
@@ -49,6 +52,8 @@ pub(crate) struct KafkaSession {
     publishes: mpsc::UnboundedSender<PublishRequest>,
     deliveries: watch::Sender<Deliveries>,
     held: Mutex<Option<HeldClaim>>,
+    /// `None` for an exact plan, which takes no record that has replaced a lost one.
+    leaders: AsyncMutex<Option<PartitionLeaders>>,
     /// Ends all tasks.
     closed: CancellationToken,
 }
@@ -75,6 +80,7 @@ impl KafkaSession {
             publishes,
             deliveries: watch::Sender::default(),
             held: Mutex::default(),
+            leaders: AsyncMutex::default(),
             closed: CancellationToken::new(),
         };
         session.spawn(Box::pin(async move { Ok(publisher.run(requests, &output).await?) }));
@@ -91,6 +97,9 @@ impl KafkaSession {
 
     async fn take_claim(&self, wait: Duration) -> Result<LedgerClaim, LedgerError> {
         let SessionSetup { replay, topic, end_offsets, first_ledger_id, .. } = &self.setup;
+        if !self.setup.has_exact_plan {
+            *self.leaders.lock().await = Some(PartitionLeaders::read(&topic.client, topic.name()).await?);
+        }
         let planned = end_offsets.clone().map(|planned| EndOffsets {
             ledger_id: planned.ledger_id.or_else(|| first_ledger_id.get().cloned()),
             ..planned
@@ -102,6 +111,13 @@ impl KafkaSession {
             first_ledger_id.get_or_init(|| id.clone());
         }
         Ok(claim)
+    }
+
+    async fn settle(&self, claim: &LedgerClaim, records: Vec<RecordIdentity>) -> Result<(), LedgerError> {
+        if let Some(leaders) = &mut *self.leaders.lock().await {
+            leaders.check(&self.setup.topic.client).await?;
+        }
+        claim.settle(records).await
     }
 
     /// Runs a task whose error ends the session. Returns a token that stops it.
@@ -237,7 +253,7 @@ impl TransferSession for KafkaSession {
                 let lost = || LedgerError::in_use(self.setup.topic.name());
                 let claim = self.claim().ok_or_else(lost)?;
                 let settled =
-                    self.closed.run_until_cancelled(claim.settle(positions)).await.ok_or_else(lost)?;
+                    self.closed.run_until_cancelled(self.settle(&claim, positions)).await.ok_or_else(lost)?;
                 if let Err(error) = settled {
                     return Err(self.end_with(error.into()).await);
                 }

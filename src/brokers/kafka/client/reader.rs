@@ -12,7 +12,7 @@ use super::offsets::OffsetRanges;
 use crate::brokers::interface::BrokerError;
 use crate::replay::record::{Record, RecordPosition};
 
-/// Reads committed records, ordered by partition and offset. It holds two fetches and one decoded batch.
+/// Reads committed records, ordered by partition and offset. It holds up to two fetches and one decoded batch.
 pub(crate) struct RecordReader {
     client: KafkaClient,
     topic: Topic,
@@ -21,6 +21,8 @@ pub(crate) struct RecordReader {
     next_fetch: Option<AbortOnDropHandle<Result<FetchedBatches, BrokerError>>>,
     batches: FetchedBatches,
     records: std::vec::IntoIter<Record>,
+    /// The next fetch starts at this offset, in the last quarter of the current one. Earlier it would only take memory.
+    prefetch_offset: i64,
 }
 
 impl KafkaClient {
@@ -55,6 +57,7 @@ impl KafkaClient {
             next_fetch: None,
             batches: FetchedBatches::default(),
             records: Vec::new().into_iter(),
+            prefetch_offset: 0,
         })
     }
 }
@@ -64,6 +67,9 @@ impl RecordReader {
     pub(crate) async fn next(&mut self) -> Result<Option<Record>, BrokerError> {
         loop {
             if let Some(record) = self.records.next() {
+                if record.offset >= self.prefetch_offset {
+                    self.start_fetch();
+                }
                 return Ok(Some(record));
             }
             if let Some(records) = self.batches.decode_next().map_err(|error| self.unreadable(&error))? {
@@ -81,7 +87,8 @@ impl RecordReader {
                     first.remove();
                 }
             }
-            self.start_fetch();
+            let fetched = &self.batches.offsets;
+            self.prefetch_offset = fetched.end - (fetched.end - fetched.start) / 4;
         }
     }
 

@@ -122,7 +122,7 @@ def measure_replay(command: list[str], count: int) -> Measurement:
 def run_each_once(binary: str, count: int, replay_flags: list[str]) -> dict[str, Measurement]:
     source = [f"--broker=kafka://{ADDRESS}", f"--queue={DEAD_LETTER_TOPIC}", f"--scan-limit={count}"]
     fastest = ["--yes", "--newer-than=24h", "--rate=100000", "--without-consumers", "--wait-for-returns=0s"]
-    fastest.append("--batch=2000")
+    fastest += ["--batch=10000", "--window=1000"]
     dump = ["kcat", "-C", "-b", ADDRESS, "-t", DEAD_LETTER_TOPIC, "-e", "-q", "-f", r"%p %o %k %h %s\n"]
     script = [sys.executable, str(Path(__file__).resolve().with_name("plain_replay.py"))]
     return {

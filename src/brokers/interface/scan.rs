@@ -10,7 +10,7 @@ use crate::replay::message::Message;
 use crate::replay::size;
 
 /// A visitor gets its messages in batches of at most about this size.
-const BATCH_MESSAGES: usize = 1_024;
+const BATCH_MESSAGES: usize = 256;
 const BATCH_BYTES: usize = 1 << 20;
 
 /// Examines the messages of a scan. It may block its thread.

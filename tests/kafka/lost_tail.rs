@@ -18,11 +18,15 @@ impl Drop for SingleBroker {
     }
 }
 
+fn open_segment(topic: &str) -> File {
+    let path = format!("{}/{topic}-0/{:020}.log", dev_kafka(&["other", "data"]), 0);
+    File::options().write(true).open(path).unwrap()
+}
+
 /// Leaves five records, of which the first was replayed. The last three are new, and the console has not seen them.
 async fn lose_tail(orders: &Orders, version: &str) -> Console {
     orders.dead_letter(&["replayed", "waiting"]).await;
-    let path = format!("{}/{}-0/{:020}.log", dev_kafka(&["other", "data"]), orders.dlt, 0);
-    let segment = File::options().write(true).open(path).unwrap();
+    let segment = open_segment(&orders.dlt);
     let flushed = segment.metadata().unwrap().len();
     // The console remembers that the offset of the transaction's marker has no record.
     orders.kafka.produce_in_transaction(&orders.dlt, &[orders.failed("lost")], Transaction::Commit).await;
@@ -76,4 +80,26 @@ async fn ledger_hides_the_surviving_records_and_no_new_ones() {
     let user = orders.log_in().await;
     orders.kafka.allow(&user, Resource::Topic(&orders.dlt), &["READ"]).await;
     assert_eq!(orders.count(&["--ledger=file"]), 4);
+}
+
+#[tokio::test]
+async fn running_console_reads_the_entries_that_follow_a_loss_in_the_ledger() {
+    let broker = SingleBroker { address: dev_kafka(&["other", "up", "3.6"]) };
+    let orders = Orders::create_on(Kafka::at(&broker.address), &[]).await;
+    let page = format!("/queues/-/{}", orders.dlt);
+    orders.dead_letter(&["a", "b", "c", "d", "e"]).await;
+    orders.replay(&["--message-id=0:0"]).succeeds();
+    let segment = open_segment(&orders.ledger);
+    let flushed = segment.metadata().unwrap().len();
+    orders.replay(&["--message-id=0:1"]).succeeds();
+    orders.replay(&["--message-id=0:2"]).succeeds();
+    let console = Console::spawn(redrive(&["console", "--broker", &orders.kafka.uri()])).await;
+    console.page_with(&page, "2 records read").await;
+
+    dev_kafka(&["other", "kill"]);
+    segment.set_len(flushed).unwrap();
+    dev_kafka(&["other", "up", "3.6"]);
+    orders.replay(&["--message-id=0:3"]).succeeds();
+
+    console.page_with(&page, "1 record read").await;
 }

@@ -8,7 +8,7 @@ use super::super::thresholds::STATISTICS_DELAY;
 pub(super) struct UncommittedRecords {
     committed: u64,
     sampled: Duration,
-    /// The most offsets that the group has committed within the usual time between two commits.
+    /// The maximum number of offsets that the group has committed within the usual time between two commits.
     pub(super) estimate: u64,
 }
 

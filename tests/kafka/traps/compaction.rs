@@ -1,4 +1,4 @@
-//! A ledger that the broker has compacted.
+//! A ledger or a dead-letter topic that the broker has compacted.
 
 use std::collections::BTreeSet;
 
@@ -50,4 +50,28 @@ async fn compacted_ledger_hides_exactly_the_replayed_records() {
     let replayed = orders.replayed().await;
     assert_eq!([replayed.len(), BTreeSet::from_iter(&replayed).len()], [RECORDS; 2]);
     assert_eq!(orders.count(&[]), 0);
+}
+
+#[tokio::test]
+async fn ledger_hides_nothing_once_compaction_has_removed_the_record_that_verifies_it() {
+    let orders = Orders::create(&[]).await;
+    orders.dead_letter(&["first", "last"]).await;
+    orders.replay(&[]).succeeds();
+    for (key, value) in
+        [("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0.0"), ("segment.ms", "1000")]
+    {
+        orders.kafka.set_config(&orders.dlt, key, value).await;
+    }
+
+    eventually("the broker removes the last replayed record", async || {
+        orders.dead_letter(&["last"]).await;
+        match orders.kafka.records(&orders.dlt).await[1].offset {
+            1 => Err("it is still there".to_owned()),
+            _ => Ok(()),
+        }
+    })
+    .await;
+
+    orders.replay(&[]).fails().has("compaction has removed");
+    assert_eq!(orders.run("export", &["--message-id=0:0"]).succeeds().out.lines().count(), 1);
 }

@@ -6,14 +6,27 @@ use super::index::SharedIndex;
 use super::offset_set::OffsetSet;
 use super::settled::{EpochEnds, RecordIdentity, SettledRecords, to_checksum};
 use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::{KafkaClient, LeaderConnection, LeaderEpochs, OffsetRanges, Topic};
+use crate::brokers::kafka::client::{
+    KafkaClient, LeaderConnection, LeaderEpochs, OffsetAt, OffsetRanges, Topic,
+};
 
 pub(super) enum SurvivingOffsets {
     Known(OffsetSet),
-    /// The partition has lost records within an epoch, so nothing shows where the loss begins.
-    Unknown {
-        partition: i32,
-    },
+    Unknown(UnverifiedPartition),
+}
+
+/// Why a partition may have new records at listed offsets. Continues "the ledger".
+#[derive(Debug, thiserror::Error)]
+pub(super) enum UnverifiedPartition {
+    /// The loss was within an epoch, so nothing shows where it begins.
+    #[error(
+        "lists records that partition {0} has lost, and would hide new ones at their offsets: delete the ledger and any ledger file, and select replays by time"
+    )]
+    Truncated(i32),
+    #[error(
+        "can't be verified, because compaction has removed its last record of partition {0}: set the dead-letter topic's cleanup.policy to delete, delete the ledger and any ledger file, and select replays by time"
+    )]
+    Compacted(i32),
 }
 
 #[derive(Default)]
@@ -72,7 +85,7 @@ impl LogCache {
         let last_records = settled.last_records(&self.ends);
         let surviving = settled.into_surviving(&self.ends);
         if let Some(partition) = surviving.find_beyond(ranges) {
-            return Ok(SurvivingOffsets::Unknown { partition });
+            return Ok(SurvivingOffsets::Unknown(UnverifiedPartition::Truncated(partition)));
         }
         for (partition, last) in last_records {
             let is_verified =
@@ -81,12 +94,27 @@ impl LogCache {
                 continue;
             }
             self.verified.remove(&partition);
-            let found = client.read_at(topic, last.position).await?;
-            if found.is_some_and(|record| Some(to_checksum(&record)) != last.checksum) {
-                return Ok(SurvivingOffsets::Unknown { partition });
+            if let Some(why) = verify(client, topic, last).await? {
+                return Ok(SurvivingOffsets::Unknown(why));
             }
             self.verified.insert(partition, last);
         }
         Ok(SurvivingOffsets::Known(surviving))
     }
+}
+
+/// `None` if the partition still has its `last` listed record, or if all its listed records have expired.
+async fn verify(
+    client: &KafkaClient,
+    topic: &Topic,
+    last: RecordIdentity,
+) -> Result<Option<UnverifiedPartition>, BrokerError> {
+    let partition = last.position.partition;
+    if let Some(record) = client.read_at(topic, last.position).await? {
+        let is_another = Some(to_checksum(&record)) != last.checksum;
+        return Ok(is_another.then_some(UnverifiedPartition::Truncated(partition)));
+    }
+    let starts = client.offsets(topic, OffsetAt::Earliest).await?;
+    let has_expired = starts.get(&partition) > Some(&last.position.offset);
+    Ok((!has_expired).then_some(UnverifiedPartition::Compacted(partition)))
 }

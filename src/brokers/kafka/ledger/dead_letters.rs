@@ -182,10 +182,8 @@ impl DeadLetterTopic {
         let settled = match cache.find_surviving(&self.client, &topic, &ranges, settled, is_replaying).await?
         {
             SurvivingOffsets::Known(offsets) => offsets,
-            SurvivingOffsets::Unknown { partition } => {
-                ledger.access = LedgerAccess::Unsafe(format!(
-                    "lists records that partition {partition} has lost, and would hide new ones at their offsets: delete the ledger and any ledger file, and select replays by time"
-                ));
+            SurvivingOffsets::Unknown(why) => {
+                ledger.access = LedgerAccess::Unsafe(why.to_string());
                 OffsetSet::default()
             }
         };

@@ -1,4 +1,4 @@
-//! The ledger topic, which all users share. Each of its records is read once.
+//! The ledger topic, which all users share. Each of its records is read once for each leader.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,9 @@ use super::entry::{LedgerEntry, LedgerEvent, TopicIdentity};
 use super::state::LedgerContents;
 use super::status::LedgerAccess;
 use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::{KafkaClient, OffsetAt, Operation, RecordProducer, Topic};
+use crate::brokers::kafka::client::{
+    KafkaClient, LeaderConnection, LeaderEpochs, OffsetAt, Operation, RecordProducer, Topic,
+};
 use crate::brokers::kafka_options::{LEDGER_CONFIGS, MAX_TOPIC_LENGTH};
 use crate::replay::record::NewRecord;
 use crate::replay::topic::LEDGER_SUFFIX;
@@ -20,12 +22,28 @@ pub(super) struct SharedLedger {
     pub(super) contents: LedgerContents,
     /// `contents` has all records below this offset.
     position: i64,
+    /// `position` is valid only in the log of this leader: a new or restarted one can have lost its last records.
+    leader: LedgerLeader,
+}
+
+#[derive(Default, PartialEq)]
+struct LedgerLeader {
+    epochs: LeaderEpochs,
+    connections: BTreeMap<i32, LeaderConnection>,
 }
 
 impl SharedLedger {
     pub(super) fn new(client: KafkaClient, name: String) -> Self {
         let contents = LedgerContents::default();
-        Self { client, name, topic: None, access: LedgerAccess::default(), contents, position: 0 }
+        Self {
+            client,
+            name,
+            topic: None,
+            access: LedgerAccess::default(),
+            contents,
+            position: 0,
+            leader: LedgerLeader::default(),
+        }
     }
 
     pub(super) fn id(&self) -> Option<String> {
@@ -86,8 +104,15 @@ impl SharedLedger {
         if let Some(why) = self.check_settings(topic).await? {
             return Ok(LedgerAccess::Unsafe(why));
         }
-        let ends = self.client.offsets(topic, OffsetAt::LastStable).await?;
-        self.read_until(ends.get(&0).copied().unwrap_or_default()).await?;
+        let connections = self.client.leader_connections(topic).await?;
+        let (ranges, epochs) = self.client.ranges_and_epochs(topic).await?;
+        let leader = LedgerLeader { epochs, connections };
+        if leader != self.leader {
+            self.leader = leader;
+            self.contents.rewind();
+            self.position = 0;
+        }
+        self.read_until(ranges.get(&0).map_or(0, |offsets| offsets.end)).await?;
         if !self.contents.foreign_keys.is_empty() {
             let why = "has records that this version of Redrive has not written: upgrade Redrive, remove them with tombstones, or name another topic";
             return Ok(LedgerAccess::Unsafe(why.to_owned()));

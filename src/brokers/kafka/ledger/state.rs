@@ -30,6 +30,12 @@ impl LedgerContents {
         Self { about, ..Self::default() }
     }
 
+    /// Prepares for a read from the first record. Settled records stay settled, even if their entries are lost.
+    pub(super) fn rewind(&mut self) {
+        let settled = std::mem::take(&mut self.settled);
+        *self = Self { settled, ..Self::new(self.about.clone()) };
+    }
+
     /// The holder without the random name of its claim.
     pub(super) fn claimed_by(&self) -> Option<&str> {
         Some(self.holder.as_ref()?.split_once(' ')?.1)

@@ -8,6 +8,8 @@ use super::framework::{
 use super::message::{HeaderValue, Message, Properties};
 use super::pipeline_queues::{DeadLetterQueueUse, OWN_HEADERS};
 use super::record::{is_record, record_custom_partition};
+use super::record_view::has_reserved_header;
+use super::sqs::{self, is_sqs_message};
 
 /// The maximum depth of nested envelopes. An envelope that is replayed unopened fails again, and gets wrapped in
 /// another.
@@ -102,7 +104,7 @@ pub(super) fn check_amqp10(properties: &Properties) -> Option<IncompatibleFormat
     let changes = has_moved_id
         || properties.reply_to.as_ref().is_some_and(|address| address.starts_with("/exchanges/"))
         || is_amqp10(properties) && properties.headers.iter().flatten().any(is_converted);
-    (changes && !is_record(properties)).then_some(("AMQP 1.0", Incompatibility::Amqp10Field))
+    (changes && !has_reserved_header(properties)).then_some(("AMQP 1.0", Incompatibility::Amqp10Field))
 }
 
 /// Prepares one message. The counters of built-in rows in headers are left to [`super::rewrite`].
@@ -123,6 +125,9 @@ impl ConsumerPreparation<'_> {
         }
         if is_record(&message.properties) {
             record_custom_partition(&mut message.properties, self.context.frameworks);
+        }
+        if is_sqs_message(&message.properties) {
+            sqs::prepare_replay(message);
         }
         if let Some(counter) = self.context.frameworks.custom_header(FrameworkColumn::RetryCount)
             && let Some(headers) = &mut message.properties.headers

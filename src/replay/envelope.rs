@@ -8,6 +8,7 @@ use super::framework::{self, EnvelopeFormat, FrameworkFormat, SNEAKERS_INFO, jso
 use super::message::{HeaderTable, HeaderValue, Message, Properties};
 use super::pipeline_queues::OWN_HEADERS;
 use super::rewrite::STRIPPED;
+use super::sqs;
 
 /// The message in an envelope.
 pub(super) struct EnvelopeContent {
@@ -24,6 +25,15 @@ pub(super) fn format_of(message: &Message) -> Option<&'static FrameworkFormat> {
 
 /// `None` if the message is not an envelope, or the envelope is incomplete.
 pub(super) fn open(message: &Message) -> Option<EnvelopeContent> {
+    let wrapped =
+        sqs::request_payload(message).map(Vec::from).or_else(|| sqs::sns_message(message).map(Vec::from));
+    if wrapped.is_some() {
+        return Some(EnvelopeContent {
+            properties: message.properties.clone(),
+            body: wrapped,
+            is_exact: true,
+        });
+    }
     let in_body = |name: &str| json::read(&message.body, name);
     let (recorded, body) = match format_of(message)?.envelope? {
         EnvelopeFormat::EasyNetQ => {

@@ -3,7 +3,9 @@
 
 use super::error_type::is_single_word;
 use super::framework::{self, FRAMEWORKS, FieldLocation, FrameworkColumn, FrameworkTable};
+use super::header_types::read_list;
 use super::message::{HeaderValue, Message, truncate};
+use super::sqs_view::is_sqs_message;
 use super::stack_trace::{reported_exception, without_frames};
 
 #[doc(hidden)]
@@ -62,7 +64,15 @@ impl FrameworkTable {
     pub(super) fn stack_trace(&self, message: &Message) -> Option<HeaderValue> {
         let mut built_in =
             framework::values(message, |row| if row.frames.is_empty() { row.exception } else { row.frames });
-        self.custom_value(message, FrameworkColumn::StackTrace).cloned().or_else(|| built_in.next())
+        let trace =
+            self.custom_value(message, FrameworkColumn::StackTrace).cloned().or_else(|| built_in.next())?;
+        // Lambda's runtimes write a list of frames.
+        if matches!(trace, HeaderValue::Array(_)) && is_sqs_message(&message.properties) {
+            let frames = read_list(&trace)?;
+            let lines: Vec<&str> = frames.iter().map(|frame| frame.trim_end()).collect();
+            return Some(lines.join("\n").as_str().into());
+        }
+        Some(trace)
     }
 }
 

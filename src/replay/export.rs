@@ -4,6 +4,7 @@ mod header_types;
 mod integrity;
 mod read;
 mod record;
+mod sqs;
 #[cfg(test)]
 mod tests;
 mod write;
@@ -20,7 +21,9 @@ use self::write::ExportedText;
 pub(crate) use self::write::MessageLine;
 use super::cause::CauseVariant;
 use super::fingerprint::Fingerprint;
-use super::framework::{FRAMEWORKS, FrameworkTable, SNEAKERS_INFO, is_record_error_text, record_rows};
+use super::framework::{
+    FRAMEWORKS, FrameworkTable, SNEAKERS_INFO, is_record_error_text, record_rows, sqs_row_of,
+};
 use super::message::{Message, Properties};
 use super::pipeline_queues::OWN_HEADERS;
 use super::record_view::{is_record, remove_earlier_values};
@@ -39,10 +42,11 @@ impl FrameworkTable {
             || starts.any(|start| name.starts_with(start))
     }
 
-    /// Includes the headers of a record's framework. In an AMQP message, those names belong to the application.
+    /// Includes the headers of the writer of a record or an SQS message. Elsewhere, those names are the application's.
     pub(crate) fn is_failure_header_in(&self, properties: &Properties, name: &str) -> bool {
         record_rows(properties).flat_map(|row| row.exported).any(|start| name.starts_with(start))
             || is_record(properties) && is_record_error_text(name)
+            || sqs_row_of(properties).is_some_and(|row| row.exported.contains(&name))
             || self.is_failure_header(name)
     }
 }
@@ -132,6 +136,9 @@ impl Serialize for ExportedMessage {
         line.body = self.body.as_deref().map(ExportedText);
         if let Some(record) = line.record.as_mut().filter(|_| self.body.is_none()) {
             record.key = None;
+        }
+        if let Some(sqs) = line.sqs.as_mut().filter(|_| self.body.is_none()) {
+            sqs.message_deduplication_id = None;
         }
         line.sequence = self.sequence;
         line.last = self.last;

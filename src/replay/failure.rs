@@ -10,6 +10,7 @@ use super::origin;
 use super::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use super::record::{self, is_record};
 use super::rewrite::header;
+use super::sqs::{self, DeadLetterWriter, is_sqs_message};
 
 #[doc(hidden)]
 pub use crate::released::built_in_frameworks::{
@@ -45,6 +46,12 @@ impl Failure {
         if is_record(&message.properties) {
             let queue = framework::work_queue(message, frameworks);
             return Self { first_queue: queue.clone(), queue, ..Self::default() };
+        }
+        if is_sqs_message(&message.properties) {
+            let queue = sqs::failed_in(message, frameworks);
+            let is_moved = DeadLetterWriter::of(message) == DeadLetterWriter::RedrivePolicy;
+            let reason = is_moved.then(|| sqs::RECEIVE_LIMIT.to_owned());
+            return Self { reason, first_queue: queue.clone(), queue, ..Self::default() };
         }
         // The last death explains most messages.
         let deaths = LazyCell::new(|| death::deaths(message));
@@ -93,6 +100,9 @@ impl<'a> FailureContext<'a> {
     pub(crate) fn return_queue(self, message: &Message) -> Option<String> {
         if is_record(&message.properties) {
             return framework::work_queue(message, self.frameworks);
+        }
+        if is_sqs_message(&message.properties) {
+            return sqs::return_target(message, self.frameworks).ok();
         }
         let last = Failure::read(message, self).queue;
         let entries = death::deaths(message).entries;
@@ -168,7 +178,8 @@ impl<'a> FailureContext<'a> {
 impl FrameworkTable {
     /// When a message failed, in seconds since 1970. Falls back to when it was published.
     pub(crate) fn failure_time(&self, message: &Message) -> Option<u64> {
-        self.recorded_time(message).or_else(|| publish_time(message))
+        let published = || publish_time(message).filter(|_| !sqs::has_only_send_time(&message.properties));
+        self.recorded_time(message).or_else(published)
     }
 
     /// When a message failed, if the broker or its consumer has recorded that.
@@ -178,6 +189,9 @@ impl FrameworkTable {
             let replayed = message.properties.header(header::AT).and_then(HeaderValue::as_time);
             let in_headers = self.failure_times(message).max().filter(|time| Some(*time) >= replayed);
             return in_headers.or_else(|| record::failure_time(&message.properties));
+        }
+        if is_sqs_message(&message.properties) {
+            return self.failure_times(message).max().or_else(|| sqs::failure_time(&message.properties));
         }
         self.failure_times(message).chain(death::last_time(message)).max()
     }

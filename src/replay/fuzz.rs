@@ -8,6 +8,7 @@ use super::failure::FailureContext;
 use super::message::{Message, Properties};
 use super::pipeline_queues::PipelineQueues;
 use super::search::{SearchableText, TextSearch};
+use super::sqs::{self, Arn, AttributeValue, MessageAttribute, NewMessage, ReceivedMessage, SendTarget};
 use super::stack_trace;
 
 const EVERYTHING: ExportRules = ExportRules { headers: None, with_bodies: true };
@@ -44,11 +45,50 @@ pub(crate) fn patterns(input: &[u8]) {
 
 /// A decoded body stays within the limit, and MessagePack becomes valid JSON.
 pub(crate) fn encoded_body(input: &[u8]) {
+    sqs_body_and_attributes(&String::from_utf8_lossy(input));
     let message = Message { body: input.to_vec(), ..Message::default() };
     let Ok(decoded) = DecodedBody::of(&message) else { return };
     assert!(decoded.bytes.len() <= MAX_DECODED_BYTES.max(input.len()));
     if decoded.format == BodyFormat::MessagePack {
         serde_json::from_slice::<serde::de::IgnoredAny>(&decoded.bytes).expect("JSON");
+    }
+}
+
+/// The text as the body of an SQS message, and as each attribute that is parsed.
+fn sqs_body_and_attributes(text: &str) {
+    assert!(Arn::parse(text).is_none_or(|arn| arn.to_string() == text));
+    let queue = Arn::parse("arn:aws:sqs:eu-west-1:111111111111:orders-dlq").expect("an ARN");
+    check_sqs_message(
+        ReceivedMessage { body: text.to_owned(), ..ReceivedMessage::default() }.into_message(&queue),
+    );
+    for (name, data_type) in [("x-redrive", "String"), ("x-error-queue", "String"), ("amount", "Number")] {
+        let attribute = MessageAttribute {
+            data_type: data_type.to_owned(),
+            value: AttributeValue::Text(text.to_owned()),
+        };
+        let attributes = [(name.to_owned(), attribute)].into();
+        check_sqs_message(
+            ReceivedMessage { body: "{}".to_owned(), attributes, ..ReceivedMessage::default() }
+                .into_message(&queue),
+        );
+    }
+}
+
+/// It has a cause, its target is a plain name, and what is sent is a part of its body, within SQS's limits.
+fn check_sqs_message(mut message: Message) {
+    checked_cause(&message);
+    let queues = PipelineQueues::default();
+    let context = FailureContext::built_in(&queues);
+    SearchableText::of(&message, context, &EVERYTHING, message.body.len() / 4);
+    let target = context.return_queue(&message);
+    assert!(target.is_none_or(|name| sqs::is_queue_name(&name) || sqs::function_name(&name).is_some()));
+    let body = String::from_utf8_lossy(&message.body).into_owned();
+    sqs::prepare_replay(&mut message);
+    let target = SendTarget { is_fifo: false, max_bytes: 1_024 };
+    if let Ok(sent) = NewMessage::from_parts(message.properties, message.body, target) {
+        assert!(
+            body.contains(&sent.body) && sent.size() <= target.max_bytes && !sent.attributes.contains_key("")
+        );
     }
 }
 
@@ -60,6 +100,9 @@ pub(crate) fn exports(input: &[u8]) {
     };
     let mut reader = ExportReader::new(1, false);
     for parsed in input.split(|byte| *byte == b'\n').filter_map(|line| reader.read_line(line).ok()) {
+        if sqs::is_sqs_message(&parsed.message.properties) {
+            check_sqs_message(parsed.message.clone());
+        }
         let line = to_line(parsed.message);
         let again = ExportReader::new(1, false).read_line(line.as_bytes()).expect("an exported line");
         assert_eq!(to_line(again.message), line);

@@ -45,6 +45,7 @@ pub(crate) mod joint_guard;
 pub(crate) mod json_difference;
 pub(crate) mod key;
 pub mod message;
+pub(crate) mod message_groups;
 pub mod origin;
 pub mod outcome;
 pub mod pipeline_queues;
@@ -65,6 +66,13 @@ pub(crate) mod setting_names;
 pub(crate) mod settings;
 pub mod size;
 pub mod sketch;
+#[cfg_attr(not(feature = "sqs"), allow(dead_code, unused_imports))]
+pub(crate) mod sqs;
+#[cfg(feature = "sqs")]
+pub(crate) mod sqs_checks;
+#[cfg(feature = "sqs")]
+pub(crate) mod sqs_routes;
+mod sqs_view;
 mod stack_trace;
 pub mod statistics;
 pub(crate) mod thresholds;

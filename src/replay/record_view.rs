@@ -1,7 +1,7 @@
 //! The parts of a Kafka record for which [`super::message::Message`] has no field.
 //!
 //! They are a list in one reserved header. It begins with a short string, which no broker delivers and no export can
-//! express, so a publisher can't forge it. It is never published or shown.
+//! express, so a publisher can't forge it. It is never published or shown. [`super::sqs_view`] has its second shape.
 
 use std::fmt;
 
@@ -13,6 +13,11 @@ pub(super) const RESERVED_HEADER: &str = "";
 const IDENTIFYING_ITEMS: usize = 7;
 const ROWS_ITEM: usize = IDENTIFYING_ITEMS;
 const SCHEMA_ITEM: usize = ROWS_ITEM + 1;
+/// The length of the list tells its two shapes apart.
+const RECORD_ITEMS: usize = SCHEMA_ITEM + 1;
+pub(super) const SQS_ITEMS: usize = 10;
+/// Both shapes end with this many derived items.
+const DERIVED_ITEMS: usize = RECORD_ITEMS - IDENTIFYING_ITEMS;
 
 /// The lengths that stand for [`OrderedValue::Shown`] and for a null value in a [`HeaderOrder`].
 const SHOWN: u32 = u32::MAX;
@@ -95,10 +100,11 @@ impl<'a> RecordView<'a> {
 }
 
 #[inline]
-fn reserved_items(headers: &HeaderTable) -> Option<&[HeaderValue]> {
+pub(super) fn reserved_items(headers: &HeaderTable) -> Option<&[HeaderValue]> {
     match headers.first_key_value()? {
         (name, HeaderValue::Array(items)) if name == RESERVED_HEADER => {
-            let is_reserved = items.len() == SCHEMA_ITEM + 1 && matches!(items[0], HeaderValue::Short(_));
+            let is_reserved =
+                matches!(items.len(), RECORD_ITEMS | SQS_ITEMS) && matches!(items[0], HeaderValue::Short(_));
             is_reserved.then_some(items)
         }
         _ => None,
@@ -107,12 +113,22 @@ fn reserved_items(headers: &HeaderTable) -> Option<&[HeaderValue]> {
 
 #[inline]
 pub(crate) fn is_record(properties: &Properties) -> bool {
+    properties.headers.as_ref().and_then(reserved_items).is_some_and(|items| items.len() == RECORD_ITEMS)
+}
+
+/// False for an AMQP message.
+#[inline]
+pub(super) fn has_reserved_header(properties: &Properties) -> bool {
     properties.headers.as_ref().and_then(reserved_items).is_some()
 }
 
 /// What a fingerprint covers of the reserved header. Empty for an AMQP message.
 pub(super) fn identifying_items(properties: &Properties) -> &[HeaderValue] {
-    properties.headers.as_ref().and_then(reserved_items).map_or(&[], |items| &items[..IDENTIFYING_ITEMS])
+    properties
+        .headers
+        .as_ref()
+        .and_then(reserved_items)
+        .map_or(&[], |items| &items[..items.len() - DERIVED_ITEMS])
 }
 
 pub(super) fn set_schema(properties: &mut Properties, reference: Vec<u8>) {
@@ -143,9 +159,9 @@ fn reserved_header_mut(properties: &mut Properties) -> Option<&mut HeaderValue> 
 }
 
 impl Properties {
-    /// All headers except the reserved header of a record.
+    /// All headers except the reserved one.
     pub(crate) fn shown_headers(&self) -> impl Iterator<Item = (&String, &HeaderValue)> {
-        self.headers.iter().flatten().skip(is_record(self).into())
+        self.headers.iter().flatten().skip(has_reserved_header(self).into())
     }
 }
 

@@ -9,6 +9,7 @@ use super::origin::arrival;
 use super::origin::header::{ARRIVAL_EXCHANGE, ARRIVAL_KEY, USER_ID};
 use super::record::{is_record, record_arrival};
 use super::rewrite::{DELIVERY_HEADERS, DIRECT_REPLY};
+use super::sqs::{is_sqs_message, keep_failure};
 
 /// The properties with which the message is published again.
 #[must_use]
@@ -39,6 +40,10 @@ pub(crate) fn restore(message: &Message, queue: &str, user: &str) -> Properties 
     }
     if is_record(&properties) {
         record_arrival(&mut properties);
+        return properties;
+    }
+    if is_sqs_message(&properties) {
+        keep_failure(&mut properties);
         return properties;
     }
     Properties { user_id, ..relocate(properties) }

@@ -14,6 +14,7 @@ use super::origin::{arrival, first_failure, header as origin};
 use super::record::{self, is_record};
 use super::run::{FailureHandling, Rewriting};
 use super::size;
+use super::sqs::{self, NewMessage, SendRefusal, SendTarget, is_sqs_message};
 
 #[doc(hidden)]
 pub use crate::released::retry_counters::RETRY_COUNTERS;
@@ -133,12 +134,12 @@ pub enum Purpose {
 /// Why a message can never be published.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unmovable {
-    /// Its properties exceed a frame, or the name of a record's header is not UTF-8.
+    /// Its properties exceed a frame, the name of a record's header is not UTF-8, or SQS refuses its attributes.
     Headers {
         /// The size of its header frame, in bytes.
         bytes: usize,
     },
-    /// Its body is larger than the broker accepts, or the dead letter lacks the content of the failed record.
+    /// Its target refuses the size or the form of its body, or the dead letter lacks the content of the failed record.
     Body {
         /// Its size in bytes.
         bytes: usize,
@@ -225,6 +226,9 @@ pub(super) fn rewrite_edited(
     if is_record(&properties) {
         check_record(&properties, message.body.len(), purpose, wire)?;
     }
+    if is_sqs_message(&properties) {
+        check_sqs_message(&properties, &message.body, to.routing_key, purpose, wire)?;
+    }
     let exchange = to.exchange.to_owned();
     Ok(Outgoing { exchange, routing_key: to.routing_key.to_owned(), properties, body: message.body })
 }
@@ -262,6 +266,27 @@ fn check_record(
     Ok(())
 }
 
+fn check_sqs_message(
+    properties: &Properties,
+    body: &[u8],
+    name: &str,
+    purpose: Purpose,
+    wire: Wire,
+) -> Result<(), Unmovable> {
+    let target = SendTarget::named(name, wire.max_body);
+    let checked = match purpose {
+        Purpose::Replay => sqs::check_replay(properties, body, name, target),
+        Purpose::Quarantine => NewMessage::check(properties, body, target),
+    };
+    checked.map_err(|refusal| match refusal {
+        SendRefusal::TooLarge { bytes, .. } => Unmovable::Body { bytes },
+        SendRefusal::Body | SendRefusal::LacksContent | SendRefusal::NotAnEvent => {
+            Unmovable::Body { bytes: body.len() }
+        }
+        _ => Unmovable::Headers { bytes: size::header_frame(properties) },
+    })
+}
+
 fn is_expiration(text: &str) -> bool {
     let digits = text.bytes().all(|byte| byte.is_ascii_digit());
     digits && text.parse::<u64>().is_ok_and(|millis| millis <= MAX_EXPIRATION)
@@ -275,6 +300,9 @@ fn strip(
 ) -> Properties {
     if is_record(&properties) {
         return strip_record(properties, purpose, counters, rewriting);
+    }
+    if is_sqs_message(&properties) {
+        return strip_sqs_message(properties, purpose, counters);
     }
     let kept = rewriting.idempotency.as_ref().map(|idempotency| idempotency.header.as_str());
     let headers = properties.headers.map(|mut headers| {
@@ -303,6 +331,19 @@ fn strip_record(
         return properties;
     }
     record::prepare_replay(&mut properties, rewriting.on_failure == FailureHandling::Retry);
+    without_replay_state(properties, counters)
+}
+
+fn strip_sqs_message(mut properties: Properties, purpose: Purpose, counters: &[FieldLocation]) -> Properties {
+    if purpose == Purpose::Quarantine {
+        sqs::keep_failure(&mut properties);
+        return properties;
+    }
+    without_replay_state(properties, counters)
+}
+
+/// Removes the retry counters, and the headers that applied only to an earlier move.
+fn without_replay_state(mut properties: Properties, counters: &[FieldLocation]) -> Properties {
     let headers = properties.headers.get_or_insert_default();
     headers.retain(|name, _| name != header::ON_FAILURE && !SET_ASIDE_HEADERS.contains(&name.as_str()));
     counters.iter().for_each(|counter| counter.remove_from_headers(headers));

@@ -15,6 +15,7 @@ use super::framework::FrameworkTable;
 use super::message::{HeaderValue, Message, truncate};
 use super::origin;
 use super::record::RecordView;
+use super::sqs::{SqsView, sns_message};
 
 const MAX_SEARCH_CHARACTERS: usize = 200;
 /// The characters of an excerpt on each side of the match.
@@ -191,6 +192,11 @@ impl SearchableText {
         for (name, value) in strings {
             value.iter().for_each(|value| text.add_field(name, value));
         }
+        if let Some(view) = SqsView::of(properties) {
+            for (name, value) in [("message group", view.group), ("trace header", view.trace)] {
+                value.iter().for_each(|value| text.add_field(name, value));
+            }
+        }
         for (name, value) in properties.shown_headers() {
             let is_failure = context.frameworks.is_failure_header_in(properties, name);
             if is_failure || rules.headers.as_ref().is_none_or(|listed| listed.contains(name)) {
@@ -208,6 +214,13 @@ impl SearchableText {
                 text.add_field("record key", &to_text(key));
             }
             text.add_body(message, max_body_bytes);
+            // JSON in a notification is escaped twice, and a search of the body resolves one level.
+            if let Some(inner) = sns_message(message).filter(|inner| inner.contains('\\')) {
+                text.add_field(
+                    "SNS message",
+                    &unescape_json(&inner[..inner.floor_char_boundary(max_body_bytes)]),
+                );
+            }
         }
         text
     }

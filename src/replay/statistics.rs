@@ -10,6 +10,7 @@ use super::origin;
 use super::pipeline_queues::PipelineQueues;
 use super::record::{consumer_group, is_record};
 use super::sketch::{TopValues, ValueSketch};
+use super::sqs::{failed_in, is_sqs_message};
 
 /// The maximum number of values in each part of the histogram.
 const MAX_SHOWN: usize = 20;
@@ -186,8 +187,11 @@ impl MessageStatistics {
         })
     }
 
-    /// The work topic of a record, with the group of its failed consumer.
+    /// The work topic of a record, with the group of its failed consumer, or the source of an SQS message.
     fn record_origin(&self, message: &Message) -> Option<String> {
+        if is_sqs_message(&message.properties) {
+            return failed_in(message, &self.frameworks);
+        }
         if !is_record(&message.properties) {
             return None;
         }

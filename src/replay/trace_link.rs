@@ -2,9 +2,12 @@
 
 use std::str::FromStr;
 
-use super::message::Message;
+use super::message::{HeaderValue, Message};
+use super::sqs_view::SqsView;
 
 const PLACEHOLDER: &str = "{traceId}";
+/// SQS has its value in the system attribute `AWSTraceHeader`.
+const X_RAY_HEADER: &str = "X-Amzn-Trace-Id";
 
 /// Headers in the order of preference, each with the text before the trace id and the character after it.
 const TRACE_HEADERS: [(&str, &str, char); 10] = [
@@ -16,7 +19,7 @@ const TRACE_HEADERS: [(&str, &str, char); 10] = [
     ("X-B3-TraceId", "", ' '),
     ("uber-trace-id", "", ':'),
     ("sentry-trace", "", '-'),
-    ("X-Amzn-Trace-Id", "Root=", ';'),
+    (X_RAY_HEADER, "Root=", ';'),
     ("x-datadog-trace-id", "", ' '),
 ];
 
@@ -27,8 +30,10 @@ pub(super) fn is_trace_header(name: &str) -> bool {
 /// The trace id of a message. It has only hexadecimal digits and dashes, so a publisher can't redirect a link.
 pub(crate) fn trace_id(message: &Message) -> Option<String> {
     let headers = message.properties.headers.as_ref()?;
+    let by_sqs = SqsView::of(&message.properties).and_then(|view| view.trace).map(HeaderValue::from);
     TRACE_HEADERS.iter().find_map(|&(known, before, after)| {
-        let (_, value) = headers.iter().find(|(name, _)| known.eq_ignore_ascii_case(name))?;
+        let header = headers.iter().find(|(name, _)| known.eq_ignore_ascii_case(name));
+        let value = header.map(|(_, value)| value).or(by_sqs.as_ref().filter(|_| known == X_RAY_HEADER))?;
         let text = value.as_lossy_text().or_else(|| value.printed().map(Into::into))?;
         let id = text.split_once(before)?.1.split(after).next()?;
         let is_valid = (8..=35).contains(&id.len())

@@ -11,7 +11,7 @@ use crate::replay::framework::{
 use crate::replay::message::{HeaderValue, Message};
 use crate::replay::origin;
 use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::record::is_record;
+use crate::replay::record_view::has_reserved_header;
 use crate::replay::stack_trace::root_cause;
 
 /// The largest envelope that earlier releases read, in bytes.
@@ -20,7 +20,7 @@ const MAX_ENVELOPE: usize = 1 << 20;
 /// Computes the earlier id from the parts of the message that earlier releases read. `None` if the id can't have
 /// changed.
 pub(in crate::replay) fn earlier_id(message: &Message, context: FailureContext<'_>) -> Option<String> {
-    if is_record(&message.properties) {
+    if has_reserved_header(&message.properties) {
         return None;
     }
     let delay = death::first(message).filter(|first| origin::first_failure(message).as_ref() != Some(first));

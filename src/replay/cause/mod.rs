@@ -26,8 +26,8 @@ pub use self::statistics::{
 pub use self::variant::CauseVariant;
 use super::failure::{Failure, FailureContext};
 use super::message::{Message, truncate};
-use super::record::is_record;
-use super::{envelope, framework, origin};
+use super::record_view::has_reserved_header;
+use super::{envelope, framework, origin, sqs};
 
 /// The letters of ids. They form no words, and YAML never reads them as a number or a boolean.
 const ID_LETTERS: &[u8; 20] = b"bcdfghjklmnpqrstvwxz";
@@ -57,7 +57,7 @@ pub enum Cause {
     Unreported {
         /// The broker's reason; `None` if a client has published the message to the queue.
         reason: Option<String>,
-        /// The first routing key, without its variable words.
+        /// The first routing key, without its variable words. On SQS, the source queue.
         routing_key: String,
         /// The message's type, or the name of its task.
         message_type: Option<String>,
@@ -84,14 +84,21 @@ impl Cause {
         let message_type = message_type.or_else(|| message.properties.kind.clone());
         // Otherwise the id would be the earlier id of all errors in such envelopes, and select those too.
         let message_type = message_type.or_else(|| Some(envelope::format_of(message)?.name.to_owned()));
+        let message_type =
+            message_type.or_else(|| Some(format!("SNS topic {}", sqs::sns_topic(&message.properties)?)));
+        let failure = Failure::read(message, context);
         let key = origin::origin(message)
             .map_or_else(|| origin::arrival(message).1.to_owned(), |origin| origin.routing_key);
+        let routing_key = if has_reserved_header(&message.properties) {
+            // The source is all that a redrive policy records.
+            let source = failure.queue.filter(|_| failure.reason.is_some());
+            source.and_then(shorten).unwrap_or_else(|| NO_ROUTING_KEY.to_owned())
+        } else {
+            pattern::routing_key_pattern(truncate(&key, MAX_TYPE))
+        };
         Self::Unreported {
-            reason: Failure::read(message, context).reason.and_then(shorten),
-            routing_key: match is_record(&message.properties) {
-                true => NO_ROUTING_KEY.to_owned(),
-                false => pattern::routing_key_pattern(truncate(&key, MAX_TYPE)),
-            },
+            reason: failure.reason.and_then(shorten),
+            routing_key,
             // .NET appends the assembly and its version.
             message_type: message_type.and_then(|name| shorten(name.split(',').next()?.to_owned())),
         }
@@ -120,8 +127,21 @@ impl Cause {
         }
     }
 
+    /// The queue whose redrive policy has moved the messages.
+    pub(crate) fn source_queue(&self) -> Option<&str> {
+        match self {
+            Self::Unreported { reason: Some(reason), routing_key, .. } if reason == sqs::RECEIVE_LIMIT => {
+                Some(routing_key)
+            }
+            _ => None,
+        }
+    }
+
     /// The summary, with the routing key if no error was reported.
     pub(crate) fn summary_with_key(&self) -> String {
+        if let Some(queue) = self.source_queue() {
+            return format!("{}, from {queue}", self.summary());
+        }
         match self {
             Self::Unreported { routing_key, .. } if routing_key != NO_ROUTING_KEY => {
                 format!("{}, routing key \"{routing_key}\"", self.summary())

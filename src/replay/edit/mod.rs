@@ -23,7 +23,7 @@ use super::framework::FRAMEWORKS;
 use super::header_types::HeaderTypes;
 use super::message::{HeaderValue, Message, Outgoing};
 use super::pipeline_queues::PipelineQueues;
-use super::record_view::remove_earlier_values;
+use super::record_view::{RESERVED_HEADER, has_reserved_header, remove_earlier_values};
 
 /// The headers of Redrive and of the broker, as a regular expression for both Rust and CEL.
 pub(crate) const PROTECTED_HEADERS: &str = "^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$";
@@ -120,6 +120,9 @@ impl MessageEdit {
 
     /// After an error, the message may be partly edited.
     pub(super) fn apply(&self, message: &mut Message) -> Result<(), EditFailure> {
+        if self.headers.contains_key(RESERVED_HEADER) && has_reserved_header(&message.properties) {
+            return Err(EditFailure::HeaderType);
+        }
         if let Some(patch) = &self.patch {
             let decoded = body::decompressed(message).map_err(|_| EditFailure::Undecodable)?;
             let patched = patch.apply(&decoded)?;

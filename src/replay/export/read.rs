@@ -6,6 +6,7 @@ use serde_json::value::RawValue;
 use super::header_types::{RawFields, read_bytes, read_table};
 use super::integrity::LineIntegrity;
 use super::record::ExportedRecord;
+use super::sqs::ExportedSqsParts;
 use crate::replay::message::{HeaderTable, Message, Properties};
 
 const ALLOW_PARTIAL: &str = "To restore the lines that it has, add --allow-partial";
@@ -62,6 +63,7 @@ struct ExportLine<'a> {
     routing_key: String,
     #[serde(borrow)]
     record: Option<ExportedRecord<String, &'a RawValue>>,
+    sqs: Option<ExportedSqsParts<String>>,
     #[serde(with = "ExportedProperties")]
     properties: Properties,
     #[serde(borrow)]
@@ -189,6 +191,9 @@ fn parse_message(line: ExportLine<'_>) -> Result<ParsedExportLine, ExportLineErr
     let mut message = Message { exchange, routing_key, redelivered: false, properties, body };
     if let Some(record) = line.record {
         record.attach_to(&mut message).map_err(|error| ExportLineError::Invalid(error.to_string()))?;
+    }
+    if let Some(sqs) = line.sqs {
+        sqs.attach_to(&mut message).map_err(|error| ExportLineError::Invalid(error.to_string()))?;
     }
     let integrity = LineIntegrity::of(&message, line.fingerprint.as_deref());
     Ok(ParsedExportLine { message, has_types, has_sequence: line.sequence.is_some(), integrity })

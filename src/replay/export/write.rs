@@ -6,6 +6,7 @@ use serde_json::{Map, Value};
 
 use super::header_types;
 use super::record::ExportedRecord;
+use super::sqs::ExportedSqsParts;
 use crate::replay::cause::cause_of_id;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::{HeaderTable, HeaderValue, Message, Properties};
@@ -23,6 +24,8 @@ pub(crate) struct MessageLine<'a> {
     routing_key: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) record: Option<ExportedRecord<&'a str, ExportedText<'a>>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) sqs: Option<ExportedSqsParts<&'a str>>,
     #[serde(serialize_with = "write_properties")]
     properties: &'a Properties,
     #[serde(serialize_with = "write_headers")]
@@ -35,9 +38,9 @@ pub(crate) struct MessageLine<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) body: Option<ExportedText<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) sequence: Option<u64>,
+    pub(crate) sequence: Option<u64>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(super) last: bool,
+    pub(crate) last: bool,
 }
 
 impl<'a> MessageLine<'a> {
@@ -52,6 +55,7 @@ impl<'a> MessageLine<'a> {
             routing_key: &message.routing_key,
             record: RecordView::of(&message.properties)
                 .map(|record| ExportedRecord::new(record, ExportedText)),
+            sqs: ExportedSqsParts::of(&message.properties),
             properties: &message.properties,
             headers: &message.properties,
             header_types: headers.map(|_| header_types::of_table(message.properties.shown_headers())),

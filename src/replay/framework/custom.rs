@@ -7,6 +7,7 @@ use serde::{Serialize, Serializer};
 use sha2::{Digest, Sha256};
 
 use crate::replay::message::{HeaderValue, Message};
+use crate::replay::sqs_view::DeadLetterWriter;
 
 /// A column of the table for which users can name a header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -70,7 +71,9 @@ impl FrameworkTable {
         message: &'a Message,
         column: FrameworkColumn,
     ) -> Option<&'a HeaderValue> {
-        message.properties.header(self.custom_header(column)?)
+        let value = message.properties.header(self.custom_header(column)?);
+        // A redrive policy adds no attributes, so these are from an earlier failure.
+        value.filter(|_| DeadLetterWriter::of(message) != DeadLetterWriter::RedrivePolicy)
     }
 
     /// A value of the user's row as a string, unless it is empty. Some clients write strings as byte arrays.

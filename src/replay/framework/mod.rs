@@ -1,11 +1,12 @@
 //! What client frameworks record in a message. [`FRAMEWORKS`] has all knowledge about them, and this module reads it.
-//! Kafka's records have their own rows. A `FrameworkTable` adds the row that a user has described.
+//! Kafka's records and SQS's messages have their own rows. A `FrameworkTable` adds the row that a user has described.
 
 mod custom;
 pub(super) mod json;
 mod location;
 pub(crate) mod php;
 mod record_table;
+mod sqs_table;
 mod suggestion;
 mod table;
 
@@ -13,6 +14,8 @@ pub(crate) use self::custom::{CustomFrameworkRow, FrameworkColumn, FrameworkTabl
 pub use self::location::{FieldLocation, FrameworkMarker};
 use self::record_table::RECORD_FRAMEWORKS;
 pub(super) use self::record_table::{RecordColumns, binary_number_bytes, is_record_error_text};
+pub(crate) use self::sqs_table::is_sqs_error_text;
+pub(super) use self::sqs_table::{sqs_row, sqs_row_of};
 pub(crate) use self::suggestion::RowSuggestion;
 pub use self::table::FRAMEWORKS;
 pub(super) use self::table::{
@@ -20,7 +23,7 @@ pub(super) use self::table::{
 };
 use super::header_types::HeaderTypes;
 use super::message::{HeaderValue, Message, Properties};
-use super::record_view::{RecordView, is_record};
+use super::record_view::{RecordView, has_reserved_header};
 
 /// The locations of one value, in order of preference.
 pub type FieldLocations = &'static [FieldLocation];
@@ -137,9 +140,10 @@ pub(super) fn formats_with(
     message: &Message,
     has_column: impl Fn(&FrameworkFormat) -> bool + Copy,
 ) -> impl Iterator<Item = &'static FrameworkFormat> {
-    let amqp_rows = if is_record(&message.properties) { &[] } else { FRAMEWORKS };
+    let amqp_rows = if has_reserved_header(&message.properties) { &[] } else { FRAMEWORKS };
     let amqp_rows = amqp_rows.iter().filter(move |row| has_column(row) && row.applies_to(message));
-    record_rows(&message.properties).filter(move |row| has_column(row)).chain(amqp_rows)
+    let matched_rows = record_rows(&message.properties).chain(sqs_row_of(&message.properties));
+    matched_rows.filter(move |row| has_column(row)).chain(amqp_rows)
 }
 
 /// One bit for each row that applies to a record.
@@ -201,7 +205,7 @@ pub(crate) fn counted_headers() -> impl Iterator<Item = &'static str> {
 
 /// The header types that all frameworks of a message accept.
 pub(super) fn accepted_header_types(message: &Message) -> HeaderTypes {
-    if is_record(&message.properties) {
+    if has_reserved_header(&message.properties) {
         return HeaderTypes::Strings;
     }
     let mut restricted = FRAMEWORKS.iter().filter(|row| row.header_types != HeaderTypes::Any);

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::{CustomFrameworkRow, FieldLocation, FrameworkColumn, FrameworkFormat, FrameworkTable, formats};
 use crate::replay::message::Message;
 use crate::replay::record_view::is_record;
+use crate::replay::sqs_view::DeadLetterWriter;
 
 /// The maximum length of a name in `frameworkHeaders`.
 const MAX_NAME_BYTES: usize = 127;
@@ -27,6 +28,10 @@ impl RowSuggestion {
         if let Some(column) = frameworks.custom_column(header) {
             self.confirmed.insert(column);
             self.row.remove(&column);
+            return;
+        }
+        // No row applies to such a message.
+        if DeadLetterWriter::of(message) == DeadLetterWriter::RedrivePolicy {
             return;
         }
         let of_record = || guess_record_column(header).filter(|_| is_record(&message.properties));

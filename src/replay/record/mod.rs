@@ -12,7 +12,9 @@ use std::collections::btree_map::Entry;
 
 pub(crate) use self::failure::{RecordSource, consumer_group, is_of_other_group};
 pub(super) use self::failure::{failure_time, is_faithful_copy, lacks_content};
-pub(super) use self::rewrite::{has_altered_name, prepare_replay, record_arrival, record_custom_partition};
+pub(super) use self::rewrite::{
+    ARRIVAL_TIMESTAMP, has_altered_name, prepare_replay, record_arrival, record_custom_partition,
+};
 use super::framework::{binary_number_bytes, matching_record_rows};
 use super::message::{HeaderTable, HeaderValue, Message, Properties};
 use super::record_view::{HeaderOrder, OrderedHeader, OrderedValue, RESERVED_HEADER};

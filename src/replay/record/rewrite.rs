@@ -8,7 +8,7 @@ use crate::replay::message::{HeaderValue, Properties};
 /// On a replayed record: the timestamp of its first dead letter, in milliseconds since 1970.
 const ORIGIN_TIMESTAMP: &str = "x-redrive-origin-timestamp";
 /// On a set-aside or restored record: the timestamp that it had in its dead-letter topic.
-const ARRIVAL_TIMESTAMP: &str = "x-redrive-arrival-timestamp";
+pub(in crate::replay) const ARRIVAL_TIMESTAMP: &str = "x-redrive-arrival-timestamp";
 /// On a replayed record: the partition from the user's row, for the publisher, which doesn't know that row.
 pub(super) const ORIGIN_PARTITION: &str = "x-redrive-origin-partition";
 

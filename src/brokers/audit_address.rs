@@ -28,6 +28,8 @@ impl AuditAddress {
                 let kafka = super::kafka::Kafka::new((**endpoint).clone(), options.clone(), guard.clone());
                 Arc::new(kafka.audit_topic(&self.location))
             }
+            #[cfg(feature = "sqs")]
+            BrokerEndpoint::Sqs(_) => Arc::new(super::sqs::audit::NoAuditStream),
         }
     }
 }

@@ -9,6 +9,9 @@ use super::interface::{Broker, Capabilities};
 use super::kafka::{Kafka, config::ConfigError, config::KafkaEndpoint, config::SecretSource};
 use super::kafka_options::KafkaOptions;
 use super::rabbitmq::{Endpoint, RabbitMq};
+#[cfg(feature = "sqs")]
+use super::sqs::{Sqs, credentials::CredentialSourceError, endpoint::SqsEndpoint};
+use crate::replay::sqs::address::{SqsAddress, SqsAddressError};
 
 /// Why a build without the Cargo feature refuses Kafka.
 #[cfg(not(feature = "kafka"))]
@@ -26,6 +29,18 @@ pub(crate) enum KafkaSecretError {
     NoClient,
 }
 
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SqsEndpointError {
+    #[error(transparent)]
+    Address(#[from] SqsAddressError),
+    #[cfg(feature = "sqs")]
+    #[error(transparent)]
+    Credentials(#[from] CredentialSourceError),
+    #[cfg(not(feature = "sqs"))]
+    #[error("this build of Redrive has no SQS client: use a release, or build it with --features sqs")]
+    NoClient,
+}
+
 #[derive(Clone, Debug)]
 pub(crate) enum BrokerEndpoint {
     RabbitMq(Arc<Endpoint>),
@@ -34,6 +49,8 @@ pub(crate) enum BrokerEndpoint {
         endpoint: Arc<KafkaEndpoint>,
         options: KafkaOptions,
     },
+    #[cfg(feature = "sqs")]
+    Sqs(Arc<SqsEndpoint>),
 }
 
 impl BrokerEndpoint {
@@ -52,6 +69,44 @@ impl BrokerEndpoint {
         })
     }
 
+    /// With the rights of this process, so never for a pipeline in the cluster.
+    #[cfg_attr(not(feature = "sqs"), expect(unused_variables))]
+    pub(crate) fn from_sqs_address(address: &SqsAddress) -> Result<Self, SqsEndpointError> {
+        #[cfg(not(feature = "sqs"))]
+        return Err(SqsEndpointError::NoClient);
+        #[cfg(feature = "sqs")]
+        Ok(Self::Sqs(Arc::new(SqsEndpoint::with_default_chain(address))))
+    }
+
+    /// From the access keys in a Secret.
+    #[cfg_attr(not(feature = "sqs"), expect(unused_variables))]
+    pub(crate) fn from_sqs_secret(
+        region: &str,
+        data: &BTreeMap<String, Vec<u8>>,
+    ) -> Result<Self, SqsEndpointError> {
+        #[cfg(not(feature = "sqs"))]
+        return Err(SqsEndpointError::NoClient);
+        #[cfg(feature = "sqs")]
+        Ok(Self::Sqs(Arc::new(SqsEndpoint::with_secret(&SqsAddress::new(region, None, None)?, data)?)))
+    }
+
+    /// Its client refuses a role that does not require `external_id`.
+    #[cfg_attr(not(feature = "sqs"), expect(unused_variables))]
+    pub(crate) fn from_sqs_role(
+        region: &str,
+        arn: &str,
+        external_id: &str,
+    ) -> Result<Self, SqsEndpointError> {
+        #[cfg(not(feature = "sqs"))]
+        return Err(SqsEndpointError::NoClient);
+        #[cfg(feature = "sqs")]
+        Ok(Self::Sqs(Arc::new(SqsEndpoint::with_role(
+            &SqsAddress::new(region, None, None)?,
+            arn,
+            external_id,
+        )?)))
+    }
+
     /// `None` for another broker.
     #[cfg_attr(not(feature = "kafka"), expect(unused_variables))]
     pub(crate) fn with_kafka_options(&self, options: KafkaOptions) -> Option<Self> {
@@ -59,6 +114,8 @@ impl BrokerEndpoint {
             Self::RabbitMq(_) => None,
             #[cfg(feature = "kafka")]
             Self::Kafka { endpoint, .. } => Some(Self::Kafka { endpoint: endpoint.clone(), options }),
+            #[cfg(feature = "sqs")]
+            Self::Sqs(_) => None,
         }
     }
 
@@ -68,6 +125,8 @@ impl BrokerEndpoint {
             Self::RabbitMq(endpoint) => endpoint.address_hash(),
             #[cfg(feature = "kafka")]
             Self::Kafka { endpoint, .. } => endpoint.address_hash(),
+            #[cfg(feature = "sqs")]
+            Self::Sqs(endpoint) => endpoint.address_hash(),
         }
     }
 
@@ -77,6 +136,8 @@ impl BrokerEndpoint {
             Self::RabbitMq(endpoint) => RabbitMq::client(endpoint.clone(), guard),
             #[cfg(feature = "kafka")]
             Self::Kafka { endpoint, options } => Kafka::client(endpoint.clone(), options.clone(), guard),
+            #[cfg(feature = "sqs")]
+            Self::Sqs(endpoint) => Sqs::client(endpoint.clone()),
         }
     }
 
@@ -85,6 +146,8 @@ impl BrokerEndpoint {
             Self::RabbitMq(_) => Capabilities::RABBITMQ,
             #[cfg(feature = "kafka")]
             Self::Kafka { .. } => Capabilities::KAFKA,
+            #[cfg(feature = "sqs")]
+            Self::Sqs(_) => Capabilities::SQS,
         }
     }
 
@@ -94,6 +157,8 @@ impl BrokerEndpoint {
             Self::RabbitMq(endpoint) => Some(endpoint),
             #[cfg(feature = "kafka")]
             Self::Kafka { .. } => None,
+            #[cfg(feature = "sqs")]
+            Self::Sqs(_) => None,
         }
     }
 
@@ -103,6 +168,8 @@ impl BrokerEndpoint {
             Self::RabbitMq(endpoint) => endpoint.base_url(),
             #[cfg(feature = "kafka")]
             Self::Kafka { endpoint, .. } => endpoint.url(),
+            #[cfg(feature = "sqs")]
+            Self::Sqs(endpoint) => endpoint.url(),
         }
     }
 
@@ -118,6 +185,8 @@ impl BrokerEndpoint {
             Self::RabbitMq(endpoint) => endpoint.fingerprint(),
             #[cfg(feature = "kafka")]
             Self::Kafka { endpoint, options } => format!("{} {options:?}", endpoint.fingerprint()),
+            #[cfg(feature = "sqs")]
+            Self::Sqs(endpoint) => endpoint.fingerprint(),
         }
     }
 
@@ -131,6 +200,8 @@ impl BrokerEndpoint {
             Self::RabbitMq(endpoint) => endpoint.credentials.username.clone(),
             #[cfg(feature = "kafka")]
             Self::Kafka { endpoint, .. } => endpoint.user(),
+            #[cfg(feature = "sqs")]
+            Self::Sqs(endpoint) => endpoint.user(),
         }
     }
 }

@@ -14,6 +14,13 @@ pub(crate) struct Capabilities {
     pub(crate) has_exchanges: bool,
     /// Whether a read changes nothing and delays no other reader, so that it needs no request by a user.
     pub(crate) has_free_reads: bool,
+    /// Whether a read hides messages for a time, counts as a delivery and costs money. Such a queue has no order, its
+    /// counts are approximate and late, and it is read only when a user asks.
+    pub(crate) has_leased_reads: bool,
+    /// Whether messages can belong to a group, which a selection names in place of a routing key.
+    pub(crate) has_message_groups: bool,
+    /// Whether a target can be a function, and can be named by a URL or an ARN.
+    pub(crate) has_resource_names: bool,
     /// Whether replayed and discarded messages stay on the broker, and a ledger hides them.
     pub(crate) has_ledger: bool,
     /// Whether several groups of consumers can each receive all messages of one queue.
@@ -28,6 +35,9 @@ impl Capabilities {
         has_vhosts: true,
         has_exchanges: true,
         has_free_reads: false,
+        has_leased_reads: false,
+        has_message_groups: false,
+        has_resource_names: false,
         has_ledger: false,
         has_consumer_groups: false,
         advertises_addresses: false,
@@ -38,9 +48,25 @@ impl Capabilities {
         has_vhosts: false,
         has_exchanges: false,
         has_free_reads: true,
+        has_leased_reads: false,
+        has_message_groups: false,
+        has_resource_names: false,
         has_ledger: true,
         has_consumer_groups: true,
         advertises_addresses: true,
+    };
+
+    pub(crate) const SQS: Self = Self {
+        words: BrokerWords { product: "SQS", queue: "queue", message: "message", key: "message group" },
+        has_vhosts: false,
+        has_exchanges: false,
+        has_free_reads: false,
+        has_leased_reads: true,
+        has_message_groups: true,
+        has_resource_names: true,
+        has_ledger: false,
+        has_consumer_groups: false,
+        advertises_addresses: false,
     };
 
     /// As [`BrokerWords::translate`], for a text about the effect of a replay or a discard. With a ledger, it then
@@ -82,7 +108,10 @@ impl BrokerWords {
             return text.to_owned();
         }
         // A topic keeps its replayed records.
-        let text = text.replace("no longer in the queue", "no longer among the dead letters");
+        let text = match self.queue {
+            "queue" => text.to_owned(),
+            _ => text.replace("no longer in the queue", "no longer among the dead letters"),
+        };
         replace_words(&text, |word| {
             let singular = word.strip_suffix('s').unwrap_or(word);
             let noun = match singular {

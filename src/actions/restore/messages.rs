@@ -10,6 +10,7 @@ use crate::replay::export::{ExportReader, LineIntegrity, ParsedExportLine};
 use crate::replay::message::Properties;
 use crate::replay::record::is_record;
 use crate::replay::rewrite::header::RESTORED_BY;
+use crate::replay::sqs::is_sqs_message;
 use crate::replay::{relocate, size};
 
 const WITHOUT_TYPES: &str = "the export has no headerTypes, so headers can change their type: integers and floats get \
@@ -88,11 +89,14 @@ impl ExportMessages {
         self.file.seek_line(self.from_line)?;
         while let Some(message) = self.next_message(writer)? {
             // A record would lose its key and its repeated headers, and an AMQP message its properties.
-            if is_record(&message.prepared.properties) == broker.has_exchanges {
+            if exporting_broker(&message.prepared.properties).words != broker.words {
                 return Err(RestoreError::OtherProduct(self.file.line, broker.words.product));
             }
+            let loss = writer
+                .check_content(&message.prepared)
+                .map_err(|why| RestoreError::Unsendable(self.file.line, why))?;
             checked.totals.add(&message.prepared);
-            for warning in message.warnings {
+            for warning in message.warnings.into_iter().chain(loss) {
                 *checked.warnings.entry(warning).or_default() += 1;
             }
         }
@@ -153,6 +157,16 @@ impl ExportMessages {
             return Ok(Some(RestoredMessage { prepared, line_bytes: text.len(), warnings }));
         }
         Ok(None)
+    }
+}
+
+fn exporting_broker(properties: &Properties) -> Capabilities {
+    if is_record(properties) {
+        Capabilities::KAFKA
+    } else if is_sqs_message(properties) {
+        Capabilities::SQS
+    } else {
+        Capabilities::RABBITMQ
     }
 }
 

@@ -5,6 +5,7 @@ use futures::future::BoxFuture;
 use super::error::BrokerError;
 use crate::replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
 use crate::replay::message::{Message, Properties};
+use crate::replay::sqs::SendRefusal;
 
 /// A connection that publishes to one queue, and to no other.
 pub(crate) trait QueueWriter: Send + Sync {
@@ -13,6 +14,11 @@ pub(crate) trait QueueWriter: Send + Sync {
 
     /// Refuses properties that would make the broker close the connection.
     fn check(&self, properties: &Properties) -> Result<(), UnpublishableMessage>;
+
+    /// Refuses a message that the queue would refuse. Returns a warning if the queue can't keep a part of it.
+    fn check_content(&self, _message: &AppendedMessage) -> Result<Option<&'static str>, SendRefusal> {
+        Ok(None)
+    }
 
     /// Why this queue is the wrong place for an exported message, with the remedy.
     fn refusal(&self, _exported: &Message) -> Option<String> {
@@ -92,6 +98,9 @@ pub(crate) enum QueueWriteError {
     #[cfg(feature = "kafka")]
     #[error("the topic refuses a record: {0}")]
     Rejected(String),
+    #[cfg(feature = "sqs")]
+    #[error(transparent)]
+    Unsendable(SendRefusal),
     #[error("the queue was deleted")]
     Deleted,
     #[error("the broker does not confirm messages: check whether it has a memory or disk alarm")]

@@ -7,6 +7,8 @@ use std::sync::Arc;
 
 /// The placeholder user name for a token. It contains a colon, which the name of a user with a password can't.
 pub(in crate::brokers) const TOKEN_USER: &str = "oauth2:token";
+/// The same for credentials of AWS.
+pub(in crate::brokers) const AWS_USER: &str = "aws:credentials";
 
 /// The cause of a [`BrokerError`], for logs only. Its text may come from an unknown server, so it must not appear in a
 /// status.
@@ -209,6 +211,10 @@ fn same_text(wanted: &str, found: &str) -> &'static str {
 fn refused_credentials(username: &str) -> String {
     match username {
         TOKEN_USER => "the token: check its expiry, its audience and its scopes".to_owned(),
+        AWS_USER => {
+            "the credentials: check the keys, their expiry, the clock, and that the region is enabled"
+                .to_owned()
+        }
         _ => format!("the user {username:?}: check username and password"),
     }
 }

@@ -36,6 +36,9 @@ pub(crate) enum RecordStreamError {
     Refused,
     #[error("the broker did not confirm them in time")]
     Unconfirmed,
+    #[cfg(feature = "sqs")]
+    #[error("SQS can't keep audit records: read them in the worker's log, or keep them on another broker")]
+    Unsupported,
     #[error("there is no stream {stream:?} in the vhost {vhost:?}")]
     Missing { stream: &'static str, vhost: String },
 }

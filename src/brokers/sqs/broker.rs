@@ -1,0 +1,226 @@
+//! SQS behind the interface of brokers. It has one vhost, whose name is ignored.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures::future::{BoxFuture, ready};
+
+use super::client::SqsClient;
+use super::discovery::{check_queues, count_queues, discover_queue, discover_queues};
+use super::endpoint::SqsEndpoint;
+use super::queue::SqsQueue;
+use super::transfer::SqsTransfer;
+use super::writer::{SqsWriter, UnneededLock};
+use crate::brokers::interface::{
+    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth,
+    ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
+};
+use crate::replay::plan::preflight::PreflightFinding;
+use crate::replay::settings::RunSettings;
+use crate::replay::sqs::function_name;
+use crate::replay::sqs::queue_settings::{QueueCounts, QueueSettings};
+
+pub(crate) struct Sqs {
+    client: SqsClient,
+}
+
+impl Sqs {
+    pub(crate) fn client(endpoint: impl Into<Arc<SqsEndpoint>>) -> Arc<dyn Broker> {
+        Arc::new(Self { client: SqsClient::new(endpoint.into()) })
+    }
+
+    /// `None` for a function: Lambda does not show the events that wait for it.
+    async fn read_counts(&self, queue: &str) -> Result<Option<QueueCounts>, BrokerError> {
+        if function_name(queue).is_some() {
+            return Ok(None);
+        }
+        Ok(self.client.describe(queue).await?.counts)
+    }
+
+    async fn require_counts(&self, queue: &str) -> Result<QueueCounts, BrokerError> {
+        self.read_counts(queue).await?.ok_or_else(|| BrokerError::Refused {
+            action: format!("count the messages of {queue:?}"),
+            status: 501,
+            reason: "it reports no counts".to_owned(),
+        })
+    }
+}
+
+impl Broker for Sqs {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities::SQS
+    }
+
+    fn id(&self) -> BoxFuture<'_, Result<Option<String>, BrokerError>> {
+        self.client.identify()
+    }
+
+    fn check_queues<'a>(
+        &'a self,
+        names: &'a [String],
+    ) -> BoxFuture<'a, Result<Vec<(String, PreflightFinding)>, BrokerError>> {
+        Box::pin(check_queues(&self.client, names))
+    }
+
+    fn queue_settings<'a>(
+        &'a self,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<Option<QueueSettings>, BrokerError>> {
+        self.client.find_queue(queue)
+    }
+
+    fn dead_letter_sources<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<Vec<String>, BrokerError>> {
+        self.client.list_sources(queue)
+    }
+
+    fn user(&self) -> BoxFuture<'_, Result<String, BrokerError>> {
+        Box::pin(async move { self.client.identify().await.map(|_| self.client.user()) })
+    }
+
+    fn vhosts(&self) -> BoxFuture<'_, Result<Vec<String>, BrokerError>> {
+        Box::pin(async move { self.client.check_credentials().await.map(|()| vec![String::new()]) })
+    }
+
+    fn list_queues(&self) -> BoxFuture<'_, Result<Vec<ListedQueue>, BrokerError>> {
+        Box::pin(async move {
+            let names = self.client.list_queues().await?.into_iter();
+            Ok(names.map(|name| ListedQueue { vhost: String::new(), name, messages: None }).collect())
+        })
+    }
+
+    fn discover<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<Vec<DiscoveredQueue>, BrokerError>> {
+        Box::pin(discover_queues(&self.client))
+    }
+
+    fn discover_queue<'a>(
+        &'a self,
+        _: &'a str,
+        name: &'a str,
+    ) -> BoxFuture<'a, Result<Option<DiscoveredQueue>, BrokerError>> {
+        Box::pin(discover_queue(&self.client, name))
+    }
+
+    /// It takes one request for each queue, as discovery does.
+    fn count_queues<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>> {
+        Box::pin(async move { count_queues(&self.client, self.client.list_queues().await?).await })
+    }
+
+    fn count_named_queues<'a>(
+        &'a self,
+        _: &'a str,
+        names: Vec<String>,
+    ) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>> {
+        Box::pin(count_queues(&self.client, names))
+    }
+
+    fn depth_history<'a>(
+        &'a self,
+        _: &'a str,
+        _: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<EarlierDepth>, BrokerError>> {
+        Box::pin(ready(Ok(Vec::new())))
+    }
+
+    fn has_queue<'a>(&'a self, _: &'a str, queue: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
+        Box::pin(async move {
+            let found = match function_name(queue) {
+                Some(function) => self.client.check_invoke(function).await,
+                None => self.client.describe(queue).await.map(drop),
+            };
+            match found {
+                Err(BrokerError::NotFound { .. }) => Ok(false),
+                found => found.map(|()| true),
+            }
+        })
+    }
+
+    fn may_have_consumers<'a>(&'a self, _: &'a str, _: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
+        Box::pin(ready(Ok(true)))
+    }
+
+    /// It includes hidden messages, because released ones can count as hidden for another minute.
+    fn count_remaining<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+        _: u64,
+    ) -> BoxFuture<'a, Result<u64, BrokerError>> {
+        Box::pin(async move {
+            match self.require_counts(queue).await {
+                Err(BrokerError::NotFound { .. }) => Ok(0),
+                counts => counts.map(QueueCounts::total),
+            }
+        })
+    }
+
+    fn open<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+        _: OpenOptions<'a>,
+    ) -> BoxFuture<'a, Result<Box<dyn DeadLetterQueue>, BrokerError>> {
+        Box::pin(async move {
+            Ok(Box::new(SqsQueue::open(self.client.clone(), queue).await?) as Box<dyn DeadLetterQueue>)
+        })
+    }
+
+    fn prepare_transfer<'a>(
+        &'a self,
+        settings: &'a RunSettings,
+    ) -> BoxFuture<'a, Result<Arc<dyn Transfer>, ScanError>> {
+        Box::pin(async move {
+            Ok(Arc::new(SqsTransfer::prepare(self.client.clone(), settings).await?) as Arc<dyn Transfer>)
+        })
+    }
+
+    fn declare_replay_exchange<'a>(
+        &'a self,
+        _: &'a str,
+        _: &'a str,
+        _: &'a str,
+    ) -> BoxFuture<'a, Result<Option<String>, BrokerError>> {
+        Box::pin(ready(Ok(Some("SQS has no exchanges".to_owned()))))
+    }
+
+    fn open_writer<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+        _: &'a str,
+    ) -> BoxFuture<'a, Result<Box<dyn QueueWriter>, BrokerError>> {
+        Box::pin(async move {
+            Ok(Box::new(SqsWriter::open(self.client.clone(), queue).await?) as Box<dyn QueueWriter>)
+        })
+    }
+
+    fn lock<'a>(
+        &'a self,
+        _: &'a str,
+        _: &'a str,
+        _: OpenOptions<'a>,
+    ) -> BoxFuture<'a, Result<Box<dyn QueueLock>, BrokerError>> {
+        Box::pin(ready(Ok(Box::new(UnneededLock(self.client.clone())) as Box<dyn QueueLock>)))
+    }
+}
+
+impl QueueObserver for Sqs {
+    fn count_messages<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<Option<u64>, BrokerError>> {
+        Box::pin(async move { Ok(self.read_counts(queue).await?.map(QueueCounts::total)) })
+    }
+
+    /// Only CloudWatch has the counters of deliveries, so they never advance here.
+    fn read_activity<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<ClientActivity, BrokerError>> {
+        Box::pin(async move {
+            let counts = self.require_counts(queue).await?;
+            Ok(ClientActivity { ready: counts.visible, held: counts.hidden, ..ClientActivity::default() })
+        })
+    }
+}

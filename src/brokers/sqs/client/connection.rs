@@ -1,0 +1,98 @@
+//! Configures the clients of the SDK.
+
+use std::sync::Arc;
+
+use aws_config::environment::EnvironmentVariableRegionProvider;
+use aws_config::identity::IdentityCache;
+use aws_config::meta::region::RegionProviderChain;
+use aws_config::retry::RetryConfig;
+use aws_config::{BehaviorVersion, Region, SdkConfig};
+use aws_credential_types::Credentials;
+use aws_credential_types::credential_fn::provide_credentials_fn;
+use aws_credential_types::provider::SharedCredentialsProvider;
+use aws_credential_types::provider::error::CredentialsError;
+use futures::future::BoxFuture;
+use tokio::sync::OnceCell;
+
+use super::credential_cache::CredentialCache;
+use super::role::assume_role;
+use crate::brokers::sqs::credentials::CredentialSource;
+use crate::brokers::sqs::endpoint::SqsEndpoint;
+
+pub(super) struct Connection {
+    pub(super) config: SdkConfig,
+    pub(super) credentials: Arc<CredentialCache>,
+    pub(super) sqs: aws_sdk_sqs::Client,
+    /// The client, and the URL of the service.
+    pub(super) lambda: OnceCell<(reqwest::Client, String)>,
+}
+
+impl Connection {
+    pub(super) fn new(endpoint: &SqsEndpoint) -> BoxFuture<'_, Self> {
+        Box::pin(async move {
+            let own = load_own_config(endpoint).await;
+            let credentials = choose_credentials(endpoint, &own);
+            let region = Region::new(endpoint.address.region.clone());
+            let config = with_credentials(&own, credentials.clone()).into_builder().region(region).build();
+            Self { sqs: aws_sdk_sqs::Client::new(&config), config, credentials, lambda: OnceCell::new() }
+        })
+    }
+}
+
+/// The settings of this process. No credentials are loaded yet.
+async fn load_own_config(endpoint: &SqsEndpoint) -> SdkConfig {
+    let version = BehaviorVersion::latest();
+    let region = Region::new(endpoint.address.region.clone());
+    #[cfg(test)]
+    if let Some((url, keys)) = &endpoint.test_environment {
+        let keys =
+            SharedCredentialsProvider::new(Credentials::new(&keys.id, &keys.secret, None, None, "test"));
+        let config = SdkConfig::builder().behavior_version(version).region(region);
+        return config.endpoint_url(url).credentials_provider(keys).build();
+    }
+    let loader = aws_config::defaults(version);
+    let loader = match endpoint.credentials {
+        CredentialSource::DefaultChain => loader.region(region),
+        CredentialSource::Keys(_) => loader.region(region).no_credentials(),
+        // The operator shows its own token to STS in its own region, if it has one.
+        CredentialSource::Role(_) => loader
+            .region(RegionProviderChain::first_try(EnvironmentVariableRegionProvider::new()).or_else(region)),
+    };
+    loader.load().await
+}
+
+fn choose_credentials(endpoint: &SqsEndpoint, own: &SdkConfig) -> Arc<CredentialCache> {
+    match endpoint.credentials.clone() {
+        CredentialSource::DefaultChain => CredentialCache::from_provider(
+            own.credentials_provider(),
+            "no credentials could be loaded: set AWS_PROFILE or AWS_ACCESS_KEY_ID, or run `aws sso login`. \
+             `aws sts get-caller-identity` shows the cause",
+        ),
+        CredentialSource::Keys(keys) => {
+            let keys = Credentials::new(keys.id, keys.secret, keys.session_token, None, "Secret");
+            CredentialCache::new(move || Box::pin(std::future::ready(Ok(keys.clone()))))
+        }
+        CredentialSource::Role(role) => {
+            let own_credentials = CredentialCache::from_provider(
+                own.credentials_provider(),
+                "Redrive has no identity with which to assume the role: give its service account one, with IRSA or \
+                 Pod Identity",
+            );
+            let sts = aws_sdk_sts::Client::new(&with_credentials(own, own_credentials));
+            CredentialCache::new(move || Box::pin(assume_role(sts.clone(), role.clone())))
+        }
+    }
+}
+
+fn with_credentials(config: &SdkConfig, credentials: Arc<CredentialCache>) -> SdkConfig {
+    let provider = provide_credentials_fn(move || {
+        let credentials = credentials.clone();
+        async move { credentials.current().await.map_err(CredentialsError::provider_error) }
+    });
+    config
+        .to_builder()
+        .credentials_provider(SharedCredentialsProvider::new(provider))
+        .identity_cache(IdentityCache::no_cache())
+        .retry_config(RetryConfig::disabled())
+        .build()
+}

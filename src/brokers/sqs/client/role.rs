@@ -1,0 +1,69 @@
+//! Assumes the role of a pipeline, and proves each time that other namespaces can't.
+
+use std::time::SystemTime;
+
+use aws_credential_types::Credentials;
+
+use super::call::AwsCall;
+use super::errors::CallFailure;
+use super::retry::call_with_retries;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::sqs::credentials::PipelineRole;
+
+const SESSION_NAME: &str = "redrive";
+
+pub(super) async fn assume_role(
+    sts: aws_sdk_sts::Client,
+    role: PipelineRole,
+) -> Result<Credentials, BrokerError> {
+    let id = &role.external_id;
+    let refuse = |why: &str| BrokerError::Forbidden {
+        username: SESSION_NAME.to_owned(),
+        action: AwsCall::AssumeRole(&role.arn).action(),
+        reason: format!(
+            "{why}: its trust policy must have the condition StringEquals with sts:ExternalId {id:?}"
+        ),
+    };
+    let Some(credentials) = try_assume(&sts, &role.arn, Some(id)).await? else {
+        return Err(refuse("Redrive's identity needs sts:AssumeRole, and the role must exist and trust it"));
+    };
+    if try_assume(&sts, &role.arn, None).await?.is_some() {
+        return Err(refuse("it can be assumed without an external id, so every namespace could use it"));
+    }
+    // This matches a pattern such as `CLUSTER/*`, but no namespace, whose names have no dot.
+    if try_assume(&sts, &role.arn, Some(&format!("{id}.wrong"))).await?.is_some() {
+        return Err(refuse("it can be assumed with a wrong external id, so other namespaces could use it"));
+    }
+    Ok(credentials)
+}
+
+/// `None` only if STS has denied it. Any other failure proves nothing about the trust policy.
+async fn try_assume(
+    sts: &aws_sdk_sts::Client,
+    arn: &str,
+    external_id: Option<&str>,
+) -> Result<Option<Credentials>, BrokerError> {
+    let region = sts.config().region().map(ToString::to_string).unwrap_or_default();
+    let explain = |failure: CallFailure| {
+        failure.into_broker_error(AwsCall::AssumeRole(arn), &region, SESSION_NAME.to_owned())
+    };
+    let request = sts
+        .assume_role()
+        .role_arn(arn)
+        .role_session_name(SESSION_NAME)
+        .set_external_id(external_id.map(str::to_owned));
+    let session = match call_with_retries(|| Box::pin(request.clone().send())).await {
+        Ok(answer) => answer.credentials.ok_or_else(|| explain(CallFailure::Incomplete))?,
+        Err(CallFailure::Answered(error)) if error.code == "AccessDenied" => return Ok(None),
+        Err(failure) => return Err(explain(failure)),
+    };
+    let expiry = SystemTime::try_from(session.expiration).map_err(|_| explain(CallFailure::Incomplete))?;
+    let token = Some(session.session_token);
+    Ok(Some(Credentials::new(
+        session.access_key_id,
+        session.secret_access_key,
+        token,
+        Some(expiry),
+        "AssumeRole",
+    )))
+}

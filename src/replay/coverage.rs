@@ -1,6 +1,6 @@
 //! Whether a read has seen every message of its queue, and if not, why.
 //!
-//! No conclusion rests on the broker's statistics. They lag by five seconds, and can show the messages of an earlier
+//! No conclusion rests on RabbitMQ's statistics. They lag by five seconds, and can show the messages of an earlier
 //! reader as unacknowledged.
 
 use std::fmt;
@@ -32,6 +32,50 @@ pub(crate) enum CoverageGap {
     HeldNotReported,
     /// A producer's open transaction hides the later records of its partition.
     OpenTransaction,
+    Leased(LeaseGap),
+}
+
+/// A gap of a read that hides messages instead of locking their queue. Its numbers are approximate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(not(feature = "sqs"), allow(dead_code))]
+pub(crate) enum LeaseGap {
+    /// The queue counts them, but has not delivered them during a whole lease.
+    Hidden(u64),
+    Delayed(u64),
+    /// They follow the messages of their group that the read holds.
+    BehindGroup(Option<u64>),
+    BeyondLeaseLimit(Option<u64>),
+    /// The queue was never empty.
+    Arriving,
+    Uncounted,
+}
+
+impl LeaseGap {
+    fn messages(self) -> Option<u64> {
+        match self {
+            Self::Hidden(count) | Self::Delayed(count) => Some(count),
+            Self::BehindGroup(count) | Self::BeyondLeaseLimit(count) => count,
+            Self::Arriving | Self::Uncounted => None,
+        }
+    }
+
+    /// Continues "because".
+    fn reason(self, pronoun: &str) -> String {
+        match self {
+            Self::Hidden(_) => format!("another reader hides {pronoun}: stop that reader, and read again"),
+            Self::Delayed(_) => format!("the queue delays {pronoun}: read again after the delay"),
+            Self::BehindGroup(_) => {
+                "a FIFO queue shows at most the first ten messages of each group".to_owned()
+            }
+            Self::BeyondLeaseLimit(_) => {
+                "a read can hide at most 100,000: replay or discard some first, or move \
+                 all with `aws sqs start-message-move-task`"
+                    .to_owned()
+            }
+            Self::Arriving => "new ones keep arriving: read again when fewer messages fail".to_owned(),
+            Self::Uncounted => "the queue did not report whether any are hidden: read again".to_owned(),
+        }
+    }
 }
 
 /// The unacknowledged messages and consumers of other clients when a read starts.
@@ -51,6 +95,8 @@ pub(crate) struct ReadCounts {
     pub(crate) ready_at_limit: u64,
     /// The messages that did not become ready again after the read had requeued them.
     pub(crate) missing_after_requeue: u64,
+    /// The messages that stay hidden until their lease ends.
+    pub(crate) unreleased: u64,
 }
 
 impl ReadCounts {
@@ -71,8 +117,15 @@ impl ReadCounts {
         self.expired_or_taken() == 0 && self.missing_after_requeue == 0
     }
 
-    /// A sentence about the messages that were read, and have left the queue since.
+    /// A sentence about the messages that were read, and are not ready again.
     pub(crate) fn requeue_warning(self) -> Option<String> {
+        if self.unreleased > 0 {
+            return Some(format!(
+                "some messages could not be released, and stay hidden for up to two minutes ({} in all): check the \
+                 permission sqs:ChangeMessageVisibility",
+                self.unreleased
+            ));
+        }
         let missing = self.missing_after_requeue;
         (missing > 0).then(|| {
             format!(
@@ -111,7 +164,7 @@ impl ReadCoverage {
         Self::from_gaps([self.gaps(), &[gap]].concat())
     }
 
-    fn from_gaps(gaps: Vec<CoverageGap>) -> Self {
+    pub(crate) fn from_gaps(gaps: Vec<CoverageGap>) -> Self {
         if gaps.is_empty() {
             Self::Complete
         } else if gaps.iter().any(|gap| gap.messages().is_some()) {
@@ -140,10 +193,10 @@ impl ReadCoverage {
 
     /// Whether other clients may hold messages that the read has not seen.
     pub(crate) fn may_miss_held_messages(&self) -> bool {
-        use CoverageGap::{Held, HeldNotReported, OpenTransaction, OtherConsumers};
-        self.gaps()
-            .iter()
-            .any(|gap| matches!(gap, Held(_) | OtherConsumers | HeldNotReported | OpenTransaction))
+        use CoverageGap::{Held, HeldNotReported, Leased, OpenTransaction, OtherConsumers};
+        self.gaps().iter().any(|gap| {
+            matches!(gap, Held(_) | OtherConsumers | HeldNotReported | OpenTransaction | Leased(_))
+        })
     }
 
     /// The number of messages that the read has certainly missed.
@@ -175,6 +228,7 @@ impl CoverageGap {
         match self {
             Self::Held(count) | Self::ExpiredOrTaken(count) => Some(count),
             Self::BeyondScanLimit(count) => count,
+            Self::Leased(gap) => gap.messages(),
             Self::OtherConsumers | Self::HeldNotReported | Self::OpenTransaction => None,
         }
     }
@@ -201,6 +255,10 @@ impl CoverageGap {
             ),
             Self::OpenTransaction => {
                 format!("{subject}, because an open transaction hides them: read again when it has ended")
+            }
+            Self::Leased(gap) => {
+                let about = if gap.messages().is_some() { "about " } else { "" };
+                format!("{about}{subject}, because {}", gap.reason(pronoun))
             }
             Self::HeldNotReported => format!(
                 "{subject}, because the management API did not report whether another client holds any: read again"
@@ -264,7 +322,7 @@ mod tests {
 
     #[test]
     fn queue_has_kept_all_only_if_no_message_has_left_before_or_after_its_delivery() {
-        let limited = ReadCounts { ready_at_start: 9, read: 4, ready_at_limit: 5, missing_after_requeue: 0 };
+        let limited = ReadCounts { ready_at_start: 9, read: 4, ready_at_limit: 5, ..ReadCounts::default() };
         assert!(limited.has_kept_all());
         assert!(!ReadCounts { ready_at_limit: 0, ..limited }.has_kept_all());
         assert!(!ReadCounts { missing_after_requeue: 1, ..limited }.has_kept_all());

@@ -72,6 +72,12 @@ impl VhostRoutes {
         }
     }
 
+    /// For a broker that reports the work queues of a DLQ itself. These routes attribute no message.
+    #[cfg(feature = "sqs")]
+    pub(crate) fn without_exchanges(dlq: &str, routes: QueueRoutes) -> Self {
+        Self { of_queue: routes.into(), ..Self::new(Observed::default(), dlq) }
+    }
+
     pub(crate) fn with_clients(self, clients: QueueClients) -> Self {
         Self { clients, ..self }
     }

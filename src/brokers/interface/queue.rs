@@ -39,6 +39,9 @@ pub(crate) trait DeadLetterQueue: Send + Sync {
         None
     }
 
+    /// Sets a function that a read calls when it begins to wait for hidden messages, with the longest wait.
+    fn on_wait(&mut self, _report: Box<dyn Fn(Duration) + Send + Sync>) {}
+
     /// False only with [`LockPolicy::IfPermitted`].
     fn has_lock(&self) -> bool;
 
@@ -67,8 +70,8 @@ pub(crate) trait DeadLetterQueue: Send + Sync {
         assumes_exchange: bool,
     ) -> BoxFuture<'a, Result<Box<dyn PlanCheck + 'a>, ScanError>>;
 
-    /// Passes at most `limit` messages to the sink, in the order of the queue, and leaves the queue as it was. Refuses
-    /// a queue that a read could damage. `stop` ends the read as soon as the order is safe.
+    /// Passes at most `limit` messages to the sink, in the queue's order if it has one, and leaves the queue as it was.
+    /// Refuses a queue that a read could damage. `stop` ends the read as soon as the order is safe.
     fn read<'a>(
         &'a self,
         limit: u64,

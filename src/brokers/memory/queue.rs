@@ -137,7 +137,7 @@ impl DeadLetterQueue for OpenQueue {
                 ready_at_start,
                 read,
                 ready_at_limit: ready_at_start - read,
-                missing_after_requeue: 0,
+                ..ReadCounts::default()
             };
             Ok(ReadResult { coverage: ReadCoverage::of_queue(counts, others), counts })
         })

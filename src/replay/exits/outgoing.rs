@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::outgoing_records::OutgoingRecords;
 use crate::replay::message::Outgoing;
 use crate::replay::size;
+use crate::replay::sqs::{NewMessage, SendRefusal, SendTarget, is_sqs_message};
 
 /// The maximum number of routing keys whose routes are followed.
 pub(super) const MAX_KEYS: usize = 1_000;
@@ -29,6 +30,16 @@ pub(crate) struct OutgoingMessages {
     /// The shortest per-message TTL.
     pub(super) expiration: Option<Duration>,
     pub(crate) records: OutgoingRecords,
+    /// As SQS counts it, without the attribute that Redrive can omit.
+    pub(crate) largest_sqs_message: usize,
+}
+
+fn sqs_size(Outgoing { properties, body, .. }: &Outgoing) -> Option<usize> {
+    let without_room = SendTarget { is_fifo: false, max_bytes: 0 };
+    match is_sqs_message(properties).then(|| NewMessage::check(properties, body, without_room))? {
+        Err(SendRefusal::TooLarge { bytes, .. }) => Some(bytes),
+        _ => None,
+    }
 }
 
 impl OutgoingMessages {
@@ -44,6 +55,7 @@ impl OutgoingMessages {
         let before = (self.key_count, self.has_more_keys, self.largest, self.expiration);
         self.add_key(&message.exchange, &message.routing_key);
         self.records.add(message);
+        self.largest_sqs_message = self.largest_sqs_message.max(sqs_size(message).unwrap_or_default());
         let body = message.body.len() as u64;
         let with_headers = body + size::header_frame(&message.properties) as u64;
         self.largest.body = self.largest.body.max(body);

@@ -1,7 +1,6 @@
-//! The engine's channels, emulated by counting. Pure.
+//! The records that a pass has delivered and acknowledged. Pure.
 
-use std::collections::BTreeMap;
-
+use crate::brokers::channel::EmulatedChannel;
 use crate::brokers::kafka::ledger::{OffsetSet, RecordIdentity};
 use crate::replay::engine::Tag;
 
@@ -11,42 +10,24 @@ pub(super) struct Deliveries {
     pub(super) delivered: OffsetSet,
     /// The records for the next entry of the ledger.
     pub(super) acknowledged: Vec<RecordIdentity>,
-    /// The engine leaves a channel only when all its records stay, so earlier channels get no acknowledgements.
-    channel: Channel,
-}
-
-#[derive(Default)]
-struct Channel {
-    pass: u32,
-    number: u16,
-    prefetch: u16,
-    deliveries: u64,
-    unacknowledged: BTreeMap<u64, RecordIdentity>,
+    channel: EmulatedChannel<RecordIdentity>,
 }
 
 impl Deliveries {
     pub(super) fn open_channel(&mut self, pass: u32, number: u16, prefetch: u16) {
-        self.channel = Channel { pass, number, prefetch, ..Channel::default() };
+        self.channel = EmulatedChannel::new(pass, number, prefetch);
     }
 
-    /// How many more records may be delivered.
     pub(super) fn credit(&self) -> usize {
-        usize::from(self.channel.prefetch).saturating_sub(self.channel.unacknowledged.len())
+        self.channel.credit()
     }
 
     pub(super) fn deliver(&mut self, record: RecordIdentity) -> Tag {
-        let channel = &mut self.channel;
-        channel.deliveries += 1;
-        channel.unacknowledged.insert(channel.deliveries, record);
         self.delivered.insert(record.position);
-        Tag { pass: channel.pass, channel: channel.number, number: channel.deliveries }
+        self.channel.deliver(record)
     }
 
     pub(super) fn acknowledge(&mut self, channel: u16, number: u64, multiple: bool) {
-        if channel == self.channel.number {
-            let numbers = if multiple { 0 } else { number }..=number;
-            let removed = self.channel.unacknowledged.extract_if(numbers, |_, _| true);
-            self.acknowledged.extend(removed.map(|(_, record)| record));
-        }
+        self.acknowledged.extend(self.channel.acknowledge(channel, number, multiple));
     }
 }

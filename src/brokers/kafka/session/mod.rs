@@ -129,7 +129,7 @@ impl KafkaSession {
             tracing::warn!(%error, "the session has ended");
             let error = ScanError::from(error);
             // The driver ignores a session while it opens it, so the signal is repeated.
-            while output.signal(to_signal(error.clone())).await.is_ok() {
+            while output.signal(SessionSignal::from(error.clone())).await.is_ok() {
                 sleep(RENEWAL_INTERVAL).await;
             }
         }));
@@ -138,7 +138,7 @@ impl KafkaSession {
 
     /// The driver takes every error of a call for a lost connection, so it gets the reason as a signal first.
     async fn end_with(&self, error: ScanError) -> BrokerError {
-        if self.output.signal(to_signal(error.clone())).await.is_ok() {
+        if self.output.signal(SessionSignal::from(error.clone())).await.is_ok() {
             let _ = timeout(CLOSE_TIMEOUT, self.closed.cancelled()).await;
         }
         match error {
@@ -159,14 +159,6 @@ impl KafkaSession {
         let output = self.output.clone();
         self.spawn(Box::pin(async move { consumer.run(&output, cancel).await }));
         guard
-    }
-}
-
-fn to_signal(error: ScanError) -> SessionSignal {
-    match error {
-        ScanError::Broker(error) if error.is_transient() => SessionSignal::Lost,
-        ScanError::Broker(error) => SessionSignal::Refused(error),
-        lasting => SessionSignal::Failed(lasting.to_string()),
     }
 }
 

@@ -128,7 +128,7 @@ impl QueueRead<'_> {
             ready_at_start: before.into(),
             read: count,
             ready_at_limit: ready_at_limit?.into(),
-            missing_after_requeue: 0,
+            ..ReadCounts::default()
         };
         let expected = counts.ready_at_start - counts.expired_or_taken();
         let ready = self.wait_until_ready(u32::try_from(expected).unwrap_or(before)).await?;

@@ -1,0 +1,54 @@
+//! The engine's channels, emulated by counting. Pure.
+
+use std::collections::BTreeMap;
+
+use crate::replay::engine::Tag;
+
+/// The current channel of a pass, with a `T` for each unacknowledged message. The engine leaves a channel only when all
+/// its messages stay, so earlier channels get no acknowledgements.
+pub(super) struct EmulatedChannel<T> {
+    last: Tag,
+    prefetch: u16,
+    unacknowledged: BTreeMap<u64, T>,
+}
+
+impl<T> Default for EmulatedChannel<T> {
+    fn default() -> Self {
+        Self::new(0, 0, 0)
+    }
+}
+
+impl<T> EmulatedChannel<T> {
+    pub(super) fn new(pass: u32, channel: u16, prefetch: u16) -> Self {
+        Self { last: Tag { pass, channel, number: 0 }, prefetch, unacknowledged: BTreeMap::new() }
+    }
+
+    /// How many more messages may be delivered.
+    pub(super) fn credit(&self) -> usize {
+        usize::from(self.prefetch).saturating_sub(self.unacknowledged.len())
+    }
+
+    pub(super) fn deliver(&mut self, message: T) -> Tag {
+        self.last.number += 1;
+        self.unacknowledged.insert(self.last.number, message);
+        self.last
+    }
+
+    #[cfg(feature = "sqs")]
+    pub(super) fn find(&self, tag: Tag) -> Option<&T> {
+        let is_current = tag.pass == self.last.pass && tag.channel == self.last.channel;
+        self.unacknowledged.get(&tag.number).filter(|_| is_current)
+    }
+
+    /// Removes a message as the result is iterated; with `multiple`, also all earlier ones.
+    pub(super) fn acknowledge(
+        &mut self,
+        channel: u16,
+        number: u64,
+        multiple: bool,
+    ) -> impl Iterator<Item = T> {
+        let is_current = channel == self.last.channel;
+        let numbers = if multiple { 0 } else { number }..=number;
+        self.unacknowledged.extract_if(numbers, move |_, _| is_current).map(|(_, message)| message)
+    }
+}

@@ -1,0 +1,251 @@
+//! A transfer on SQS. A delivery is a lease, an acknowledgement a delete, and a requeue a release. There is no lock:
+//! leases keep two replays from moving the same message.
+
+mod consumer;
+#[cfg(test)]
+mod on_sqs;
+mod order;
+mod publisher;
+mod sender;
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use self::consumer::{PassConsumer, SharedChannel};
+use self::publisher::Publisher;
+use self::sender::{BatchSender, PublishRequest};
+use super::client::SqsClient;
+use super::leases::{IdHash, Leases, MovedIds, lock};
+use super::queue::SqsQueue;
+use super::reader::read_refusal;
+use super::target_watch::TargetWatch;
+use crate::brokers::channel::EmulatedChannel;
+use crate::brokers::interface::{
+    BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ReadCommand, Requeue, ScanError,
+    SessionEnded, SessionOutput, SessionSignal, TransferSession,
+};
+use crate::replay::engine::Tag;
+use crate::replay::exits::QueueDepth;
+use crate::replay::sqs::queue_settings::{QueueCounts, QueueSettings};
+
+/// The engine counts after each batch, but counts are late anyway, and each is a request.
+const COUNT_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How long a session waits for its driver's reaction to an error.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// What all sessions of a run share.
+#[derive(Clone)]
+pub(super) struct SessionSetup {
+    pub(super) client: SqsClient,
+    pub(super) queue: String,
+    /// `None` for a discard that keeps no originals.
+    pub(super) watch: Option<Arc<TargetWatch>>,
+    pub(super) moved: MovedIds,
+}
+
+pub(super) struct SqsSession {
+    setup: SessionSetup,
+    output: SessionOutput,
+    /// The current or the last pass.
+    pass: Mutex<Option<Arc<LeasedPass>>>,
+    last_count: Mutex<Option<(Instant, u64)>>,
+    closed: CancellationToken,
+}
+
+struct LeasedPass {
+    leases: Arc<Leases>,
+    channel: SharedChannel,
+    /// The messages for the next flush.
+    acknowledged: Mutex<Vec<IdHash>>,
+    publishes: mpsc::UnboundedSender<PublishRequest>,
+    cancel_consumer: CancellationToken,
+    /// Stops the consumer and the publisher.
+    ended: CancellationToken,
+    _release_on_drop: DropGuard,
+}
+
+impl SqsSession {
+    pub(super) fn new(setup: SessionSetup, output: SessionOutput) -> Self {
+        Self {
+            setup,
+            output,
+            pass: Mutex::default(),
+            last_count: Mutex::default(),
+            closed: CancellationToken::new(),
+        }
+    }
+
+    fn current_pass(&self) -> Option<Arc<LeasedPass>> {
+        lock(&self.pass).clone().filter(|pass| !pass.ended.is_cancelled())
+    }
+
+    fn start_pass(&self) -> Arc<LeasedPass> {
+        let SessionSetup { client, queue, watch, moved } = self.setup.clone();
+        let (leases, release_on_drop) = Leases::start(client, &queue, moved);
+        let (publishes, requests) = mpsc::unbounded_channel();
+        let pass = Arc::new(LeasedPass {
+            leases: leases.clone(),
+            channel: SharedChannel::default(),
+            acknowledged: Mutex::default(),
+            publishes,
+            cancel_consumer: CancellationToken::new(),
+            ended: self.closed.child_token(),
+            _release_on_drop: release_on_drop,
+        });
+        let consumer = PassConsumer::new(leases.clone(), pass.channel.clone(), self.output.clone());
+        self.spawn(&pass, Box::pin(consumer.run(pass.cancel_consumer.clone())));
+        if let Some(watch) = watch {
+            let publisher = Publisher::new(BatchSender { leases, watch }, self.output.clone());
+            self.spawn(&pass, Box::pin(publisher.run(requests)));
+        }
+        lock(&self.pass).insert(pass).clone()
+    }
+
+    /// Runs a task whose error ends the session.
+    fn spawn(&self, pass: &LeasedPass, task: BoxFuture<'static, Result<(), ScanError>>) {
+        let output = self.output.clone();
+        tokio::spawn(pass.ended.clone().run_until_cancelled_owned(async move {
+            let Err(error) = task.await else { return };
+            tracing::warn!(%error, "the session has ended");
+            let _ = output.signal(to_signal(error)).await;
+        }));
+    }
+
+    /// Every caller waits for the release, so that the process does not exit before it.
+    async fn end_pass(&self) {
+        let Some(pass) = lock(&self.pass).clone() else { return };
+        pass.ended.cancel();
+        pass.leases.release().await;
+    }
+
+    /// The count is only a hint for the replay guard. It includes hidden messages, so that leases don't change it.
+    fn record_count(&self, queue: &QueueSettings) -> u64 {
+        let count = queue.counts.map_or(0, QueueCounts::total);
+        *lock(&self.last_count) = Some((Instant::now(), count));
+        count
+    }
+}
+
+/// A run does not wait for a missing permission: only a new attempt would show it, and without the permission to
+/// delete, each attempt would duplicate messages.
+fn to_signal(error: ScanError) -> SessionSignal {
+    match error {
+        ScanError::Broker(BrokerError::Forbidden { .. } | BrokerError::Refused { .. }) => {
+            SessionSignal::Failed(error.to_string())
+        }
+        error => error.into(),
+    }
+}
+
+impl Drop for SqsSession {
+    fn drop(&mut self) {
+        self.closed.cancel();
+    }
+}
+
+impl TransferSession for SqsSession {
+    fn lock(&self, _: Duration) -> BoxFuture<'_, Result<(), ScanError>> {
+        Box::pin(async move {
+            self.end_pass().await;
+            let queue = self.setup.client.describe(&self.setup.queue).await?;
+            self.record_count(&queue);
+            read_refusal(&queue).map_or(Ok(()), |why| Err(ScanError::Failed(why)))
+        })
+    }
+
+    fn unlock(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.end_pass())
+    }
+
+    fn count_ready(&self, _: u64, _: Duration) -> BoxFuture<'_, Result<u64, BrokerError>> {
+        Box::pin(async move {
+            let last = *lock(&self.last_count);
+            match last {
+                Some((read_at, count)) if read_at.elapsed() < COUNT_INTERVAL => Ok(count),
+                _ => Ok(self.record_count(&self.setup.client.describe(&self.setup.queue).await?)),
+            }
+        })
+    }
+
+    fn count_queue<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<CountedQueue, BrokerError>> {
+        Box::pin(async move {
+            let Some(queue) = self.setup.client.find_queue(queue).await? else {
+                return Ok(CountedQueue::Missing);
+            };
+            // SQS does not count consumers, and no replay waits for one.
+            let depth = queue.counts.map(|counts| QueueDepth {
+                ready: counts.visible,
+                consumers: 1,
+                is_delayed: true,
+            });
+            Ok(depth.map_or(CountedQueue::Unknown, CountedQueue::Counted))
+        })
+    }
+
+    fn read(&self, command: ReadCommand) -> Result<(), SessionEnded> {
+        match command {
+            ReadCommand::Consume { pass, channel, prefetch } => {
+                let current = self.current_pass().unwrap_or_else(|| self.start_pass());
+                current.channel.send_replace(EmulatedChannel::new(pass, channel, prefetch));
+            }
+            ReadCommand::Cancel => self.current_pass().ok_or(SessionEnded)?.cancel_consumer.cancel(),
+        }
+        Ok(())
+    }
+
+    fn publish(&self, tag: Tag, pending: Arc<PendingPublish>) -> Result<(), SessionEnded> {
+        let pass = self.current_pass().ok_or(SessionEnded)?;
+        let mut delivery = *pass.channel.borrow().find(tag).ok_or(SessionEnded)?;
+        // A discard may take any message out of a group.
+        delivery.position = delivery.position.filter(|_| !pending.is_original);
+        // A publisher that has ended signals its reason itself.
+        let _ = pass.publishes.send(PublishRequest { tag, delivery, pending });
+        Ok(())
+    }
+
+    fn acknowledge(&self, channel: u16, number: u64, multiple: bool) {
+        let Some(pass) = self.current_pass() else { return };
+        pass.channel.send_modify(|current| {
+            let deliveries = current.acknowledge(channel, number, multiple);
+            lock(&pass.acknowledged).extend(deliveries.map(|delivery| delivery.id));
+        });
+    }
+
+    fn flush(&self, requeues: Vec<Requeue>) -> BoxFuture<'_, Result<(), BrokerError>> {
+        Box::pin(async move {
+            let Some(pass) = lock(&self.pass).clone() else { return Ok(()) };
+            let ids = std::mem::take(&mut *lock(&pass.acknowledged));
+            if let Err(error) = pass.leases.acknowledge(&ids).await {
+                // The driver takes every error of a call for a lost connection, so it gets the reason as a signal first.
+                if self.output.signal(to_signal(error.clone().into())).await.is_ok() {
+                    let _ = timeout(CLOSE_TIMEOUT, self.closed.cancelled()).await;
+                }
+                return Err(error);
+            }
+            // The engine requeues all channels at once, at the end of a pass.
+            if !requeues.is_empty() {
+                self.end_pass().await;
+            }
+            Ok(())
+        })
+    }
+
+    fn open_queue(&self) -> BoxFuture<'_, Result<Box<dyn DeadLetterQueue>, BrokerError>> {
+        Box::pin(async move {
+            self.end_pass().await;
+            let queue = SqsQueue::open(self.setup.client.clone(), &self.setup.queue).await?;
+            Ok(Box::new(queue) as Box<dyn DeadLetterQueue>)
+        })
+    }
+
+    fn close(&self) -> BoxFuture<'_, ()> {
+        self.closed.cancel();
+        self.unlock()
+    }
+}

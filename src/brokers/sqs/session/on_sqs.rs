@@ -1,0 +1,138 @@
+//! Leases and sends against the imitation of AWS, with a clock that the tests advance.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio_util::sync::DropGuard;
+
+use super::consumer::Delivery;
+use super::sender::{BatchSender, PublishRequest, SendResult};
+use crate::brokers::interface::PendingPublish;
+use crate::brokers::sqs::client::SqsClient;
+use crate::brokers::sqs::endpoint::SqsEndpoint;
+use crate::brokers::sqs::leases::{IdHash, LEASE, Leases, MovedIds};
+use crate::brokers::sqs::reader::{ReadStep, Reader};
+use crate::brokers::sqs::target_watch::TargetWatch;
+use crate::internal_tests::patience::eventually;
+use crate::internal_tests::sqs::{Effect, Injection, REGION, Sqs, TestMessage};
+use crate::replay::coverage::LeaseGap;
+use crate::replay::engine::Tag;
+use crate::replay::exits::ExitQuery;
+use crate::replay::message::{Outgoing, Properties};
+
+/// One leased message of the queue "dlq".
+struct Held {
+    sqs: Sqs,
+    leases: Arc<Leases>,
+    id: IdHash,
+    guard: DropGuard,
+}
+
+impl Held {
+    async fn create() -> Self {
+        let sqs = Sqs::connect();
+        for queue in ["dlq", "orders", "originals"] {
+            sqs.create_queue(queue, &[]).await;
+        }
+        let id = IdHash::of(&sqs.send("dlq", &[TestMessage::new("one")]).await[0]);
+        let admin = sqs.admin();
+        let endpoint = SqsEndpoint::for_test(REGION, sqs.endpoint(), &admin.access_key, &admin.secret_key);
+        let (leases, guard) = Leases::start(SqsClient::new(Arc::new(endpoint)), "dlq", MovedIds::default());
+        assert_eq!(leases.poll(1).await.unwrap().unwrap().messages.len(), 1);
+        Self { sqs, leases, id, guard }
+    }
+
+    async fn send(&self, pending: &Arc<PendingPublish>) -> SendResult {
+        let watch =
+            TargetWatch::open(self.leases.client.clone(), ExitQuery::for_storage("orders")).await.unwrap();
+        let request = PublishRequest {
+            tag: Tag { pass: 1, channel: 0, number: 1 },
+            delivery: Delivery { id: self.id, position: None },
+            pending: pending.clone(),
+        };
+        BatchSender { leases: self.leases.clone(), watch: Arc::new(watch) }
+            .send(vec![request])
+            .await
+            .remove(0)
+            .1
+    }
+}
+
+fn publish_to(queue: &str, original: Option<Arc<PendingPublish>>) -> Arc<PendingPublish> {
+    let message = Outgoing {
+        exchange: String::new(),
+        routing_key: queue.to_owned(),
+        properties: Properties::default(),
+        body: b"one".to_vec(),
+    };
+    Arc::new(PendingPublish {
+        message,
+        replay_id: String::new(),
+        original,
+        is_original: false,
+        is_kept: false.into(),
+    })
+}
+
+async fn advance(time: Duration) {
+    tokio::time::pause();
+    tokio::time::advance(time).await;
+    tokio::time::resume();
+}
+
+#[tokio::test]
+async fn lease_is_renewed_until_its_guard_is_dropped() {
+    let Held { sqs, leases, id, guard } = Held::create().await;
+    advance(LEASE * 7 / 8).await;
+    eventually("a renewal", async || leases.has_time_to_move(id).then_some(()).ok_or(String::new())).await;
+    assert_eq!(sqs.count_requests("ChangeMessageVisibilityBatch").await, 1);
+
+    drop(guard);
+
+    eventually("a release", async || {
+        (sqs.counts("dlq").await.visible == 1).then_some(()).ok_or(String::new())
+    })
+    .await;
+    assert_eq!(sqs.count_requests("ChangeMessageVisibilityBatch").await, 2);
+}
+
+#[tokio::test]
+async fn lapsed_lease_permits_no_send_and_proves_no_delete() {
+    let held = Held::create().await;
+    advance(LEASE).await;
+    held.sqs.expire_leases("dlq").await;
+    held.sqs.hold("dlq", 1).await;
+
+    held.send(&publish_to("orders", None)).await.unwrap_err();
+    held.leases.acknowledge(&[held.id]).await.unwrap_err();
+    held.leases.release().await;
+
+    assert_eq!(held.sqs.count_requests("SendMessageBatch").await, 0);
+    assert_eq!(held.sqs.count_requests("ChangeMessageVisibilityBatch").await, 0);
+}
+
+#[tokio::test]
+async fn read_is_partial_if_a_message_stays_hidden_for_a_lease() {
+    let held = Held::create().await;
+    let (leases, _guard) = Leases::start(held.leases.client.clone(), "dlq", MovedIds::default());
+    let mut reader = Reader::start(leases, 100).await.unwrap();
+    assert!(matches!(reader.next().await, Ok(ReadStep::Waiting)));
+    advance(LEASE).await;
+    assert!(matches!(reader.next().await, Ok(ReadStep::Drained(gaps)) if gaps == [LeaseGap::Hidden(1)]));
+}
+
+#[tokio::test]
+async fn original_is_sent_once_and_before_its_message() {
+    let held = Held::create().await;
+    let pending = publish_to("orders", Some(publish_to("originals", None)));
+    let denial =
+        Injection::new("SendMessageBatch", Effect::Error { status: 403, code: "AccessDenied" }).times(1);
+    for queue in ["originals", "orders"] {
+        held.sqs.inject(denial.on(queue)).await;
+        held.send(&pending).await.unwrap_err();
+    }
+    held.send(&pending).await.unwrap();
+    for queue in ["originals", "orders"] {
+        assert_eq!(held.sqs.counts(queue).await.visible, 1, "{queue}");
+    }
+}

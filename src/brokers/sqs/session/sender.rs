@@ -1,0 +1,102 @@
+//! Sends one batch to a queue or a function, each message after its original.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use super::consumer::Delivery;
+use crate::brokers::interface::PendingPublish;
+use crate::brokers::sqs::client::EntryError;
+use crate::brokers::sqs::leases::Leases;
+use crate::brokers::sqs::target_watch::TargetWatch;
+use crate::replay::engine::Tag;
+use crate::replay::message::Outgoing;
+use crate::replay::sqs::{NewMessage, function_name};
+
+pub(super) struct PublishRequest {
+    pub(super) tag: Tag,
+    pub(super) delivery: Delivery,
+    pub(super) pending: Arc<PendingPublish>,
+}
+
+impl PublishRequest {
+    pub(super) fn target(&self) -> &str {
+        &self.pending.message.routing_key
+    }
+
+    fn unsent_original(&self) -> Option<&PendingPublish> {
+        self.pending.original.as_deref().filter(|original| !original.is_kept.load(Ordering::Relaxed))
+    }
+}
+
+/// The id of the new message or of the invocation.
+pub(super) type SendResult = Result<String, EntryError>;
+
+#[derive(Clone)]
+pub(super) struct BatchSender {
+    pub(super) leases: Arc<Leases>,
+    pub(super) watch: Arc<TargetWatch>,
+}
+
+impl BatchSender {
+    /// All requests have the same target.
+    pub(super) async fn send(self, batch: Vec<PublishRequest>) -> Vec<(PublishRequest, SendResult)> {
+        let mut answers = Vec::new();
+        let (with_original, mut ready): (Vec<_>, Vec<_>) =
+            batch.into_iter().partition(|request| request.unsent_original().is_some());
+        let originals = Vec::from_iter(
+            with_original
+                .iter()
+                .filter_map(|request| Some((request.delivery, &request.unsent_original()?.message))),
+        );
+        let results = self.send_all(originals).await;
+        for (request, result) in with_original.into_iter().zip(results) {
+            match (result, &request.pending.original) {
+                (Ok(_), Some(original)) => {
+                    original.is_kept.store(true, Ordering::Relaxed);
+                    ready.push(request);
+                }
+                (result, _) => answers.push((request, result)),
+            }
+        }
+        let messages =
+            Vec::from_iter(ready.iter().map(|request| (request.delivery, &request.pending.message)));
+        let results = self.send_all(messages).await;
+        answers.extend(ready.into_iter().zip(results));
+        answers
+    }
+
+    async fn send_all(&self, messages: Vec<(Delivery, &Outgoing)>) -> Vec<SendResult> {
+        let Some((_, Outgoing { routing_key: target, .. })) = messages.first() else { return Vec::new() };
+        if !messages.iter().all(|(delivery, _)| self.leases.has_time_to_move(delivery.id)) {
+            return vec![Err(EntryError::Failed(self.leases.lapse_error())); messages.len()];
+        }
+        let Some(function) = function_name(target) else {
+            return self.send_to_queue(target, &messages).await;
+        };
+        let mut results = Vec::new();
+        for (_, message) in &messages {
+            results.push(self.leases.client.invoke(function, &message.body).await);
+        }
+        results
+    }
+
+    async fn send_to_queue(&self, queue: &str, messages: &[(Delivery, &Outgoing)]) -> Vec<SendResult> {
+        let target = self.watch.send_target(queue);
+        let mut valid = Vec::new();
+        let mut refusals = Vec::new();
+        for (index, (_, message)) in messages.iter().enumerate() {
+            match NewMessage::from_parts(message.properties.clone(), message.body.clone(), target) {
+                Ok(message) => valid.push(message),
+                Err(refusal) => refusals.push((index, refusal.to_string())),
+            }
+        }
+        let mut results = self.leases.client.send(queue, &valid).await;
+        for (index, reason) in refusals {
+            results.insert(
+                index,
+                Err(EntryError::Rejected { code: "InvalidMessageContents".to_owned(), reason }),
+            );
+        }
+        results
+    }
+}

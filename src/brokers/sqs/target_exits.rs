@@ -1,0 +1,231 @@
+//! The ways in which a queue or a function refuses or loses the messages of a replay or a restore. Pure.
+
+use std::time::Duration;
+
+use crate::replay::exits::{
+    ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, TargetExit, TargetUse, describe_time,
+};
+use crate::replay::plan::preflight::SETTINGS_UNKNOWN_CHECK;
+use crate::replay::setting_names::NamedSetting;
+use crate::replay::sqs::queue_settings::QueueSettings;
+use crate::replay::sqs::{function_name, is_fifo};
+
+/// By default, Lambda retries a failed event after one minute, and after two more. The rest is for the three attempts.
+const FUNCTION_FAILURE_TIME: Duration = Duration::from_secs(240);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum TargetLookup {
+    Queue(QueueSettings),
+    /// The user may invoke it. Its settings are not read.
+    Function,
+    Missing,
+    Forbidden,
+}
+
+impl TargetLookup {
+    pub(super) fn exists(&self) -> bool {
+        matches!(self, Self::Queue(_) | Self::Function)
+    }
+
+    pub(super) fn queue(&self) -> Option<&QueueSettings> {
+        match self {
+            Self::Queue(queue) => Some(queue),
+            Self::Function | Self::Missing | Self::Forbidden => None,
+        }
+    }
+
+    /// `None` if failures don't come back to the replayed queue.
+    pub(super) fn failure_time(&self, query: &ExitQuery) -> Option<Duration> {
+        match self {
+            _ if query.target_use == TargetUse::Storage => None,
+            Self::Queue(queue) if queue.dead_letter_queue() == query.replayed_queue.as_deref() => {
+                queue.failure_time()
+            }
+            Self::Function => Some(FUNCTION_FAILURE_TIME),
+            Self::Queue(_) | Self::Missing | Self::Forbidden => None,
+        }
+    }
+
+    /// Why it may lose the last copy of a message. Continues "the queue".
+    pub(super) fn storage_problem(&self, query: &ExitQuery) -> Option<&'static str> {
+        match self {
+            Self::Missing => Some("does not exist: create it"),
+            Self::Forbidden => {
+                Some("can't be checked: allow sqs:GetQueueUrl and sqs:GetQueueAttributes on it")
+            }
+            Self::Function => Some("is a function: name a queue"),
+            Self::Queue(queue) if query.replayed_queue.as_ref() == Some(&queue.name) => {
+                Some("is the one from which the replay reads: name another queue")
+            }
+            Self::Queue(queue) if lacks_groups(queue, query) => {
+                Some("is a FIFO queue, unlike the dead-letter queue: name a standard queue")
+            }
+            Self::Queue(queue) => (queue.retention < Some(MIN_RETENTION))
+                .then_some("may delete them soon: raise its MessageRetentionPeriod to at least an hour"),
+        }
+    }
+}
+
+fn lacks_groups(target: &QueueSettings, query: &ExitQuery) -> bool {
+    target.is_fifo && query.replayed_queue.as_deref().is_some_and(|replayed| !is_fifo(replayed))
+}
+
+pub(super) fn list_target_exits(name: &str, target: &TargetLookup, query: &ExitQuery) -> Vec<TargetExit> {
+    let builder = ExitBuilder { name, query };
+    let exit = match target {
+        TargetLookup::Queue(queue) => {
+            let exits =
+                [builder.check_type(queue), builder.check_retention(queue), builder.check_failures(queue)];
+            return exits.into_iter().flatten().collect();
+        }
+        TargetLookup::Function => builder.warn(
+            "FailuresUnknown",
+            "keeps an event that fails again only if it has a failure destination or a dead-letter queue",
+            "",
+        ),
+        TargetLookup::Missing => builder.refuse(
+            "TargetMissing",
+            "does not exist, or is hidden from this user",
+            "create it, or name another target",
+        ),
+        TargetLookup::Forbidden if function_name(name).is_some() => builder.refuse(
+            "TargetForbidden",
+            "takes no events from this user",
+            "allow lambda:InvokeFunction on it",
+        ),
+        TargetLookup::Forbidden => builder.refuse(
+            "TargetForbidden",
+            "can't be checked by this user",
+            "allow sqs:GetQueueUrl, sqs:GetQueueAttributes and sqs:SendMessage on it",
+        ),
+    };
+    vec![exit]
+}
+
+struct ExitBuilder<'a> {
+    name: &'a str,
+    query: &'a ExitQuery,
+}
+
+impl ExitBuilder<'_> {
+    fn check_type(&self, queue: &QueueSettings) -> Option<TargetExit> {
+        let cause = "is a FIFO queue, but the messages come from a standard queue, in no order";
+        lacks_groups(queue, self.query).then(|| self.refuse("TargetIsFifo", cause, "name a standard queue"))
+    }
+
+    fn check_retention(&self, queue: &QueueSettings) -> Option<TargetExit> {
+        let Some(retention) = queue.retention else {
+            return Some(self.warn(SETTINGS_UNKNOWN_CHECK, "does not report how long it keeps messages", ""));
+        };
+        let failure_time = queue.failure_time().filter(|_| self.query.target_use == TargetUse::Consumption);
+        let (detail, needed) = match failure_time.filter(|time| *time >= retention.max(MIN_RETENTION)) {
+            Some(time) => ("before a failing one is a dead letter", format!("above {}", describe_time(time))),
+            None if retention < MIN_RETENTION => ("even unread ones", "to at least an hour".to_owned()),
+            None => return None,
+        };
+        let cause = format!("deletes messages after {}, {detail}", describe_time(retention));
+        let exit =
+            self.refuse("TargetExpires", &cause, &format!("raise its MessageRetentionPeriod {needed}"));
+        let effect =
+            if self.query.accepted.contains(&ExitKind::Expiry) { ExitEffect::Accepted } else { exit.effect };
+        Some(TargetExit { kind: ExitKind::Expiry, effect, ..exit })
+    }
+
+    fn check_failures(&self, queue: &QueueSettings) -> Option<TargetExit> {
+        if self.query.target_use == TargetUse::Storage {
+            return None;
+        }
+        let test_first = format!("test it with {} 1 first", self.query.names.name(NamedSetting::LIMIT));
+        match queue.dead_letter_queue() {
+            None if queue.redrive_policy.is_none() => Some(self.warn(
+                "NoDeadLetterQueue",
+                "has no RedrivePolicy, so a message that fails again is delivered until it expires",
+                "give it one, unless its consumer stores failures itself",
+            )),
+            Some(other) if Some(other) != self.query.replayed_queue.as_deref() => Some(self.warn(
+                "FailuresElsewhere",
+                &format!("moves a message that fails again to {other:?}"),
+                &test_first,
+            )),
+            Some(_) if queue.failure_time().is_some() => None,
+            _ => Some(self.warn("FailuresUnknown", "has a RedrivePolicy in an unknown format", &test_first)),
+        }
+    }
+
+    fn warn(&self, check: &'static str, cause: &str, repair: &str) -> TargetExit {
+        TargetExit { effect: ExitEffect::Unverified, ..self.refuse(check, cause, repair) }
+    }
+
+    /// An exit that no setting of the run can accept. `cause` continues the target's name.
+    fn refuse(&self, check: &'static str, cause: &str, repair: &str) -> TargetExit {
+        let cause = match function_name(self.name) {
+            Some(function) => format!("the function {function:?} {cause}"),
+            None => format!("the queue {:?} {cause}", self.name),
+        };
+        TargetExit {
+            kind: ExitKind::OtherRoute,
+            queue: self.name.to_owned(),
+            effect: ExitEffect::Drops,
+            check,
+            cause,
+            repair: repair.to_owned(),
+            names: self.query.names,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::ExitEffect::{Accepted, Drops, Unverified};
+    use super::*;
+    use crate::replay::sqs::queue_settings::RedrivePolicy;
+
+    fn query() -> ExitQuery {
+        let replayed_queue = Some("dlq".to_owned());
+        ExitQuery { target_use: TargetUse::Consumption, replayed_queue, ..ExitQuery::for_storage("orders") }
+    }
+
+    fn orders(dlq: Option<&str>, visibility: u64, retention: u64) -> TargetLookup {
+        TargetLookup::Queue(QueueSettings {
+            visibility_timeout: Some(Duration::from_secs(visibility)),
+            delay: Some(Duration::from_secs(7)),
+            retention: Some(Duration::from_secs(retention)),
+            redrive_policy: dlq.map(|dlq| RedrivePolicy {
+                dead_letter_queue: Some(dlq.to_owned()),
+                max_receive_count: Some(3),
+            }),
+            ..QueueSettings::default()
+        })
+    }
+
+    #[rstest]
+    #[case(orders(Some("dlq"), 30, 3_600), None, Some(97))]
+    #[case(orders(Some("dlq"), 30, 600), Some(("TargetExpires", Drops)), Some(97))]
+    #[case(orders(Some("dlq"), 3_000, 7_200), Some(("TargetExpires", Drops)), Some(9_007))]
+    #[case(orders(Some("other"), 30, 3_600), Some(("FailuresElsewhere", Unverified)), None)]
+    #[case(orders(None, 30, 3_600), Some(("NoDeadLetterQueue", Unverified)), None)]
+    #[case(TargetLookup::Function, Some(("FailuresUnknown", Unverified)), Some(240))]
+    #[case(TargetLookup::Forbidden, Some(("TargetForbidden", Drops)), None)]
+    fn target_has_an_exit_unless_its_failures_are_known_to_come_back(
+        #[case] target: TargetLookup,
+        #[case] exit: Option<(&str, ExitEffect)>,
+        #[case] failure_seconds: Option<u64>,
+    ) {
+        let exits = list_target_exits("orders", &target, &query());
+        assert_eq!(
+            Vec::from_iter(exits.into_iter().map(|exit| (exit.check, exit.effect))),
+            Vec::from_iter(exit)
+        );
+        assert_eq!(target.failure_time(&query()), failure_seconds.map(Duration::from_secs));
+    }
+
+    #[test]
+    fn expiry_can_be_accepted_for_a_target_but_not_for_originals() {
+        let query = ExitQuery { accepted: [ExitKind::Expiry].into(), ..query() };
+        let target = orders(Some("dlq"), 30, 600);
+        assert_eq!(list_target_exits("orders", &target, &query)[0].effect, Accepted);
+        assert!(target.storage_problem(&query).is_some());
+    }
+}

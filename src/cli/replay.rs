@@ -139,7 +139,8 @@ pub(super) struct ReplayArguments {
     from: Option<QueueOrExchange>,
 
     /// The target: work-queue, origin, quarantine:CATEGORY, parking-lot, queue:NAME, exchange:NAME
-    /// or discard. On Kafka, topic:NAME means queue:NAME. Default: work-queue.
+    /// or discard. On Kafka, topic:NAME means queue:NAME. On SQS also function:NAME, and without a pipeline a URL or
+    /// an ARN. Default: work-queue.
     #[arg(long, value_name = "PLACE", help_heading = "Source and target")]
     to: Option<QueueOrExchange>,
 

@@ -51,6 +51,7 @@ pub fn findings(
     );
     let read = PlannedRead {
         has_records: false,
+        has_attributes: false,
         ready: queue.and_then(|queue| queue.ready),
         max_header_size: facts.frame_max,
         is_discard: facts.target == TargetFacts::Discard,

@@ -11,6 +11,7 @@ use super::failure::FailureContext;
 use super::fingerprint::Fingerprint;
 use super::header_types::{HeaderTypes, read_integer};
 use super::message::{HeaderValue, Message, Outgoing};
+use super::message_groups::{GroupKey, GroupScope, has_arrived_by};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
 use super::rewrite::{
@@ -113,6 +114,7 @@ pub struct ReplayClassifier {
     compatibility: CompatibilityRules,
     scope: Option<PlanScope>,
     end_offsets: Option<EndOffsets>,
+    groups: Option<GroupScope>,
     /// The incompatibility of the last incompatible message.
     incompatibility: Cell<Option<IncompatibleFormat>>,
     edit: Option<MessageEdit>,
@@ -141,6 +143,7 @@ impl ReplayClassifier {
             compatibility: Default::default(),
             scope: None,
             end_offsets: None,
+            groups: None,
             incompatibility: Default::default(),
             edit: None,
             applied_edit: Cell::default(),
@@ -166,6 +169,10 @@ impl ReplayClassifier {
 
     pub(crate) fn ending_at(self, end_offsets: Option<EndOffsets>) -> Self {
         Self { end_offsets, ..self }
+    }
+
+    pub(crate) fn in_groups(self, groups: Option<GroupScope>) -> Self {
+        Self { groups, ..self }
     }
 
     /// Whether a record has arrived after the plan. False in a queue, which has no offsets.
@@ -241,6 +248,29 @@ impl ReplayClassifier {
             None => self.selection.select_listed(&message, fence),
         };
         self.apply_answer(answer, message, fence)
+    }
+
+    /// Classifies a message of a FIFO queue, which the plan may not have seen. `planned` has the time of the plan.
+    fn classify_in_group(&self, message: Message, scope: &GroupScope, planned: RunFence) -> MessageDecision {
+        let is_covered = GroupKey::of(&message).is_some_and(|key| scope.groups.contains(&key))
+            && has_arrived_by(&message, planned.timestamp())
+            && !self.selection.is_too_recent(&message, planned);
+        if !is_covered {
+            return MessageDecision::Leave(KeptReason::NotSelected);
+        }
+        // The plan has selected the whole group, so the result must count each message that stays.
+        let stays = MessageDecision::Leave(KeptReason::Unmovable);
+        let source = || {
+            self.failure_context().return_queue(&message).or_else(|| self.selection.assumed_source(&message))
+        };
+        let has_other_target = scope.work_queue.is_some() && scope.work_queue != source();
+        if has_other_target || self.selection.answer(&message, planned) != SelectionAnswer::Yes {
+            return stays;
+        }
+        match self.route(message, planned) {
+            MessageDecision::Leave(why) if !why.is_selected() => stays,
+            decision => decision,
+        }
     }
 
     fn apply_answer(
@@ -463,6 +493,9 @@ impl MessageClassifier for ReplayClassifier {
 
     fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision {
         let later = arrived_later(&message, &self.rewriting.request, fence);
+        if let (Some(groups), Some(PlanScope::CutOff(made)), None) = (&self.groups, self.scope, later) {
+            return self.classify_in_group(message, groups, RunFence::at(fence.count, made));
+        }
         let (answer, made) = match (self.scope, later) {
             (Some(PlanScope::Exact(made)), _) => (SelectionAnswer::Yes, made),
             (_, Some(left)) => return MessageDecision::Leave(left),

@@ -31,6 +31,7 @@ impl NamedSetting {
     pub(crate) const FAILED_BEFORE: Self = Self::new("select.failedBefore", "--failed-before");
     pub(crate) const FIRST_DEATH_QUEUES: Self = Self::new("select.firstDeathQueues", "--first-death-queue");
     pub(crate) const LIMIT: Self = Self::new("select.limit", "--limit");
+    pub(crate) const MESSAGE_GROUPS: Self = Self::new("select.routingKeys", "--message-group");
     pub(crate) const NEWER_THAN: Self = Self::new("select.newerThan", "--newer-than");
     pub(crate) const OLDER_THAN: Self = Self::new("select.olderThan", "--older-than");
     pub(crate) const SCAN_LIMIT: Self = Self::new("select.scanLimit", "--scan-limit");
@@ -49,6 +50,7 @@ impl NamedSetting {
     pub(crate) const WAIT_FOR_RETURNS: Self = Self::new("guard.waitForReturns", "--wait-for-returns");
 
     const ACCEPT_LOSS: Self = Self::new("acceptLoss", "--accept-loss");
+    const ADAPTIVE: Self = Self::new("adaptivePace", "--adaptive");
     pub(crate) const ALLOW_FANOUT: Self =
         Self::new("allowFanout", "--allow-fanout").in_form("\"Allow several consumer groups\"");
     pub(crate) const ALLOW_INCOMPATIBLE: Self = Self::new("allowIncompatible", "--allow-incompatible");
@@ -70,6 +72,7 @@ impl NamedSetting {
         Self::FAILED_BEFORE,
         Self::FIRST_DEATH_QUEUES,
         Self::LIMIT,
+        Self::MESSAGE_GROUPS,
         Self::NEWER_THAN,
         Self::OLDER_THAN,
         Self::SCAN_LIMIT,
@@ -82,6 +85,7 @@ impl NamedSetting {
         Self::SAMPLE,
         Self::WAIT_FOR_RETURNS,
         Self::ACCEPT_LOSS,
+        Self::ADAPTIVE,
         Self::ALLOW_FANOUT,
         Self::ALLOW_INCOMPATIBLE,
         Self::DEADLINE,

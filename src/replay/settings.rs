@@ -10,6 +10,7 @@ use super::end_offsets::EndOffsets;
 use super::exits::{ExitKind, ExitQuery, TargetUse};
 use super::fingerprint::Fingerprint;
 use super::framework::FrameworkTable;
+use super::plan::messages::PlannedMessages;
 use super::plan::preflight::RequestedRun;
 use super::run::{Limits, ReplayControls, ReplayTarget, Rewriting, RunGuard, RunPace};
 use super::selection::Criteria;
@@ -57,6 +58,10 @@ pub(crate) struct RunSettings {
     pub(crate) end_offsets: Option<EndOffsets>,
     /// Whether the plan names its messages. The worker sets it.
     pub(crate) has_exact_plan: bool,
+    /// The planned groups of a FIFO queue. The worker sets them.
+    pub(crate) groups: Option<Arc<PlannedMessages>>,
+    /// Whether a message of these groups moves only if it has failed in the work queue, whatever the selection.
+    pub(crate) requires_work_queue: bool,
     /// The settings of the replay guard.
     pub(crate) guard: RunGuard,
     /// The limits on messages, time and resources.

@@ -22,6 +22,7 @@ pub(super) fn findings_of(
         object_findings(facts, refusals, Vec::new(), asked, guard, summary, SettingNames::Fields);
     let read = PlannedRead {
         has_records: false,
+        has_attributes: false,
         ready: ready(facts),
         max_header_size: facts.frame_max,
         is_discard: facts.target == TargetFacts::Discard,

@@ -367,8 +367,13 @@ fn plan_with_flags_names_no_field() {
     ];
     let names = SettingNames::Flags;
     for facts in cases {
-        let read =
-            PlannedRead { has_records: false, ready: Some(100), max_header_size: 0, is_discard: false };
+        let read = PlannedRead {
+            has_records: false,
+            has_attributes: false,
+            ready: Some(100),
+            max_header_size: 0,
+            is_discard: false,
+        };
         let of_objects = object_findings(&facts, &[], Vec::new(), asked, &guard, Some(&counts), names);
         let findings = with_message_findings(of_objects, read, asked, Some(&counts), names);
         assert!(findings.len() > 9, "{findings:?}");

@@ -13,6 +13,17 @@ use super::saved_messages::{SavedMessageIndex, SavedMessages, SelectedMessages};
 use super::{DirectReplay, DirectReplayError, DirectReplayPart};
 use crate::replay::export::UnfinishedDiscard;
 use crate::replay::fingerprint::Fingerprint;
+use crate::replay_worker::audit::GrowingArchive;
+
+#[derive(Clone)]
+pub(super) enum PartArchive {
+    Planned(Archive),
+    /// The plan of a FIFO queue has not seen all messages, so the run saves them.
+    Growing {
+        path: PathBuf,
+        writer: Arc<GrowingArchive>,
+    },
+}
 
 #[derive(Clone)]
 pub(super) struct Archive {
@@ -77,7 +88,11 @@ impl DirectReplayPart {
         path: PathBuf,
         audit: &Path,
         stop: CancellationToken,
-    ) -> io::Result<Archive> {
+    ) -> io::Result<PartArchive> {
+        if self.plan.shown.moves_groups() {
+            let writer = Arc::new(GrowingArchive::new(open_durable(&path, true)?, &self.run));
+            return Ok(PartArchive::Growing { path, writer });
+        }
         let planned = || self.plan.messages.iter().flat_map(|all| all.within(self.run.limits.messages));
         let messages = draft.select(planned());
         if messages.count() < planned().count() as u64 {
@@ -85,12 +100,24 @@ impl DirectReplayPart {
         }
         let audit_file = path::absolute(audit)?.display().to_string();
         let marker = UnfinishedDiscard { uid: self.run.rewriting.run.clone(), audit_file };
-        spawn_blocking(move || Archive::create(path, &messages, Some(&marker), &stop)).await?
+        spawn_blocking(move || Archive::create(path, &messages, Some(&marker), &stop))
+            .await?
+            .map(PartArchive::Planned)
+    }
+
+    pub(super) fn growing_archive(&self) -> Option<Arc<GrowingArchive>> {
+        match self.archive.as_ref()? {
+            PartArchive::Growing { writer, .. } => Some(writer.clone()),
+            PartArchive::Planned(_) => None,
+        }
     }
 
     /// Reduces the archive to the messages that have left the queue. Returns a clause to append to the result message.
     pub(super) async fn finish_archive(&self, recorded: Vec<Fingerprint>, removed: u64) -> String {
-        let Some(archive) = self.archive.clone() else { return String::new() };
+        if self.growing_archive().is_some_and(|archive| archive.is_empty()) {
+            self.remove_unused_archive();
+        }
+        let Some(PartArchive::Planned(archive)) = self.archive.clone() else { return String::new() };
         let planned = archive.index.count();
         let gone = self.run.operation().participle();
         let reduced = spawn_blocking(move || archive.reduce(recorded, removed)).await;
@@ -106,7 +133,9 @@ impl DirectReplayPart {
 
     /// The archive after the run. `None` if it was not wanted, or no message has left the queue.
     pub(crate) fn kept_archive(&self) -> Option<&Path> {
-        self.archive.as_ref().map(|archive| archive.path.as_path()).filter(|path| path.exists())
+        let (PartArchive::Planned(Archive { path, .. }) | PartArchive::Growing { path, .. }) =
+            self.archive.as_ref()?;
+        path.exists().then_some(path.as_path())
     }
 
     /// Deletes the archive of a part that was never started.

@@ -6,25 +6,27 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::DirectReplayError;
 use super::draft::ArchiveDraft;
+use super::unplanned::UnplannedMessages;
 use crate::actions::edit_examples::EditExampleCollector;
 use crate::actions::plan_listing::ListedMessage;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::conditions::cut;
 use crate::api::{CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity, VariantCount};
 use crate::brokers::interface::MessageVisitor;
-use crate::replay::body::schema::{self, SchemaFailure};
+use crate::replay::body::schema;
 use crate::replay::cause::{Cause, CauseStatistics, CauseSummary, CauseValues};
-use crate::replay::coverage::{CoverageGap, ReadCoverage};
-use crate::replay::edit::EditFailure;
+use crate::replay::coverage::{CoverageGap, LeaseGap, ReadCoverage};
 use crate::replay::failure::Failure;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::plan::counts::SelectionCounter;
+use crate::replay::plan::groups::{GroupMember, MemberVerdict, SeenGroups};
 use crate::replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES};
-use crate::replay::plan::preflight::SUPERSEDED_ADVICE;
+use crate::replay::plan::writers::is_target_unverified;
 use crate::replay::run::RunFence;
 use crate::replay::selection::{CompiledSelection, SelectionAnswer};
 use crate::replay::setting_names::SettingNames;
+use crate::replay::sqs::{is_sqs_message, missing_target};
 use crate::replay_worker::clock;
 use crate::topology::routes::notes::list_names;
 use crate::topology::routes::unroutable::CurrentRoute;
@@ -32,103 +34,8 @@ use crate::topology::routes::unroutable::CurrentRoute;
 /// The maximum number of work queues that a finding names.
 const MAX_NAMED_QUEUES: usize = 5;
 
-/// Messages that the user may expect to move, and that no plan covers.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct UnplannedMessages {
-    /// Messages whose work queue is unknown or no longer exists.
-    pub(crate) without_queue: u64,
-    /// Whether their work queue may be hidden from the user.
-    pub(super) may_lack_acl: bool,
-    /// Messages that an alternate exchange has collected, in a replay to the work queue.
-    collected: u64,
-    /// All other messages, in a replay to the origin.
-    not_collected: u64,
-    still_unroutable: u64,
-    /// Messages to which the selection can't be applied.
-    pub(crate) unjudged: u64,
-    /// Why the first of them with a schema is not decoded.
-    pub(crate) schema_failure: Option<SchemaFailure>,
-    /// Messages beyond the largest plan.
-    pub(crate) too_many: u64,
-    /// Messages beyond the scan limit.
-    pub(crate) unread: u64,
-    /// Messages that other clients hold unacknowledged.
-    held: u64,
-    /// Messages that left the queue during the read.
-    gone: u64,
-    has_open_transaction: bool,
-    pub(crate) missing_fingerprints: u64,
-    superseded: u64,
-    /// The number of messages to which the edit does not apply, and the reason for the first one.
-    uneditable: Option<(u64, EditFailure)>,
-}
-
-impl UnplannedMessages {
-    pub(crate) fn warnings(self, names: SettingNames) -> Vec<String> {
-        let Self {
-            without_queue,
-            unjudged,
-            too_many,
-            unread,
-            held,
-            gone,
-            missing_fingerprints,
-            superseded,
-            uneditable,
-            ..
-        } = self;
-        let is_form = names == SettingNames::Form;
-        let choose_target = match is_form {
-            true => "select only these, and then enter a target queue",
-            false => "select these with --cause, and then use --to queue:NAME",
-        };
-        let repeat = if is_form { "make another plan afterwards" } else { "run the command again" };
-        let or_hidden = if self.may_lack_acl { ", or the user lacks the ACL Write on it" } else { "" };
-        let reasons: [(u64, &str); _] = [
-            (
-                without_queue,
-                &format!(
-                    "stay, because their work queue is unknown or deleted{or_hidden}: replay the others first, or {choose_target}"
-                ),
-            ),
-            (unjudged, "stay, because they lack the time, reason or value that the selection needs"),
-            (too_many, &format!("stay, because they don't fit into one plan: {repeat}")),
-            (unread, &format!("were not read: {}", names.scan_limit_remedy())),
-            (held, "were not read, because another client holds them unacknowledged: stop that client"),
-            (gone, "were not read, because they expired or another client took them"),
-            (missing_fingerprints, "with the listed fingerprints are not in the queue"),
-            (superseded, SUPERSEDED_ADVICE),
-        ];
-        let reasons = reasons.into_iter().chain(self.route_reasons(is_form)).filter(|(count, _)| *count > 0);
-        let uneditable = uneditable.map(|(count, why)| {
-            format!("some messages can't be edited, and stay ({count} in all): in the first, {why}")
-        });
-        reasons
-            .map(|(count, why)| format!("some messages {why} ({count} in all)"))
-            .chain(self.schema_failure.map(|why| format!("some bodies are not decoded, because {why}")))
-            .chain(uneditable)
-            .chain(self.has_open_transaction.then(|| CoverageGap::OpenTransaction.describe(names)))
-            .collect()
-    }
-
-    fn route_reasons<'a>(self, is_form: bool) -> [(u64, &'a str); 3] {
-        let collected = match is_form {
-            true => "stay, because they were unroutable and have no work queue: choose \"Route again\"",
-            false => "stay, because they were unroutable and have no work queue: use --to origin",
-        };
-        [
-            (self.collected, collected),
-            (
-                self.not_collected,
-                "stay, because they are not from the alternate exchange of their own exchange: replay them to their work queue or to a named queue",
-            ),
-            (
-                self.still_unroutable,
-                "stay, because no binding of their exchange is known to match: bind a queue for them, or replay them to a named queue",
-            ),
-        ]
-    }
-}
+/// Without a list of the queues, each message could name another target.
+const MAX_UNLISTED_TARGETS: usize = 100;
 
 /// Makes the counter for the messages of a target.
 type CounterFactory = Box<dyn Fn(&str) -> Result<SelectionCounter, DirectReplayError> + Send>;
@@ -140,6 +47,8 @@ pub(super) struct AssignedMessages {
     pub(super) fingerprints: Vec<Fingerprint>,
     /// This target's share of the replay's message limit.
     pub(super) within_limit: usize,
+    /// The messages for which only their sender has named this target.
+    pub(super) unverified: u64,
     causes: CauseStatistics,
     by_work_queue: BTreeMap<Option<String>, u64>,
     /// The other queues to which their exchanges route them.
@@ -152,6 +61,7 @@ impl AssignedMessages {
             counter,
             fingerprints: Vec::new(),
             within_limit: 0,
+            unverified: 0,
             causes: CauseStatistics::default(),
             by_work_queue: BTreeMap::new(),
             other_receivers: BTreeSet::new(),
@@ -190,6 +100,15 @@ impl AssignedMessages {
         })
     }
 
+    /// For a replay to the work queue.
+    pub(super) fn assumed_source_finding(&self, target: &str) -> Option<Finding> {
+        let count = self.by_work_queue.get(&None)?;
+        let message = format!(
+            "some messages name no queue in which they have failed, and move to {target:?}, the only known source of this queue ({count} in all)"
+        );
+        Some(Finding { severity: Severity::Warning, check: "QueueAssumed".to_owned(), message })
+    }
+
     /// Names the queues in which the messages have failed, unless all have failed in `target`.
     pub(super) fn work_queues_finding(&self, target: &str) -> Option<Finding> {
         self.by_work_queue.keys().find(|queue| queue.as_deref() != Some(target))?;
@@ -224,8 +143,10 @@ pub(super) struct TargetAssignment {
     new_counter: CounterFactory,
     selection: CompiledSelection,
     pub(super) to: ReplayTo,
-    existing_queues: BTreeSet<String>,
-    fence: RunFence,
+    /// `None` if only the check of each part finds out whether its target exists.
+    existing_queues: Option<BTreeSet<String>>,
+    pub(super) fence: RunFence,
+    groups: SeenGroups,
     limit: u64,
     assigned: u64,
     unplanned: UnplannedMessages,
@@ -236,7 +157,7 @@ impl TargetAssignment {
         queue: ReadableQueue,
         selection: CompiledSelection,
         to: ReplayTo,
-        existing_queues: BTreeSet<String>,
+        existing_queues: Option<BTreeSet<String>>,
         limit: Option<u64>,
         new_counter: CounterFactory,
     ) -> Self {
@@ -257,6 +178,7 @@ impl TargetAssignment {
             to,
             existing_queues,
             fence,
+            groups: SeenGroups::default(),
             limit,
             assigned: Default::default(),
             unplanned: Default::default(),
@@ -264,39 +186,72 @@ impl TargetAssignment {
     }
 
     pub(super) fn unplanned(&self, coverage: &ReadCoverage, unread: u64) -> UnplannedMessages {
-        let mut unplanned = self.unplanned;
+        let mut unplanned = self.unplanned.clone();
         for gap in coverage.gaps().iter().filter(|_| self.assigned < self.limit) {
             match *gap {
                 CoverageGap::BeyondScanLimit(count) => unplanned.unread = count.unwrap_or(unread),
                 CoverageGap::Held(count) => unplanned.held = count,
                 CoverageGap::ExpiredOrTaken(count) => unplanned.gone = count,
-                CoverageGap::OpenTransaction => unplanned.has_open_transaction = true,
+                CoverageGap::Leased(LeaseGap::BehindGroup(_)) if self.covers_unseen() => {}
+                CoverageGap::OpenTransaction | CoverageGap::Leased(_) => unplanned.other_gaps.push(*gap),
                 // The plan has a finding for other consumers.
                 CoverageGap::OtherConsumers | CoverageGap::HeldNotReported => {}
             }
         }
         UnplannedMessages {
-            too_many: self.assigned.min(self.limit).saturating_sub(self.capacity as u64),
+            blocked: self.groups.blocked,
+            after_cut_off: self.groups.late,
+            too_many: unplanned.too_many + self.assigned.min(self.limit).saturating_sub(self.capacity as u64),
             missing_fingerprints: self.selection.missing_fingerprints(),
             ..unplanned
         }
     }
 
+    /// Whether the messages that their group hides move with it, or can't be among the listed ones.
+    fn covers_unseen(&self) -> bool {
+        let criteria = self.selection.criteria();
+        let listed = criteria.message_ids.len().max(criteria.fingerprints.len());
+        self.assigned > 0 && (!self.groups.is_empty() || self.assigned == listed as u64)
+    }
+
+    pub(super) fn describe_split(&self, names: SettingNames) -> Option<String> {
+        self.groups.describe_split(&self.selection, names)
+    }
+
+    /// Divides the rest of the limit among the parts, for the messages that their groups hide.
+    pub(super) fn share_unused_limit(&mut self) {
+        if self.groups.is_empty() {
+            return;
+        }
+        let mut unused = usize::try_from(self.limit.saturating_sub(self.assigned)).unwrap_or_default();
+        for (others, messages) in self.targets.values_mut().enumerate().rev() {
+            let share = unused / (others + 1);
+            messages.within_limit = messages.within_limit.saturating_add(share);
+            unused -= share;
+        }
+    }
+
+    fn may_exist(&self, queue: &String) -> bool {
+        self.existing_queues.as_ref().map_or(*queue != self.queue.name, |all| all.contains(queue))
+    }
+
     fn assign(&mut self, message: Message, fingerprint: Fingerprint) {
         let recorded = self.selection.failure_context().return_queue(&message);
-        let failed_in = recorded.clone().filter(|queue| self.existing_queues.contains(queue));
+        let failed_in = recorded
+            .clone()
+            .or_else(|| self.selection.assumed_source(&message))
+            .filter(|queue| self.may_exist(queue));
         self.work_queues.insert(failed_in.clone());
         // A queue in which the message has only expired can belong to a pipeline too.
         let last = Failure::read(&message, self.selection.failure_context()).queue;
-        self.work_queues.extend(last.filter(|queue| self.existing_queues.contains(queue)).map(Some));
+        let last = last.filter(|queue| self.may_exist(queue));
+        self.work_queues.extend(last.map(Some));
         let collected = self.selection.queues().collected_route(&message);
-        let Some(target) = self.choose_target(failed_in, collected.as_ref()) else { return };
-        if !matches!(self.to, ReplayTo::Discard {}) && self.selection.criteria().leaves_superseded(&message) {
-            self.unplanned.superseded += 1;
-            return;
-        }
-        if let Some(why) = self.edit.as_mut().and_then(|collector| collector.add(&message, fingerprint)) {
-            self.unplanned.uneditable.get_or_insert((0, why)).0 += 1;
+        let target = self.choose_target(&message, failed_in, collected.as_ref());
+        let Some(target) = target.filter(|target| self.admit(&message, fingerprint, target)) else {
+            return self.leave_in_group(&message, MemberVerdict::Excluded);
+        };
+        if !self.join_group(&message, &target) {
             return;
         }
         self.assigned += 1;
@@ -312,15 +267,56 @@ impl TargetAssignment {
         }
     }
 
+    /// False after counting the message as unplanned.
+    fn admit(&mut self, message: &Message, fingerprint: Fingerprint, target: &str) -> bool {
+        if self.existing_queues.is_none()
+            && self.targets.len() >= MAX_UNLISTED_TARGETS
+            && !self.targets.contains_key(target)
+        {
+            self.unplanned.too_many += 1;
+            return false;
+        }
+        if !matches!(self.to, ReplayTo::Discard {}) && self.selection.criteria().leaves_superseded(message) {
+            self.unplanned.superseded += 1;
+            return false;
+        }
+        if let Some(why) = self.edit.as_mut().and_then(|collector| collector.add(message, fingerprint)) {
+            self.unplanned.uneditable.get_or_insert((0, why)).0 += 1;
+            return false;
+        }
+        true
+    }
+
+    /// False if the message must stay for the order of its group. A group belongs to the part of its first message.
+    fn join_group(&mut self, message: &Message, target: &str) -> bool {
+        let Some(member) = GroupMember::of(message, &self.selection, self.fence) else { return true };
+        let is_in_part =
+            self.targets.get(target).is_some_and(|part| part.counter.groups.contains(member.key));
+        let fits = is_in_part || !self.groups.contains(member.key);
+        self.groups.add(member, if fits { MemberVerdict::Moves } else { MemberVerdict::OtherTarget })
+    }
+
+    fn leave_in_group(&mut self, message: &Message, verdict: MemberVerdict) {
+        if let Some(member) = GroupMember::of(message, &self.selection, self.fence) {
+            self.groups.add(member, verdict);
+        }
+    }
+
     /// `None` after counting the message as unplanned.
     fn choose_target(
         &mut self,
+        message: &Message,
         failed_in: Option<String>,
         collected: Option<&CurrentRoute>,
     ) -> Option<String> {
         let staying = match (&self.to, failed_in, collected) {
             (ReplayTo::WorkQueue {}, Some(queue), _) => return Some(queue),
             (ReplayTo::WorkQueue {}, None, Some(_)) => &mut self.unplanned.collected,
+            (ReplayTo::WorkQueue {}, None, None) if is_sqs_message(&message.properties) => self
+                .unplanned
+                .without_target
+                .entry(missing_target(message, &self.queue.frameworks))
+                .or_default(),
             (ReplayTo::WorkQueue {}, None, None) => &mut self.unplanned.without_queue,
             (ReplayTo::Origin {}, _, Some(CurrentRoute::Reaches { queue, .. })) => {
                 return Some(queue.clone());
@@ -342,6 +338,7 @@ impl TargetAssignment {
         fingerprint: Fingerprint,
         failed_in: Option<String>,
     ) {
+        let is_unverified = self.to == (ReplayTo::WorkQueue {}) && is_target_unverified(&message, &target);
         let messages = match self.targets.entry(target) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => match (self.new_counter)(new.key()) {
@@ -352,14 +349,16 @@ impl TargetAssignment {
                 }
             },
         };
+        messages.unverified += u64::from(is_unverified);
         if messages.fingerprints.len() < MAX_EXACT_PLAN {
             messages.fingerprints.push(fingerprint);
         }
         let context = self.selection.failure_context();
         let values = CauseValues::read(&message, context).with_variant(&message, context.frameworks);
         messages.within_limit += usize::from(self.assigned <= self.limit);
-        // A message that can't move does not count towards the limit.
+        // A message that can't move does not count towards the limit. Groups are archived during the run.
         if messages.counter.movable() < messages.within_limit
+            && self.groups.is_empty()
             && let Some(draft) = &mut self.draft
             && let Some(variant) = &values.variant
         {
@@ -381,7 +380,7 @@ impl MessageVisitor for TargetAssignment {
     fn visit(&mut self, message: Message) {
         let fingerprint = Fingerprint::of(&message);
         match self.selection.select_next(&message, fingerprint, self.fence) {
-            SelectionAnswer::Yes => self.assign(message, fingerprint),
+            SelectionAnswer::Yes => return self.assign(message, fingerprint),
             SelectionAnswer::Unjudged(_) => {
                 self.unplanned.unjudged += 1;
                 self.unplanned.schema_failure =
@@ -389,5 +388,6 @@ impl MessageVisitor for TargetAssignment {
             }
             SelectionAnswer::No | SelectionAnswer::OtherQueue => {}
         }
+        self.leave_in_group(&message, MemberVerdict::NotSelected);
     }
 }

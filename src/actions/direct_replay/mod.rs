@@ -15,15 +15,17 @@ mod prepare;
 mod run;
 mod saved_messages;
 mod store;
+mod target;
+mod unplanned;
 
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use self::archive::Archive;
-pub(crate) use self::assignment::UnplannedMessages;
+use self::archive::PartArchive;
 pub(crate) use self::run::PartObserver;
 use self::saved_messages::SavedMessages;
+pub(crate) use self::unplanned::UnplannedMessages;
 use super::edit_examples::EditExample;
 use super::plan_listing::PlanListing;
 use crate::api::{DlqReplay, InvalidRun, Severity};
@@ -81,8 +83,8 @@ pub(crate) struct DirectReplayPart {
     plan: NewPlan,
     /// Whether the target lacks the exchange through which messages keep their routing key.
     needs_exchange: bool,
-    /// Set once the archive is complete.
-    archive: Option<Archive>,
+    /// Set once the archive is ready for the run.
+    archive: Option<PartArchive>,
 }
 
 impl DirectReplayPart {

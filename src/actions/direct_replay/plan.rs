@@ -9,19 +9,22 @@ use tokio_util::sync::CancellationToken;
 use super::assignment::{AssignedMessages, TargetAssignment};
 use super::draft::ArchiveDraft;
 use super::files::replay_name;
-use super::{DirectReplay, DirectReplayError, DirectReplayPart, NAMESPACE, pipelines};
+use super::{DirectReplay, DirectReplayError, DirectReplayPart, NAMESPACE, pipelines, target};
 use crate::actions::edit_examples::EditExampleCollector;
 use crate::actions::missing::suggest_nearest;
 use crate::actions::plan_listing::{ListedMessage, PlanListing};
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::{DlqReplay, DlqReplaySpec, DlqReplayStatus, InvalidRun, ReplayPlan, ReplayTo, RunName};
+use crate::api::{
+    DlqReplay, DlqReplaySpec, DlqReplayStatus, Finding, InvalidRun, ReplayPlan, ReplayTo, RunName,
+};
 use crate::brokers::interface::{
-    Broker, CoveredScan, DeadLetterQueue, LockPolicy, QueueSurroundings, ScanError,
+    Broker, Capabilities, CoveredScan, DeadLetterQueue, LockPolicy, QueueSurroundings, ScanError,
 };
 use crate::replay::coverage::ReadCoverage;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::messages::MAX_LOCAL_TOPIC_PLAN;
 use crate::replay::plan::preflight::NO_CONSUMER_CHECK;
+use crate::replay::plan::writers::{time_finding, unverified_target_finding};
 use crate::replay::rewrite::header;
 use crate::replay::run::{ReplayTarget, RunFence};
 use crate::replay::selection::{CompiledSelection, Criteria};
@@ -34,6 +37,8 @@ use crate::replay_worker::plan::{
 use crate::topology::read_safety::ReaderOptions;
 use crate::topology::validate::Problem;
 
+const TARGET_MISSING_CHECK: &str = "TargetMissing";
+
 impl DirectReplay {
     /// Plans the replay. `spec.to` must be the work queue, the origin, a queue or a discard. Only a plan with an
     /// `archive_directory` can write archives later.
@@ -45,6 +50,7 @@ impl DirectReplay {
         archive_directory: Option<&Path>,
         stop: &CancellationToken,
     ) -> Result<Self, DirectReplayError> {
+        let spec = &Box::pin(target::resolve(spec.clone(), &*broker, names)).await?;
         let name = replay_name(&queue.name, clock::now());
         let reader = ReaderOptions { is_periodic: spec.is_adaptive(), ..queue.reader };
         let readable = ReadableQueue { lock_policy: LockPolicy::Required, reader, ..queue.clone() };
@@ -64,7 +70,8 @@ impl DirectReplay {
                 spec: DlqReplaySpec { requested_by: Some(broker.user().await?), ..spec.clone() },
                 readable,
                 names,
-                has_exchanges: broker.capabilities().has_exchanges,
+                broker: broker.capabilities(),
+                criteria: whole.criteria.clone(),
                 surroundings: open.surroundings().await?,
                 made: plan_time(clock::now()),
             };
@@ -93,7 +100,7 @@ fn to_settings(
     Ok(RunSettings { vhost: queue.vhost.clone(), reader: queue.reader, ..settings })
 }
 
-/// The plans of parts are always exact, so a small one can always be listed.
+/// The plans of parts are exact unless they move groups, so a small one can be listed.
 fn list_messages(parts: &[DirectReplayPart], read: Vec<ListedMessage>) -> Option<PlanListing> {
     let replays = Vec::from_iter(parts.iter().map(|part| &part.replay));
     let mut listing = PlanListing::of(&replays, None).ok()??;
@@ -107,7 +114,9 @@ struct PartPlanner {
     spec: DlqReplaySpec,
     readable: ReadableQueue,
     names: SettingNames,
-    has_exchanges: bool,
+    broker: Capabilities,
+    /// The user's selection.
+    criteria: Criteria,
     surroundings: QueueSurroundings,
     made: Timestamp,
 }
@@ -135,6 +144,10 @@ impl PartPlanner {
             return Err(error);
         }
         pipelines::refuse_external_queue(&self.surroundings, dlq, &assignment)?;
+        if let Some(why) = assignment.describe_split(self.names) {
+            return Err(DirectReplayError::Unprepared(why));
+        }
+        assignment.share_unused_limit();
         let counted = stop.run_until_cancelled(open.count_ready()).await.ok_or(ScanError::Cancelled)?;
         let in_queue = counted.map_err(ScanError::from)?.unwrap_or_default();
         let mut unplanned = assignment.unplanned(&coverage, in_queue.saturating_sub(counts.read));
@@ -142,7 +155,13 @@ impl PartPlanner {
         let mut parts = Vec::new();
         for (target, mut messages) in assignment.targets.into_iter().filter(|(_, all)| all.within_limit > 0) {
             messages.counter.add_unlisted(counts.read);
-            parts.push(self.plan_part(open, parts.len() + 1, &target, messages, &coverage, stop).await?);
+            let count = messages.fingerprints.len() as u64;
+            let part = self.plan_part(open, parts.len() + 1, &target, messages, &coverage, stop).await?;
+            if self.has_deleted_work_queue(&part) {
+                unplanned.deleted_targets.insert(target, count);
+            } else {
+                parts.push(part);
+            }
         }
         // A part that waits for a consumer would delay the parts after it.
         parts.sort_by_key(|part| part.plan.shown.finding(NO_CONSUMER_CHECK).is_some());
@@ -160,6 +179,22 @@ impl PartPlanner {
         })
     }
 
+    /// A deleted work queue must not refuse the messages of the others.
+    fn has_deleted_work_queue(&self, part: &DirectReplayPart) -> bool {
+        self.broker.has_resource_names
+            && self.spec.to() == (ReplayTo::WorkQueue {})
+            && part.replay.finding(TARGET_MISSING_CHECK).is_some()
+    }
+
+    /// The findings that the counter of a part can't make, because it knows neither the selection nor the other queues.
+    fn writer_findings(&self, target: &str, messages: &AssignedMessages) -> Vec<Finding> {
+        let sources = self.surroundings.attribution.queue_routes().work_queues;
+        let unverified = unverified_target_finding(target, messages.unverified)
+            .filter(|_| sources.iter().all(|source| source != target));
+        let time = (messages.counter.may_lack_times() && self.criteria.selects_by_time()).then(time_finding);
+        unverified.iter().chain(&time).map(Finding::of).collect()
+    }
+
     fn start_assignment(
         self: Arc<Self>,
         whole: RunSettings,
@@ -169,7 +204,9 @@ impl PartPlanner {
         let selection = CompiledSelection::new(criteria, true)
             .map_err(ScanError::from)?
             .with_frameworks(whole.frameworks);
-        let existing = self.surroundings.other_queues.clone();
+        // No list has the functions, and a user may lack the right to list the queues.
+        let existing = (!self.broker.has_resource_names).then(|| self.surroundings.other_queues.clone());
+        let has_groups = self.broker.has_message_groups;
         let to = self.spec.to();
         let edit = EditExampleCollector::new(&self.spec, &self.readable);
         let fence = RunFence::at(0, self.made);
@@ -188,6 +225,10 @@ impl PartPlanner {
             Box::new(new_counter),
         );
         assignment.edit = edit;
+        if has_groups {
+            // The run selects again, as of the cut-off.
+            assignment.fence = fence;
+        }
         Ok(assignment)
     }
 
@@ -200,7 +241,7 @@ impl PartPlanner {
         target: &str,
     ) -> Result<RunSettings, InvalidRun> {
         let mut settings = to_settings(spec, name, uid, &self.readable, target, self.names)?;
-        settings.replay_exchange = settings.replay_exchange.filter(|_| self.has_exchanges);
+        settings.replay_exchange = settings.replay_exchange.filter(|_| self.broker.has_exchanges);
         if let ReplayTarget::Origin { exchanges } = &mut settings.target {
             *exchanges = self.surroundings.attribution.queue_routes().unroutable_of;
         }
@@ -252,17 +293,25 @@ impl PartPlanner {
         let variants = messages.variants(&causes);
         let work_queues = match run.target {
             ReplayTarget::Origin { .. } => messages.fanout_finding(),
+            _ if self.spec.to() == (ReplayTo::WorkQueue {}) => messages.assumed_source_finding(target),
             _ => messages.work_queues_finding(target),
         };
-        run.criteria.fingerprints = messages.fingerprints;
+        let writers = self.writer_findings(target, &messages);
+        if messages.counter.groups.is_empty() {
+            run.criteria.fingerprints = messages.fingerprints;
+        } else {
+            run.criteria =
+                Criteria { queues: self.surroundings.attribution.clone(), ..self.criteria.clone() };
+            run.requires_work_queue = self.spec.to() == (ReplayTo::WorkQueue {});
+        }
         let lacks_exchange = !self.surroundings.with_replay_exchange.contains(target);
         let counted = CountedSelection { counter: messages.counter, coverage: coverage.clone() };
         let plan = self.check_part(open, &run, lacks_exchange, counted, stop).await?;
         let mut shown = ReplayPlan { for_review: true, causes, variants, ..plan.shown.clone() };
         // The warnings about unplanned messages cover all parts.
         shown.findings.retain(|finding| finding.check != INCOMPLETE_READ_CHECK);
-        shown.findings.extend(work_queues);
-        for finding in shown.findings.iter_mut().filter(|finding| finding.check == "TargetMissing") {
+        shown.findings.extend(work_queues.into_iter().chain(writers));
+        for finding in shown.findings.iter_mut().filter(|finding| finding.check == TARGET_MISSING_CHECK) {
             finding.message += &suggest_nearest(target, self.surroundings.other_queues.iter().cloned());
         }
         replay.status = Some(DlqReplayStatus { plan: Some(shown), ..DlqReplayStatus::default() });

@@ -149,7 +149,8 @@ impl RunningPart<'_> {
                 break self.store.replay().to_summary(outcome.result, &outcome.message);
             }
             let plan = self.to_worker_plan(admitted);
-            let trail = AuditTrail::in_file(self.audit_subject(), self.audit_file.clone());
+            let trail = AuditTrail::in_file(self.audit_subject(), self.audit_file.clone())
+                .with_archive(self.part.growing_archive());
             if let Err(error) =
                 Box::pin(work(plan, self.store.clone(), trail, &CancellationToken::new())).await
             {

@@ -106,13 +106,20 @@ impl DlqReplay {
     }
 
     /// Selected messages that are still in the queue if the replay ends with this result; `None` if it never began to
-    /// read.
+    /// read, or if their groups may hide some.
     #[must_use]
     pub fn stayed(&self, result: ReplayReason) -> Option<i64> {
         let progress = self.status.as_ref()?.progress.as_ref()?;
         let in_queue = progress.fence.as_ref()?.count;
         if let Some(exact) = self.plan().and_then(|plan| plan.exact.as_ref()) {
             return Some((exact.messages - progress.gone()).max(0));
+        }
+        if self.plan().is_some_and(ReplayPlan::has_unseen_messages) {
+            let is_limited =
+                self.message_limit().is_some_and(|limit| progress.moved() + progress.under_way >= limit);
+            let is_complete = matches!(result, ReplayReason::Completed | ReplayReason::MessagesReturned)
+                && progress.failed + progress.skipped == 0;
+            return (is_complete && !is_limited).then_some(0);
         }
         let is_reached =
             |limit| limit < in_queue - self.unselected() && progress.moved() + progress.under_way >= limit;

@@ -5,6 +5,7 @@ mod account;
 mod automatic;
 mod counts;
 mod edit;
+mod groups;
 mod plan;
 mod policy_needs;
 mod run;

@@ -52,7 +52,7 @@ impl From<PlannedReplay> for ReplayPlan {
             causes: cause_counts(&summary.histogram.causes),
             variants: summary.variants.iter().map(VariantCount::from).collect(),
             histogram: (summary.matching > 0).then(|| histogram(&summary)),
-            findings: plan.findings.iter().take(MAX_PLAN_ITEMS).map(finding).collect(),
+            findings: plan.findings.iter().take(MAX_PLAN_ITEMS).map(Finding::of).collect(),
             expected_duration: plan.expected.map(|time| {
                 // In whole seconds, at least one.
                 Duration::from_secs(i64::try_from(time.as_secs().max(1)).unwrap_or(i64::MAX))
@@ -164,15 +164,17 @@ pub(crate) fn timestamp(seconds: u64) -> Option<Timestamp> {
     Timestamp::from_second(i64::try_from(seconds).ok()?).ok()
 }
 
-fn finding(found: &PreflightFinding) -> Finding {
-    Finding {
-        severity: match found.severity {
-            PreflightSeverity::Info => Severity::Info,
-            PreflightSeverity::Warning => Severity::Warning,
-            PreflightSeverity::Error => Severity::Error,
-        },
-        check: found.check.to_owned(),
-        message: cut(&found.message, MAX_FINDING),
+impl Finding {
+    pub(crate) fn of(found: &PreflightFinding) -> Self {
+        Self {
+            severity: match found.severity {
+                PreflightSeverity::Info => Severity::Info,
+                PreflightSeverity::Warning => Severity::Warning,
+                PreflightSeverity::Error => Severity::Error,
+            },
+            check: found.check.to_owned(),
+            message: cut(&found.message, MAX_FINDING),
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! Converts a replay's spec to a run: checked against its pipeline, with every documented default filled in.
 
+mod leased;
 pub(super) mod numbers;
 pub(super) mod originals;
 mod places;
@@ -226,6 +227,8 @@ impl DlqReplaySpec {
             withheld: Default::default(),
             end_offsets: None,
             has_exact_plan: false,
+            groups: None,
+            requires_work_queue: false,
             guard,
             limits,
             asked,

@@ -15,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 use self::joint_progress::JointProgress;
 use super::edit::describe_examples;
 use super::error::{ReplayFlagError, ReplayStartError};
+use super::flags::QueueOrExchange;
 use super::follow::Screen;
 use super::interactive::confirm_start;
 use super::listing::describe_listing;
@@ -25,13 +26,16 @@ use crate::actions::readable_queue::ReadableQueue;
 use crate::api::conditions::ReplayReason;
 use crate::api::{AcceptedLoss, DlqReplay, DlqReplaySpec, ReplayOperation, ReplaySummary, TargetKind};
 use crate::brokers::interface::ScanError;
+use crate::cli::broker_access::refuse_flags;
 use crate::cli::delivery_limit::offer_to_lift;
 use crate::cli::framework_file::FrameworkFile;
-use crate::cli::queue_access::ChosenQueue;
+use crate::cli::queue_access::{ChosenQueue, request_read};
 use crate::cli::signals::stop_on_signals;
 use crate::cli::wording::{capabilities, worded};
 use crate::cli::{CommandError, print};
 use crate::replay::key::KeyLocation;
+use crate::replay::plan::named_target::TargetNameError;
+use crate::replay::plan::writers::MEANING_OF_TIME;
 use crate::replay::setting_names::SettingNames;
 use crate::topology::names::shell_word;
 
@@ -138,20 +142,31 @@ fn check_flags(arguments: &DirectArguments, spec: &DlqReplaySpec) -> Result<(), 
 
 /// Refuses the flags that would have no effect on this broker.
 fn check_broker_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Result<(), CommandError> {
-    let access = arguments.broker.clone().or_environment();
-    let broker = access.capabilities();
+    let broker = arguments.broker.capabilities_for(arguments.direct.queue.as_deref());
+    match (&arguments.to, broker.has_resource_names) {
+        (Some(QueueOrExchange::Topic(_)), true) => Err(ReplayFlagError::TargetName(TargetNameError::Topic)),
+        (Some(QueueOrExchange::Resource(_)), false) => {
+            Err(ReplayFlagError::ResourceWithoutSupport(broker.words.product))
+        }
+        _ => Ok(()),
+    }?;
     arguments.select.refuse_inapplicable(broker)?;
     if !broker.has_exchanges {
-        return Ok(access.refuse_flags([
-            ("--to origin", spec.to().kind() == TargetKind::Origin),
-            ("--discard-retries", arguments.direct.discard_retries),
-            ("--accept-loss rejection", spec.accept_loss.contains(&AcceptedLoss::Rejection)),
-            ("--accept-loss queue-deletion", spec.accept_loss.contains(&AcceptedLoss::QueueDeletion)),
-            ("--accept-loss dlq-overflow", spec.accept_loss.contains(&AcceptedLoss::DlqOverflow)),
-            ("--keep-expiration", arguments.keep_expiration),
-            ("--max-unroutable", arguments.max_unroutable.is_some()),
-            ("--lift-delivery-limit", arguments.direct.lift_delivery_limit),
-        ])?);
+        return Ok(refuse_flags(
+            broker,
+            [
+                ("--adaptive", arguments.adaptive && broker.has_leased_reads),
+                ("--allow-fanout", arguments.allow_fanout && !broker.has_consumer_groups),
+                ("--to origin", spec.to().kind() == TargetKind::Origin),
+                ("--discard-retries", arguments.direct.discard_retries),
+                ("--accept-loss rejection", spec.accept_loss.contains(&AcceptedLoss::Rejection)),
+                ("--accept-loss queue-deletion", spec.accept_loss.contains(&AcceptedLoss::QueueDeletion)),
+                ("--accept-loss dlq-overflow", spec.accept_loss.contains(&AcceptedLoss::DlqOverflow)),
+                ("--keep-expiration", arguments.keep_expiration),
+                ("--max-unroutable", arguments.max_unroutable.is_some()),
+                ("--lift-delivery-limit", arguments.direct.lift_delivery_limit),
+            ],
+        )?);
     }
     // Both concern the routes of a pipeline.
     let flags = [("--allow-fanout", arguments.allow_fanout), ("--retry-failures", arguments.retry_failures)];
@@ -214,6 +229,9 @@ async fn review_and_run(
     let replays: Vec<&DlqReplay> = direct.parts.iter().map(|part| &part.replay).collect();
     let untouched = |why: &str| refuse_start(spec, why);
     if replays.is_empty() {
+        if capabilities().has_leased_reads && arguments.select.selects_by_time() {
+            eprintln!("note: {MEANING_OF_TIME}");
+        }
         chosen.report_omissions(&arguments.broker).await;
     }
     match direct.refusal() {
@@ -318,13 +336,12 @@ async fn choose_queue(arguments: &ReplayArguments) -> Result<ChosenQueue, Comman
     let ReplayArguments { direct, broker: access, .. } = arguments;
     let name = direct.queue.clone().or_else(|| access.queue());
     let name = name.ok_or(ReplayFlagError::MissingQueue)?;
-    let (broker, vhost) = access.find_queue(direct.vhost.as_deref(), &name).await?;
+    let (broker, vhost, name) = access.find_queue(direct.vhost.as_deref(), &name).await?;
     let mut queue = ReadableQueue::without_pipeline(vhost, name);
     queue.reader.allows_unknown = direct.allow_unknown_settings;
     queue.frameworks = FrameworkFile::table(direct.framework_headers.as_ref());
     queue.key.clone_from(&direct.message_key);
-    queue.on_wait =
-        |timeout| eprintln!("waiting up to {}s until another reader releases the queue", timeout.as_secs());
+    request_read(&mut queue, &broker);
     offer_to_lift(&queue, &broker, direct.lift_delivery_limit).await?;
     Ok(ChosenQueue { queue, broker, stop: CancellationToken::new(), pipeline: None })
 }

@@ -4,6 +4,7 @@ use crate::actions::input_file::InputFileError;
 use crate::api::ReplayOperation;
 use crate::cli::escape::lines;
 use crate::cli::queue_access::ExplainedScanError;
+use crate::replay::plan::named_target::TargetNameError;
 
 /// Why the flags describe no valid replay.
 #[derive(Debug, thiserror::Error)]
@@ -20,6 +21,12 @@ pub(in crate::cli) enum ReplayFlagError {
          or discard"
     )]
     InvalidTarget,
+    #[error("--to: {0}")]
+    TargetName(#[source] TargetNameError),
+    #[error("--to: a pipeline has its own account and region: write queue:NAME or function:NAME")]
+    AddressWithPipeline,
+    #[error("--to: {0} has no functions, URLs or ARNs: write queue:NAME")]
+    ResourceWithoutSupport(&'static str),
     #[error("--to-key needs --to exchange:NAME")]
     KeyWithoutExchange,
     #[error("--adaptive needs a target with consumers: leave it out to set aside or discard")]

@@ -21,6 +21,10 @@ pub(super) enum QueueOrExchange {
     ParkingLot,
     /// A queue by name.
     Queue(String),
+    /// A queue by name, on a broker that calls it a topic.
+    Topic(String),
+    /// A function, a URL or an ARN, as the user has written it.
+    Resource(String),
     /// An exchange by name.
     Exchange(String),
     /// Messages are deleted.
@@ -43,13 +47,16 @@ impl FromStr for QueueOrExchange {
             // Everything after the first colon is the name, which may itself contain colons.
             Some((_, "")) => None,
             Some(("quarantine", category)) => Some(Self::Quarantine(category.to_owned())),
-            Some(("queue" | "topic", name)) => Some(Self::Queue(name.to_owned())),
+            Some(("function", arn)) if arn.starts_with("arn:aws") => Some(Self::Resource(arn.to_owned())),
+            Some(("queue", name)) => Some(Self::Queue(name.to_owned())),
+            Some(("topic", name)) => Some(Self::Topic(name.to_owned())),
+            Some(("function" | "arn" | "https", _)) => Some(Self::Resource(text.to_owned())),
             Some(("exchange", name)) => Some(Self::Exchange(name.to_owned())),
             Some(_) => None,
         };
         place.ok_or_else(|| {
             "write dead-letter, work-queue, origin, parking-lot, discard, quarantine:CATEGORY, queue:NAME or \
-             exchange:NAME; on Kafka also topic:NAME"
+             exchange:NAME; on Kafka also topic:NAME; on SQS also function:NAME, a URL or an ARN"
                 .to_owned()
         })
     }

@@ -21,6 +21,7 @@ use crate::actions::error::refusal;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayPlan};
 use crate::cli::output::OutputFormat;
+use crate::cli::wording::capabilities;
 use crate::cli::{CommandError, print};
 
 /// The shortest time between two lines that only show progress.
@@ -209,7 +210,11 @@ impl Screen {
         let is_current =
             replay.succeeded().is_some_and(|phase| phase.observed_generation == replay.metadata.generation);
         let is_new = is_current && std::mem::replace(&mut self.lines.phase, message.clone()) != message;
-        if let Some(phase @ (ReplayReason::Paused | ReplayReason::AwaitingApproval)) = replay.phase() {
+        let is_waiting = |phase: &ReplayReason| match phase {
+            ReplayReason::Canary => capabilities().has_leased_reads,
+            phase => matches!(phase, ReplayReason::Paused | ReplayReason::AwaitingApproval),
+        };
+        if let Some(phase) = replay.phase().filter(is_waiting) {
             // The reason stays on the screen after the replay has continued.
             if is_new && !is_end {
                 bar.suspend(|| drop(write!(std::io::stderr(), "{}", text::wrap(&message))));

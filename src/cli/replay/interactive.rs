@@ -99,11 +99,12 @@ pub(super) async fn confirm_start(
     replays: &[&DlqReplay],
 ) -> Result<(), CommandError> {
     let operation = replays.first().map(|replay| replay.spec.operation()).unwrap_or_default();
-    let messages = replays.iter().filter_map(|replay| Some(text::most(replay, replay.plan()?))).sum();
+    let plans = Vec::from_iter(replays.iter().filter_map(|replay| Some((*replay, replay.plan()?))));
+    let action = text::planned_action(operation, &plans);
     if replays.iter().any(|replay| replay.phase() == Some(ReplayReason::AwaitingApproval)) {
         eprintln!("Another user must approve this plan before any message is {}.", operation.participle());
     }
-    match arguments.yes || ask(format!("{}?", text::capitalize(&text::action(operation, messages)))).await? {
+    match arguments.yes || ask(format!("{}?", text::capitalize(&action))).await? {
         true => Ok(()),
         false => Err(ReplayStartError::NotConfirmed(operation).into()),
     }

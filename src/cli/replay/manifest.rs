@@ -12,6 +12,7 @@ use crate::api::{
 };
 use crate::cli::CommandError;
 use crate::cli::accept_loss::to_accepted_losses;
+use crate::replay::sqs::function_name;
 
 /// The minimum length of a justification, in characters.
 const MIN_JUSTIFICATION: usize = 5;
@@ -64,6 +65,11 @@ pub(super) fn manifest(
     if arguments.to_key.is_some() && !matches!(spec.to, Some(ReplayTo::Exchange(_))) {
         return Err(ReplayFlagError::KeyWithoutExchange.into());
     }
+    if !arguments.is_direct()
+        && matches!(&arguments.to, Some(QueueOrExchange::Resource(name)) if function_name(name).is_none())
+    {
+        return Err(ReplayFlagError::AddressWithPipeline.into());
+    }
     if spec.adaptive_pace && spec.operation() != ReplayOperation::Replay {
         return Err(ReplayFlagError::AdaptiveWithoutConsumers.into());
     }
@@ -84,7 +90,9 @@ fn from(place: QueueOrExchange) -> Result<ReplayFrom, ReplayFlagError> {
         QueueOrExchange::DeadLetter => Ok(ReplayFrom::DeadLetter {}),
         QueueOrExchange::Quarantine(category) => Ok(ReplayFrom::Quarantine(Category { category })),
         QueueOrExchange::ParkingLot => Ok(ReplayFrom::ParkingLot {}),
-        QueueOrExchange::Queue(name) => Ok(ReplayFrom::Queue(TargetQueue { name })),
+        QueueOrExchange::Queue(name) | QueueOrExchange::Topic(name) => {
+            Ok(ReplayFrom::Queue(TargetQueue { name }))
+        }
         _ => Err(ReplayFlagError::InvalidSource),
     }
 }
@@ -95,7 +103,9 @@ fn to(place: QueueOrExchange, key: Option<&str>) -> Result<ReplayTo, ReplayFlagE
         QueueOrExchange::Origin => Ok(ReplayTo::Origin {}),
         QueueOrExchange::Quarantine(category) => Ok(ReplayTo::Quarantine(Category { category })),
         QueueOrExchange::ParkingLot => Ok(ReplayTo::ParkingLot {}),
-        QueueOrExchange::Queue(name) => Ok(ReplayTo::Queue(TargetQueue { name })),
+        QueueOrExchange::Queue(name) | QueueOrExchange::Topic(name) | QueueOrExchange::Resource(name) => {
+            Ok(ReplayTo::Queue(TargetQueue { name }))
+        }
         QueueOrExchange::Exchange(name) => {
             Ok(ReplayTo::Exchange(TargetExchange { name, routing_key: key.unwrap_or_default().to_owned() }))
         }

@@ -48,8 +48,14 @@ pub(in crate::cli) struct SelectionArguments {
     #[arg(long = "first-death-queue", value_name = "QUEUE", help_heading = "Selection")]
     first_death_queues: Vec<String>,
 
-    /// Select messages whose routing key matches this topic pattern. Repeat the flag for several.
-    #[arg(long = "routing-key", value_name = "PATTERN", help_heading = "Selection")]
+    /// Select messages whose routing key matches this topic pattern; on SQS, those of exactly this message group.
+    /// Repeat the flag for several.
+    #[arg(
+        long = "routing-key",
+        visible_alias = "message-group",
+        value_name = "PATTERN",
+        help_heading = "Selection"
+    )]
     routing_keys: Vec<String>,
 
     /// Select the message with this id, on Kafka PARTITION:OFFSET. Repeat the flag for several.
@@ -120,6 +126,10 @@ impl SelectionArguments {
         self.search.clone().map(|search| search.with_whole_word(self.whole_word))
     }
 
+    pub(in crate::cli) fn selects_by_time(&self) -> bool {
+        self.older_than.or(self.newer_than).is_some() || self.failed_after.or(self.failed_before).is_some()
+    }
+
     /// Fails for a selector that no message of this broker can match.
     pub(in crate::cli) fn refuse_inapplicable(&self, broker: Capabilities) -> Result<(), BrokerAccessError> {
         check_message_ids(broker, &self.message_ids)?;
@@ -128,7 +138,10 @@ impl SelectionArguments {
         }
         refuse_flags(
             broker,
-            [("--reason", !self.reasons.is_empty()), ("--routing-key", !self.routing_keys.is_empty())],
+            [
+                ("--reason", !self.reasons.is_empty()),
+                ("--routing-key", !self.routing_keys.is_empty() && !broker.has_message_groups),
+            ],
         )
     }
 

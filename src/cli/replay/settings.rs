@@ -68,7 +68,7 @@ fn selection(select: &Selection) -> Vec<String> {
     parts.extend(any_of("cause", causes));
     parts.extend(any_of("reason", &reasons));
     parts.extend(any_of("first dead-lettered in", first_death_queues));
-    parts.extend(any_of("routing key", routing_keys));
+    parts.extend(any_of(&worded("routing key"), routing_keys));
     parts.extend(any_of("message id", message_ids));
     let (shown, rest) = fingerprints.split_at(fingerprints.len().min(MAX_SHOWN_FINGERPRINTS));
     parts.extend(any_of("fingerprint", shown));
@@ -117,7 +117,11 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
         if *require_consumers { "waits for a consumer" } else { "moves messages even without a consumer" };
     let unroutable =
         capabilities().has_exchanges.then(|| format!(", and stops after {max_unroutable} unroutable"));
-    let mut target = vec![format!("{consumers}{}", unroutable.unwrap_or_default())];
+    let is_leased = capabilities().has_leased_reads;
+    // With leased reads, only the first test shows whether there is a consumer.
+    let has_effect = !is_leased || !wait_for_returns.is_zero();
+    let mut target =
+        Vec::from_iter(has_effect.then(|| format!("{consumers}{}", unroutable.unwrap_or_default())));
     target.extend(
         pause_above_target_depth.map(|depth| format!("pauses while the target has more than {depth}")),
     );
@@ -131,6 +135,11 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
         ),
     ];
     let end = match wait_for_returns.is_zero() {
+        true if is_leased => "sends no test first, and does not check for failures at its end".to_owned(),
+        false if is_leased => format!(
+            "after a first test and at its end, waits as long as a failure takes, plus {}",
+            span(*wait_for_returns)
+        ),
         true => "does not check for failures at its end".to_owned(),
         false => format!("waits at least {} for failures at its end", span(*wait_for_returns)),
     };

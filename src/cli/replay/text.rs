@@ -23,6 +23,7 @@ use crate::cli::units;
 use crate::cli::wording::{capabilities, worded, worded_effect};
 use crate::replay::cause::UNTYPED_ERROR;
 use crate::replay::plan::counts::MAX_PLANNED_VARIANTS;
+use crate::replay::sqs::function_name;
 use crate::topology::remedy_command::RemedyCommand;
 
 /// The maximum number of values in one section of the histogram.
@@ -73,6 +74,11 @@ fn target(to: &ReplayTo) -> String {
         ReplayTo::Origin {} => "their original exchanges".to_owned(),
         ReplayTo::Quarantine(one) => format!("quarantine {}", one.category),
         ReplayTo::ParkingLot {} => "the parking lot".to_owned(),
+        ReplayTo::Queue(queue)
+            if function_name(&queue.name).is_some() && capabilities().has_resource_names =>
+        {
+            clean(&queue.name)
+        }
         ReplayTo::Queue(queue) => format!("{} {}", worded("queue"), clean(&queue.name)),
         ReplayTo::Exchange(exchange) => {
             format!("exchange {} with key {:?}", clean(&exchange.name), exchange.routing_key)
@@ -86,7 +92,23 @@ fn target(to: &ReplayTo) -> String {
 pub(in crate::cli) fn most(replay: &DlqReplay, plan: &ReplayPlan) -> i64 {
     let limit = replay.spec.select.as_ref().and_then(|select| select.limit);
     let approved = replay.spec.approval.as_ref().map(|approval| approval.max_messages);
-    limit.into_iter().chain(approved).fold(plan.matching, i64::min)
+    limit.into_iter().chain(approved).fold(plan.max_messages(), i64::min)
+}
+
+/// The operation of these plans with their messages, including those that their groups hide.
+pub(super) fn planned_action(operation: ReplayOperation, plans: &[(&DlqReplay, &ReplayPlan)]) -> String {
+    let seen = plans.iter().map(|(replay, plan)| most(replay, plan).min(plan.matching)).sum();
+    let mut open = plans.iter().filter(|(replay, plan)| may_move_unseen(replay, plan));
+    let rest = match open.next().map(|(replay, _)| replay.message_limit()) {
+        None => "",
+        Some(None) => " and the unseen rest of their groups",
+        Some(Some(_)) => " and the unseen rest of their groups, up to the limit",
+    };
+    action(operation, seen) + rest
+}
+
+fn may_move_unseen(replay: &DlqReplay, plan: &ReplayPlan) -> bool {
+    plan.has_unseen_messages() && replay.message_limit().is_none_or(|limit| limit > plan.matching)
 }
 
 /// An operation with its number of messages: `delete 5 messages permanently`.
@@ -171,17 +193,19 @@ fn overview(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     let most = most(replay, plan);
     let mut out = head(replay);
     out.push('\n');
-    row(&mut out, "Operation", &action(operation, most));
+    row(&mut out, "Operation", &planned_action(operation, &[(replay, plan)]));
     row(&mut out, "In the queue", &number(plan.in_queue));
     let limited = match operation {
         _ if most >= plan.matching => String::new(),
         ReplayOperation::Replay => format!(", of which {} move", number(most)),
         _ => format!(", of which {} will be {}", number(most), participle(operation)),
     };
-    row(&mut out, "Selected", &format!("{}{limited}", number(plan.matching)));
+    let bound = if plan.has_unseen_messages() { "at least " } else { "" };
+    row(&mut out, "Selected", &format!("{bound}{}{limited}", number(plan.matching)));
     if let Some(expected) = plan.expected_duration {
-        let (name, bound) =
-            if replay.spec.is_adaptive() { ("Takes", "at least ") } else { ("Takes about", "") };
+        // With leased reads, the replay guard waits for its first test.
+        let may_take_longer = replay.spec.is_adaptive() || capabilities().has_leased_reads;
+        let (name, bound) = if may_take_longer { ("Takes", "at least ") } else { ("Takes about", "") };
         row(&mut out, name, &format!("{bound}{}", units::span(expected.as_millis())));
     }
     if operation != ReplayOperation::Discard {
@@ -233,6 +257,9 @@ fn scope(out: &mut String, replay: &DlqReplay, plan: &ReplayPlan) {
     match (&plan.exact, &plan.cut_off) {
         (Some(_), _) => {
             row(out, "Scope", &worded("exact: the plan names its messages, and covers no others"))
+        }
+        (_, Some(time)) if plan.moves_groups() => {
+            row(out, "Scope", &format!("groups: their messages that arrived up to {}", time.0))
         }
         (_, Some(time)) => {
             row(out, "Scope", &format!("cut-off: matching messages that failed up to {}", time.0))
@@ -380,7 +407,10 @@ pub(in crate::cli) fn phase(replay: &DlqReplay) -> String {
 /// The progress in one line.
 pub(in crate::cli) fn progress(replay: &DlqReplay, progress: &ReplayProgress) -> String {
     let plan = replay.status.as_ref().and_then(|status| status.plan.as_ref());
-    let of = plan.map(|plan| format!(" of {}", number(most(replay, plan)))).unwrap_or_default();
+    let of = plan
+        .filter(|plan| !may_move_unseen(replay, plan))
+        .map(|plan| format!(" of {}", number(most(replay, plan))))
+        .unwrap_or_default();
     let done = participle(replay.spec.operation());
     let mut text = format!("{}{of} {done}, {} read", number(progress.replayed), number(progress.examined));
     if progress.failed > 0 {

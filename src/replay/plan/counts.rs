@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, HashSet};
 
 use super::failure_route::FailureRoute;
 use super::finding::PreflightFinding;
+use super::groups::{GroupMember, MemberVerdict, SeenGroups};
 use super::messages::{MAX_EXACT_PLAN, PlannedMessages};
+use super::writers;
 use crate::replay::cause::{CauseValues, VariantSummary};
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
 use crate::replay::compatibility::{IncompatibleFormat, is_amqp10};
@@ -14,7 +16,9 @@ use crate::replay::framework;
 use crate::replay::message::Message;
 use crate::replay::record::is_record;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
+use crate::replay::setting_names::SettingNames;
 use crate::replay::size;
+use crate::replay::sqs::is_sqs_message;
 use crate::replay::statistics::{MessageHistogram, MessageStatistics, MessageValues};
 use crate::topology::routes::notes::RouteNote;
 
@@ -79,6 +83,11 @@ pub struct SelectionCounter {
     counts: SelectionCounts,
     /// Whether the messages are the records of a topic.
     pub(crate) has_records: bool,
+    /// Whether they are messages with attributes, from SQS.
+    pub(crate) has_attributes: bool,
+    /// Empty unless the run replays a FIFO queue.
+    pub(crate) groups: SeenGroups,
+    input_warnings: BTreeMap<&'static str, u64>,
     ids: HashSet<Fingerprint>,
     /// The first selected messages that can move. `staying` has the first that can't.
     movable: Vec<Fingerprint>,
@@ -102,6 +111,9 @@ impl SelectionCounter {
             counts: Default::default(),
             ids: Default::default(),
             has_records: false,
+            has_attributes: false,
+            groups: SeenGroups::default(),
+            input_warnings: BTreeMap::new(),
             movable: Default::default(),
             staying: Default::default(),
             capacity: MAX_EXACT_PLAN,
@@ -162,15 +174,21 @@ impl SelectionCounter {
         let expires = properties.expiration.is_some()
             || framework::values(&message, |row| row.deadline).any(|time| time.as_time().is_some());
         self.has_records = is_record(properties);
+        self.has_attributes = is_sqs_message(properties);
         let is_amqp10 = is_amqp10(properties);
         let is_stale =
             properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));
         let is_assumed_own = self.classifier.failure_context().is_assumed_own(&message);
+        let input_warning = writers::replay_warning(&message);
+        let decision = self.decide(message, (!is_listed).then_some(id));
         let counts = &mut self.counts;
         counts.examined += 1;
         let mut list = &mut self.movable;
-        match self.classifier.classify_next(message, (!is_listed).then_some(id), self.fence) {
+        match decision {
             MessageDecision::Publish { over_limit, message } => {
+                if let Some(warning) = input_warning {
+                    *self.input_warnings.entry(warning).or_default() += 1;
+                }
                 counts.amqp10 += u64::from(is_amqp10);
                 counts.over_limit += u64::from(over_limit);
                 self.failure_route.iter_mut().for_each(|route| route.add(&message.routing_key));
@@ -207,6 +225,34 @@ impl SelectionCounter {
             self.ids.insert(id);
         }
         self.statistics.add(values);
+    }
+
+    fn decide(&mut self, message: Message, fingerprint: Option<Fingerprint>) -> MessageDecision {
+        let member = GroupMember::of(&message, self.classifier.selection(), self.fence);
+        let decision = self.classifier.classify_next(message, fingerprint, self.fence);
+        if member.is_none_or(|member| self.groups.add(member, MemberVerdict::of(&decision))) {
+            return decision;
+        }
+        self.classifier.take_incompatibility();
+        MessageDecision::Leave(KeptReason::NotSelected)
+    }
+
+    pub(crate) fn may_lack_times(&self) -> bool {
+        self.has_attributes && self.groups.is_empty()
+    }
+
+    /// The findings about groups, writers and times. `ready` is the depth of the queue.
+    pub(crate) fn findings(&self, ready: Option<u64>, names: SettingNames) -> Vec<PreflightFinding> {
+        let selection = self.classifier.selection();
+        let mut findings =
+            self.groups.findings(ready.unwrap_or_default().saturating_sub(self.counts.examined));
+        let split = self.groups.describe_split(selection, names);
+        findings.extend(split.map(|why| PreflightFinding::error("GroupSplit", why)));
+        findings.extend(writers::input_findings(&self.input_warnings));
+        findings.extend(
+            (self.may_lack_times() && selection.criteria().selects_by_time()).then(writers::time_finding),
+        );
+        findings
     }
 
     /// The selected messages, or the first `limit` if they exceed an exact plan. `None` if `limit` exceeds it too.

@@ -1,6 +1,6 @@
 //! The messages that a plan names, and which of them a run has moved.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::io::{Read, Write};
 use std::ops::Range;
 use std::sync::Arc;
@@ -11,6 +11,7 @@ use flate2::write::DeflateEncoder;
 use sha2::{Digest, Sha256};
 
 use crate::replay::fingerprint::Fingerprint;
+use crate::replay::message_groups::GroupKey;
 
 /// The largest exact plan. Its 800,000 bytes fit into one Kubernetes object.
 pub(crate) const MAX_EXACT_PLAN: usize = 100_000;
@@ -20,6 +21,7 @@ pub(crate) const MAX_LOCAL_TOPIC_PLAN: usize = 1_000_000;
 pub(crate) const MAX_LISTED_MESSAGES: usize = 10;
 
 /// A fingerprint for each selected message: first those that can move, in the order of the queue, then the others.
+/// For the replay of a FIFO queue: the sorted keys of its groups.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct PlannedMessages(pub(in crate::replay) Vec<Fingerprint>);
 
@@ -38,6 +40,10 @@ impl PlannedMessages {
         let mut digest = Sha256::new();
         self.0.iter().for_each(|fingerprint| digest.update(fingerprint.0.to_be_bytes()));
         format!("{:x}", digest.finalize())
+    }
+
+    pub(crate) fn to_groups(&self) -> HashSet<GroupKey> {
+        self.0.iter().copied().map(GroupKey).collect()
     }
 
     pub(crate) fn count(&self) -> u64 {

@@ -10,11 +10,14 @@ pub mod facts;
 pub mod failure_route;
 mod finding;
 pub(crate) mod full_queue;
+pub(crate) mod groups;
 pub mod hash;
 pub(crate) mod messages;
+pub(crate) mod named_target;
 pub mod preflight;
 #[cfg(test)]
 mod tests;
+pub(crate) mod writers;
 
 use std::time::Duration;
 

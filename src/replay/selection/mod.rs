@@ -7,6 +7,7 @@
 pub mod attempts;
 pub mod expression;
 pub mod schedule;
+mod unrecorded;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -26,6 +27,7 @@ use super::origin;
 use super::pipeline_queues::PipelineQueues;
 use super::rewrite::header::SUPERSEDED;
 use super::run::RunFence;
+use super::sqs::SqsView;
 use crate::topology::topic;
 
 #[doc(hidden)]
@@ -46,7 +48,7 @@ pub struct Criteria {
     /// The queue that first dead-lettered it: any of these.
     pub first_death_queues: BTreeSet<String>,
     /// Topic patterns, of which one must match the routing key that it was first published with, or else its current
-    /// key.
+    /// key. On SQS: the exact names of message groups.
     pub routing_keys: Vec<String>,
     /// Its id: any of these.
     pub message_ids: BTreeSet<String>,
@@ -73,6 +75,16 @@ impl Criteria {
     /// original, because the console and searches select whole queues by fingerprints.
     pub(crate) fn leaves_superseded(&self, message: &Message) -> bool {
         message.properties.header(SUPERSEDED).is_some() && !self.headers.contains_key(SUPERSEDED)
+    }
+
+    fn is_old_enough(&self, failed: Timestamp, fence: RunFence) -> bool {
+        self.older_than.is_none_or(|least| age(failed, fence) > least)
+            && self.failed_before.is_none_or(|end| failed < end)
+    }
+
+    fn is_recent_enough(&self, failed: Timestamp, fence: RunFence) -> bool {
+        self.newer_than.is_none_or(|most| age(failed, fence) < most)
+            && self.failed_after.is_none_or(|first| failed >= first)
     }
 
     pub(crate) fn selects_by_time(&self) -> bool {
@@ -153,6 +165,10 @@ impl CompiledSelection {
         Self { is_for_discard, ..self }
     }
 
+    pub(crate) fn is_for_discard(&self) -> bool {
+        self.is_for_discard
+    }
+
     pub(crate) fn with_frameworks(self, frameworks: FrameworkTable) -> Self {
         Self { frameworks, ..self }
     }
@@ -226,7 +242,10 @@ impl CompiledSelection {
             Err(error) => SelectionAnswer::Unjudged(UnjudgedBy::Expression(error)),
             Ok(true) if age.is_none() => SelectionAnswer::Unjudged(UnjudgedBy::Age),
             Ok(true) if death.contains(&None) => SelectionAnswer::Unjudged(UnjudgedBy::Death),
-            Ok(true) if first_death_queues.is_empty() && failure.is_foreign(queues) => {
+            Ok(true)
+                if first_death_queues.is_empty()
+                    && (failure.is_foreign(queues) || self.is_of_other_function(message)) =>
+            {
                 SelectionAnswer::OtherQueue
             }
             // A routing key, an id or a fingerprint shows that the user knows whose message it is.
@@ -278,6 +297,10 @@ impl CompiledSelection {
         if self.patterns.is_empty() {
             return true;
         }
+        if let Some(view) = SqsView::of(&message.properties) {
+            // The name of a group can have the wildcards of a pattern.
+            return self.criteria.routing_keys.iter().any(|group| view.group == Some(group.as_str()));
+        }
         let origin = origin::origin(message).map(|origin| origin.routing_key);
         let key = origin.as_deref().unwrap_or(origin::arrival(message).1);
         self.patterns.iter().any(|pattern| pattern.matches(key))
@@ -285,20 +308,28 @@ impl CompiledSelection {
 
     /// `None` for a message without a time.
     fn fits_age(&self, message: &Message, fence: RunFence) -> Option<bool> {
-        let Criteria { older_than, newer_than, failed_after, failed_before, .. } = &self.criteria;
         if !self.criteria.selects_by_time() {
             return Some(true);
         }
-        let failed = Timestamp::from_second(self.frameworks.failure_time(message)?.cast_signed()).ok()?;
-        // A failure time after the fence, from another clock, gives an age of zero.
-        let age = Duration::try_from(fence.timestamp().duration_since(failed)).unwrap_or_default();
-        Some(
-            older_than.is_none_or(|least| age > least)
-                && newer_than.is_none_or(|most| age < most)
-                && failed_after.is_none_or(|first| failed >= first)
-                && failed_before.is_none_or(|end| failed < end),
-        )
+        let Some(failed) = self.failure_time(message) else {
+            return self.fits_age_by_sending(message, fence);
+        };
+        Some(self.criteria.is_old_enough(failed, fence) && self.criteria.is_recent_enough(failed, fence))
     }
+
+    /// Whether a message has failed after the selected period.
+    pub(crate) fn is_too_recent(&self, message: &Message, fence: RunFence) -> bool {
+        self.failure_time(message).is_some_and(|failed| !self.criteria.is_old_enough(failed, fence))
+    }
+
+    fn failure_time(&self, message: &Message) -> Option<Timestamp> {
+        Timestamp::from_second(self.frameworks.failure_time(message)?.cast_signed()).ok()
+    }
+}
+
+/// A failure time after the fence, from another clock, gives an age of zero.
+fn age(failed: Timestamp, fence: RunFence) -> Duration {
+    Duration::try_from(fence.timestamp().duration_since(failed)).unwrap_or_default()
 }
 
 /// `None` if values are wanted and the message has none.

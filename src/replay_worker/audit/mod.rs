@@ -4,10 +4,12 @@
 //! A record never holds a body, and of the headers only those that the pipeline lists. Fields are
 //! only ever added within a version of the schema; docs/reference/audit-records.md describes it.
 
+mod growing_archive;
 mod record;
 mod status_log;
 mod trail;
 
+pub(crate) use growing_archive::GrowingArchive;
 pub(crate) use record::{AuditRecord, AuditSubject, AuditedResource};
 pub(crate) use status_log::{StatusLog, stored_records};
 pub(crate) use trail::{AuditFile, AuditTrail, Recorded, read_stream};

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::Serialize;
 use tokio::sync::Mutex;
 
+use super::growing_archive::GrowingArchive;
 use super::record::{AuditRecord, AuditSubject};
 use crate::brokers::interface::{RecordStream, RecordStreamError};
 use crate::replay::fingerprint::Fingerprint;
@@ -23,6 +24,8 @@ pub(crate) enum AuditError {
     Encoding(#[from] serde_json::Error),
     #[error("the audit file can't be written: {0}")]
     File(#[from] io::Error),
+    #[error("the archive can't be written: {0}")]
+    Archive(#[source] io::Error),
 }
 
 /// The audit file of a replay without a cluster. All its parts share it.
@@ -64,6 +67,7 @@ pub(crate) struct AuditTrail {
     required: bool,
     print: bool,
     file: Option<Arc<AuditFile>>,
+    archive: Option<Arc<GrowingArchive>>,
 }
 
 /// Whether a batch of records has reached the audit stream.
@@ -83,12 +87,21 @@ impl AuditTrail {
         required: bool,
         print: bool,
     ) -> Self {
-        Self { about, stream, required, print, file: None }
+        Self { about, stream, required, print, file: None, archive: None }
     }
 
     /// A trail that requires each record to be synced to this file, and writes no other copy.
     pub(crate) fn in_file(about: AuditSubject, file: Arc<AuditFile>) -> Self {
         Self { file: Some(file), ..Self::new(about, None, false, false) }
+    }
+
+    pub(crate) fn with_archive(self, archive: Option<Arc<GrowingArchive>>) -> Self {
+        Self { archive, ..self }
+    }
+
+    /// Whether [`Self::record`] needs the whole messages.
+    pub(crate) fn has_archive(&self) -> bool {
+        self.archive.is_some()
     }
 
     /// Checks that a required audit stream is available.
@@ -101,6 +114,11 @@ impl AuditTrail {
         &self,
         entries: &[MovedMessage],
     ) -> Result<(Vec<AuditRecord>, Recorded), AuditError> {
+        if let Some(archive) = self.archive.clone() {
+            let messages = Vec::from_iter(entries.iter().map(|entry| entry.message.clone()));
+            let saved = tokio::task::spawn_blocking(move || archive.add(&messages)).await;
+            saved.unwrap_or_else(|error| Err(error.into())).map_err(AuditError::Archive)?;
+        }
         if let Some(file) = &self.file {
             file.record(entries, |_| &self.about).await?;
             return Ok((Vec::new(), Recorded::WithoutStream));

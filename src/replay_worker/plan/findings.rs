@@ -2,11 +2,13 @@
 
 use crate::api::conditions::cut;
 use crate::api::{Finding, MAX_FINDING, ReplayPlan, Severity};
-use crate::replay::coverage::{CoverageGap, ReadCoverage};
+use crate::replay::coverage::{CoverageGap, LeaseGap, ReadCoverage};
 use crate::replay::exits::ORIGINALS_CHECK;
 use crate::replay::plan::counts::SelectionCounter;
+use crate::replay::plan::preflight::PreflightFinding;
 use crate::replay::setting_names::NamedSetting;
 use crate::replay::settings::RunSettings;
+use crate::replay::sqs::function_name;
 
 /// The finding for messages that the plan's read has missed.
 pub(crate) const INCOMPLETE_READ_CHECK: &str = "ReadIncomplete";
@@ -14,9 +16,11 @@ pub(crate) const INCOMPLETE_READ_CHECK: &str = "ReadIncomplete";
 const ORIGINALS_KEPT_CHECK: &str = "OriginalsKept";
 
 /// A finding for missed messages. The scan limit and other consumers have their own findings.
-pub(super) fn check_coverage(coverage: &ReadCoverage) -> Option<Finding> {
-    let is_unreported =
-        |gap: &&CoverageGap| matches!(gap, CoverageGap::Held(_) | CoverageGap::ExpiredOrTaken(_));
+pub(super) fn check_coverage(coverage: &ReadCoverage, shown: &ReplayPlan) -> Option<Finding> {
+    let is_unreported = |gap: &&CoverageGap| match gap {
+        CoverageGap::Leased(LeaseGap::BehindGroup(_)) => !shown.has_unseen_messages(),
+        _ => matches!(gap, CoverageGap::Held(_) | CoverageGap::ExpiredOrTaken(_) | CoverageGap::Leased(_)),
+    };
     let message =
         Vec::from_iter(coverage.gaps().iter().filter(is_unreported).map(ToString::to_string)).join("; ");
     (!message.is_empty()).then(|| Finding {
@@ -35,6 +39,15 @@ pub(super) fn check_adaptive_reach(run: &RunSettings, in_queue: u64) -> Option<F
             "an adaptive replay must read the whole queue to see the messages that fail again: raise {} above {in_queue}", run.names.name(NamedSetting::SCAN_LIMIT)
         ),
     })
+}
+
+/// A function gets only a payload, so a change of headers would have no effect.
+pub(super) fn check_function_headers(run: &RunSettings) -> Option<PreflightFinding> {
+    function_name(&run.target.only_queue(&[])?)?;
+    let edits_headers = run.edit.as_ref().is_some_and(|edit| !edit.headers.is_empty());
+    let message = "a function receives no headers: leave out the edited headers and the idempotency header";
+    (edits_headers || run.rewriting.idempotency.is_some())
+        .then(|| PreflightFinding::error("TargetWithoutHeaders", message.to_owned()))
 }
 
 /// Adds the notes about the routes of the replayed queue, each before the other findings of its severity.

@@ -13,7 +13,8 @@ use tokio_util::sync::CancellationToken;
 use self::failing_causes::check_failing_causes;
 pub(crate) use self::findings::INCOMPLETE_READ_CHECK;
 use self::findings::{
-    add_route_findings, check_adaptive_reach, check_coverage, check_originals, routing_key_finding,
+    add_route_findings, check_adaptive_reach, check_coverage, check_function_headers, check_originals,
+    routing_key_finding,
 };
 pub(crate) use self::worker_plan::WorkerPlan;
 use super::clock;
@@ -25,6 +26,7 @@ use crate::replay::classifier::ReplayClassifier;
 use crate::replay::coverage::ReadCoverage;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
+use crate::replay::message_groups::GroupScope;
 use crate::replay::plan::counts::SelectionCounter;
 use crate::replay::plan::messages::PlannedMessages;
 use crate::replay::plan::preflight::{
@@ -129,14 +131,22 @@ pub(crate) async fn complete_plan(
 ) -> Result<NewPlan, ScanError> {
     let counts = counted.as_ref().map(|counted| counted.counter.counts());
     let outgoing = counted.as_ref().map(|counted| counted.counter.outgoing().clone()).unwrap_or_default();
-    let found = check.findings(counts.as_ref(), &outgoing).await?;
+    let mut found = check.findings(counts.as_ref(), &outgoing).await?;
     let failing =
         counts.as_ref().and_then(|counts| check_failing_causes(run, &counts.histogram.causes, made));
     let PlanFacts { ready, routes, .. } = check.facts();
     let is_discard = run.target == ReplayTarget::Discard;
     let has_records = counted.as_ref().is_some_and(|counted| counted.counter.has_records);
-    let read =
-        PlannedRead { has_records, ready: *ready, max_header_size: queue.max_header_size(), is_discard };
+    let has_attributes = counted.as_ref().is_some_and(|counted| counted.counter.has_attributes);
+    found.hashed.extend(counted.iter().flat_map(|counted| counted.counter.findings(*ready, run.names)));
+    found.hashed.extend(check_function_headers(run).filter(|_| has_attributes));
+    let read = PlannedRead {
+        has_records,
+        has_attributes,
+        ready: *ready,
+        max_header_size: queue.max_header_size(),
+        is_discard,
+    };
     let hashed = with_message_findings(found.hashed, read, run.asked, counts.as_ref(), run.names);
     let RunSettings { immutable, pace, guard, asked, limits, .. } = run;
     let input = plan::PlanInput { spec: immutable, pace, guard, asked: *asked, limit: limits.messages };
@@ -167,7 +177,12 @@ pub(crate) async fn complete_plan(
     let Some(CountedSelection { counter, coverage }) = counted else {
         return Ok(NewPlan { shown, messages: None });
     };
-    shown.findings.extend(check_coverage(&coverage));
+    shown.findings.extend(check_coverage(&coverage, &shown));
+    if let Some(names) = counter.groups.planned_names() {
+        let groups = counter.groups.to_stored_list();
+        shown.bind_to_groups(&groups, &names);
+        return Ok(NewPlan { shown, messages: Some(Arc::new(groups)) });
+    }
     let messages = counter.planned_messages(limits.messages);
     shown.bind_to(messages.as_ref());
     Ok(NewPlan { shown, messages: messages.map(Arc::new) })
@@ -196,7 +211,12 @@ pub(crate) fn build_classifier(
     let wire = Wire { frame_max: max_header_size, max_body: None };
     let clock = Box::new(clock::epoch_millis);
     let classifier = ReplayClassifier::new(selection, run.target.clone(), run.rewriting.clone(), wire, clock);
+    let groups = run.groups.as_ref().map(|list| GroupScope {
+        groups: list.to_groups(),
+        work_queue: run.requires_work_queue.then(|| run.rewriting.work_queue.clone()),
+    });
     Ok(classifier
+        .in_groups(groups)
         .through(run.replay_exchange.clone())
         .with_compatibility(run.compatibility)
         .ending_at(run.end_offsets.clone())

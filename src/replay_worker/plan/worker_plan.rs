@@ -16,7 +16,7 @@ pub(crate) struct WorkerPlan {
     pub(crate) run: RunSettings,
     /// The plan as users have seen it.
     pub(crate) shown: ReplayPlan,
-    /// The fingerprints of an exact plan. The worker compares them with the digest in `shown`.
+    /// The fingerprints of an exact plan, or the planned groups. The worker compares them with the digest in `shown`.
     pub(crate) messages: Option<Arc<PlannedMessages>>,
     /// The broker that has the queues, if it is known.
     pub(crate) broker_id: Option<String>,
@@ -32,8 +32,12 @@ pub(crate) struct WorkerPlan {
 impl WorkerPlan {
     /// Whether `messages` match the digest in the plan.
     pub(in crate::replay_worker) fn is_intact(&self) -> bool {
-        self.shown.exact.as_ref().map(|exact| exact.digest.clone())
-            == self.messages.as_ref().map(|all| all.digest())
+        self.shown.stored_digest() == self.messages.as_ref().map(|all| all.digest()).as_deref()
+    }
+
+    /// Moves a list of groups into the settings, so that `messages` remains only for an exact plan.
+    pub(in crate::replay_worker) fn take_groups(&mut self) {
+        self.run.groups = self.messages.take_if(|_| self.shown.moves_groups());
     }
 
     pub(in crate::replay_worker) fn limit(&self) -> Option<i64> {

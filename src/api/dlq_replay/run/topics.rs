@@ -1,7 +1,8 @@
-//! What differs for the replay of a pipeline on topics: its target, and the fields that don't apply.
+//! What differs for the replay of a pipeline without exchanges: its target, and the fields that don't apply.
 
 use super::super::{DlqReplaySpec, Expiration, ReplayFrom, ReplayTo};
 use crate::api::RetryPipelineSpec;
+use crate::replay::framework::is_sqs_error_text;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::run::ReplayTarget;
 use crate::replay::settings::RunSettings;
@@ -40,6 +41,9 @@ impl RetryPipelineSpec {
             return;
         }
         settings.replay_exchange = None;
+        if self.broker.sqs().is_some() {
+            settings.audit_headers.retain(|name| !is_sqs_error_text(name));
+        }
         settings.criteria.queues = self.to_queues(checked);
         if replay.to() == (ReplayTo::WorkQueue {}) {
             settings.target = ReplayTarget::Queue(self.replay_queue().clone());
@@ -63,9 +67,13 @@ impl RetryPipelineSpec {
             ("to", !self.broker_has_target(to.kind()), "write workQueue, queue or discard"),
             ("expiration", replay.expiration == Some(Expiration::Keep), "leave it out"),
             ("select.reasons", !select.reasons.is_empty(), "select causes instead"),
-            ("select.routingKeys", !select.routing_keys.is_empty(), "compare recordKey in select.expression"),
+            (
+                "select.routingKeys",
+                !select.routing_keys.is_empty() && !broker.has_message_groups,
+                "compare recordKey in select.expression",
+            ),
         ];
-        let mut problems = Vec::new();
+        let mut problems = replay.problems_with_leased_reads(broker);
         for (field, _, remedy) in fields.into_iter().filter(|(_, is_refused, _)| *is_refused) {
             super::add(
                 &mut problems,
@@ -75,6 +83,9 @@ impl RetryPipelineSpec {
         }
         if matches!(&to, ReplayTo::Queue(queue) if self.ledger_topic().as_ref() == Some(&queue.name)) {
             super::add(&mut problems, "to.queue.name", "this is the pipeline's ledger: choose another topic");
+        }
+        if let Some(why) = self.why_unlisted_target(&to) {
+            super::add(&mut problems, "to.queue.name", why);
         }
         if problems.is_empty() { Ok(()) } else { Err(problems) }
     }

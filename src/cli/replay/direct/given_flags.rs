@@ -57,7 +57,9 @@ mod tests {
     fn every_named_flag_exists() {
         let command = ReplayArguments::augment_args(clap::Command::new("replay"));
         for flag in NamedSetting::ALL.iter().filter_map(|setting| setting.flag.strip_prefix("--")) {
-            assert!(command.get_arguments().any(|argument| argument.get_long() == Some(flag)), "{flag}");
+            let mut names =
+                command.get_arguments().filter_map(clap::Arg::get_long_and_visible_aliases).flatten();
+            assert!(names.any(|name| name == flag), "{flag}");
         }
     }
 }

@@ -52,6 +52,8 @@ pub(super) fn check(
 fn explain_unmovable(read: PlannedRead) -> &'static str {
     if read.has_records {
         "can't be published again, as they exceed the target's max.message.bytes, a share group has written them without key and value, or a header's name is not UTF-8: they stay in the topic"
+    } else if read.has_attributes {
+        "can't be sent to this target, as they only point to the records of a stream or a scheduled call, are too large, have more than ten attributes, lack the group that a FIFO queue needs, or are not the JSON of Lambda or EventBridge that a function needs: they stay in the queue"
     } else {
         "can't be published again, as their headers or body are too large or they expect a reply on a closed channel: they stay in the queue"
     }

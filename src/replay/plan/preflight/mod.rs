@@ -14,6 +14,7 @@ use std::time::Duration;
 use super::counts::SelectionCounts;
 use super::facts::PreflightFacts;
 pub use super::finding::{PreflightFinding, PreflightSeverity};
+use super::groups::BLOCKED_CHECK;
 use crate::replay::run::RunGuard;
 use crate::replay::setting_names::SettingNames;
 use crate::topology::names;
@@ -46,7 +47,8 @@ pub(crate) const UNKNOWN_CHECKS: [&str; 3] =
 pub(crate) const COLLIDING_IDS_CHECK: &str = "CollidingIds";
 
 /// The findings that explain why messages have stayed. The result of a replay repeats them.
-pub(crate) const STAYING_CHECKS: [&str; 7] = [
+pub(crate) const STAYING_CHECKS: [&str; 8] = [
+    BLOCKED_CHECK,
     EDIT_CHECK,
     SUPERSEDED_CHECK,
     INCOMPATIBLE_CHECK,
@@ -104,6 +106,8 @@ pub(crate) struct PlannedRead {
     pub(crate) is_discard: bool,
     /// Whether the messages are the records of a topic.
     pub(crate) has_records: bool,
+    /// Whether they are messages with attributes, from SQS.
+    pub(crate) has_attributes: bool,
 }
 
 /// A broker's findings and those about the selected messages, the most severe first.

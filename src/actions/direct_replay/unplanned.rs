@@ -1,0 +1,131 @@
+//! The selected or unread messages that no part of a replay covers, with the reasons.
+
+use std::collections::BTreeMap;
+
+use crate::replay::body::schema::SchemaFailure;
+use crate::replay::coverage::CoverageGap;
+use crate::replay::edit::EditFailure;
+use crate::replay::plan::groups::{BLOCKED_ADVICE, LATE_ADVICE};
+use crate::replay::plan::preflight::SUPERSEDED_ADVICE;
+use crate::replay::setting_names::SettingNames;
+use crate::replay::sqs::MissingTarget;
+
+/// Messages that the user may expect to move, and that no plan covers.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct UnplannedMessages {
+    /// Messages whose work queue is unknown or no longer exists.
+    pub(crate) without_queue: u64,
+    /// Whether their work queue may be hidden from the user.
+    pub(super) may_lack_acl: bool,
+    /// Messages that an alternate exchange has collected, in a replay to the work queue.
+    pub(super) collected: u64,
+    /// All other messages, in a replay to the origin.
+    pub(super) not_collected: u64,
+    pub(super) still_unroutable: u64,
+    /// Messages to which the selection can't be applied.
+    pub(crate) unjudged: u64,
+    /// Why the first of them with a schema is not decoded.
+    pub(crate) schema_failure: Option<SchemaFailure>,
+    /// Messages beyond the largest plan.
+    pub(crate) too_many: u64,
+    /// Messages beyond the scan limit.
+    pub(crate) unread: u64,
+    /// Messages that other clients hold unacknowledged.
+    pub(super) held: u64,
+    /// Messages that left the queue during the read.
+    pub(super) gone: u64,
+    /// The gaps of the read that word themselves.
+    pub(super) other_gaps: Vec<CoverageGap>,
+    /// Messages that name no target to which a replay can return them.
+    pub(super) without_target: BTreeMap<MissingTarget, u64>,
+    /// Messages by the target that they name, which has turned out not to exist.
+    pub(super) deleted_targets: BTreeMap<String, u64>,
+    /// Messages behind one of their group that stays.
+    pub(super) blocked: u64,
+    pub(super) after_cut_off: u64,
+    pub(crate) missing_fingerprints: u64,
+    pub(super) superseded: u64,
+    /// The number of messages to which the edit does not apply, and the reason for the first one.
+    pub(super) uneditable: Option<(u64, EditFailure)>,
+}
+
+impl UnplannedMessages {
+    pub(crate) fn warnings(&self, names: SettingNames) -> Vec<String> {
+        let Self {
+            without_queue,
+            unjudged,
+            too_many,
+            unread,
+            held,
+            gone,
+            missing_fingerprints,
+            superseded,
+            uneditable,
+            ..
+        } = *self;
+        let is_form = names == SettingNames::Form;
+        let choose_target = match is_form {
+            true => "select only these, and then enter a target queue",
+            false => "select these with --cause, and then use --to queue:NAME",
+        };
+        let repeat = if is_form { "make another plan afterwards" } else { "run the command again" };
+        let or_hidden = if self.may_lack_acl { ", or the user lacks the ACL Write on it" } else { "" };
+        let reasons: [(u64, &str); _] = [
+            (
+                without_queue,
+                &format!(
+                    "stay, because their work queue is unknown or deleted{or_hidden}: replay the others first, or {choose_target}"
+                ),
+            ),
+            (unjudged, "stay, because they lack the time, reason or value that the selection needs"),
+            (too_many, &format!("stay, because they don't fit into one plan: {repeat}")),
+            (unread, &format!("were not read: {}", names.scan_limit_remedy())),
+            (held, "were not read, because another client holds them unacknowledged: stop that client"),
+            (gone, "were not read, because they expired or another client took them"),
+            (missing_fingerprints, "with the listed fingerprints are not in the queue"),
+            (superseded, SUPERSEDED_ADVICE),
+            (self.blocked, BLOCKED_ADVICE),
+            (self.after_cut_off, LATE_ADVICE),
+        ];
+        let reasons = reasons.into_iter().chain(self.route_reasons(is_form)).filter(|(count, _)| *count > 0);
+        let uneditable = uneditable.map(|(count, why)| {
+            format!("some messages can't be edited, and stay ({count} in all): in the first, {why}")
+        });
+        reasons
+            .map(|(count, why)| format!("some messages {why} ({count} in all)"))
+            .chain(self.schema_failure.map(|why| format!("some bodies are not decoded, because {why}")))
+            .chain(uneditable)
+            .chain(self.target_warnings(choose_target))
+            .chain(self.other_gaps.iter().map(|gap| gap.describe(names)))
+            .collect()
+    }
+
+    fn target_warnings(&self, choose_target: &str) -> Vec<String> {
+        let missing = self
+            .without_target
+            .iter()
+            .map(|(why, count)| format!("some messages stay ({count} in all): {why}"));
+        let deleted = self.deleted_targets.iter().map(|(target, count)| {
+            format!("some messages stay, because {target:?} does not exist: {choose_target} ({count} in all)")
+        });
+        missing.chain(deleted).collect()
+    }
+
+    fn route_reasons<'a>(&self, is_form: bool) -> [(u64, &'a str); 3] {
+        let collected = match is_form {
+            true => "stay, because they were unroutable and have no work queue: choose \"Route again\"",
+            false => "stay, because they were unroutable and have no work queue: use --to origin",
+        };
+        [
+            (self.collected, collected),
+            (
+                self.not_collected,
+                "stay, because they are not from the alternate exchange of their own exchange: replay them to their work queue or to a named queue",
+            ),
+            (
+                self.still_unroutable,
+                "stay, because no binding of their exchange is known to match: bind a queue for them, or replay them to a named queue",
+            ),
+        ]
+    }
+}

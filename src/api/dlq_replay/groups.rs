@@ -1,0 +1,83 @@
+//! The plan for the groups of a FIFO queue. It has a cut-off, and a stored list of its groups.
+
+use super::plan::MAX_FINDING;
+use super::{Finding, ReplayPlan, Severity};
+use crate::api::conditions::cut;
+use crate::replay::plan::groups::UNSEEN_CHECK;
+use crate::replay::plan::hash;
+use crate::replay::plan::messages::PlannedMessages;
+
+/// This finding ends with the digest of the stored list.
+const GROUPS_CHECK: &str = "MessageGroups";
+
+impl ReplayPlan {
+    /// Binds the plan and its hash to its groups and its time.
+    pub(crate) fn bind_to_groups(&mut self, list: &PlannedMessages, names: &str) {
+        let names = cut(names, MAX_FINDING / 2);
+        let digest = list.digest();
+        let made = self.made.0;
+        self.hash = hash::with_messages(&self.hash, &format!("{digest} {made}"));
+        self.cut_off = Some(self.made.clone());
+        let message = format!(
+            "the plan covers these message groups ({} in all), each in its order and up to the cut-off, {made}: {names}. Their digest is {digest}",
+            list.count()
+        );
+        self.findings.push(Finding { severity: Severity::Info, check: GROUPS_CHECK.to_owned(), message });
+    }
+
+    pub(crate) fn moves_groups(&self) -> bool {
+        self.finding(GROUPS_CHECK).is_some()
+    }
+
+    /// Whether a worker needs the list of the plan's messages or groups.
+    pub(crate) fn has_stored_list(&self) -> bool {
+        self.stored_digest().is_some()
+    }
+
+    pub(crate) fn stored_digest(&self) -> Option<&str> {
+        match &self.exact {
+            Some(exact) => Some(&exact.digest),
+            None => self.finding(GROUPS_CHECK)?.rsplit(' ').next(),
+        }
+    }
+
+    /// Whether `matching` is only a lower bound.
+    pub(crate) fn has_unseen_messages(&self) -> bool {
+        self.finding(UNSEEN_CHECK).is_some()
+    }
+
+    /// The number of messages that an approval or a budget must allow, before any limit.
+    pub(crate) fn max_messages(&self) -> i64 {
+        if self.has_unseen_messages() { self.in_queue } else { self.matching }
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)] // a test fails by panicking
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn bound(group: u8, second: u8) -> ReplayPlan {
+        let made = format!("2026-11-29T22:00:0{second}Z");
+        let plan = json!({"hash": "h", "made": made, "inSource": 9, "matching": 2, "routeCount": 1, "collidingIds": 0});
+        let mut plan: ReplayPlan = serde_json::from_value(plan).unwrap();
+        plan.bind_to_groups(&PlannedMessages::from_bytes(&[group; 8]), &"long ".repeat(MAX_FINDING));
+        plan
+    }
+
+    #[test]
+    fn approval_covers_the_groups_and_the_cut_off() {
+        assert_eq!(bound(1, 0).hash, bound(1, 0).hash);
+        assert_ne!(bound(1, 0).hash, bound(2, 0).hash);
+        assert_ne!(bound(1, 0).hash, bound(1, 1).hash);
+    }
+
+    #[test]
+    fn digest_fits_into_the_status_despite_long_names() {
+        let plan = bound(1, 0);
+        assert_eq!(plan.stored_digest().unwrap(), PlannedMessages::from_bytes(&[1; 8]).digest());
+        assert!(plan.findings[0].message.len() <= MAX_FINDING);
+    }
+}

@@ -1,0 +1,34 @@
+//! The fields that a broker with leased reads can't honour, with and without a pipeline.
+
+use super::super::{AcceptedLoss, DlqReplaySpec, OnFailure};
+use crate::replay::capabilities::Capabilities;
+use crate::topology::validate::Problem;
+
+impl DlqReplaySpec {
+    pub(crate) fn problems_with_leased_reads(&self, broker: Capabilities) -> Vec<Problem> {
+        if !broker.has_leased_reads {
+            return Vec::new();
+        }
+        let guard = self.guard.clone().unwrap_or_default();
+        let fields = [
+            ("adaptivePace", self.adaptive_pace, "each round would read and hide the whole queue"),
+            ("guard.maxUnroutable", guard.max_unroutable.is_some(), "it has no exchanges"),
+            (
+                "acceptLoss",
+                self.accept_loss.iter().any(|loss| *loss != AcceptedLoss::Expiry),
+                "a target loses messages only by expiry",
+            ),
+            ("allowFanout", self.allow_fanout, "each message has one target"),
+            (
+                "onFailure",
+                self.on_failure == Some(OnFailure::DeadLetter),
+                "the target's own retries always apply",
+            ),
+        ];
+        let to_problem = |(field, _, why): (&str, bool, &str)| Problem {
+            field: field.to_owned(),
+            message: format!("this does not apply to {}, because {why}: leave it out", broker.words.product),
+        };
+        fields.into_iter().filter(|(_, is_refused, _)| *is_refused).map(to_problem).collect()
+    }
+}

@@ -1,0 +1,77 @@
+//! What a selection may conclude where SQS records no time or place of a failure.
+
+use super::CompiledSelection;
+use crate::replay::message::Message;
+use crate::replay::run::{RunFence, from_epoch_millis};
+use crate::replay::sqs::{MissingTarget, SqsView, function_name, is_sqs_message, return_target};
+
+impl CompiledSelection {
+    /// A redrive policy has moved the message at some time after it was sent. `None` if the answer depends on that time.
+    pub(super) fn fits_age_by_sending(&self, message: &Message, fence: RunFence) -> Option<bool> {
+        // A restored message has no source, and was sent after its failure.
+        let view = SqsView::of(&message.properties).filter(|view| view.source_arn.is_some())?;
+        let sent = from_epoch_millis(view.sent_at?);
+        if !self.criteria.is_old_enough(sent, fence) {
+            return Some(false);
+        }
+        let has_end = self.criteria.older_than.is_some() || self.criteria.failed_before.is_some();
+        (!has_end && self.criteria.is_recent_enough(sent, fence)).then_some(true)
+    }
+
+    /// The dead letter of an unnamed function does not belong to a work queue.
+    pub(super) fn is_of_other_function(&self, message: &Message) -> bool {
+        self.missing_target(message) == Some(MissingTarget::UnnamedFunction)
+            && self.queues().work_queue.as_deref().is_some_and(|own| function_name(own).is_none())
+    }
+
+    /// The only source of the queue, for a consumer's copy that names none.
+    pub(crate) fn assumed_source(&self, message: &Message) -> Option<String> {
+        self.missing_target(message).filter(|why| *why == MissingTarget::Unrecorded)?;
+        let [source] = <[String; 1]>::try_from(self.queues().queue_routes().work_queues).ok()?;
+        Some(source)
+    }
+
+    /// `None` for a message that has a target, or is not from SQS.
+    fn missing_target(&self, message: &Message) -> Option<MissingTarget> {
+        is_sqs_message(&message.properties).then(|| return_target(message, &self.frameworks))?.err()
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)] // a test fails by panicking
+mod tests {
+    use std::time::Duration;
+
+    use rstest::rstest;
+
+    use super::*;
+    use crate::replay::selection::Criteria;
+    use crate::replay::sqs::{Arn, ReceivedMessage};
+
+    #[rstest]
+    #[case(None, Some(90), Some(true))]
+    #[case(None, Some(30), None)]
+    #[case(Some(90), None, Some(false))]
+    #[case(Some(30), None, None)]
+    #[case(Some(30), Some(90), None)]
+    fn message_that_was_sent_a_minute_ago_is_judged_only_by_proof(
+        #[case] older: Option<u64>,
+        #[case] newer: Option<u64>,
+        #[case] wanted: Option<bool>,
+    ) {
+        let fence = RunFence { count: 0, time: 1_800_000_000_000 };
+        let arn = |queue| format!("arn:aws:sqs:eu-west-1:111122223333:{queue}");
+        let received = ReceivedMessage {
+            sent_at: Some(fence.time - 60_000),
+            source_arn: Some(arn("orders")),
+            ..ReceivedMessage::default()
+        };
+        let message = received.into_message(&Arn::parse(&arn("dlq")).unwrap());
+        let criteria = Criteria {
+            older_than: older.map(Duration::from_secs),
+            newer_than: newer.map(Duration::from_secs),
+            ..Criteria::default()
+        };
+        assert_eq!(CompiledSelection::new(criteria, false).unwrap().fits_age(&message, fence), wanted);
+    }
+}

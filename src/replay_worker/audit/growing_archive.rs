@@ -1,0 +1,62 @@
+//! The archive of a run whose plan has not seen all messages. It gets each message before its audit record.
+
+use std::collections::HashSet;
+use std::fs::File;
+use std::io::{self, Write as _};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use crate::replay::cause::{Cause, CauseVariant};
+use crate::replay::export::MessageLine;
+use crate::replay::failure::FailureContext;
+use crate::replay::fingerprint::Fingerprint;
+use crate::replay::framework::FrameworkTable;
+use crate::replay::message::Message;
+use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::settings::RunSettings;
+
+/// Each batch is a complete export, so the file can be restored whenever the run ends.
+pub(crate) struct GrowingArchive {
+    file: Arc<File>,
+    queues: PipelineQueues,
+    frameworks: FrameworkTable,
+    /// A message is recorded again if its record or its deletion has failed.
+    saved: Mutex<HashSet<Fingerprint>>,
+}
+
+impl GrowingArchive {
+    /// `file` is open for appending.
+    pub(crate) fn new(file: Arc<File>, run: &RunSettings) -> Self {
+        Self {
+            file,
+            queues: run.criteria.queues.clone(),
+            frameworks: run.frameworks.clone(),
+            saved: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.file.metadata().is_ok_and(|file| file.len() == 0)
+    }
+
+    /// Appends and syncs. The file is unchanged after an error.
+    pub(super) fn add(&self, messages: &[Arc<Message>]) -> io::Result<()> {
+        let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = messages.iter().map(|message| (Fingerprint::of(message), message));
+        let new = Vec::from_iter(all.filter(|(fingerprint, _)| !saved.contains(fingerprint)));
+        let context = FailureContext { queues: &self.queues, frameworks: &self.frameworks };
+        let mut lines = Vec::new();
+        for (sequence, (fingerprint, message)) in (1..).zip(&new) {
+            let variant = CauseVariant::read(message, &Cause::read(message, context), &self.frameworks);
+            let mut line = MessageLine::whole(message, &variant.id, Some(*fingerprint));
+            line.sequence = Some(sequence);
+            line.last = sequence == new.len() as u64;
+            serde_json::to_writer(&mut lines, &line)?;
+            lines.push(b'\n');
+        }
+        let mut file = &*self.file;
+        let length = file.metadata()?.len();
+        file.write_all(&lines).and_then(|()| file.sync_data()).inspect_err(|_| drop(file.set_len(length)))?;
+        saved.extend(new.iter().map(|(fingerprint, _)| *fingerprint));
+        Ok(())
+    }
+}

@@ -1,0 +1,150 @@
+//! Replays of FIFO queues, whose reads see only the first ten messages of each group.
+
+use std::ops::Range;
+use std::process::Stdio;
+
+use crate::orders::Orders;
+use crate::patience::eventually;
+use crate::sqs::{Effect, Faults, Injection, TestMessage};
+
+const FAST: &str = "--rate=1000";
+const ARCHIVED: [&str; 4] = ["--yes", "--wait-for-returns=0s", "--archive=archive.jsonl", FAST];
+
+fn group(name: &str, numbers: Range<u32>) -> Vec<TestMessage> {
+    numbers.map(|number| TestMessage::new(format!("{name}-{number}")).group(name)).collect()
+}
+
+async fn with_groups(groups: &[(&str, u32)]) -> Orders {
+    let orders = Orders::create_fifo().await;
+    for (name, messages) in groups {
+        orders.dead_letter_messages(&group(name, 0..*messages)).await;
+    }
+    orders
+}
+
+/// Empties the queue, which must have these groups, each in its order.
+async fn assert_has(orders: &Orders, queue: &str, groups: &[(&str, Range<u32>)]) {
+    let mut found = orders.sqs.take(queue).await;
+    found.sort_by_key(|message| message.system["MessageGroupId"].clone());
+    let wanted = groups.iter().flat_map(|(name, numbers)| group(name, numbers.clone()));
+    let found = Vec::from_iter(found.into_iter().map(|message| message.body));
+    assert_eq!(found, Vec::from_iter(wanted.map(|message| message.body)), "{queue}");
+}
+
+#[tokio::test]
+async fn selected_groups_move_in_order_with_their_unseen_messages_and_can_be_restored() {
+    let orders = with_groups(&[("a", 25), ("b", 12), ("c", 3)]).await;
+    orders.sqs.set_faults(Faults::USUAL).await;
+
+    let flags = [&ARCHIVED[..], &["--message-group=a", "--message-group=c"]].concat();
+    orders.run("replay", &flags).succeeds().has("the unseen rest of their groups").has(r#""a", "c""#);
+
+    assert_has(&orders, orders.queue, &[("a", 0..25), ("c", 0..3)]).await;
+    orders.run("restore", &["archive.jsonl"]).succeeds();
+    assert_has(&orders, orders.dlq, &[("a", 0..25), ("b", 0..12), ("c", 0..3)]).await;
+}
+
+#[tokio::test]
+async fn selection_that_splits_a_group_is_refused() {
+    let orders = Orders::create_fifo().await;
+    let ids = orders.dead_letter_messages(&group("a", 0..3)).await;
+
+    orders.replay(&["--message-id", &ids[1]]).fails().has(r#"would split "a""#).has("--message-group");
+
+    assert_has(&orders, orders.dlq, &[("a", 0..3)]).await;
+}
+
+#[tokio::test]
+async fn limit_includes_unseen_messages_and_leaves_the_end_of_the_group() {
+    let orders = with_groups(&[("a", 25)]).await;
+
+    orders.replay(&["--limit=14", FAST]).succeeds().has("limit of 14");
+
+    assert_has(&orders, orders.queue, &[("a", 0..14)]).await;
+    assert_has(&orders, orders.dlq, &[("a", 14..25)]).await;
+}
+
+#[tokio::test]
+async fn message_of_another_source_blocks_the_rest_of_its_group() {
+    let orders = with_groups(&[("seen", 2), ("unseen", 12)]).await;
+    orders.sqs.create_source("bills.fifo", orders.dlq).await;
+    let bills = [group("seen", 2..3), group("unseen", 12..13), group("bills", 0..11)].concat();
+    orders.sqs.dead_letter("bills.fifo", &bills).await;
+    orders.dead_letter_messages(&[group("seen", 3..5), group("unseen", 13..15)].concat()).await;
+
+    orders.replay(&[FAST]).fails().has("an earlier message of their group").has("CompletedWithFailures");
+
+    assert_has(&orders, orders.queue, &[("seen", 0..2), ("unseen", 0..12)]).await;
+    assert_has(&orders, "bills.fifo", &[("bills", 0..11)]).await;
+    assert_has(&orders, orders.dlq, &[("seen", 2..5), ("unseen", 12..15)]).await;
+}
+
+#[tokio::test]
+async fn message_that_the_target_rejects_is_not_overtaken() {
+    let orders = with_groups(&[("a", 18)]).await;
+    let rejection =
+        Effect::FailEntries { containing: "a-13", code: "InvalidParameterValue", sender_fault: true };
+    orders.sqs.inject(Injection::new("SendMessageBatch", rejection)).await;
+
+    orders.replay(&[FAST]).fails();
+
+    assert_has(&orders, orders.queue, &[("a", 0..13)]).await;
+    assert_has(&orders, orders.dlq, &[("a", 13..18)]).await;
+}
+
+#[tokio::test]
+async fn discard_takes_only_what_was_seen() {
+    let orders = Orders::create_fifo().await;
+    let ids = orders.dead_letter_messages(&group("a", 0..25)).await;
+
+    orders.run("replay", &["--yes", "--to=discard", "--message-id", &ids[3]]).succeeds();
+    orders.run("replay", &["--yes", "--to=discard", FAST]).fails().has("delete 10 messages").has("first ten");
+
+    assert_has(&orders, orders.dlq, &[("a", 11..25)]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn message_that_fails_again_moves_once_even_without_room_for_headers() {
+    let orders = Orders::create_fifo().await;
+    let fill = |message| {
+        (0..10).fold(message, |full: TestMessage, number| full.attribute(&format!("n{number}"), "x"))
+    };
+    orders.dead_letter_messages(&Vec::from_iter(group("a", 0..12).into_iter().map(fill))).await;
+    let _consumer = orders.sqs.consume(orders.queue, |message| message.body != "a-0");
+
+    orders.replay(&[]).fails().has("1 of 12 moved messages came back");
+
+    assert_eq!(orders.sqs.count_requests("SendMessageBatch").await, 12);
+    assert_has(&orders, orders.dlq, &[("a", 0..1)]).await;
+}
+
+#[tokio::test]
+async fn killed_replay_has_archived_what_it_removed_and_a_repeat_duplicates_nothing() {
+    let orders = with_groups(&[("a", 60), ("b", 60)]).await;
+    orders.sqs.inject(Injection::new("DeleteMessageBatch", Effect::Stall).after(5)).await;
+    let mut replay = orders.command("replay").args(ARCHIVED).stdout(Stdio::null()).spawn().unwrap();
+    eventually("a stalled deletion", async || match orders.sqs.count_requests("DeleteMessageBatch").await {
+        count @ ..=5 => Err(count.to_string()),
+        _ => Ok(()),
+    })
+    .await;
+    replay.kill().unwrap();
+    replay.wait().unwrap();
+    orders.sqs.clear_injections().await;
+    // A long poll of the killed command can hide the messages once more.
+    eventually("no hidden messages", async || {
+        orders.sqs.expire_leases(orders.dlq).await;
+        match orders.sqs.counts(orders.dlq).await.hidden {
+            0 => Ok(()),
+            count => Err(count.to_string()),
+        }
+    })
+    .await;
+    let removed = 120 - orders.sqs.counts(orders.dlq).await.visible;
+
+    orders.replay(&[FAST]).succeeds();
+
+    assert_has(&orders, orders.queue, &[("a", 0..60), ("b", 0..60)]).await;
+    orders.run("restore", &["archive.jsonl"]).succeeds();
+    assert!(removed > 0 && orders.sqs.counts(orders.dlq).await.visible >= removed);
+}

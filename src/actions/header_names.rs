@@ -6,6 +6,7 @@ use crate::replay::edit::is_managed_header;
 use crate::replay::framework::{FrameworkTable, RowSuggestion};
 use crate::replay::message::Message;
 use crate::replay::record::is_record;
+use crate::replay::sqs::is_sqs_message;
 
 const MAX_NAMES: usize = 100;
 const MAX_MESSAGES: u64 = 1_000;
@@ -24,8 +25,9 @@ impl HeaderNameSample {
             return;
         }
         self.messages += 1;
+        let has_writer = is_record(&message.properties) || is_sqs_message(&message.properties);
         for (name, _) in message.properties.shown_headers() {
-            if is_record(&message.properties) && frameworks.is_failure_header_in(&message.properties, name) {
+            if has_writer && frameworks.is_failure_header_in(&message.properties, name) {
                 continue;
             }
             if self.names.len() < MAX_NAMES && self.names.insert(name.clone()) && !is_managed_header(name) {

@@ -2,6 +2,7 @@
 
 mod causes;
 mod details;
+mod groups;
 mod report;
 mod sample;
 
@@ -9,10 +10,12 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::causes::{CauseReport, TraitReport, VariantReport};
 use self::details::CauseDetails;
+use self::groups::GroupCounts;
 use self::report::SearchReport;
 pub(crate) use self::report::{CountsBy, InspectReport};
 use self::sample::MatchedField;
 pub(crate) use self::sample::MessageSample;
+use super::expiry::OldestSend;
 use super::readable_queue::ReadableQueue;
 use super::retries::{
     ApplicationRetries, RetryCount, count_retries, needs_routes, shows_all_failures, unsearched_retries,
@@ -27,6 +30,7 @@ use crate::replay::failure::Failure;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::search::{SearchGaps, SearchMatch, TextSearch};
+use crate::replay::sqs::{MissingTarget, is_sqs_message, missing_target};
 use crate::replay::statistics::MessageStatistics;
 use crate::replay::trace_link::TraceUrl;
 use crate::replay::{death, framework};
@@ -71,6 +75,9 @@ pub(crate) async fn inspect(
     open.close().await;
     let mut scan = scan?;
     scan.visitor.report.messages = messages;
+    let retention = queue.and_then(|queue| queue.retention);
+    scan.visitor.report.next_expiry =
+        scan.visitor.oldest_send.to_expiry(retention, scan.coverage.is_complete());
     let mut report = scan.visitor.into_report(scan.coverage);
     if report.causes.iter().chain(&report.rows).any(|cause| cause.activity.has_ended()) {
         let room = queue.unwrap_or_default().room;
@@ -104,6 +111,8 @@ pub(crate) struct InspectionCounter {
     statistics: MessageStatistics,
     details: CauseDetails,
     search_gaps: SearchGaps,
+    groups: GroupCounts,
+    oldest_send: OldestSend,
     report: InspectReport,
 }
 
@@ -128,6 +137,8 @@ impl InspectionCounter {
             queue: readable.clone(),
             now,
             search_gaps: SearchGaps::default(),
+            groups: GroupCounts::default(),
+            oldest_send: OldestSend::default(),
             report: InspectReport {
                 queue: readable.name.clone(),
                 allows_bodies: readable.allows_bodies,
@@ -141,6 +152,7 @@ impl InspectionCounter {
         let mut report = self.report.with_counts(&self.statistics);
         report.messages = report.messages.map(|_| report.read + coverage.missed());
         report.not_read = coverage.gaps().iter().map(ToString::to_string).collect();
+        report.counts.extend(self.groups.into_counts(coverage.is_complete()));
         report.coverage = coverage;
         report.key_note = key_note;
         report.routes = self.queue.queues.queue_routes();
@@ -206,8 +218,14 @@ impl InspectionCounter {
             let with_body = self.rules.with_bodies
                 && matches!(values.cause(), Cause::Unreported { .. })
                 && is_own(Failure::read(message, context));
-            self.details.add(id, values.time(), message, with_body);
-            let counts = &mut self.report.without_return_queue;
+            let failed = values.time().filter(|_| values.cause().source_queue().is_none());
+            self.details.add(id, failed, message, with_body);
+            let counts = match missing_target(message, context.frameworks) {
+                why if why != MissingTarget::Unrecorded && is_sqs_message(&message.properties) => {
+                    self.report.without_target.entry(why).or_default()
+                }
+                _ => &mut self.report.without_return_queue,
+            };
             // The replays of a pipeline need no explicit target.
             if self.queue.pipeline.is_none()
                 && (counts.len() < MAX_CAUSES_WITHOUT_QUEUE || counts.contains_key(id))
@@ -220,6 +238,7 @@ impl InspectionCounter {
             }
         }
         self.statistics.add(values);
+        self.groups.add(message);
     }
 }
 
@@ -232,6 +251,7 @@ impl MessageVisitor for InspectionCounter {
         let context = self.queue.failure_context();
         context.queues.remove_foreign_headers(&mut message);
         self.report.read += 1;
+        self.oldest_send.add(&message);
         self.report.redelivery_warning =
             self.report.redelivery_warning.take().or_else(|| framework::redelivery_warning(&message));
         if !is_selected {

@@ -89,6 +89,8 @@ impl ReachedBroker {
     async fn forward_unreachable(self, cluster: &Connected) -> Result<Self, ActionError> {
         match self.endpoint.clone() {
             BrokerEndpoint::RabbitMq(endpoint) => self.forward_rabbitmq(cluster, endpoint).await,
+            #[cfg(feature = "sqs")]
+            BrokerEndpoint::Sqs(_) => Ok(self),
             #[cfg(feature = "kafka")]
             BrokerEndpoint::Kafka { endpoint, options } => {
                 self.forward_kafka(cluster, Arc::unwrap_or_clone(endpoint), options).await

@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::cluster::Connected;
 use super::error::ActionError;
+use super::leased_read::permit_read;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, MessageKey, MissingSettings, PolicyNeed, ReplayFrom, RetryPipeline};
 use crate::brokers::interface::{
@@ -61,10 +62,12 @@ pub(crate) struct ReadableQueue {
     /// Whether the user's rights cover only the pipeline, and not the whole queue.
     pub(crate) is_isolated: bool,
     pub(crate) trace_url: Option<TraceUrl>,
+    /// Whether a user has asked for this read. Otherwise a queue with leased reads is not opened.
+    pub(crate) is_requested: bool,
     pub(crate) reader: ReaderOptions,
     pub(crate) lock_policy: LockPolicy,
     pub(crate) lock_timeout: Duration,
-    /// Called with the timeout if another reader holds the queue's lock.
+    /// Called with the timeout if another reader holds the queue's lock, or hides messages.
     pub(crate) on_wait: fn(Duration),
 }
 
@@ -86,6 +89,7 @@ impl ReadableQueue {
             reader: ReaderOptions::default(),
             lock_policy: LockPolicy::IfPermitted,
             lock_timeout: LOCK_TIMEOUT,
+            is_requested: false,
             on_wait: |_| (),
         }
     }
@@ -138,6 +142,7 @@ impl ReadableQueue {
             // A read without the lock would hide messages from the replay.
             lock_policy: if reading.is_empty() { LockPolicy::IfPermitted } else { LockPolicy::Required },
             lock_timeout: LOCK_TIMEOUT,
+            is_requested: false,
             on_wait: |_| (),
         })
     }
@@ -224,11 +229,13 @@ impl ReadableQueue {
         command: &str,
         stop: &CancellationToken,
     ) -> Result<Box<dyn DeadLetterQueue>, ScanError> {
-        self.wait_for_lock(
-            |wait| broker.open(&self.vhost, &self.name, self.open_options(command, wait)),
-            stop,
-        )
-        .await
+        permit_read(broker.capabilities(), self.is_requested).map_err(|refusal| {
+            ScanError::Unsafe(format!("{refusal}: by `redrive inspect`, or by a button in the console"))
+        })?;
+        let open_within = |wait| broker.open(&self.vhost, &self.name, self.open_options(command, wait));
+        let mut open = self.wait_for_lock(open_within, stop).await?;
+        open.on_wait(Box::new(self.on_wait));
+        Ok(open)
     }
 
     /// As [`Self::open`], and adds the routes of the vhost to [`Self::queues`].

@@ -94,6 +94,7 @@ pub(crate) fn unsearched_retries(pipeline: &RetryPipeline) -> Option<String> {
     let place = match pipeline.spec.mode() {
         RetryMode::Broker | RetryMode::Application => "the retry queues",
         RetryMode::Native => "the work queue",
+        RetryMode::None if pipeline.spec.broker.capabilities().has_leased_reads => "the work queue",
         RetryMode::None if pipeline.spec.has_external_dlq() => "any retry queues of the application",
         RetryMode::None => return None,
     };

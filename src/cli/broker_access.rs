@@ -3,6 +3,7 @@
 pub(super) mod address;
 mod error;
 pub(super) mod kafka;
+mod sqs;
 
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
@@ -20,11 +21,12 @@ use crate::actions::error::ActionError;
 use crate::actions::input_file;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::{credentials, missing};
-use crate::api::{Broker, KafkaBroker, RetryPipeline};
+use crate::api::{Broker, KafkaBroker, RetryPipeline, SqsBroker};
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::{BrokerError, Capabilities};
 use crate::brokers::rabbitmq::Endpoint;
 use crate::brokers::rabbitmq::connection::EndpointParts;
+use crate::replay::sqs::address::SqsAddress;
 
 /// The variable with the password of the broker user.
 const PASSWORD: &str = "REDRIVE_BROKER_PASSWORD";
@@ -37,7 +39,7 @@ static TYPED_PASSWORD: OnceLock<Option<String>> = OnceLock::new();
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(super) struct BrokerAccess {
     /// The broker: the address of its management UI, such as http://USER@HOST:15672, or an AMQP URL. For
-    /// dead-letter topics: kafka://HOST:PORT.
+    /// dead-letter topics: kafka://HOST:PORT. For Amazon SQS: sqs://REGION, or a queue's URL or ARN.
     #[arg(long, visible_alias = "broker-uri", value_name = "URI", help_heading = "Broker")]
     broker: Option<String>,
 
@@ -73,19 +75,29 @@ pub(super) struct BrokerAccess {
 
     #[command(flatten)]
     pub(super) kafka: KafkaArguments,
+
+    /// The SQS address that `--broker` and `--queue` name together.
+    #[arg(skip)]
+    queue_address: OnceLock<SqsAddress>,
 }
 
 impl BrokerAccess {
     /// Whether a flag names the broker.
     pub(super) fn is_given(&self) -> bool {
-        self.broker.as_ref().is_some_and(|uri| !uri.is_empty())
+        self.is_sqs() || self.broker.as_ref().is_some_and(|uri| !uri.is_empty())
     }
 
     /// Fills unset flags from REDRIVE_BROKER_URI, REDRIVE_BROKER_AMQP_URI and REDRIVE_BROKER_CA. Not for commands that
     /// use the broker of a pipeline in the cluster, which may be a different broker.
     pub(super) fn or_environment(self) -> Self {
+        if self.is_sqs() {
+            return self;
+        }
         let given = |text: Option<String>| text.filter(|text| !text.is_empty());
         let broker = given(self.broker).or_else(|| variable("REDRIVE_BROKER_URI"));
+        if broker.as_deref().is_some_and(SqsAddress::is_meant) {
+            return Self { broker, ..self };
+        }
         let needs_amqp = |uri: &&String| {
             !kafka::is_kafka_url(uri)
                 && !GivenAddress::parse("--broker", uri).is_ok_and(|given| given.is_amqp())
@@ -99,7 +111,13 @@ impl BrokerAccess {
 
     /// Known without a connection, so that a command can refuse its flags first.
     pub(super) fn capabilities(&self) -> Capabilities {
-        if self.kafka_url().is_some() { Capabilities::KAFKA } else { Capabilities::RABBITMQ }
+        if self.is_sqs() {
+            Capabilities::SQS
+        } else if self.kafka_url().is_some() {
+            Capabilities::KAFKA
+        } else {
+            Capabilities::RABBITMQ
+        }
     }
 
     /// Fails for the first flag that is paired with `true`.
@@ -112,31 +130,44 @@ impl BrokerAccess {
 
     /// The broker that the flags name, of any product. It is no error if the broker is down.
     pub(super) async fn any_endpoint(&self) -> Result<Option<BrokerEndpoint>, BrokerAccessError> {
-        if let Some(url) = self.kafka_url() {
-            return self.kafka_endpoint(url).map(Some);
+        if let Some(endpoint) = self.other_endpoint()? {
+            return Ok(Some(endpoint));
         }
         let Some(endpoint) = self.endpoint()? else { return Ok(None) };
         Ok(Some(self.with_amqp_port(endpoint).await.into()))
     }
 
+    /// The broker that the flags name, unless it is RabbitMQ.
+    fn other_endpoint(&self) -> Result<Option<BrokerEndpoint>, BrokerAccessError> {
+        match self.sqs_address()? {
+            Some(address) => self.sqs_endpoint(&address).map(Some),
+            None => self.kafka_url().map(|url| self.kafka_endpoint(url)).transpose(),
+        }
+    }
+
+    /// The first given flag that belongs to the address in `--broker`.
+    fn login_flag(&self) -> Option<&'static str> {
+        let flags = [
+            ("--amqp", self.amqp.is_some()),
+            ("--username", self.username.is_some()),
+            ("--password-file", self.password_file.is_some()),
+            ("--token-file", self.token_file.is_some()),
+            ("--client-cert", self.client_cert.is_some()),
+        ];
+        flags.into_iter().find_map(|(flag, is_given)| is_given.then_some(flag))
+    }
+
     /// The RabbitMQ broker that the flags name. Errors omit the address, which may contain a password.
     pub(super) fn endpoint(&self) -> Result<Option<Endpoint>, BrokerAccessError> {
-        if self.kafka_url().is_some() {
+        if self.capabilities() != Capabilities::RABBITMQ {
             return Err(BrokerAccessError::NeedsRabbitMq);
         }
         if let Some((flag, _)) = self.kafka.flags().next() {
             return Err(BrokerAccessError::FlagWithoutKafka(flag));
         }
         let Some(uri) = &self.broker else {
-            let others = [
-                ("--amqp", self.amqp.is_some()),
-                ("--username", self.username.is_some()),
-                ("--password-file", self.password_file.is_some()),
-                ("--token-file", self.token_file.is_some()),
-                ("--client-cert", self.client_cert.is_some()),
-            ];
-            return match others.into_iter().find(|(_, is_given)| *is_given) {
-                Some((flag, _)) => Err(BrokerAccessError::FlagWithoutBroker(flag)),
+            return match self.login_flag() {
+                Some(flag) => Err(BrokerAccessError::FlagWithoutBroker(flag)),
                 None => Ok(None),
             };
         };
@@ -150,8 +181,8 @@ impl BrokerAccess {
 
     /// Connects to the broker of the flags. From then on, the command's output has that broker's words.
     pub(super) async fn connect(&self) -> Result<ReachedBroker, BrokerAccessError> {
-        let Some(url) = self.kafka_url() else { return self.connect_to_rabbitmq().await };
-        let broker = ReachedBroker::direct(self.kafka_endpoint(url)?);
+        let Some(endpoint) = self.other_endpoint()? else { return self.connect_to_rabbitmq().await };
+        let broker = ReachedBroker::direct(endpoint);
         broker.client().id().await.map_err(BrokerAccessError::Connection)?;
         super::wording::adopt(self.capabilities());
         Ok(broker)
@@ -173,23 +204,25 @@ impl BrokerAccess {
         })
     }
 
-    /// Connects to the broker of the flags or environment variables, and returns it with the vhost: `vhost`, else the
-    /// vhost in the address, else `/`. If the queue does not exist, the error suggests the nearest name.
+    /// Connects to the broker of the flags or environment variables, and returns it with the vhost and the queue's
+    /// name. The vhost is `vhost`, else that in the address, else `/`. If the queue does not exist, the error suggests
+    /// the nearest name.
     pub(super) async fn find_queue(
         &self,
         vhost: Option<&str>,
         queue: &str,
-    ) -> Result<(ReachedBroker, String), BrokerAccessError> {
+    ) -> Result<(ReachedBroker, String, String), BrokerAccessError> {
+        let queue = self.resolve_queue(queue)?;
         let access = self.clone().or_environment();
         let has_vhosts = access.capabilities().has_vhosts;
         access.refuse_flags([("--vhost", vhost.is_some() && !has_vhosts)])?;
         let default = if has_vhosts { "/" } else { "" };
         let vhost = vhost.map(str::to_owned).or_else(|| access.vhost()).unwrap_or_else(|| default.to_owned());
         let broker = access.connect().await?;
-        missing::require_queue(&*broker.client(), &vhost, queue)
+        missing::require_queue(&*broker.client(), &vhost, &queue)
             .await
             .map_err(BrokerAccessError::MissingQueue)?;
-        Ok((broker, vhost))
+        Ok((broker, vhost, queue))
     }
 
     /// Sets the AMQP port that the broker reports. Ignores errors, for commands that start even if the broker is down.
@@ -225,8 +258,12 @@ impl BrokerAccess {
         }
     }
 
-    /// The queue, if `--broker` is the address of its page in the management UI.
+    /// The queue, if `--broker` is the address of its page in the management UI, or its URL or ARN.
     pub(super) fn queue(&self) -> Option<String> {
+        if self.is_sqs() {
+            // `find_queue` reports why an address is invalid.
+            return self.only_queue(None).unwrap_or_else(|_| self.broker.clone());
+        }
         self.addresses().find_map(|(_, given)| given.queue)
     }
 
@@ -248,6 +285,7 @@ impl BrokerAccess {
         SuggestedCommand::new(words)
             .with(self.addresses().map(|(flag, given)| (flag, given.to_printable())))
             .with(self.kafka_url().map(|url| ("--broker", url)))
+            .with(self.sqs_address().ok().flatten().map(|address| ("--broker", address.url())))
             .with(self.kafka.flags())
             .with(user.map(|user| ("--username", user)))
             .with(files.into_iter().filter_map(|(flag, file)| Some((flag, file.as_ref()?.to_string_lossy()))))
@@ -260,7 +298,7 @@ impl BrokerAccess {
         let flags = [("--broker", &self.broker), ("--amqp", &self.amqp)];
         flags
             .into_iter()
-            .filter(|_| self.kafka_url().is_none())
+            .filter(|_| self.capabilities() == Capabilities::RABBITMQ)
             .filter_map(|(flag, uri)| Some((flag, GivenAddress::parse(flag, uri.as_ref()?).ok()?)))
     }
 
@@ -299,6 +337,9 @@ impl BrokerAccess {
         if self.is_given() && self.capabilities() != of_pipeline {
             return Err(BrokerAccessError::OtherProduct(of_pipeline.words.product));
         }
+        if let Some(endpoint) = self.sqs_endpoint_for(&pipeline.spec)? {
+            return Ok(Some(endpoint));
+        }
         self.with_topics_of(&pipeline.spec)?.any_endpoint().await
     }
 
@@ -306,9 +347,12 @@ impl BrokerAccess {
     pub(super) fn connection_note(&self, broker: &Broker) -> String {
         match broker {
             _ if self.is_given() => String::new(),
-            Broker::SecretRef(secret) | Broker::Kafka(KafkaBroker { secret_ref: secret, .. }) => {
+            Broker::SecretRef(secret)
+            | Broker::Kafka(KafkaBroker { secret_ref: secret, .. })
+            | Broker::Sqs(SqsBroker { secret_ref: Some(secret), .. }) => {
                 format!(" (connection from the Secret {})", secret.name)
             }
+            Broker::Sqs(_) => " (connection with your own AWS credentials)".to_owned(),
             Broker::ClusterRef(cluster) => format!(" (connection from the RabbitmqCluster {})", cluster.name),
         }
     }

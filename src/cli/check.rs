@@ -5,6 +5,8 @@ mod consumers;
 mod installation;
 mod on_call;
 mod part;
+mod pipeline_report;
+mod queues;
 mod topics;
 mod worker;
 
@@ -18,12 +20,16 @@ use super::{CommandError, CommandOutcome, fail};
 use crate::brokers::interface::BrokerError;
 
 const AFTER_HELP: &str = "\
-With a pipeline the command checks that it is Ready, that its dead letters can be
-read, and the settings of its consumers. It lists what it can't see, and the
+With a pipeline the command checks that it is Ready, that its dead letters can
+be read, and the settings of its consumers. It lists what it can't see, and the
 jobs that on-call can't do, with one patch that allows them. On Kafka it also
 checks the dead-letter topic and the ledger.
 
-Without a pipeline it checks the installation: CRDs, admission policies, your
+On SQS it finds work queues without a dead-letter queue, a maxReceiveCount of 1,
+and dead-letter queues whose retention is not longer than their source's. With
+--broker sqs://REGION or --queue, that needs no cluster. It reads no message.
+
+Without arguments it checks the installation: CRDs, admission policies, your
 rights, the operator, its audit stream, the team console, that the pipelines in
 the namespace are Ready, and their brokers. It connects to brokers from this
 machine, with the Secrets that you may read, and forwards the ports of a broker
@@ -38,6 +44,7 @@ Exit codes:
 Examples:
   redrive check
   redrive check orders
+  redrive check --broker sqs://eu-west-1 --queue orders
   redrive check orders --broker http://ann@localhost:15672 \\
       --password-file ./password";
 
@@ -47,6 +54,10 @@ pub(super) struct CheckArguments {
     /// The pipeline's name. Default: check the installation.
     #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
     pipeline: Option<String>,
+
+    /// On SQS: check only this work queue or dead-letter queue. Its URL or ARN needs no --broker.
+    #[arg(long, value_name = "QUEUE", conflicts_with = "pipeline")]
+    queue: Option<String>,
 
     /// Output format.
     #[arg(short, long, value_enum, default_value_t)]
@@ -68,11 +79,25 @@ pub(super) struct ConsumerCheckError {
     connection_note: String,
 }
 
+#[derive(Debug, thiserror::Error)]
+#[error("a check of SQS queues uses no cluster: remove {0}, or name a pipeline")]
+pub(super) struct CheckFlagError(&'static str);
+
 pub(super) fn run(arguments: &CheckArguments) -> CommandOutcome {
     super::block_on(check(arguments)).unwrap_or_else(fail)
 }
 
 async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandError> {
+    let only_queue = arguments.broker.only_queue(arguments.queue.as_deref())?;
+    if arguments.pipeline.is_none()
+        && (only_queue.is_some() || arguments.broker.capabilities().has_leased_reads)
+    {
+        if let Some((flag, _)) = arguments.cluster.flags().first() {
+            return Err(CheckFlagError(flag).into());
+        }
+        let parts = queues::check_broker(&arguments.broker, only_queue).await?;
+        return Ok(part::outcome(&parts).max(arguments.output.print(&parts, &part::text(&parts))));
+    }
     let cluster = arguments.cluster.connect().await?;
     let Some(name) = &arguments.pipeline else {
         // Fails early if the API server is unreachable, instead of reporting every part as a problem.
@@ -89,6 +114,11 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandErro
         connection_note: arguments.broker.connection_note(&pipeline.spec.broker_for_replays()),
     };
     let client = broker.client();
+    if client.capabilities().has_leased_reads {
+        let report =
+            queues::check_pipeline(&*client, &pipeline, &arguments.cluster).await.map_err(explain)?;
+        return Ok(report.outcome().max(arguments.output.print(&report, &report.text())));
+    }
     if let Some(topic_check) = client.topic_check() {
         let report =
             topics::check(&*client, topic_check, &pipeline, &arguments.cluster).await.map_err(explain)?;

@@ -31,10 +31,12 @@ once. Ctrl-C stops the console; the replays of a cluster continue.
 
 It shows the pipelines of all namespaces that you may read, or those of
 --namespace. With --broker it needs no cluster, and shows the queues of that
-broker, read-only unless you add --allow-writes.
+broker, read-only unless you add --allow-writes. It reads an SQS queue only when
+you press a button.
 
 Examples:
   redrive console
+  redrive console --broker sqs://eu-west-1
   redrive console --broker http://ann@localhost:15672 --password-file ./password";
 
 #[derive(Debug, clap::Args)]
@@ -43,6 +45,10 @@ pub(super) struct ConsoleArguments {
     /// The port on 127.0.0.1. Default: a free one.
     #[arg(long, value_name = "PORT")]
     port: Option<u16>,
+
+    /// On SQS: list only this queue. Its URL or ARN needs no --broker.
+    #[arg(long, value_name = "QUEUE", conflicts_with = "team_config")]
+    queue: Option<String>,
 
     /// With --broker: read queues even if Redrive does not know the broker's product or version, their type, or a key
     /// of their policy. A setting that is known to lose messages still forbids reading.
@@ -132,8 +138,11 @@ async fn serve(arguments: &ConsoleArguments) -> Result<(), CommandError> {
     stop_on_signals(stop.clone())?;
     let stopping = stop.clone();
     let replays = if arguments.allow_writes { ", and cancelling any open replay" } else { "" };
-    let has_free_reads = arguments.broker.capabilities().has_free_reads;
-    let risk = if has_free_reads { "" } else { " A second Ctrl-C can reorder a queue that is being read." };
+    let risk = match arguments.broker.capabilities() {
+        broker if broker.has_free_reads => "",
+        broker if broker.has_leased_reads => " A second Ctrl-C can leave messages hidden for some minutes.",
+        _ => " A second Ctrl-C can reorder a queue that is being read.",
+    };
     tokio::spawn(async move {
         stopping.cancelled().await;
         eprintln!("Stopping{replays}.{risk}");
@@ -155,12 +164,13 @@ fn context_name(cluster: &Cluster) -> Option<String> {
 fn broker_source(
     arguments: &ConsoleArguments,
     broker: ReachedBroker,
+    only_queue: Option<String>,
 ) -> Result<ConsoleSource, ConsoleCommandError> {
     let access = arguments.broker.clone();
     let allows_unknown = arguments.allow_unknown_settings;
     access.refuse_flags([(
         "--allow-unknown-settings",
-        allows_unknown && access.capabilities().has_free_reads,
+        allows_unknown && !access.capabilities().has_exchanges,
     )])?;
     let restore = move |archive: &str, vhost: &str, queue: &str| {
         access.command_with(&["restore", archive], vhost, queue).to_string()
@@ -173,6 +183,7 @@ fn broker_source(
         .map_err(ConsoleCommandError::CurrentDirectory)?;
     Ok(ConsoleSource::Broker {
         broker: broker.into(),
+        only_queue,
         allows_unknown,
         trace_url: arguments.trace_url.clone(),
         frameworks: FrameworkFile::table(arguments.framework_headers.as_ref()),
@@ -183,12 +194,16 @@ fn broker_source(
 
 async fn source(arguments: &ConsoleArguments) -> Result<ConsoleSource, ConsoleCommandError> {
     let ConsoleArguments { broker, cluster, allow_unknown_settings, allow_writes, trace_url, .. } = arguments;
+    let only_queue = broker.only_queue(arguments.queue.as_deref())?;
     let flags = cluster.flags();
     if let Some((flag, _)) = flags.first().filter(|_| broker.is_given()) {
         return Err(ConsoleCommandError::ClusterFlagWithBroker(flag));
     }
     if let Some(endpoint) = broker.any_endpoint().await? {
-        return broker_source(arguments, ReachedBroker::direct(endpoint));
+        return broker_source(arguments, ReachedBroker::direct(endpoint), only_queue);
+    }
+    if only_queue.is_some() {
+        return Err(BrokerAccessError::QueueWithoutSqs.into());
     }
     if *allow_writes {
         return Err(ConsoleCommandError::WritesWithoutBroker);

@@ -8,7 +8,7 @@ use super::cluster::Cluster;
 use super::queue_access::QueueAccess;
 use super::replay::selection::{SelectionArguments, scan_limit, selection_gaps};
 use super::replay::text::{clean, is_invisible};
-use super::wording::worded;
+use super::wording::{capabilities, worded};
 use super::{CommandError, CommandOutcome, fail};
 use crate::actions::export::{ExportSummary, MessageExport};
 use crate::api::PolicyNeed;
@@ -19,7 +19,8 @@ use crate::replay::export::ExportedMessage;
 const AFTER_HELP: &str = "\
 The command writes one line for each selected message to standard output, and
 a summary to standard error. It requeues all messages, and RabbitMQ marks them
-as redelivered: see docs/reference/reading.md.
+as redelivered: see docs/reference/reading.md. On SQS a read hides the messages
+until it ends, raises their receive counts, and is billed.
 
 With a pipeline, a line has the body only if replayPolicy.allowBody is true. It
 has the headers in replayPolicy.visibleHeaders and auditHeaders, and those that
@@ -99,7 +100,13 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandEr
 
 fn totals(summary: &ExportSummary) -> String {
     let gaps = summary.coverage.gaps();
-    let bound = if gaps.iter().all(|gap| gap.messages().is_some()) { "" } else { "at least " };
+    let bound = if gaps.iter().any(|gap| gap.messages().is_none()) {
+        "at least "
+    } else if capabilities().has_leased_reads && !gaps.is_empty() {
+        "about "
+    } else {
+        ""
+    };
     // Another client may acknowledge the messages that it holds.
     let is_undisturbed = gaps.iter().all(|gap| matches!(gap, CoverageGap::BeyondScanLimit(_)));
     let assurance =

@@ -24,11 +24,14 @@ use crate::api::PolicyNeed;
 use crate::brokers::interface::ScanError;
 use crate::replay::cause::cause_of_id;
 use crate::replay::search::{TextSearch, TextSearchError};
+use crate::replay::sqs::is_fifo;
 use crate::replay::trace_link::TraceUrl;
 
 const AFTER_HELP: &str = "\
 The command requeues all messages, and RabbitMQ marks them as redelivered. It
-refuses a queue that a read could harm: see docs/reference/reading.md.
+refuses a queue that a read could harm: see docs/reference/reading.md. On SQS a
+read hides the messages until it ends, raises their receive counts, and is
+billed. The output then shows when the next message expires.
 
 The output begins with the causes of their failures, which include error texts.
 Each cause has its variants, what sets its bodies apart, and the values of the
@@ -52,6 +55,7 @@ Examples:
   redrive inspect --broker http://ann@localhost:15672 --vhost shop \\
     --queue orders.dead --password-file ./password
   redrive inspect --broker kafka://localhost:9092 --queue orders-dlt
+  redrive inspect --broker sqs://eu-west-1 --queue orders-dlq
   redrive inspect orders
   redrive inspect orders --search 4711
   redrive inspect orders --quarantine poison --samples 3 --show-bodies";
@@ -269,8 +273,12 @@ impl InspectArguments {
         let recovery_note = chosen.pipeline.as_ref().and_then(|pipeline| {
             recovery::recovery_note(pipeline, &chosen.queue.name, jiff::Timestamp::now())
         });
+        let knows_groups = is_fifo(&report.queue) && report.oldest.len() as u64 == report.shown();
+        let samples = report.oldest.iter().filter(|_| knows_groups);
         InspectCommands {
             recovery_note,
+            groups: samples.filter_map(|sample| sample.message_group.clone()).collect(),
+            without_target: report.without_target.clone(),
             client: self.queue.client_command(&chosen.queue, &self.cluster),
             replay: self.queue.replay_command(&chosen.queue, &self.broker, &self.cluster),
             filters: filters.into_iter().filter_map(|(flag, value)| Some((flag, value?))).collect(),

@@ -1,7 +1,12 @@
 //! Names of resources as kubectl takes them: `orders`, `rp/orders` or `retrypipeline.redrive.dev/orders`.
 
+use crate::replay::sqs::address::SqsAddress;
+
 /// Parses the name of a pipeline.
 pub(super) fn pipeline(text: &str) -> Result<String, String> {
+    if SqsAddress::is_meant(text) {
+        return Err("this is an address of SQS: write --broker before it".to_owned());
+    }
     name(text, ["retrypipeline", "retrypipelines", "rp"])
 }
 

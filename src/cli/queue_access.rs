@@ -12,6 +12,7 @@ use super::framework_file::FrameworkFile;
 use super::signals::stop_on_signals;
 use super::suggested_command::SuggestedCommand;
 use super::wording::worded;
+use crate::actions::leased_read::describe_effects;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
 use crate::api::{Category, PolicyNeed, ReplayFrom, RetryPipeline, TargetQueue};
@@ -60,7 +61,7 @@ pub(super) struct QueueArguments {
     parking_lot: bool,
 
     /// Use this queue or topic of --broker, without a cluster and a pipeline. With a pipeline, use this queue of its
-    /// deadLetter.additionalQueues.
+    /// deadLetter.additionalQueues. The URL or ARN of an SQS queue needs no --broker.
     #[arg(long, alias = "topic", value_name = "QUEUE", conflicts_with_all = ["quarantine", "parking_lot"])]
     queue: Option<String>,
 
@@ -143,7 +144,7 @@ impl QueueArguments {
         } else {
             let name = self.queue.clone().or_else(|| access.queue());
             let name = name.filter(|name| !name.is_empty()).ok_or(QueueAccessError::NoQueue)?;
-            let (broker, vhost) = access.find_queue(self.vhost.as_deref(), &name).await?;
+            let (broker, vhost, name) = access.find_queue(self.vhost.as_deref(), &name).await?;
             let mut queue = ReadableQueue::without_pipeline(vhost, name);
             check(&mut queue)?;
             Ok((queue, broker, None))
@@ -167,7 +168,7 @@ impl QueueAccess {
         }
         let (mut queue, broker, pipeline) = self.source.find(access, cluster, check).await?;
         let capabilities = broker.endpoint.capabilities();
-        if capabilities.has_free_reads {
+        if !capabilities.has_exchanges {
             let flags = [
                 ("--lift-delivery-limit", self.lift_delivery_limit),
                 ("--allow-unknown-settings", self.allow_unknown_settings),
@@ -218,6 +219,21 @@ pub(super) fn report_lock_wait(timeout: Duration) {
     eprintln!("waiting up to {}s until a replay or another reader releases the queue", timeout.as_secs());
 }
 
+/// For a command whose purpose is to read the queue. Prints the effects of a leased read.
+pub(super) fn request_read(queue: &mut ReadableQueue, broker: &ReachedBroker) {
+    queue.is_requested = true;
+    queue.on_wait = report_lock_wait;
+    if broker.endpoint.capabilities().has_leased_reads {
+        eprintln!("note: {}", describe_effects());
+        queue.on_wait = |timeout| {
+            eprintln!(
+                "waiting up to {}s for messages that the queue counts, but another reader may hide",
+                timeout.as_secs()
+            )
+        };
+    }
+}
+
 impl ChosenQueue {
     pub(super) async fn prepare(
         mut queue: ReadableQueue,
@@ -225,7 +241,7 @@ impl ChosenQueue {
         pipeline: Option<RetryPipeline>,
         lift_delivery_limit: bool,
     ) -> Result<Self, CommandError> {
-        queue.on_wait = report_lock_wait;
+        request_read(&mut queue, &broker);
         super::delivery_limit::offer_to_lift(&queue, &broker, lift_delivery_limit).await?;
         let stop = CancellationToken::new();
         stop_on_signals(stop.clone())?;

@@ -31,6 +31,7 @@ command refuses an export that lacks lines, bodies or headers, or whose lines
 differ from their fingerprints. It waits for a replay or another reader of the
 queue. If you run it twice, the queue has each message twice. From the archive
 of a killed replay, it restores only the messages that the audit file lists.
+SQS has no lock to wait for, and keeps the order only within FIFO groups.
 
 Exit codes:
   0  the broker has confirmed all messages

@@ -22,6 +22,7 @@ use super::table::table;
 use super::wording::worded;
 use super::{CommandError, CommandOutcome, fail};
 use crate::actions::error::ActionError;
+use crate::actions::missing::require_queue;
 use crate::actions::overview::OverviewMonitor;
 use crate::brokers::interface::BrokerError;
 
@@ -33,7 +34,8 @@ Secret. Otherwise they are the operator's, with their age.
 
 With --broker or REDRIVE_BROKER_URI it lists the dead-letter queues of that
 broker. It recognises them by routes and names, and reads no message of RabbitMQ.
-On Kafka a read changes nothing, so it also shows causes.
+On Kafka a read changes nothing, so it also shows causes. On SQS it reads no
+message: counts are approximate, and --watch repeats them every 20 seconds.
 
 Exit codes:
   0  the list is printed
@@ -42,6 +44,7 @@ Exit codes:
 
 Examples:
   redrive status --broker amqp://ann@localhost/shop
+  redrive status --broker sqs://eu-west-1
   redrive status -n shop --watch";
 
 /// The maximum number of table rows on a terminal.
@@ -57,6 +60,10 @@ pub(super) struct StatusArguments {
     /// With --broker: list only this vhost. Default: the vhost in the broker's address, or all.
     #[arg(long, value_name = "VHOST")]
     vhost: Option<String>,
+
+    /// On SQS: list only this queue. Its URL or ARN needs no --broker.
+    #[arg(long, value_name = "QUEUE")]
+    queue: Option<String>,
 
     /// Show all rows and more causes. With --broker, list the other queues too.
     #[arg(long)]
@@ -135,9 +142,11 @@ fn escape_strings(value: &Value) -> Value {
 }
 
 async fn show(arguments: &StatusArguments) -> Result<CommandOutcome, CommandError> {
+    let only_queue = arguments.broker.only_queue(arguments.queue.as_deref())?;
     let access = arguments.broker.clone().or_environment();
     let stop = CancellationToken::new();
-    let monitor = OverviewMonitor::new(stop.clone(), Duration::ZERO);
+    let mut monitor = OverviewMonitor::new(stop.clone(), Duration::ZERO);
+    monitor.only_queue = only_queue;
     let outcome = match arguments.cluster.flags().first() {
         None if access.is_given() => {
             access.refuse_flags([(
@@ -145,11 +154,14 @@ async fn show(arguments: &StatusArguments) -> Result<CommandOutcome, CommandErro
                 arguments.vhost.is_some() && !access.capabilities().has_vhosts,
             )])?;
             let broker = Arc::new(access.connect().await?);
+            if let Some(name) = &monitor.only_queue {
+                require_queue(&*broker.client(), "", name).await?;
+            }
             let vhost = arguments.vhost.clone().or_else(|| access.vhost());
             let read = async |wait| queues::read(arguments, &broker, vhost.as_deref(), &monitor, wait).await;
             print(arguments, read, BROKER_WAIT, &stop).await
         }
-        Some((flag, _)) if arguments.broker.is_given() => {
+        Some((flag, _)) if arguments.broker.is_given() || arguments.queue.is_some() => {
             Err(StatusCommandError::ClusterFlagWithBroker(flag).into())
         }
         _ if arguments.vhost.is_some() => Err(StatusCommandError::VhostWithoutBroker.into()),

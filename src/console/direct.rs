@@ -131,7 +131,8 @@ impl ConsoleReplay {
 
     /// Plans, waits for the user's confirmation, and runs. An error means that no message was touched.
     async fn run(&self, source: &QueueSource, directory: &Path) -> Result<ReplayReason, RefusalExplanation> {
-        let (queue, broker) = source.open().await.map_err(|error| error.to_string())?;
+        let (mut queue, broker) = source.open().await.map_err(|error| error.to_string())?;
+        queue.is_requested = true;
         let direct = Box::pin(DirectReplay::plan(
             &queue,
             broker.client(),

@@ -8,6 +8,7 @@ use super::scans::{QueueSource, Scans};
 use super::team::ReadScope;
 use crate::actions::cluster::Connected;
 use crate::actions::edit_examples::{EditExample, read_examples, scan_examples};
+use crate::actions::readable_queue::ReadableQueue;
 use crate::api::{DlqReplay, RetryPipeline};
 
 const MAX_READS: usize = 32;
@@ -31,13 +32,15 @@ pub(super) struct EditReads(Mutex<Vec<(EditReadKey, EditRead)>>);
 
 impl EditReads {
     /// Starts no read after the replay has started, because the first messages are then gone. The team console reads
-    /// through `granted`, and the local console with the user's own access to the Secret.
+    /// through `granted`, and the local console with the user's own access to the Secret. A requested read needs
+    /// `granted` in both.
     pub(super) async fn of_replay(
         &self,
         scans: &Scans,
         cluster: &Connected,
         replay: &DlqReplay,
         granted: Option<QueueSource>,
+        is_requested: bool,
     ) -> Option<EditRead> {
         let plan = replay.spec.edit().and(replay.plan())?.hash.clone();
         let pipeline = cluster.api::<RetryPipeline>().get_metadata(&replay.spec.pipeline_ref.name).await;
@@ -70,7 +73,8 @@ impl EditReads {
                     .await
                     .ok_or("interrupted")?
                     .map_err(|error| error.to_string())?;
-                scan_examples(&replay, pipeline, queue, &broker, &stop).await
+                scan_examples(&replay, pipeline, ReadableQueue { is_requested, ..queue }, &broker, &stop)
+                    .await
             };
             result.set(Box::pin(read).await)
         });

@@ -58,6 +58,9 @@ pub(super) struct MessageFilter {
     pub(super) header: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) id: String,
+    /// The id of a message group.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(super) group: String,
     /// Comma-separated fingerprints. Each matches one message, even if the queue has identical messages.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) fingerprint: String,
@@ -164,6 +167,7 @@ impl MessageFilter {
             expression: self.body_trait().map_err(FilterError::BodyTrait)?.map(|wanted| wanted.expression()),
             headers: header.into_iter().collect::<Result<_, _>>()?,
             message_ids: given(&self.id).into_iter().collect(),
+            routing_keys: given(&self.group).into_iter().collect(),
             fingerprints,
             newer_than: age(&self.newer)?,
             older_than: age(&self.older)?,
@@ -210,6 +214,7 @@ impl MessageFilter {
                 && self.scan.is_none_or(|scan| index.arrivals.scan_of(*position) <= scan)
                 && (self.cause.is_empty() || row.has_cause(&self.cause))
                 && (self.id.is_empty() || row.id.as_deref().map(str::trim) == Some(self.id.trim()))
+                && (self.group.is_empty() || *row.routing_key == *self.group)
                 && (self.header.is_empty() || row.headers.iter().any(|header| **header == self.header))
                 && newer_than.is_none_or(|most| age.is_some_and(|age| age < most.to_std()))
                 && older_than.is_none_or(|least| age.is_some_and(|age| age > least.to_std()))
@@ -332,6 +337,7 @@ fn selection_flags(select: &Selection) -> String {
     let flags = (select.causes.iter().map(|id| ("cause", id.clone())))
         .chain(select.headers.iter().map(|(name, value)| ("header", format!("{name}={value}"))))
         .chain(select.expression.iter().map(|expression| ("expression", expression.clone())))
+        .chain(select.routing_keys.iter().map(|group| ("message-group", group.clone())))
         .chain(select.message_ids.iter().map(|id| ("message-id", id.clone())))
         .chain(select.fingerprints.iter().map(|fingerprint| ("fingerprint", fingerprint.clone())))
         .chain(select.failed_after.iter().map(|time| ("failed-after", time.0.to_string())))

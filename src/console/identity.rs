@@ -25,7 +25,7 @@ pub(super) struct ConsoleIdentity {
     /// `Cluster` or `Broker`.
     pub(super) kind: &'static str,
     pub(super) name: String,
-    /// `None` until the API server has reported it.
+    /// `None` until the API server or the broker has reported it.
     pub(super) user: Option<String>,
 }
 
@@ -45,6 +45,13 @@ pub(super) async fn provide(State(console): State<Arc<Console>>, request: Reques
             let identity =
                 ConsoleIdentity { kind: "Cluster", name: team.name.clone(), user: Some(user.name.clone()) };
             return user.scope(IDENTITY.scope(identity, next.run(request))).await;
+        }
+        // Only the broker knows whose credentials the SDK has found, and thereby in which account the queues are.
+        ConsoleSource::Broker { broker, .. } if broker.endpoint.capabilities().has_resource_names => {
+            let client = broker.client();
+            let user = console.user.get_or_try_init(|| client.user());
+            let user = tokio::time::timeout(TIMEOUT, user).await.ok().and_then(Result::ok).cloned();
+            ConsoleIdentity { kind: "Broker", name: broker.endpoint.base_url(), user }
         }
         ConsoleSource::Broker { broker, .. } => ConsoleIdentity {
             kind: "Broker",

@@ -7,7 +7,7 @@ mod records;
 mod search;
 
 use std::cell::RefCell;
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use self::arrivals::RowArrivals;
@@ -16,6 +16,7 @@ use self::details::SHOWN_BODY_BYTES;
 use self::failure_times::FailureTimes;
 use self::records::CompressedRecords;
 pub(super) use self::search::ContentQuery;
+use crate::actions::expiry::OldestSend;
 use crate::actions::header_names::HeaderNameSample;
 use crate::actions::plan_listing::ListedMessage;
 use crate::actions::readable_queue::ReadableQueue;
@@ -26,6 +27,7 @@ use crate::replay::framework::redelivery_warning;
 use crate::replay::message::{Message, truncate};
 use crate::replay::record::is_record;
 use crate::replay::search::{SearchGaps, SearchableText};
+use crate::replay::sqs::{MissingTarget, SqsView, is_sqs_message, missing_target};
 use crate::replay::statistics::MessageStatistics;
 use crate::replay::{body, origin};
 use crate::topology::routes::roles::QueueRoutes;
@@ -52,6 +54,7 @@ pub(super) struct MessageRow {
     pub(super) id: Option<Box<str>>,
     /// `None` if the key is hidden or missing.
     pub(super) key: Option<Box<str>>,
+    /// On SQS, the message group; empty without one.
     pub(super) routing_key: Arc<str>,
     /// The error type or the reason, and the error message after a colon.
     pub(super) error: Arc<str>,
@@ -95,6 +98,9 @@ pub(super) struct MessageIndex {
     pub(super) header_names: HeaderNameSample,
     /// The records for which neither a header nor a pipeline names a work topic.
     pub(super) without_topic: u64,
+    /// The same for SQS messages, by reason.
+    pub(super) without_target: BTreeMap<MissingTarget, u64>,
+    pub(super) oldest_send: OldestSend,
     pub(super) gaps: SearchGaps,
     /// The gaps of a search for a key.
     pub(super) key_gaps: SearchGaps,
@@ -137,6 +143,8 @@ impl MessageIndex {
             redelivery_warning: None,
             header_names: HeaderNameSample::default(),
             without_topic: 0,
+            without_target: BTreeMap::new(),
+            oldest_send: OldestSend::default(),
             gaps: SearchGaps::default(),
             key_gaps: SearchGaps::default(),
             has_exact_bodies: true,
@@ -164,6 +172,7 @@ impl MessageIndex {
             return;
         }
         self.add_header_hints(&message);
+        self.oldest_send.add(&message);
         if self.rows.len() >= MAX_ROWS
             || self.row_bytes >= MAX_ROW_BYTES
             || self.bytes() >= self.max_bytes / 8 * 7
@@ -198,6 +207,12 @@ impl MessageIndex {
     fn add_header_hints(&mut self, message: &Message) {
         if !self.queue.is_isolated {
             self.header_names.add(message, &self.queue.frameworks);
+        }
+        if self.queue.pipeline.is_none()
+            && is_sqs_message(&message.properties)
+            && self.queue.failure_context().return_queue(message).is_none()
+        {
+            *self.without_target.entry(missing_target(message, &self.queue.frameworks)).or_default() += 1;
         }
         if self.queue.pipeline.is_none() && is_record(&message.properties) {
             self.without_topic += u64::from(self.queue.failure_context().return_queue(message).is_none());
@@ -249,7 +264,10 @@ impl MessageIndex {
             .flatten();
         let error =
             text.map_or_else(|| cause.summary().to_owned(), |text| format!("{}: {text}", cause.summary()));
-        let key = origin::origin(message).map(|origin| origin.routing_key);
+        let key = match SqsView::of(&message.properties) {
+            Some(view) => Some(view.group.unwrap_or_default().to_owned()),
+            None => origin::origin(message).map(|origin| origin.routing_key),
+        };
         MessageRow {
             fingerprint,
             cause: self.share(cause_id),

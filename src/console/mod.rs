@@ -81,7 +81,11 @@ fn router(console: &Arc<Console>) -> Router {
     let missing =
         || async { PageError(ActionError::NotFound("the console has no page at this address".to_owned())) };
     // Other sites can link to the team console, and a link must not start an export.
-    let export = if console.team().is_some() { post(export::download) } else { get(export::download) };
+    let export = if console.team().is_some() {
+        post(export::download)
+    } else {
+        get(export::download).post(export::download)
+    };
     Router::new()
         .route("/", get(overview::show))
         .route(&queue, get(queue::show).post(queue::scan_again))

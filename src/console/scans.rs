@@ -23,6 +23,8 @@ use super::index::MessageIndex;
 use super::team::{QueueAccess, ScanLimits};
 use crate::actions::cluster::Connected;
 use crate::actions::error::ActionError;
+use crate::actions::expiry::NextExpiry;
+use crate::actions::leased_read::{BILLED_COUNT_PAUSE, permit_read};
 use crate::actions::overview::{CauseReader, pause_after};
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
@@ -30,7 +32,7 @@ use crate::actions::retries::ApplicationRetries;
 use crate::actions::{credentials, list};
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
-use crate::brokers::interface::{LedgerState, MessageVisitor};
+use crate::brokers::interface::{Capabilities, LedgerState, MessageVisitor};
 use crate::replay::coverage::ReadCoverage;
 use crate::replay::fill_level::FillLevel;
 use crate::replay::framework::FrameworkTable;
@@ -118,6 +120,13 @@ impl QueueSource {
         if let Self::Pipeline { access, .. } = self { access } else { &QueueAccess::Local }
     }
 
+    fn capabilities(&self) -> Capabilities {
+        match self {
+            Self::Pipeline { pipeline, .. } => pipeline.spec.broker.capabilities(),
+            Self::Broker { broker, .. } => broker.endpoint.capabilities(),
+        }
+    }
+
     /// Fails while a replay without an adaptive pace reads the queue.
     pub(super) async fn open(&self) -> Result<(ReadableQueue, Arc<ReachedBroker>), QueueScanError> {
         match self {
@@ -194,6 +203,11 @@ pub(super) struct ScanProgress {
     /// Whether the scan reads without the queue's lock.
     pub(super) is_unlocked: bool,
     pub(super) ledger: Option<LedgerState>,
+    pub(super) next_expiry: Option<NextExpiry>,
+    /// For how long the read waits for hidden messages, once it does.
+    pub(super) hidden_wait: Option<std::time::Duration>,
+    /// Set if a leased read could not release all messages.
+    pub(super) release_warning: Option<String>,
     /// `None` while the scan runs.
     pub(super) result: Option<Result<(), QueueScanError>>,
     /// The messages in the pipeline's queues, including those that a reader holds; empty if the broker doesn't answer.
@@ -213,7 +227,7 @@ pub(super) struct ScanProgress {
     /// The scan that pages show until this one starts reading, which a replay can delay for hours. An automatic read
     /// keeps it until its end, if both fit into memory.
     previous: Option<Arc<QueueScan>>,
-    is_outdated: bool,
+    pub(super) is_outdated: bool,
     can_serve_overview: bool,
     /// The team console does not repeat the scan before this time.
     not_before: Option<Timestamp>,
@@ -229,6 +243,11 @@ impl ScanProgress {
     /// Whether its rows are about to change.
     pub(super) fn is_pending(&self) -> bool {
         self.result.is_none() || self.next == Some(NextScan::Waiting)
+    }
+
+    /// Whether the queue has no scan, and gets one only on request.
+    pub(super) fn awaits_request(&self) -> bool {
+        matches!(self.result, Some(Err(QueueScanError::Unrequested(_))))
     }
 
     /// The earliest time of the next scan, if that is still ahead.
@@ -299,6 +318,13 @@ impl QueueScan {
         })
     }
 
+    /// A scan that has not started, and is not shared.
+    fn refused(source: &QueueSource, why: QueueScanError) -> Arc<Self> {
+        let scan = Self::new(source.clone(), Timestamp::now(), None, ScanTrigger::Page);
+        scan.end(Err(why), None);
+        scan
+    }
+
     fn shown(self: &Arc<Self>) -> Arc<Self> {
         self.progress().previous.clone().unwrap_or_else(|| self.clone())
     }
@@ -356,7 +382,9 @@ impl QueueScan {
         let now = Timestamp::now();
         let broker = {
             let mut progress = self.progress();
-            let is_due = progress.checked.is_none_or(|time| now.duration_since(time) >= CHECK_INTERVAL);
+            let is_billed = source.capabilities().has_leased_reads;
+            let interval = if is_billed { BILLED_COUNT_PAUSE } else { CHECK_INTERVAL.unsigned_abs() };
+            let is_due = progress.checked.is_none_or(|time| time <= now - interval);
             let Some(broker) = progress.broker.clone().filter(|_| is_due) else { return };
             // No other check is due until this one has ended.
             progress.checked = Some(Timestamp::MAX);
@@ -417,16 +445,19 @@ impl QueueScan {
         let (mut queue, broker) =
             scans.stop.run_until_cancelled(self.source.open()).await.ok_or(QueueScanError::Stopped)??;
         self.progress().broker = Some(broker.clone());
+        queue.is_requested = self.trigger == ScanTrigger::Request;
         if self.trigger == ScanTrigger::DepthChange {
             queue.reader.is_periodic = true;
             // The reads of other queues wait meanwhile.
             queue.lock_timeout = CHECK_INTERVAL.unsigned_abs();
         }
         let open = queue.open_with_routes(&*broker.client(), "redrive console", &scans.stop).await;
-        let open = open.map_err(|error| match self.source.pipeline() {
+        let mut open = open.map_err(|error| match self.source.pipeline() {
             Some(_) => QueueScanError::Broker(broker.explain(error)),
             None => QueueScanError::Broker(broker.explain_scan(&error, false)),
         })?;
+        let waiting = self.clone();
+        open.on_wait(Box::new(move |wait| waiting.progress().hidden_wait = Some(wait)));
         // The index needs the number of messages in advance. The read reports an error again.
         let _ = scans.stop.run_until_cancelled(open.count_ready()).await;
         let state = open.state().unwrap_or_default();
@@ -454,7 +485,12 @@ impl QueueScan {
             Some((overview, pipeline)) => {
                 overview.share_read(pipeline, &*open, queues, SCAN_LIMIT, self.clone()).await
             }
-            None => open.scan(SCAN_LIMIT, &scans.stop, self.clone()).await.map(|scan| scan.coverage),
+            None => open.scan(SCAN_LIMIT, &scans.stop, self.clone()).await.map(|scan| {
+                if self.source.capabilities().has_leased_reads {
+                    self.progress().end_leased_read(&scan, state);
+                }
+                scan.coverage
+            }),
         };
         open.close().await;
         let mut progress = self.progress();
@@ -550,12 +586,10 @@ impl Scans {
     }
 
     /// The last scan of a queue. A new one starts if the user requests it, if a replay has ended since, if the
-    /// depth has changed, or some time after a failure. A refused user gets a failed scan that is not shared.
+    /// depth has changed, or some time after a failure. A leased read starts only on request.
     pub(super) fn current(self: &Arc<Self>, source: &QueueSource, is_requested: bool) -> Arc<QueueScan> {
         if let Some(why) = source.access().refusal() {
-            let scan = QueueScan::new(source.clone(), Timestamp::now(), None, ScanTrigger::Page);
-            scan.end(Err(ActionError::Forbidden(why.to_owned()).into()), None);
-            return scan;
+            return QueueScan::refused(source, ActionError::Forbidden(why.to_owned()).into());
         }
         let mut recent = self.lock();
         let now = Timestamp::now();
@@ -569,7 +603,11 @@ impl Scans {
             .iter()
             .position(|scan| scan.source.is_same(source))
             .map(|position| recent.remove(position));
-        let trigger = last.as_ref().and_then(next_trigger);
+        let trigger = match permit_read(source.capabilities(), is_requested) {
+            Ok(()) => last.as_ref().and_then(next_trigger),
+            Err(_) if last.is_some() => None,
+            Err(refusal) => return QueueScan::refused(source, refusal.into()),
+        };
         let scan = last.clone().filter(|_| trigger.is_none()).unwrap_or_else(|| {
             let first = if is_requested { ScanTrigger::Request } else { ScanTrigger::Page };
             let scan = QueueScan::new(source.clone(), now, last.as_ref(), trigger.unwrap_or(first));
@@ -614,7 +652,7 @@ impl Scans {
         self.current(source, false)
     }
 
-    /// Makes the next page read the queue again.
+    /// Makes the next page read the queue again, or offer that if reads need a request.
     pub(super) fn mark_outdated(&self, source: &QueueSource) {
         if let Some(scan) = self.lock().iter().find(|scan| scan.source.is_same(source)) {
             scan.progress().is_outdated = true;
@@ -636,7 +674,10 @@ impl Scans {
             for other in dropped.into_iter().map(|position| others[position].shown()) {
                 let mut progress = other.progress();
                 if progress.index.take().is_some() {
-                    progress.result = Some(Err(QueueScanError::EvictedUntilNextRead));
+                    progress.result = Some(Err(match permit_read(other.source.capabilities(), false) {
+                        Ok(()) => QueueScanError::EvictedUntilNextRead,
+                        Err(_) => QueueScanError::EvictedUntilRequest,
+                    }));
                     progress.is_outdated = true;
                 }
             }

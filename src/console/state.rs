@@ -49,6 +49,8 @@ pub(crate) enum ConsoleSource {
     /// The queues of a broker.
     Broker {
         broker: Arc<ReachedBroker>,
+        /// The only queue that the first page lists.
+        only_queue: Option<String>,
         allows_unknown: bool,
         frameworks: FrameworkTable,
         key: Option<KeyLocation>,
@@ -72,7 +74,7 @@ pub(super) struct Console {
     pub(super) monitor: OverviewMonitor,
     pub(super) edit_reads: EditReads,
     pub(super) restores: ConsoleRestores,
-    /// The name under which the API server knows the user of a local console.
+    /// The name under which the API server or the broker knows the user of a local console.
     pub(super) user: OnceCell<String>,
 }
 
@@ -97,7 +99,8 @@ impl Console {
             }
             None => OverviewMonitor::new(stop, std::time::Duration::ZERO),
         };
-        if let ConsoleSource::Broker { frameworks, .. } = &source {
+        if let ConsoleSource::Broker { frameworks, only_queue, .. } = &source {
+            monitor.only_queue.clone_from(only_queue);
             monitor.set_frameworks(frameworks.clone());
         }
         scans.overview = limits.map(|_| monitor.cause_reader());
@@ -250,6 +253,11 @@ impl Console {
             } else {
                 self.pipeline_queue(&scope, &name, filter.queue()?).await?
             };
+        if !filter.group.is_empty() && !super::wording::capabilities().has_message_groups {
+            return Err(PageError::invalid(
+                "this broker has no message groups: remove group from the address",
+            ));
+        }
         source.access().require_visible(&MessageData::read_by_filter(filter))?;
         let trace_url = match &self.source {
             ConsoleSource::Broker { trace_url, .. } => trace_url.clone(),

@@ -32,10 +32,18 @@ pub(crate) struct CauseReport {
     pub(crate) routing_key: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) message_type: Option<String>,
+    /// The queue whose redrive policy has moved the messages.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) source_queue: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) first_failure: Option<Timestamp>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) last_failure: Option<Timestamp>,
+    /// Instead of the times of failure, which a redrive policy does not record.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) first_sent: Option<Timestamp>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) last_sent: Option<Timestamp>,
     pub(crate) activity: CauseActivity,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) min_attempts: Option<u64>,
@@ -119,6 +127,7 @@ impl CauseReport {
             count,
             share: count as f64 / counted.max(1) as f64,
             summary: cause.summary().to_owned(),
+            source_queue: cause.source_queue().map(str::to_owned),
             first_failure: first.and_then(timestamp),
             last_failure: last.and_then(timestamp),
             min_attempts,
@@ -129,15 +138,29 @@ impl CauseReport {
         };
         match cause {
             Cause::Error { error_type, pattern } => Self { error_type, pattern, ..report },
+            Cause::Unreported { message_type, .. } if report.source_queue.is_some() => Self {
+                first_sent: report.first_failure,
+                last_sent: report.last_failure,
+                first_failure: None,
+                last_failure: None,
+                message_type,
+                ..report
+            },
             Cause::Unreported { routing_key, message_type, .. } => {
                 Self { routing_key: Some(routing_key), message_type, ..report }
             }
         }
     }
 
+    /// The first and last time of failure, or else of sending.
+    pub(crate) fn period(&self) -> (Option<Timestamp>, Option<Timestamp>) {
+        (self.first_failure.or(self.first_sent), self.last_failure.or(self.last_sent))
+    }
+
     pub(super) fn set_activity(&mut self, is_complete: bool, read: Timestamp) {
         let seconds = |time: Timestamp| time.as_second().unsigned_abs();
-        let times = self.first_failure.map(seconds).zip(self.last_failure.map(seconds));
+        let (first, last) = self.period();
+        let times = first.map(seconds).zip(last.map(seconds));
         self.activity =
             CauseActivity::of(&CauseEvidence { times, count: self.count, is_complete, read }, read);
     }
@@ -157,6 +180,7 @@ impl CauseReport {
             &mut self.error_type,
             &mut self.pattern,
             &mut self.routing_key,
+            &mut self.source_queue,
             &mut self.message_type,
             &mut self.trace_url,
         ]

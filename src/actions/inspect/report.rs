@@ -7,10 +7,12 @@ use serde::{Serialize, Serializer};
 
 use super::causes::CauseReport;
 use super::sample::MessageSample;
+use crate::actions::expiry::NextExpiry;
 use crate::api::Bucket;
 use crate::replay::coverage::ReadCoverage;
 use crate::replay::framework::CustomFrameworkRow;
 use crate::replay::sketch::TopValues;
+use crate::replay::sqs::MissingTarget;
 use crate::replay::statistics::MessageStatistics;
 use crate::topology::routes::roles::QueueRoutes;
 
@@ -24,6 +26,9 @@ pub(crate) struct InspectReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) messages: Option<u64>,
     pub(crate) read: u64,
+    /// Of the whole queue, whatever the filters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) next_expiry: Option<NextExpiry>,
     /// When the read began.
     #[serde(skip)]
     pub(crate) time: Timestamp,
@@ -87,6 +92,9 @@ pub(crate) struct InspectReport {
     /// By cause id, how many of those messages an alternate exchange has collected.
     #[serde(skip)]
     pub(crate) unroutable: HashMap<String, u64>,
+    /// By reason and cause id, the messages that must not be taken for those of the queue's only work queue.
+    #[serde(skip)]
+    pub(crate) without_target: BTreeMap<MissingTarget, HashMap<String, u64>>,
     #[serde(skip)]
     pub(crate) routes: QueueRoutes,
     #[serde(rename = "routes", skip_serializing_if = "Vec::is_empty")]

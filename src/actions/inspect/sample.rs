@@ -10,6 +10,7 @@ use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::{HeaderValue, Message};
 use crate::replay::origin;
 use crate::replay::record::RecordView;
+use crate::replay::sqs::SqsView;
 
 /// The longest body that is shown whole, in bytes.
 const MAX_BODY: usize = 1_024;
@@ -30,6 +31,14 @@ pub(crate) struct MessageSample {
     /// The key of a Kafka record. It is shown with the body.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) record_key: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) message_group: Option<String>,
+    /// The start of its retention period.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) sent: Option<Timestamp>,
+    /// The data types of `headers`, except for plain strings.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) attribute_types: Vec<(String, String)>,
     /// The exchange and the routing key of the first publish.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) origin: Option<MessageOrigin>,
@@ -85,6 +94,8 @@ impl MessageSample {
             let value = message.properties.header(name).and_then(HeaderValue::printed)?;
             Some((name.clone(), short(&value)))
         };
+        let sqs = SqsView::of(&message.properties);
+        let data_type = |name: &String| Some((name.clone(), short(sqs?.listed_type(name)?)));
         let shows_body = with_body && !failure.is_ambiguous(queues);
         let record = RecordView::of(&message.properties).filter(|_| shows_body);
         Self {
@@ -103,6 +114,9 @@ impl MessageSample {
             error_type: frameworks.error_type(message).map(|error| short(&error)),
             headers: headers.iter().filter_map(value).collect(),
             key: None,
+            message_group: sqs.and_then(|view| view.group).map(short),
+            sent: sqs.and_then(|view| timestamp(view.sent_at? / 1_000)),
+            attribute_types: headers.iter().filter_map(data_type).collect(),
             record_key: record.and_then(|record| record.key).map(body),
             trace_url: None,
             matched: None,
@@ -116,6 +130,9 @@ impl MessageSample {
             fingerprint: _,
             key,
             record_key,
+            message_group,
+            sent: _,
+            attribute_types,
             origin,
             reason,
             first_queue,
@@ -129,8 +146,8 @@ impl MessageSample {
         } = self;
         let matched = matched.iter_mut().flat_map(|matched| [&mut matched.field, &mut matched.excerpt]);
         let origin = origin.iter_mut().flat_map(|origin| [&mut origin.exchange, &mut origin.routing_key]);
-        let headers = headers.iter_mut().flat_map(|(name, value)| [name, value]);
-        [id, key, record_key, reason, first_queue, error_type, body, trace_url]
+        let headers = headers.iter_mut().chain(attribute_types).flat_map(|(name, value)| [name, value]);
+        [id, key, record_key, message_group, reason, first_queue, error_type, body, trace_url]
             .into_iter()
             .flatten()
             .chain(origin)

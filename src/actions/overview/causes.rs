@@ -19,6 +19,7 @@ use tokio_util::task::TaskTracker;
 use super::cache::{AnswerCache, CachedAnswer, OverviewAttempt};
 use super::rows::{CauseLine, CauseList, DataAge};
 use super::watched_broker::{REQUEST_PAUSE, SETTINGS_AGE};
+use crate::actions::leased_read::{UnrequestedRead, permit_read};
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::{DeadLetterSurvey, RetryPipeline, timestamp};
 use crate::brokers::interface::{CoveredScan, DeadLetterQueue, OpenOptions, ScanError};
@@ -57,6 +58,8 @@ pub(super) enum CauseReadError {
     DeliveryLimit,
     #[error("the broker has not reported the size of the queue")]
     UnknownSize,
+    #[error(transparent)]
+    Unrequested(#[from] UnrequestedRead),
     #[error(transparent)]
     Scan(Box<ScanError>),
 }
@@ -128,6 +131,7 @@ impl CauseRead {
             age,
             messages: self.messages,
             missing: 0,
+            next_expiry: None,
             is_complete: self.is_complete,
             oldest: self.oldest,
             causes,
@@ -159,6 +163,7 @@ pub(super) fn list_of_survey(survey: &DeadLetterSurvey) -> Option<CauseList> {
         age: DataAge::Earlier(survey.surveyed.0),
         messages,
         missing: 0,
+        next_expiry: None,
         is_complete: survey.incomplete.is_none(),
         oldest: survey.oldest.as_ref().map(|time| time.0),
         causes: causes.collect(),
@@ -241,6 +246,7 @@ async fn read_queue(
     stop: CancellationToken,
 ) -> Result<CauseRead, CauseReadError> {
     let client = broker.client();
+    permit_read(client.capabilities(), false)?;
     let name = pipeline.spec.dead_letter_name();
     let reader = ReaderOptions { is_periodic: true, ..pipeline.spec.reader_options() };
     let open = client.open(pipeline.spec.vhost(), &name, OpenOptions::new("redrive status", reader));

@@ -104,6 +104,8 @@ pub(super) enum LiveCountError {
         "its broker names further addresses, which are contacted only on request, so use redrive inspect"
     )]
     AdvertisedAddresses,
+    #[error("each request to its broker is billed")]
+    Billed,
     #[error("one list uses at most {MAX_BROKERS} broker users, so choose a namespace")]
     TooManyBrokers,
     #[error("the dead-letter queue is new, missing or unavailable")]
@@ -191,6 +193,10 @@ impl BrokerConnections {
         used: &mut HashSet<BrokerLogin>,
         attempt: &OverviewAttempt,
     ) -> Result<PipelineConnection, LiveCountError> {
+        // The operator already pays for a count, and a tenant's spec must not put the user's own identity to use.
+        if pipeline.spec.broker.capabilities().has_leased_reads {
+            return Err(LiveCountError::Billed);
+        }
         // The operator can't vouch for each bootstrap server, advertised broker, registry and token endpoint.
         if !connector.trusts_addresses() && pipeline.spec.broker.capabilities().advertises_addresses {
             return Err(LiveCountError::AdvertisedAddresses);

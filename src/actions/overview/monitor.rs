@@ -40,6 +40,8 @@ pub(crate) struct ClusterQuery<'a> {
 pub(crate) struct OverviewMonitor {
     connections: BrokerConnections,
     only_broker: OnceLock<WatchedBroker>,
+    /// The only queue to list, on a broker whose requests are billed.
+    pub(crate) only_queue: Option<String>,
     causes: CauseReader,
     free_causes: FreeCauseReader,
 }
@@ -50,6 +52,7 @@ impl OverviewMonitor {
         Self {
             connections: BrokerConnections::new(),
             only_broker: OnceLock::new(),
+            only_queue: None,
             free_causes: FreeCauseReader::new(stop.clone()),
             causes: CauseReader::new(stop, min_read_pause),
         }
@@ -78,8 +81,10 @@ impl OverviewMonitor {
         vhost: Option<&str>,
         wait: Duration,
     ) -> DeadLetterOverview {
-        let broker =
-            self.only_broker.get_or_init(|| WatchedBroker::new(broker.clone(), broker.endpoint.base_url()));
+        let broker = self.only_broker.get_or_init(|| {
+            WatchedBroker::new(broker.clone(), broker.endpoint.base_url())
+                .with_only_queue(self.only_queue.clone())
+        });
         let build = |attempt: &OverviewAttempt| {
             let mut overview = DeadLetterOverview { now: attempt.now, ..DeadLetterOverview::default() };
             let vhosts =
@@ -137,6 +142,7 @@ impl OverviewMonitor {
             live: None,
             retrying: Err(match pipeline.spec.broker.kafka() {
                 Some(_) => RetryCountError::InRetryTopics,
+                None if pipeline.spec.broker.capabilities().has_leased_reads => RetryCountError::InWorkQueue,
                 None => RetryCountError::NotCounted,
             }),
             has_replay: replayed.contains(&queue_of(pipeline)),

@@ -12,6 +12,7 @@ use super::dead_letter_queue;
 use super::rows::{DataAge, PipelineRow};
 use super::watched_broker::{LiveDepth, value_of};
 use crate::actions::error::ActionError;
+use crate::actions::leased_read::permit_read;
 use crate::actions::retries::{RetryCount, shows_all_failures};
 use crate::api::{QueueDepth, QueueRole, RetryPipeline};
 use crate::replay::depth_trend::DepthTrend;
@@ -167,7 +168,10 @@ impl CountedPipeline {
         let why_not_surveyed = || {
             let why = survey.and_then(|survey| survey.not_surveyed.as_deref());
             let is_missing = causes.is_none() && depth > Some(0);
-            is_missing.then(|| why.unwrap_or("the operator has not read the queue").to_owned())
+            is_missing.then(|| match permit_read(self.pipeline.spec.broker.capabilities(), false) {
+                Ok(()) => why.unwrap_or("the operator has not read the queue").to_owned(),
+                Err(refusal) => refusal.to_string(),
+            })
         };
         PipelineRow {
             pipeline: self.pipeline.clone(),

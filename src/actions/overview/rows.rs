@@ -9,6 +9,7 @@ use kube::ResourceExt;
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
+use crate::actions::expiry::{NextExpiry, describe_bound};
 use crate::actions::retries::RetryCount;
 use crate::api::{DlqReplay, RetryPipeline};
 use crate::brokers::interface::{BrokerError, DiscoveredQueue};
@@ -104,6 +105,19 @@ pub(crate) struct PipelineRow {
     pub(crate) why_not_read: Option<String>,
 }
 
+impl PipelineRow {
+    /// Only for a queue that has messages, and no survey that shows their age.
+    pub(crate) fn expiry_bound(&self) -> Option<String> {
+        let retention = self.pipeline.status.as_ref()?.effective.as_ref()?.dead_letter.retention?;
+        (self.is_approximate() && self.dead_letters != Some(0))
+            .then(|| describe_bound(retention.to_std().as_secs()))
+    }
+
+    pub(crate) fn is_approximate(&self) -> bool {
+        self.pipeline.spec.broker.capabilities().has_leased_reads
+    }
+}
+
 /// The causes from one read. Their age can differ from that of their pipeline's count.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -117,6 +131,8 @@ pub(crate) struct CauseList {
     #[serde(rename = "complete")]
     pub(crate) is_complete: bool,
     pub(crate) oldest: Option<Timestamp>,
+    #[serde(skip)]
+    pub(crate) next_expiry: Option<NextExpiry>,
     /// New causes first, then those that still fail, then the largest.
     #[serde(rename = "items")]
     pub(crate) causes: Vec<CauseLine>,
@@ -179,6 +195,8 @@ pub(crate) struct QueueOverviewRow {
     pub(crate) queue: DiscoveredQueue,
     /// The value for `--broker`, without credentials.
     pub(crate) broker: String,
+    #[serde(rename = "approximate", skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_approximate: bool,
     /// Whether a retry queue of its work queues has messages.
     #[serde(skip)]
     pub(crate) has_retries: bool,
@@ -189,6 +207,13 @@ pub(crate) struct QueueOverviewRow {
     /// Only on a broker whose reads are free.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) causes: Option<CauseList>,
+}
+
+impl QueueOverviewRow {
+    /// `None` for an empty queue, and for one without a known retention period.
+    pub(crate) fn expiry_bound(&self) -> Option<String> {
+        self.queue.retention_seconds.filter(|_| self.queue.messages != Some(0)).map(describe_bound)
+    }
 }
 
 impl DeadLetterOverview {
@@ -205,6 +230,11 @@ impl DeadLetterOverview {
         });
         let others = self.queues.iter().filter(|row| row.queue.routes.role.keeps_messages());
         BTreeMap::from_iter(depths).into_values().chain(others.filter_map(|row| row.queue.messages)).sum()
+    }
+
+    pub(crate) fn has_approximate_counts(&self) -> bool {
+        self.pipelines.iter().any(PipelineRow::is_approximate)
+            || self.queues.iter().any(|row| row.is_approximate)
     }
 
     pub(crate) fn is_live(&self) -> bool {

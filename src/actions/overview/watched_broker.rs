@@ -1,5 +1,7 @@
 //! What one broker has reported to one broker user: its vhosts, and the counts, routes and trends of their queues.
 
+mod billed;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -9,6 +11,7 @@ use tokio::sync::Semaphore;
 
 use super::cache::{AnswerCache, CachedAnswer, OverviewAttempt, lock};
 use super::rows::{DataAge, DeadLetterOverview, QueueOverviewRow, UnlistedVhost};
+use crate::actions::leased_read::BILLED_COUNT_PAUSE;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::retries::{ApplicationRetryQueues, RetryCount, RetryCountError, count_retries};
 use crate::api::RetryPipeline;
@@ -33,6 +36,7 @@ pub(super) struct WatchedBroker {
     pub(super) reached: Arc<ReachedBroker>,
     /// The address before any port is forwarded.
     pub(super) url: String,
+    only_queue: Option<String>,
     count_turns: Arc<Semaphore>,
     other_turns: Arc<Semaphore>,
     vhosts: BrokerCache<(), Vec<String>>,
@@ -62,14 +66,16 @@ impl LiveDepth {
 
 impl WatchedBroker {
     pub(super) fn new(reached: Arc<ReachedBroker>, url: String) -> Self {
+        let is_billed = reached.endpoint.capabilities().has_leased_reads;
         Self {
             reached,
             url,
+            only_queue: None,
             count_turns: Arc::new(Semaphore::new(PARALLEL_REQUESTS)),
             other_turns: Arc::new(Semaphore::new(PARALLEL_REQUESTS)),
             vhosts: AnswerCache::new(REQUEST_PAUSE),
-            counts: AnswerCache::new(COUNT_PAUSE),
-            routes: AnswerCache::new(REQUEST_PAUSE),
+            counts: AnswerCache::new(if is_billed { BILLED_COUNT_PAUSE } else { COUNT_PAUSE }),
+            routes: AnswerCache::new(if is_billed { BILLED_COUNT_PAUSE } else { REQUEST_PAUSE }),
             histories: AnswerCache::new(REQUEST_PAUSE),
             series: Mutex::default(),
         }
@@ -93,6 +99,9 @@ impl WatchedBroker {
         vhost: &str,
         attempt: &OverviewAttempt,
     ) -> Option<Arc<CachedAnswer<Result<VhostCounts, BrokerError>>>> {
+        if self.is_billed() {
+            return self.billed_counts(vhost, attempt);
+        }
         let client = self.reached.client();
         let name = vhost.to_owned();
         let request = in_turn(self.count_turns.clone(), async move { client.count_queues(&name).await });
@@ -125,6 +134,9 @@ impl WatchedBroker {
     }
 
     fn routes(&self, vhost: &str, attempt: &OverviewAttempt) -> Option<Arc<RoutesAnswer>> {
+        if self.is_billed() {
+            return self.billed_routes(vhost, attempt);
+        }
         let counts = self.counts(vhost, attempt);
         let counts = value_of(counts.as_deref());
         let is_outdated = |last: &RoutesAnswer| {
@@ -172,6 +184,9 @@ impl WatchedBroker {
             overview.unlisted.push(UnlistedVhost { vhost: Some(vhost.to_owned()), error: error.cloned() });
         }
         let Some(CachedAnswer { value: Ok(queues), received }) = routes.as_deref() else { return };
+        if let Some(name) = self.only_queue.as_ref().filter(|_| queues.is_empty()) {
+            overview.omissions.push(format!("There is no queue {name:?}."));
+        }
         let filled =
             queues.values().filter(|queue| counts.is_ok_and(|counts| counts.get(&queue.name) > Some(&0)));
         let retrying = BTreeSet::from_iter(filled.flat_map(|queue| &queue.routes.returns_to));
@@ -191,6 +206,7 @@ impl WatchedBroker {
         let mut trend = DepthTrend::default();
         if let Some(CachedAnswer { value: Ok(counts), received }) =
             self.counts(&queue.vhost, attempt).as_deref()
+            && self.is_polled(&queue)
         {
             queue.messages = counts.get(&queue.name).map(|depth| depth.cast_signed());
             counted = *received;
@@ -203,6 +219,7 @@ impl WatchedBroker {
         QueueOverviewRow {
             queue,
             broker: self.url.clone(),
+            is_approximate: self.is_billed(),
             has_retries,
             age: DataAge::of_answer(counted, attempt.now),
             trend,

@@ -80,6 +80,10 @@ impl ApplicationRetries {
         if !pipeline.is_none_or(needs_routes) {
             return;
         }
+        if broker.capabilities().has_leased_reads {
+            self.count = Err(RetryCountError::InWorkQueue);
+            return;
+        }
         if self.routes_read.is_none_or(|time| time.elapsed() >= MAX_ROUTES_AGE) {
             self.queues = broker.discover(vhost).await.ok().and_then(|queues| {
                 let work_queues = match pipeline {

@@ -62,6 +62,7 @@ fn external_retries_are_counted_by_their_routes(
         is_dead_letter_queue: false,
         has_pipeline: false,
         capacity: None,
+        retention_seconds: None,
         routes: QueueRoutes { role: RouteRole::Retry, returns_to, ..QueueRoutes::default() },
     };
     let found = ApplicationRetryQueues::find(&["orders".to_owned()], std::iter::once(&queue));

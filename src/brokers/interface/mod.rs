@@ -32,6 +32,8 @@ pub(crate) use self::append::{
     AppendedMessage, BatchReceipt, QueueLock, QueueRoom, QueueWriteError, QueueWriter, UnpublishableMessage,
     WriteOutcome,
 };
+#[cfg(feature = "sqs")]
+pub(in crate::brokers) use self::error::AWS_USER;
 pub(in crate::brokers) use self::error::TOKEN_USER;
 pub use self::error::{BrokerError, ErrorSource};
 pub(crate) use self::ledger::LedgerState;
@@ -51,7 +53,9 @@ pub(crate) use self::session::{
 pub(crate) use self::topics::{PartitionEnds, TopicCheck};
 pub(crate) use self::transfer::{ExitWatch, TargetCheck, TargetReport, Transfer, TransferFacts};
 pub(crate) use crate::replay::capabilities::Capabilities;
+use crate::replay::plan::preflight::PreflightFinding;
 use crate::replay::settings::RunSettings;
+use crate::replay::sqs::queue_settings::QueueSettings;
 use crate::topology::routes::roles::QueueRoutes;
 
 /// One broker, as one user reaches it. It connects when a method needs that.
@@ -88,6 +92,28 @@ pub(crate) trait Broker: QueueObserver {
         None
     }
 
+    /// The mistakes in the settings with which the broker dead-letters from or to these queues, each with its queue.
+    /// Without names, it checks all queues.
+    fn check_queues<'a>(
+        &'a self,
+        _names: &'a [String],
+    ) -> BoxFuture<'a, Result<Vec<(String, PreflightFinding)>, BrokerError>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
+    /// The settings and counts of a queue with leased reads. `None` if there is no such queue.
+    fn queue_settings<'a>(
+        &'a self,
+        _queue: &'a str,
+    ) -> BoxFuture<'a, Result<Option<QueueSettings>, BrokerError>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    /// The queues whose redrive policy names this queue.
+    fn dead_letter_sources<'a>(&'a self, _queue: &'a str) -> BoxFuture<'a, Result<Vec<String>, BrokerError>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
     /// The name by which the broker knows the user.
     fn user(&self) -> BoxFuture<'_, Result<String, BrokerError>>;
 
@@ -99,6 +125,15 @@ pub(crate) trait Broker: QueueObserver {
 
     /// The queues of a vhost, with their roles and routes.
     fn discover<'a>(&'a self, vhost: &'a str) -> BoxFuture<'a, Result<Vec<DiscoveredQueue>, BrokerError>>;
+
+    /// As [`Self::discover`], for one queue. `None` if it does not exist.
+    fn discover_queue<'a>(
+        &'a self,
+        vhost: &'a str,
+        name: &'a str,
+    ) -> BoxFuture<'a, Result<Option<DiscoveredQueue>, BrokerError>> {
+        Box::pin(async move { Ok(self.discover(vhost).await?.into_iter().find(|queue| queue.name == name)) })
+    }
 
     /// The depth of each queue of a vhost whose depth is known. Much cheaper than [`Self::discover`].
     fn count_queues<'a>(
@@ -266,6 +301,9 @@ pub(crate) struct DiscoveredQueue {
     /// The depth at which it is full. For a limit in bytes, this is an estimate.
     #[serde(skip)]
     pub(crate) capacity: Option<i64>,
+    /// The age at which the broker deletes every message, if it always sets one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) retention_seconds: Option<u64>,
     #[serde(flatten)]
     pub(crate) routes: QueueRoutes,
 }

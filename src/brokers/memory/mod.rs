@@ -95,6 +95,7 @@ impl Broker for MemoryBroker {
                         is_dead_letter_queue: !work_queues.is_empty(),
                         has_pipeline: false,
                         capacity: state.queues[name].max_length.map(u64::cast_signed),
+                        retention_seconds: None,
                         routes: QueueRoutes { role, work_queues, ..QueueRoutes::default() },
                     }
                 };

@@ -39,6 +39,7 @@ impl Management {
                 messages: queue.totals.messages,
                 is_dead_letter_queue: roles.role(name) == RouteRole::DeadLetter,
                 capacity: None,
+                retention_seconds: None,
                 has_pipeline: has_pipeline(&observed, &policies, name, &routes.work_queues),
                 routes,
             };

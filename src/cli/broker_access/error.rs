@@ -6,9 +6,11 @@ use std::path::PathBuf;
 use super::PASSWORD;
 use super::address::GivenAddressError;
 use crate::actions::error::ActionError;
+use crate::brokers::endpoint::SqsEndpointError;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::EndpointError;
 use crate::cli::escape::lines;
+use crate::replay::sqs::address::SqsAddressError;
 
 /// No variant has the broker's address as it was given, because it may contain a password.
 #[derive(Debug, thiserror::Error)]
@@ -23,6 +25,20 @@ pub(in crate::cli) enum BrokerAccessError {
     FlagWithoutBroker(&'static str),
     #[error("{0} needs --broker kafka://HOST:PORT")]
     FlagWithoutKafka(&'static str),
+    #[error(
+        "{0} does not apply to SQS: remove it. Credentials and the endpoint come from AWS_PROFILE and the other settings of the AWS SDK"
+    )]
+    FlagWithSqs(&'static str),
+    #[error("in this command, --queue needs --broker sqs://REGION, or the URL or ARN of an SQS queue")]
+    QueueWithoutSqs,
+    #[error("--queue names no queue: write its name, URL or ARN")]
+    AddressWithoutQueue,
+    #[error("{flag}: {}", lines(&.source.to_string()))]
+    SqsAddress { flag: &'static str, source: SqsAddressError },
+    #[error("the pipeline sets the region, the account and the queue: write --broker {}", lines(.0))]
+    OtherSqsAddress(String),
+    #[error(transparent)]
+    SqsEndpoint(#[from] SqsEndpointError),
     #[error("{flag} does not apply to {product}: remove it")]
     InapplicableFlag { flag: &'static str, product: &'static str },
     #[error(

@@ -43,6 +43,40 @@ fn ambiguous_addresses_are_refused_without_their_password(#[case] addresses: &st
     assert!(error.contains(advice) && !error.contains("secret"), "{error}");
 }
 
+const QUEUE_ARN: &str = "arn:aws:sqs:eu-west-1:123456789012:dlq";
+const QUEUE_URL: &str = "https://sqs.eu-west-1.amazonaws.com/123456789012/dlq";
+
+#[rstest]
+#[case("", QUEUE_ARN)]
+#[case("", QUEUE_URL)]
+#[case("sqs://eu-west-1", QUEUE_ARN)]
+#[case(QUEUE_URL, "dlq")]
+fn suggested_commands_keep_the_region_and_account_of_a_queue_address(
+    #[case] broker: &str,
+    #[case] queue: &str,
+) {
+    let access = access(broker);
+    let name = access.resolve_queue(queue).unwrap();
+    assert_eq!(
+        access.command("inspect", "", &name).to_string(),
+        "redrive inspect --broker sqs://eu-west-1/123456789012 --queue dlq"
+    );
+}
+
+#[rstest]
+#[case("sqs://us-east-1", QUEUE_ARN)]
+#[case("sqs://eu-west-1/210987654321", QUEUE_URL)]
+#[case(QUEUE_ARN, "other")]
+#[case("", "sqs://eu-west-1")]
+fn contradicting_or_incomplete_queue_addresses_are_refused(#[case] broker: &str, #[case] queue: &str) {
+    assert!(access(broker).resolve_queue(queue).is_err());
+}
+
+#[test]
+fn queue_of_rabbitmq_can_have_an_arn_as_its_name() {
+    assert_eq!(access("http://ann@mq").resolve_queue(QUEUE_ARN).unwrap(), QUEUE_ARN);
+}
+
 #[test]
 fn error_at_the_assumed_amqp_port_names_the_flag_and_the_missing_tag() {
     let broker = ReachedBroker::direct(access("http://ann:secret@mq:81").required_endpoint().unwrap());

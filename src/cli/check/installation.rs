@@ -231,7 +231,9 @@ async fn pipelines(cluster: &Connected, access: &BrokerAccess) -> Vec<CheckedPar
         .map(|pipeline| ((format!("{:?}", pipeline.spec.broker), pipeline.spec.vhost().to_owned()), pipeline))
         .collect();
     let mut parts = readiness(&pipelines, &cluster.namespace);
-    parts.extend(pipelines.iter().filter_map(super::topics::reported_problem).take(MAX_LISTED_PIPELINES));
+    parts.extend(
+        pipelines.iter().filter_map(super::pipeline_report::reported_problem).take(MAX_LISTED_PIPELINES),
+    );
     parts.extend(super::on_call::check(&pipelines));
     for pipeline in distinct.values().take(MAX_BROKERS) {
         let part = format!("broker of {}", pipeline.name_any());
@@ -250,6 +252,14 @@ async fn broker(
     pipeline: &RetryPipeline,
     part: &str,
 ) -> CheckedPart {
+    // A tenant's spec must not put the user's own AWS identity to use.
+    if pipeline.spec.broker.role_arn().is_some() {
+        return CheckedPart::new(
+            part,
+            PartState::NotChecked,
+            "only the operator can assume the pipeline's role",
+        );
+    }
     let remedy = if access.is_given() { "" } else { UNREACHABLE };
     match access.reach_with(cluster, pipeline, &pipeline.spec.broker).await {
         Ok(broker) => {

@@ -9,6 +9,7 @@ use serde::Serialize;
 use super::write_finding;
 use crate::cli::CommandOutcome;
 use crate::cli::replay::text::clean;
+use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 
 /// One part of the installation.
 #[derive(Serialize)]
@@ -32,6 +33,15 @@ pub(super) enum PartState {
 impl CheckedPart {
     pub(super) fn new(part: &str, state: PartState, message: impl Display) -> Self {
         Self { part: part.to_owned(), state, message: message.to_string() }
+    }
+
+    pub(super) fn of_finding(part: &str, finding: &PreflightFinding) -> Self {
+        let state = match finding.severity {
+            _ if finding.check.ends_with("Unknown") => PartState::NotChecked,
+            PreflightSeverity::Info => PartState::Note,
+            PreflightSeverity::Warning | PreflightSeverity::Error => PartState::Problem,
+        };
+        Self::new(part, state, &finding.message)
     }
 
     pub(super) fn of(part: &str, result: Result<String, impl Display>) -> Self {

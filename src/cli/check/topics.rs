@@ -1,49 +1,23 @@
 //! Checks a pipeline on a broker with topics: its dead-letter topic, its ledger and the consumers of replayed records.
 
-use kube::ResourceExt as _;
-use serde::Serialize;
-
-use super::consumers::{condition, not_ready};
-use super::on_call::OnCallReport;
-use super::part::{self, CheckedPart, PartState};
-use crate::api::conditions::PipelineCondition;
+use super::part::{CheckedPart, PartState};
+use super::pipeline_report::PipelineCheckReport;
 use crate::api::{RetryPipeline, RetryPipelineSpec};
 use crate::brokers::interface::{Broker, BrokerError, LedgerState, TopicCheck};
-use crate::cli::CommandOutcome;
 use crate::cli::cluster::Cluster;
-use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
+use crate::replay::plan::preflight::PreflightSeverity;
 
 const DEAD_LETTER_TOPIC: &str = "dead-letter topic";
-
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct TopicsReport {
-    parts: Vec<CheckedPart>,
-    on_call: OnCallReport,
-}
-
-impl TopicsReport {
-    pub(super) fn outcome(&self) -> CommandOutcome {
-        part::outcome(&self.parts)
-    }
-
-    pub(super) fn text(&self) -> String {
-        let mut out = part::text(&self.parts);
-        self.on_call.write(&mut out);
-        out
-    }
-}
 
 pub(super) async fn check(
     broker: &dyn Broker,
     topic_check: &dyn TopicCheck,
     pipeline: &RetryPipeline,
     cluster: &Cluster,
-) -> Result<TopicsReport, BrokerError> {
+) -> Result<PipelineCheckReport, BrokerError> {
     let spec = &pipeline.spec;
     let topic = spec.dead_letter_name();
-    let readiness = not_ready(pipeline).map_or_else(|| Ok("it is Ready".to_owned()), Err);
-    let mut parts = vec![CheckedPart::of("pipeline", readiness)];
+    let mut parts = Vec::new();
     let findings = topic_check.check_dead_letters(&topic, &spec.source.queue.name).await?;
     if findings.iter().all(|finding| finding.severity == PreflightSeverity::Info) {
         parts.push(CheckedPart::new(
@@ -52,27 +26,10 @@ pub(super) async fn check(
             format!("no problem of {topic} was found"),
         ));
     }
-    parts.extend(findings.iter().map(describe_finding));
+    parts.extend(findings.iter().map(|finding| CheckedPart::of_finding(DEAD_LETTER_TOPIC, finding)));
     parts.extend(broker.ledger(&topic).await.transpose().map(describe_ledger));
     parts.push(check_consumers(topic_check, spec).await);
-    Ok(TopicsReport { parts, on_call: OnCallReport::new(pipeline, cluster) })
-}
-
-/// The problem that the status of a Ready pipeline reports about its dead-letter topic.
-pub(super) fn reported_problem(pipeline: &RetryPipeline) -> Option<CheckedPart> {
-    let health = condition(pipeline, PipelineCondition::DeadLetterTopicHealthy)?;
-    let part = format!("{DEAD_LETTER_TOPIC} of {}", pipeline.name_any());
-    (pipeline.is_ready() && health.status == "False")
-        .then(|| CheckedPart::new(&part, PartState::Problem, &health.message))
-}
-
-fn describe_finding(finding: &PreflightFinding) -> CheckedPart {
-    let state = match finding.severity {
-        _ if finding.check.ends_with("Unknown") => PartState::NotChecked,
-        PreflightSeverity::Info => PartState::Note,
-        PreflightSeverity::Warning | PreflightSeverity::Error => PartState::Problem,
-    };
-    CheckedPart::new(DEAD_LETTER_TOPIC, state, &finding.message)
+    Ok(PipelineCheckReport::new(pipeline, parts, cluster))
 }
 
 fn describe_ledger(ledger: Result<LedgerState, BrokerError>) -> CheckedPart {

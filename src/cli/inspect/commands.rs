@@ -1,9 +1,10 @@
 //! The commands that an inspection suggests. Each selects the messages of one line of the report.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use crate::actions::inspect::{CauseReport, InspectReport};
 use crate::cli::suggested_command::SuggestedCommand;
+use crate::replay::sqs::MissingTarget;
 use crate::topology::routes::roles::RouteRole;
 
 /// The numbers of cause ids and of fingerprints that fit on one terminal line.
@@ -30,6 +31,9 @@ pub(super) struct InspectCommands {
     pub(super) without_queue: HashMap<String, u64>,
     /// The messages that an alternate exchange has collected, by cause id.
     pub(super) unroutable: HashMap<String, u64>,
+    pub(super) without_target: BTreeMap<MissingTarget, HashMap<String, u64>>,
+    /// The groups of all matches, if a replay moves only whole groups.
+    pub(super) groups: BTreeSet<String>,
 }
 
 impl InspectCommands {
@@ -40,8 +44,7 @@ impl InspectCommands {
         ids: &[String],
         expression: Option<&str>,
     ) -> SuggestedCommand {
-        let target =
-            self.target(|counts| row.ids.iter().filter_map(|id| counts.get(id)).sum::<u64>() == row.count);
+        let target = self.target(|counts| counts_whole_row(counts, row));
         let ids = self.variant.as_ref().map_or(ids, std::slice::from_ref);
         let command = (self.replay.clone())
             .with(ids.chunks(CAUSES_PER_FLAG).map(|ids| ("--cause", ids.join(","))))
@@ -52,7 +55,11 @@ impl InspectCommands {
 
     pub(super) fn replay_matches(&self, report: &InspectReport) -> SuggestedCommand {
         let target = self.target(|counts| counts.values().sum::<u64>() == report.shown());
-        self.with_reason(self.select_matches(report).with(target))
+        let selection = match self.groups.is_empty() {
+            true => self.select_matches(report),
+            false => self.replay.clone().with(self.groups.iter().map(|group| ("--message-group", group))),
+        };
+        self.with_reason(selection.with(target))
     }
 
     /// `None` for a retry queue.
@@ -75,7 +82,7 @@ impl InspectCommands {
     pub(super) fn add_to_report(&self, report: &mut InspectReport) {
         for cause in report.causes.iter_mut().chain(&mut report.rows) {
             let row = cause.clone();
-            cause.replay_command = (report.routes.role != RouteRole::Retry)
+            cause.replay_command = (report.routes.role != RouteRole::Retry && self.is_replayable(&row))
                 .then(|| self.replay_cause(&row, &row.ids, None).to_string());
             for variant in &mut cause.variants {
                 variant.replay_command =
@@ -92,10 +99,23 @@ impl InspectCommands {
         }
     }
 
+    fn is_replayable(&self, row: &CauseReport) -> bool {
+        let reasons = [MissingTarget::StreamPointer, MissingTarget::ScheduledCall];
+        !reasons
+            .iter()
+            .filter_map(|why| self.without_target.get(why))
+            .any(|counts| counts_whole_row(counts, row))
+    }
+
     /// The `--to` flag, only if no message has a known work queue: it would redirect those messages too.
     fn target(&self, counts_all: impl Fn(&HashMap<String, u64>) -> bool) -> Option<(&'static str, String)> {
         if counts_all(&self.unroutable) {
             return Some(("--to", "origin".to_owned()));
+        }
+        if let Some((why, _)) = self.without_target.iter().find(|(_, counts)| counts_all(counts)) {
+            let placeholder =
+                if *why == MissingTarget::UnnamedFunction { "function:FUNCTION" } else { "queue:QUEUE" };
+            return Some(("--to", placeholder.to_owned()));
         }
         let queue = self.work_queue.as_ref().filter(|_| counts_all(&self.without_queue))?;
         Some(("--to", format!("queue:{queue}")))
@@ -108,4 +128,8 @@ impl InspectCommands {
     fn with_reason(&self, command: SuggestedCommand) -> SuggestedCommand {
         command.with(self.has_pipeline.then_some(("-j", "REASON")))
     }
+}
+
+fn counts_whole_row(counts: &HashMap<String, u64>, row: &CauseReport) -> bool {
+    row.ids.iter().filter_map(|id| counts.get(id)).sum::<u64>() == row.count
 }

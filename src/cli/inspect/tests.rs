@@ -59,6 +59,8 @@ fn output_with_coverage(
         work_queue: None,
         without_queue: HashMap::new(),
         unroutable: HashMap::new(),
+        without_target: Default::default(),
+        groups: Default::default(),
     };
     let mut report = counter.into_report(coverage);
     let text = describe(&mut report, &commands, true);

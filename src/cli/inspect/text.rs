@@ -6,11 +6,11 @@ use std::fmt::Write as _;
 
 use super::commands::InspectCommands;
 use crate::actions::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
+use crate::actions::leased_read::mark_count;
 use crate::cli::replay::text::{buckets, number, paragraph};
 use crate::cli::suggested_command::TERMINAL_COLUMNS;
 use crate::cli::wording::{capabilities, worded};
 use crate::replay::framework::{CustomFrameworkRow, FrameworkColumn};
-use crate::topology::routes::roles::RouteRole;
 
 /// The height of the short output, without sample messages.
 const SCREEN_LINES: usize = 28;
@@ -38,7 +38,7 @@ pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_shor
     let next_step = report
         .rows
         .first()
-        .filter(|_| is_short && report.routes.role != RouteRole::Retry)
+        .filter(|row| is_short && row.replay_command.is_some())
         .map(|row| next_step(row, commands))
         .unwrap_or_default();
     if !report.rows.is_empty() {
@@ -57,7 +57,8 @@ pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_shor
         buckets(&mut out, &format!("{by}{}", if *at_least { " (at least)" } else { "" }), values);
     }
     if !report.oldest.is_empty() {
-        out.push_str(&worded("\nThe first messages in queue order\n"));
+        let order = if capabilities().has_leased_reads { "that were read" } else { "in queue order" };
+        out.push_str(&worded(&format!("\nThe first messages {order}\n")));
     }
     for (position, message) in (1..).zip(&report.oldest) {
         sample(&mut out, position, message);
@@ -69,11 +70,24 @@ fn totals(report: &InspectReport) -> String {
     let queue = &report.queue;
     let read = count(report.read);
     let noun = capabilities().words.message;
+    let is_estimate = capabilities().has_leased_reads && !report.coverage.is_complete();
     let mut out = match report.messages {
-        Some(1) => format!("{queue}: 1 {noun}, {read} read\n"),
-        Some(messages) => format!("{queue}: {} {noun}s, {read} of them read\n", count(messages)),
+        Some(1) if !is_estimate => format!("{queue}: 1 {noun}, {read} read\n"),
+        Some(messages) => {
+            format!("{queue}: {} {noun}s, {read} of them read\n", mark_count(count(messages), is_estimate))
+        }
         None => format!("{queue}: a stream, {read} messages read\n"),
     };
+    if let Some(expiry) = report.next_expiry {
+        paragraph(&mut out, "Next expiry: ", &expiry.describe(report.time));
+    }
+    for (why, counts) in report.without_target.iter().filter(|(_, counts)| !counts.is_empty()) {
+        paragraph(
+            &mut out,
+            &format!("{} without a target: ", count(counts.values().sum())),
+            &why.to_string(),
+        );
+    }
     if report.with_other_ids > 0 {
         let _ = writeln!(out, "{} not shown: they have other ids", count(report.with_other_ids));
     }
@@ -110,7 +124,10 @@ fn advice(report: &InspectReport, commands: &InspectCommands, is_short: bool) ->
     if !suggested.is_empty() {
         out += &framework_lines(suggested, commands.has_pipeline);
     }
-    let is_unreported = report.rows.first().is_some_and(|largest| largest.routing_key.is_some());
+    let is_unreported = report
+        .rows
+        .first()
+        .is_some_and(|largest| largest.routing_key.is_some() || largest.source_queue.is_some());
     if !report.unroutable.is_empty() {
         out += "Bind a queue for the unroutable messages, and replay them with --to origin.\n";
     } else if is_unreported && !suggested.contains_key(&FrameworkColumn::ErrorMessage) {
@@ -124,6 +141,9 @@ fn advice(report: &InspectReport, commands: &InspectCommands, is_short: bool) ->
 
 /// `redrive client` has code only for consumers of RabbitMQ.
 fn reporting_advice(commands: &InspectCommands) -> String {
+    if capabilities().has_leased_reads {
+        return "A redrive policy records no error. A consumer can send a failed message to this queue itself,\nwith the attributes x-error-type and x-error-message.\n".to_owned();
+    }
     if !capabilities().has_exchanges {
         return worded(
             "Consumers can report why a message has failed, in the headers x-error-type and x-error-message.\n",
@@ -191,7 +211,8 @@ fn matches(report: &InspectReport, commands: &InspectCommands, is_short: bool) -
         .discard_matches(report)
         .map(|command| format!("To discard {them}:\n{}", command.to_block()))
         .unwrap_or_default();
-    format!("{out}\n{}To replay {them}:\n{replay}{discard}", not_searched(report))
+    let replayed = if commands.groups.is_empty() { them } else { "the whole group of each match" };
+    format!("{out}\n{}To replay {replayed}:\n{replay}{discard}", not_searched(report))
 }
 
 pub(super) fn not_read(report: &InspectReport) -> String {
@@ -225,7 +246,14 @@ fn sample(out: &mut String, position: u64, message: &MessageSample) {
     if let Some(origin) = message.origin.as_ref().filter(|_| capabilities().has_exchanges) {
         row("from", &format!("{:?} with key {:?}", origin.exchange, origin.routing_key));
     }
-    let reason = message.reason.as_deref().unwrap_or("sent here by the application");
+    message.message_group.iter().for_each(|group| row("group", group));
+    message.sent.iter().for_each(|time| row("sent", &time.to_string()));
+    let writer = if capabilities().has_leased_reads {
+        "sent here by a service or the application"
+    } else {
+        "sent here by the application"
+    };
+    let reason = message.reason.as_deref().unwrap_or(writer);
     let first = message.first_queue.as_ref().map(|queue| format!(", first in {queue}")).unwrap_or_default();
     let since = message.since.map(|since| format!(", at {since} or later")).unwrap_or_default();
     row("dead letter", &format!("{reason}{first}{since}"));
@@ -233,7 +261,12 @@ fn sample(out: &mut String, position: u64, message: &MessageSample) {
         row(&worded("work queue"), "unknown");
     }
     message.error_type.iter().for_each(|error| row("error", error));
-    message.headers.iter().for_each(|(name, value)| row(name, value));
+    for (name, value) in &message.headers {
+        match message.attribute_types.iter().find(|(typed, _)| typed == name) {
+            Some((_, data_type)) => row(name, &format!("{value} ({data_type})")),
+            None => row(name, value),
+        }
+    }
     message.trace_url.iter().for_each(|link| row("trace", link));
     message.record_key.iter().for_each(|key| row("record key", key));
     message.body.iter().for_each(|body| row("body", body));

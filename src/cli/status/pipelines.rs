@@ -28,6 +28,8 @@ struct PipelineStatusRow<'a> {
     name: String,
     retrying: Option<u64>,
     dead_letters: Option<i64>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    approximate: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     shared_total: Option<i64>,
     #[serde(flatten)]
@@ -87,6 +89,7 @@ fn pipeline_row(row: &PipelineRow, now: Timestamp) -> PipelineStatusRow<'_> {
         name: pipeline.name_any(),
         retrying: row.retrying.ok(),
         dead_letters: row.dead_letters,
+        approximate: row.is_approximate(),
         shared_total: row.shared_total,
         age: row.age,
         trend: &row.trend,

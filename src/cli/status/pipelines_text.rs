@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 
 use super::StatusArguments;
-use super::text::{cause_cells, count, notes, queue_table, sparkline};
+use super::text::{cause_cells, count, depth, estimate_note, notes, queue_table, sparkline};
 use crate::actions::overview::{
     DeadLetterOverview, OmissionReasons, PipelineRow, QueueOverviewRow, full_name, is_awaiting_approval,
 };
@@ -30,8 +30,12 @@ pub(super) fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview
         Some(cause_cells(&full_name(&row.pipeline), row.causes.as_ref()?, row.age, arguments.all, *now))
     });
     let recoveries = pipelines.iter().filter_map(|row| recovery_cells(&row.pipeline));
+    let expiries = pipelines
+        .iter()
+        .filter_map(|row| Some([row.pipeline.namespace()?, row.pipeline.name_any(), row.expiry_bound()?]));
     let mut sections = vec![
         first,
+        arguments.table(["NAMESPACE", "PIPELINE", "NEXT EXPIRY"], expiries),
         queue_table(arguments, "DLQ WITHOUT A PIPELINE", queues, *now),
         arguments.table(["PIPELINE", "CAUSE", "MESSAGES", "ACTIVITY", "AS OF", "ERROR"], causes.flatten()),
         arguments.table(["NAMESPACE", "PIPELINE", "GIVEN UP", "RECOVERY", "RETRIES"], recoveries),
@@ -40,7 +44,12 @@ pub(super) fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview
             ["NAMESPACE", "OPEN REPLAY", "MOVED", "STATE", "PIPELINE"],
             replays.iter().map(replay_cells),
         ),
-        notes(cause_notes(pipelines).into_iter().chain(overview.omissions.iter().cloned())),
+        notes(
+            cause_notes(pipelines)
+                .into_iter()
+                .chain(estimate_note(overview))
+                .chain(overview.omissions.iter().cloned()),
+        ),
     ];
     sections.retain(|section| !section.is_empty());
     sections.join("\n") + &next_steps(arguments, overview) + &steps_without_pipeline(arguments, overview)
@@ -69,7 +78,7 @@ fn pipeline_cells(row: &PipelineRow, now: Timestamp) -> [String; 8] {
     [
         row.pipeline.namespace().unwrap_or_default(),
         row.pipeline.name_any(),
-        count(row.dead_letters) + &shared,
+        depth(row.dead_letters, row.is_approximate()) + &shared,
         row.trend.growth.to_string(),
         sparkline(&row.trend.depths),
         count(row.retrying.ok().map(u64::cast_signed)),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::text::{cause_cells, queue_table};
+use super::text::{cause_cells, estimate_note, notes, queue_table};
 use super::{StatusArguments, StatusCommandError, StatusScreen};
 use crate::actions::missing::suggest_vhost;
 use crate::actions::overview::{DeadLetterOverview, OverviewMonitor, QueueOverviewRow};
@@ -32,7 +32,8 @@ pub(super) async fn read(
             return Err(StatusCommandError::ListQueues { source: Box::new(error.clone()), suggestion });
         }
     }
-    let is_hidden = |row: &mut QueueOverviewRow| !row.queue.routes.role.keeps_messages() && !arguments.all;
+    let shows_all = arguments.all || monitor.only_queue.is_some();
+    let is_hidden = |row: &mut QueueOverviewRow| !row.queue.routes.role.keeps_messages() && !shows_all;
     let others = Vec::from_iter(overview.queues.extract_if(.., is_hidden).map(|row| row.queue));
     let mut text = to_text(arguments, &overview, &others);
     let filled = |row: &&QueueOverviewRow| {
@@ -51,7 +52,10 @@ fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview, others: &
         [] if overview.unlisted.is_empty() => worded("No dead-letter queue was found.\n"),
         queues => queue_table(arguments, "QUEUE", queues, overview.now),
     };
+    let estimates = notes(estimate_note(overview).into_iter());
     table
+        + if estimates.is_empty() { "" } else { "\n" }
+        + &estimates
         + &describe_causes(arguments, overview)
         + &describe_copies(&overview.queues)
         + &describe_others(others)

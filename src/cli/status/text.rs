@@ -3,7 +3,8 @@
 use jiff::Timestamp;
 
 use super::StatusArguments;
-use crate::actions::overview::{CauseList, DataAge, QueueOverviewRow};
+use crate::actions::leased_read::{APPROXIMATE_COUNTS, mark_count};
+use crate::actions::overview::{CauseList, DataAge, DeadLetterOverview, QueueOverviewRow};
 use crate::brokers::interface::DiscoveredQueue;
 use crate::cli::escape::clean;
 use crate::cli::replay::text::{number, paragraph};
@@ -17,6 +18,16 @@ const NOT_SEEN: char = '·';
 
 pub(super) fn count(messages: Option<i64>) -> String {
     messages.map_or_else(|| "unknown".to_owned(), number)
+}
+
+pub(super) fn depth(messages: Option<i64>, is_approximate: bool) -> String {
+    mark_count(count(messages), is_approximate && messages.is_some())
+}
+
+/// What a list can't know without a leased read.
+pub(super) fn estimate_note(overview: &DeadLetterOverview) -> Option<String> {
+    let expiry = "Their messages can expire at any time within the retention period: `redrive inspect` reads them, and shows when.";
+    overview.has_approximate_counts().then(|| format!("{APPROXIMATE_COUNTS} {expiry}"))
 }
 
 /// One bar for each minute, from the lowest depth to the highest.
@@ -45,13 +56,13 @@ pub(super) fn queue_table(
     queues: &[QueueOverviewRow],
     now: Timestamp,
 ) -> String {
-    let rows = queues.iter().map(|QueueOverviewRow { queue, age, trend, .. }| {
+    let rows = queues.iter().map(|QueueOverviewRow { queue, age, trend, is_approximate, .. }| {
         let growth =
             if queue.routes.role.keeps_messages() { trend.growth.to_string() } else { "-".to_owned() };
         [
             queue.vhost.clone(),
             queue.name.clone(),
-            count(queue.messages),
+            depth(queue.messages, *is_approximate),
             growth,
             sparkline(&trend.depths),
             age.describe(now),
@@ -59,11 +70,22 @@ pub(super) fn queue_table(
         ]
     });
     let head = ["VHOST", title, "MESSAGES", "GROWTH", "LAST 10 MIN", "AS OF", "DEAD LETTERS OF"];
+    if queues.iter().any(|row| row.queue.retention_seconds.is_some()) {
+        let rows = rows
+            .zip(queues)
+            .map(|(cells, row)| with_expiry(cells, row.expiry_bound().unwrap_or_else(|| "-".to_owned())));
+        return arguments.table_with_count_in(1, with_expiry(head, "NEXT EXPIRY"), rows);
+    }
     if queues.iter().all(|row| row.queue.vhost.is_empty()) {
         let [_, head @ ..] = head;
         return arguments.table_with_count_in(1, head, rows.map(|[_, cells @ ..]| cells));
     }
     arguments.table(head, rows)
+}
+
+/// No broker has both vhosts and a retention period for every queue.
+fn with_expiry<T>([_vhost, name, messages, growth, trend, age, senders]: [T; 7], expiry: T) -> [T; 7] {
+    [name, messages, growth, trend, age, expiry, senders]
 }
 
 /// The rows of the table of causes for one pipeline or queue. `counted` is the age of its count.

@@ -10,6 +10,7 @@ use crate::replay::export::{ExportRules, ExportedMessage, text_to_json};
 use crate::replay::message::{HeaderValue, Message};
 use crate::replay::record::{RecordSource, is_record};
 use crate::replay::search::{SearchableText, body_start};
+use crate::replay::sqs::SqsView;
 use crate::replay::trace_link::trace_id;
 use crate::replay::{death, failure, origin, rewrite};
 
@@ -65,7 +66,7 @@ impl MessageDetails<ExportedMessage> {
             body_note,
             compression: text.compression.map(|compression| compression.name().to_owned()),
             converted_from: text.format.and_then(BodyFormat::converted_from).map(str::to_owned),
-            events: events(&message),
+            events: events(&message).into_iter().chain(sqs_events(&message, queue)).collect(),
             set_aside: message
                 .properties
                 .header(rewrite::header::SET_ASIDE_AT)
@@ -115,6 +116,20 @@ fn events(message: &Message) -> Vec<MessageEvent> {
         MessageEvent { time: death.time, text }
     });
     published.into_iter().chain(replayed).chain(deaths).chain(record_failure(message)).collect()
+}
+
+/// The source of an SQS message, and the time from which its retention counts.
+fn sqs_events(message: &Message, queue: &ReadableQueue) -> Vec<MessageEvent> {
+    let Some(view) = SqsView::of(&message.properties) else { return Vec::new() };
+    let time = view.sent_at.map(|millis| millis / 1_000);
+    let mut events = vec![MessageEvent { time, text: "Start of the retention period".to_owned() }];
+    let source = failure::Failure::read(message, queue.failure_context()).queue;
+    events.extend(source.map(|source| MessageEvent { time: None, text: format!("Failed in {source}") }));
+    // The time of sending is then that of the dead letter.
+    if queue.frameworks.failure_time(message).is_some() {
+        events.reverse();
+    }
+    events
 }
 
 /// Where a record has failed, if its headers name the topic.

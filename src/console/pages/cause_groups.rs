@@ -71,6 +71,9 @@ impl<'a> MessageGroup<'a> {
 }
 
 fn describe(cause: &Cause) -> String {
+    if let Some(queue) = cause.source_queue() {
+        return format!("from {queue}; no error was reported");
+    }
     match cause {
         Cause::Error { pattern, .. } => pattern.clone().unwrap_or_default(),
         Cause::Unreported { routing_key, message_type, .. } => {

@@ -5,16 +5,18 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 
 use super::parts::{ago, number, plain_text, seconds, words};
+use crate::actions::leased_read::mark_count;
 use crate::api::conditions::PipelineCondition;
 use crate::api::{Category, DriftAction, QueueDepth, QueueRole, ReplayFrom, RetryPipeline, TargetQueue};
 use crate::console::filter::MessageFilter;
 use crate::console::wording::worded;
 
 /// The conditions that can report a problem, each with the status that means a problem and the tone of its badge.
-const PROBLEMS: [(PipelineCondition, &str, &str); 6] = [
+const PROBLEMS: [(PipelineCondition, &str, &str); 7] = [
     (PipelineCondition::Ready, "False", "bad"),
     (PipelineCondition::ConsumersHealthy, "False", "bad"),
     (PipelineCondition::DeadLetterTopicHealthy, "False", "bad"),
+    (PipelineCondition::DeadLetterQueueHealthy, "False", "bad"),
     (PipelineCondition::Drifted, "True", "warn"),
     (PipelineCondition::Suspended, "True", "warn"),
     (PipelineCondition::AtLeastOnce, "False", "plain"),
@@ -25,6 +27,7 @@ pub(super) fn queues(pipeline: &RetryPipeline, path: &str, depths: &BTreeMap<Str
     let all = pipeline.status.as_ref().map_or(&[][..], |status| &status.queues);
     let counted = pipeline.status.as_ref().and_then(|status| status.dead_letters_counted.as_ref());
     let links = links(pipeline, path);
+    let is_approximate = pipeline.spec.broker.capabilities().has_leased_reads;
     let stage = |title: &str, roles: &[QueueRole]| {
         let queues: Vec<&QueueDepth> = all.iter().filter(|queue| roles.contains(&queue.role)).collect();
         html! { @if !queues.is_empty() { li.stage { h3 { (worded(title)) } ul { @for queue in queues {
@@ -32,13 +35,13 @@ pub(super) fn queues(pipeline: &RetryPipeline, path: &str, depths: &BTreeMap<Str
             @let link = links.get(&queue.name);
             li.queue.alarm[depth > Some(0) && link.is_some() && queue.role != QueueRole::ParkingLot] {
                 @if let Some(address) = link { a href=(address) { (queue.name) } } @else { span { (queue.name) } }
-                b { (depth.map_or_else(|| "–".to_owned(), number)) }
+                b { (depth.map_or_else(|| "–".to_owned(), |depth| mark_count(number(depth), is_approximate))) }
             }
         } } } } }
     };
     html! {
         @if !all.is_empty() { section.card {
-            div.heading { h2 { (worded("Queues")) } span.muted { @if depths.is_empty() { "Counted by the operator" @if let Some(time) = counted { ", dead letters " (ago(Some(seconds(time)))) } } @else { (worded("Messages, live")) } } }
+            div.heading { h2 { (worded("Queues")) } span.muted { @if depths.is_empty() { "Counted by the operator" @if let Some(time) = counted { ", dead letters " (ago(Some(seconds(time)))) } } @else if is_approximate { "Messages, approximate" } @else { (worded("Messages, live")) } } }
             ol.diagram {
                 (stage("Work queue", &[QueueRole::Source]))
                 (stage("Retry queues, which return messages", &[QueueRole::Retry]))

@@ -43,6 +43,7 @@ pub(in crate::console) async fn show(
     let parts = &state.parts;
     let total: i64 = parts.iter().filter_map(|part| Some(sections::expected(part, part.plan()?))).sum();
     let counts = query.shown.zip(usize::try_from(total).ok()).filter(|(chosen, planned)| planned > chosen);
+    let bound = parts.iter().map(sections::bound).find(|words| !words.is_empty()).unwrap_or_default();
     let operation = spec.operation();
     let queue = &spec.pipeline_ref.name;
     let title = title(&replay);
@@ -65,7 +66,7 @@ pub(in crate::console) async fn show(
         }
         div #planned data-live { (planned.render(&queue_path, &MessageFilter::default())) }
         div #controls data-live { form.actions method="post" {
-            @if state.stage == Planned { button class={ "button " (class) } name="action" value="Start" { "Start: " (worded_effect(operation, verb)) " " (counted(total, "message")) } }
+            @if state.stage == Planned { button class={ "button " (class) } name="action" value="Start" { "Start: " (worded_effect(operation, verb)) " " (bound) (counted(total, "message")) } }
             @if let Ended(_) = state.stage { a.button href=(queue_path) { (worded("Back to the queue")) } }
             @else { button.button.danger name="action" value="Cancel" disabled[replay.cancel.is_cancelled()] { "Cancel the " (operation.noun()) } }
         } }
@@ -150,7 +151,7 @@ fn progress(part: &DlqReplay) -> Markup {
     let message = part.succeeded().map(|condition| &condition.message);
     let message = part.summary().map(|summary| &summary.message).or(message);
     html! { section.card {
-        h2 { (counted(total, "message")) @if !plan.routes.is_empty() { " to " (plan.routes.join(", ")) } }
+        h2 { (capitalized(sections::bound(part))) (counted(total, "message")) @if !plan.routes.is_empty() { " to " (plan.routes.join(", ")) } }
         p { (capitalized(&worded_effect(part.spec.operation(), message.map_or("Not started.", String::as_str)))) }
         @if let Some(progress) = part.progress() { (sections::bar(part, progress, total)) (sections::figures(part, progress, total)) }
     } }

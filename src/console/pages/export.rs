@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::{Path, Query, State};
+use axum::http::Method;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, HeaderName};
 use axum::response::IntoResponse;
 use futures::{Stream, StreamExt, stream};
@@ -33,6 +34,7 @@ type ExportChunk = Result<Vec<u8>, String>;
 /// An error after the first byte ends the connection, so that the browser reports a failed download.
 pub(in crate::console) async fn download(
     State(console): ConsoleState,
+    method: Method,
     Path((scope, name)): Path<(String, String)>,
     Query(filter): Query<MessageFilter>,
 ) -> PageResult {
@@ -55,6 +57,10 @@ pub(in crate::console) async fn download(
     let (mut queue, broker) =
         source.open().await.map_err(|error| ActionError::Conflict(error.to_string()))?;
     queue.lock_timeout = LOCK_TIMEOUT;
+    queue.is_requested = method == Method::POST;
+    // No read of a long FIFO group is complete, but it can find all listed messages.
+    let needs_whole_queue =
+        select.fingerprints.is_empty() || !broker.endpoint.capabilities().has_leased_reads;
     let (sender, receiver) = mpsc::channel::<ExportChunk>(BUFFERED_LINES);
     let lines = sender.clone();
     let runtime = Handle::current();
@@ -70,7 +76,10 @@ pub(in crate::console) async fn download(
         let result = export.run(u64::MAX, &*broker.client(), &stop).await;
         drop(turn);
         let error = match result {
-            Ok(summary) if !summary.coverage.is_complete() => {
+            Ok(summary)
+                if !summary.coverage.is_complete()
+                    && (needs_whole_queue || summary.missing_fingerprints > 0) =>
+            {
                 let gaps = Vec::from_iter(summary.coverage.gaps().iter().map(ToString::to_string));
                 format!("the export is incomplete: {}", gaps.join("; "))
             }

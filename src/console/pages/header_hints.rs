@@ -4,6 +4,7 @@ use maud::{Markup, html};
 
 use super::parts::{command, counted};
 use crate::console::index::MessageIndex;
+use crate::replay::sqs::MissingTarget;
 
 pub(super) fn notices(index: &MessageIndex) -> Markup {
     let row = index.header_names.suggestion.row();
@@ -13,6 +14,11 @@ pub(super) fn notices(index: &MessageIndex) -> Markup {
         @if index.without_topic > 0 { p.notice.warn {
             "No known header names the work topic of " (counted(index.without_topic, "message")) ". For a replay, enter a target topic in its form."
         } }
+        @for (why, count) in &index.without_target {
+            @if *why != MissingTarget::Unrecorded || index.routes.work_queues.len() != 1 { p.notice.warn {
+                b { (counted(count, "message")) " without a target: " } (describe_missing_target(*why)) "."
+            } }
+        }
         @if !row.is_empty() {
             p.notice.plain {
                 "Some headers seem to record the failure. If they do, add these lines to "
@@ -22,4 +28,15 @@ pub(super) fn notices(index: &MessageIndex) -> Markup {
             (command(&format!("frameworkHeaders:{lines}")))
         }
     }
+}
+
+/// The remedy names the form instead of a flag.
+fn describe_missing_target(why: MissingTarget) -> String {
+    match why {
+MissingTarget::Unrecorded => "no source queue is recorded. Enter a target queue in the form of a replay".to_owned(),
+MissingTarget::UnnamedFunction => "Lambda does not record the function. Enter function:NAME as the target of a replay".to_owned(),
+MissingTarget::Subscription => "SNS would deliver to every subscriber again. Enter the subscriber's queue as the target of a replay".to_owned(),
+MissingTarget::NotLocal | MissingTarget::Unsupported => "Redrive can't send to the recorded target. Enter another one in the form of a replay".to_owned(),
+MissingTarget::StreamPointer | MissingTarget::ScheduledCall => why.to_string(),
+}
 }

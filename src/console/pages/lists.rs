@@ -12,7 +12,7 @@ use crate::api::CauseCount;
 use crate::console::filter::MessageFilter;
 use crate::console::index::MessageIndex;
 use crate::console::scans::ScanProgress;
-use crate::console::wording::worded;
+use crate::console::wording::{capabilities, worded};
 use crate::replay::cause::activity::CauseActivity;
 use crate::replay::message::truncate;
 
@@ -93,7 +93,7 @@ pub(super) fn causes(
                     @if group.ids.len() > 1 { span.tag { (group.ids.len()) " similar causes" } } @else { (subgroups(search, index, group)) }
                     (notes.excerpts(&group.ids))
                 }
-                td.wide.failing[activity.is_failing()] { @if let Some(period) = period { (period.failures(group.times())) } }
+                td.wide.failing[activity.is_failing()] { @if let Some(period) = period.filter(|_| group.times().next().is_some() || !capabilities().has_leased_reads) { (period.failures(group.times())) } }
                 td.wide { (ago(group.times().min())) }
                 td.wide { (ago(group.times().max())) }
                 td.wide { (replay_button(search, &filter, progress)) }

@@ -101,7 +101,7 @@ fn sections(search: &QueueSearch, index: &MessageIndex, position: usize) -> Mark
             section.card #body { h2 { "Body" } (body(index, details)) }
         }
         @if let Some(trace) = stack_trace::find(index, details) { section.card { h2 { "Stack trace" } (stack_trace::folded(trace)) } }
-        section.card { h2 { "Properties and headers" } (headers(index, details)) }
+        section.card { h2 { @if details.message["sqs"].is_object() { "Attributes" } @else { "Properties and headers" } } (headers(index, details)) }
     }
 }
 
@@ -134,11 +134,16 @@ fn headers(index: &MessageIndex, details: &MessageDetails) -> Markup {
         ["properties", "headers"].into_iter().filter_map(|part| details.message[part].as_object()).flatten();
     let record = details.message["record"].as_object().into_iter().flatten();
     let record = record.filter(|(name, _)| ["key", "partition", "offset"].contains(&name.as_str()));
-    let rows = record.chain(fields).filter(|(_, value)| trace.is_none() || value.as_str() != trace).map(
+    let sqs = &details.message["sqs"];
+    let system = sqs.as_object().into_iter().flatten().filter(|(_, value)| value.is_string());
+    let rows = record.chain(system).chain(fields).filter(|(_, value)| trace.is_none() || value.as_str() != trace).map(
         |(name, value)| {
             (
                 name.as_str(),
-                Some(html! { code { (value.as_str().map_or_else(|| value.to_string(), str::to_owned)) } }),
+                Some(html! {
+                    code { (value.as_str().map_or_else(|| value.to_string(), str::to_owned)) }
+                    @if let Some(data_type) = sqs["attributeTypes"][name].as_str() { " " span.tag { (data_type) } }
+                }),
             )
         },
     );

@@ -97,6 +97,8 @@ fn sort_by_time<'a>(rows: &[(usize, &'a MessageRow)], is_newest_first: bool) -> 
 fn order_labels(rows: &[(usize, &MessageRow)]) -> [&'static str; 2] {
     if rows.iter().any(|(_, row)| row.time.is_some()) {
         ["Oldest first", "Newest first"]
+    } else if capabilities().has_leased_reads {
+        ["As read", "Reversed"]
     } else {
         ["Queue order", "Reversed"]
     }
@@ -104,7 +106,7 @@ fn order_labels(rows: &[(usize, &MessageRow)]) -> [&'static str; 2] {
 
 /// The searchable text has a record's key only if the user may see it.
 fn shown_key<'a>(row: &'a MessageRow, text: &'a SearchableText) -> &'a str {
-    if capabilities().has_exchanges {
+    if capabilities().has_exchanges || capabilities().has_message_groups && !row.routing_key.is_empty() {
         return &row.routing_key;
     }
     truncate(text.field("record key").unwrap_or("–"), MAX_TEXT)

@@ -14,6 +14,7 @@ mod header_values;
 pub(super) mod history;
 mod later_messages;
 mod layout;
+mod leased_read;
 mod lists;
 pub(super) mod message;
 pub(super) mod message_list;

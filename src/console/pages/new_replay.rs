@@ -31,6 +31,7 @@ use crate::console::filter::{MessageFilter, ShownSelection};
 use crate::console::state::{Console, ShownQueue};
 use crate::console::team::MessageData;
 use crate::console::wording::{capabilities, worded};
+use crate::replay::sqs::is_fifo;
 
 /// The number of messages in a test replay.
 const TEST_MESSAGES: i64 = 5;
@@ -200,7 +201,7 @@ async fn render(
             (form.edit.render(policy.as_ref(), queue.source.access(), select.fingerprints.len() == 1, &form.preview))
             (fields(form, kind, limits.as_ref()))
             div.actions {
-                button.button.primary disabled[!may_create] { "Make the plan" }
+                button.button.primary disabled[!may_create] { @if capabilities().has_leased_reads { "Read the queue and make the plan" } @else { "Make the plan" } }
                 span.muted { @if may_create { (worded("No message leaves the queue until you have seen the plan and start it.")) } @else { (NO_REQUESTER) } }
             }
             @if let Some(flags) = flags { div {
@@ -250,7 +251,12 @@ async fn selected(
     filter: &MessageFilter,
 ) -> Result<(ShownSelection, EditFields), PageError> {
     if filter.after.is_empty() {
-        return Ok((console.selection(&queue.source, filter)?, EditFields::default()));
+        let mut shown = console.selection(&queue.source, filter)?;
+        // A read shows only the start of each group, so fingerprints would split the longer groups.
+        if moves_groups(queue, filter) && !filter.has_text() {
+            shown.select = filter.selection(None, Timestamp::now()).map_err(PageError::invalid)?.select;
+        }
+        return Ok((shown, EditFields::default()));
     }
     let test =
         console.cluster_for(&queue.scope, &filter.after)?.api::<DlqReplay>().get(&filter.after).await?;
@@ -260,6 +266,14 @@ async fn selected(
         )
     })?;
     Ok((rest, test.spec.edit().map(EditFields::after_test).unwrap_or_default()))
+}
+
+fn moves_groups(queue: &ShownQueue, filter: &MessageFilter) -> bool {
+    let name = queue
+        .source
+        .pipeline()
+        .map_or_else(|| queue.name.clone(), |pipeline| pipeline.spec.dead_letter_name());
+    capabilities().has_message_groups && is_fifo(&name) && filter.to.is_empty()
 }
 
 fn target(console: &Console, filter: &MessageFilter, queue: &str) -> Result<Option<ReplayTo>, PageError> {
@@ -294,13 +308,14 @@ fn fields(form: &ReplayForm, kind: TargetKind, policy: Option<&EffectiveReplayPo
     let is_aside = !matches!(kind, TargetKind::WorkQueue | TargetKind::Origin);
     let is_direct = policy.is_none();
     let offers_test = !is_aside && form.shown.is_none_or(|count| count as u64 > TEST_MESSAGES.unsigned_abs());
+    let watches_consumers = !is_aside && !capabilities().has_leased_reads;
     let max_rate = policy.map(|policy| policy.max_rate);
     html! {
         @if offers_test { fieldset {
             legend { "How many" }
             label.choice { input type="radio" name="is_test" value="false" checked[!form.is_test]; span {
                 (worded("All selected messages"))
-                small { "The replay pauses if they fail again, unless its pace is adaptive." }
+                small { "The replay pauses if they fail again" @if watches_consumers { ", unless its pace is adaptive" } "." }
             } }
             label.choice { input type="radio" name="is_test" value="true" checked[form.is_test]; span {
                 (TEST_MESSAGES) (worded(" test messages first")) small { @if is_direct { (worded("The rest stays in the queue.")) } @else { "The result offers to replay the rest." } }
@@ -309,11 +324,11 @@ fn fields(form: &ReplayForm, kind: TargetKind, policy: Option<&EffectiveReplayPo
         label { (worded("Messages per second")) input.short type="number" name="rate" value=(form.rate) min="1" max=[max_rate] required;
             @if let Some(max_rate) = max_rate { small { "The pipeline permits up to " (max_rate) "." } }
         }
-        @if !is_aside { label.choice { input type="checkbox" name="is_adaptive" value="true" checked[form.is_adaptive]; span {
+        @if watches_consumers { label.choice { input type="checkbox" name="is_adaptive" value="true" checked[form.is_adaptive]; span {
             "Adaptive pace"
             small { (worded("Tests each cause first, and speeds up to this rate while messages succeed. A cause that still fails stays in the queue.")) }
         } } }
-        @if is_direct && !is_aside {
+        @if is_direct && watches_consumers {
             label.choice { input type="checkbox" name="without_consumers" value="true" checked[form.without_consumers]; span {
                 "Without consumers" small { (worded("Moves messages even if their target has no consumer. Otherwise the replay waits for one.")) }
             } }
@@ -325,7 +340,7 @@ fn fields(form: &ReplayForm, kind: TargetKind, policy: Option<&EffectiveReplayPo
         }
         @if is_direct && kind == TargetKind::WorkQueue {
             label { (worded("Target queue, optional")) input name="target_queue" value=(form.target_queue) autocomplete="off";
-                small { (worded("Sends all selected messages to this queue instead, even if their work queue is unknown.")) }
+                small { (worded("Sends all selected messages to this queue instead, even if their work queue is unknown.")) @if capabilities().has_leased_reads { " For a Lambda function, write function:NAME." } }
             }
         }
         label { "Justification" input name="justification" value=(form.justification) minlength="5" required autofocus[!form.edit.is_present()] autocomplete="off";

@@ -56,6 +56,7 @@ fn cause_list(progress: &ScanProgress, depth: Option<i64>, now: Timestamp) -> Op
         },
         messages,
         missing: 0,
+        next_expiry: progress.next_expiry,
         is_complete: index.is_complete,
         oldest: index.rows.iter().filter_map(|row| row.time).min().and_then(timestamp),
         causes,

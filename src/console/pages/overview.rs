@@ -12,6 +12,7 @@ use super::overview_rows::{self, ShownDlq};
 use super::parts::{badge, command, figure, number, operation_badge, replay_phase};
 use super::replay_sections::expected;
 use super::{ConsoleState, PageResult, direct_replay, opened_queues, replay};
+use crate::actions::leased_read::{APPROXIMATE_COUNTS, mark_count};
 use crate::actions::overview::{
     ClusterQuery, DeadLetterOverview, LiveAccess, UserConnector, is_awaiting_approval,
 };
@@ -35,6 +36,7 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
             @if !rows.is_empty() { (figures(&console, &overview, &rows)) }
             @if !overview.replays.is_empty() { (open_replays(&overview.replays)) }
             @if rows.is_empty() { (empty_list(&console, &overview)) } @else { (overview_rows::section(&rows, overview.now)) }
+            @if overview.has_approximate_counts() { p.muted { (APPROXIMATE_COUNTS) } }
             @if !overview.omissions.is_empty() { section.omissions {
                 h2.label { "Not in this list" }
                 @for sentence in &overview.omissions { p.muted { (sentence) } }
@@ -90,7 +92,7 @@ fn figures(console: &Console, overview: &DeadLetterOverview, rows: &[ShownDlq<'_
             span.alarm[failing > 0] { @if unknown == rows.len() { "–" } @else { (number(failing)) } } " "
             small { "of " (number(rows.len())) @if unknown > 0 { ", " (number(unknown)) " unknown" } }
         }))
-        (figure("Dead letters", html! { (number(overview.total())) " " small { @if overview.is_live() { "live" } @else { "with older counts" } } }))
+        (figure("Dead letters", html! { (number(overview.total())) " " small { @if overview.has_approximate_counts() { "approximate" } @else if overview.is_live() { "live" } @else { "with older counts" } } }))
         @if console.has_cluster() { (figure("Not ready", number(not_ready))) (figure("Awaiting approval", number(awaiting))) }
     } }
 }
@@ -126,7 +128,7 @@ fn other_queues(console: &Console, overview: &DeadLetterOverview) -> Markup {
             td { a.row href=(console.queue_path(&row.queue.vhost, &row.queue.name)) { (row.queue.name) } }
             @if capabilities().has_vhosts { td { (row.queue.vhost) } }
             @if has_depths { td.number {
-                (row.queue.messages.map_or_else(|| "–".to_owned(), number))
+                (row.queue.messages.map_or_else(|| "–".to_owned(), |depth| mark_count(number(depth), row.is_approximate)))
                 @if !row.age.is_live() { small { (row.age.describe(overview.now)) } }
             } }
         } } }

@@ -11,6 +11,7 @@ use super::charts::depth_trend;
 use super::opened_queues::OpenedCauses;
 use super::parts::{badge, command, counted, number, plain_text, readiness};
 use super::recovery;
+use crate::actions::leased_read::mark_count;
 use crate::actions::overview::{CauseList, DataAge, DeadLetterOverview, PipelineRow, QueueOverviewRow};
 use crate::actions::retries::may_hide_failures;
 use crate::console::state::Console;
@@ -29,6 +30,7 @@ pub(super) struct ShownDlq<'a> {
     path: String,
     is_ready: bool,
     messages: Option<i64>,
+    is_approximate: bool,
     retrying: u64,
     has_uncounted_retries: bool,
     /// How the count relates to a shared queue.
@@ -77,13 +79,14 @@ impl<'a> ShownDlq<'a> {
             path,
             is_ready: pipeline.is_ready(),
             messages: row.dead_letters,
+            is_approximate: row.is_approximate(),
             retrying: row.retrying.unwrap_or(0),
             has_uncounted_retries: row.retrying.is_err() && may_hide_failures(row.retrying),
             share: row.shared_total.map(share),
             age: row.age,
             trend: &row.trend,
             causes: row.causes.as_ref(),
-            advice: why_not_read(row.why_not_read.as_deref()),
+            advice: html! { (why_not_read(row.why_not_read.as_deref())) (expiry(row.expiry_bound())) },
         }
     }
 
@@ -94,6 +97,7 @@ impl<'a> ShownDlq<'a> {
         let advice = html! {
             @if console.has_cluster() { (next_step(row)) }
             @else if causes.is_none() && queue.messages > Some(0) { a href=(path) { "Read its causes" } }
+            @if causes.is_none() { (expiry(row.expiry_bound())) }
         };
         let work_queues = &queue.routes.work_queues;
         let mut places = Vec::from_iter((!queue.vhost.is_empty()).then(|| format!("vhost {}", queue.vhost)));
@@ -107,6 +111,7 @@ impl<'a> ShownDlq<'a> {
             path,
             is_ready: true,
             messages: queue.messages,
+            is_approximate: row.is_approximate,
             retrying: 0,
             has_uncounted_retries: row.has_retries,
             share: None,
@@ -138,7 +143,7 @@ impl<'a> ShownDlq<'a> {
                 @if self.has_uncounted_retries { small { "retries not counted" } }
             }
             div.count.number {
-                b { (self.messages.map_or_else(|| "–".to_owned(), number)) }
+                b { (self.messages.map_or_else(|| "–".to_owned(), |depth| mark_count(number(depth), self.is_approximate))) }
                 @if let Some(share) = &self.share { small { (share) } }
                 small { @if self.age == DataAge::Unknown { "age " } (self.age.describe(now)) }
             }
@@ -176,9 +181,14 @@ fn causes(list: &CauseList, path: &str, now: Timestamp) -> Markup {
             "Causes of " @if !list.is_complete { "only " } (counted(list.messages, "message")) ", " (list.age.describe(now))
             @if list.missing > 0 { " · " (number(list.missing)) " more not read" }
             @if others > 0 { " · " (number(others)) " with other causes" }
-            @if let Some(oldest) = list.oldest { " · oldest " (describe_age(oldest, now)) }
+            @if let Some(oldest) = list.oldest.filter(|_| list.next_expiry.is_none()) { " · oldest " (describe_age(oldest, now)) }
+            @if let Some(expiry) = list.next_expiry { " · next expiry " (expiry.describe(now)) }
         }
     }
+}
+
+fn expiry(bound: Option<String>) -> Markup {
+    html! { @if let Some(bound) = bound { small { "Next expiry " (bound) ". A read shows the time." } } }
 }
 
 fn why_not_read(why: Option<&str>) -> Markup {

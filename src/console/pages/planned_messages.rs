@@ -72,6 +72,9 @@ impl PlannedSection {
         match (&progress.result, &progress.next) {
             _ if listing.missing.is_empty() => Self::Listed(listing),
             _ if progress.is_pending() => Self::Reading,
+            _ if progress.awaits_request() => {
+                Self::Unavailable("choose Read the messages on the page of the pipeline.".to_owned())
+            }
             (Some(Err(why)), _) | (_, Some(NextScan::Failed(why))) => Self::Unavailable(why.to_string()),
             _ => Self::Listed(listing),
         }

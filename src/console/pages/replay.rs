@@ -111,7 +111,7 @@ async fn edit_preview(console: &Console, cluster: &Connected, replay: &DlqReplay
         Ok(granted) => granted,
         Err(PageError(why)) => return (missing_examples(&why.to_string()), false),
     };
-    let read = console.edit_reads.of_replay(&console.scans, cluster, replay, granted.clone()).await;
+    let read = console.edit_reads.of_replay(&console.scans, cluster, replay, granted.clone(), false).await;
     if let Some(source) = granted.filter(|_| read.is_some()) {
         source.access().log_read("edit", None);
     }
@@ -229,7 +229,7 @@ async fn approval(
             @if replay.spec.edit().is_some() { p.notice.warn { b { (worded("This replay changes its messages.")) } " Your approval covers " a href="#edit" { "the edit" } "." } }
             input type="hidden" name="plan" value=(plan.hash);
             fieldset.search disabled[obstacle.is_some()] aria-label="Approval" {
-                label { (capitalized(&verb(replay.spec.operation()))) " at most" input type="number" name="messages" value=(sections::expected(replay, plan)) min="1" required; }
+                label { (capitalized(&verb(replay.spec.operation()))) " at most" input type="number" name="messages" value=(sections::maximum(replay, plan)) min="1" required; }
                 label.grow { "Comment, optional" input name="comment" autocomplete="off"; }
                 button class={ "button " (class) } { (label) }
             }
@@ -308,7 +308,13 @@ pub(in crate::console) async fn change(
         "read" => {
             let replay = cluster.api::<DlqReplay>().get(&name).await?;
             granted_queue(&console, &replay).await?;
+            let source =
+                console.pipeline_queue(&namespace, &replay.spec.pipeline_ref.name, replay.spec.from()).await;
             console.edit_reads.forget_failures(&replay);
+            // Otherwise the next page starts the read, or shows the error.
+            if let Some(source) = source.ok().filter(|_| capabilities().has_leased_reads) {
+                console.edit_reads.of_replay(&console.scans, &cluster, &replay, Some(source), true).await;
+            }
             replay
         }
         "approve" => {

@@ -32,6 +32,17 @@ pub(super) fn expected(replay: &DlqReplay, plan: &ReplayPlan) -> i64 {
     replay.message_limit().map_or(plan.matching, |limit| limit.min(plan.matching))
 }
 
+/// As [`expected`], including the messages of planned groups that the plan could not see.
+pub(super) fn maximum(replay: &DlqReplay, plan: &ReplayPlan) -> i64 {
+    plan.max_messages().min(replay.message_limit().unwrap_or(i64::MAX))
+}
+
+/// The words before [`expected`].
+pub(super) fn bound(replay: &DlqReplay) -> &'static str {
+    let may_move_more = replay.plan().is_some_and(|plan| maximum(replay, plan) > expected(replay, plan));
+    if may_move_more { "at least " } else { "" }
+}
+
 /// When the replay guard sends its test messages, unless a user has paused or ended the replay.
 pub(super) fn next_test(replay: &DlqReplay) -> Option<&Time> {
     let is_active = !replay.spec.suspend && !replay.spec.cancel && replay.summary().is_none();
@@ -204,6 +215,7 @@ fn scope(replay: &DlqReplay, plan: &ReplayPlan) -> Markup {
     html! {
         @if is_waiting && !is_reviewed { "Preliminary: the plan is made again at the start." }
         @else if plan.exact.is_some() { (worded("Exact: no other message is ")) (participle(replay.spec.operation())) "." }
+        @else if let Some(time) = plan.cut_off.as_ref().filter(|_| plan.moves_groups()) { "Whole groups, with the messages that have arrived until " (date(Some(seconds(time)))) "." }
         @else if let Some(time) = &plan.cut_off { (worded("Cut-off: matching messages that have failed until ")) (date(Some(seconds(time)))) "." }
         @else { "Not exact: the selection is applied again at the start." }
     }
@@ -223,8 +235,8 @@ pub(super) fn plan(replay: &DlqReplay) -> Markup {
     html! {
         section.card { h2 { "Plan" } @if let Some(plan) = plan {
             (facts([
-                ("Operation", Some(html! { b { @if replay.spec.edit().is_some() { "Edit and replay" } @else { (capitalized(&verb(replay.spec.operation()))) } " " (counted(expected(replay, plan), "message")) } })),
-                ("Selected", Some(html! { b { (number(plan.matching)) } " of " (counted(plan.in_queue, "message")) (worded(" in the queue")) small { (scope(replay, plan)) } })),
+                ("Operation", Some(html! { b { @if replay.spec.edit().is_some() { "Edit and replay" } @else { (capitalized(&verb(replay.spec.operation()))) } " " (bound(replay)) (counted(expected(replay, plan), "message")) } })),
+                ("Selected", Some(html! { b { @if plan.has_unseen_messages() { "at least " } (number(plan.matching)) } " of " (counted(plan.in_queue, "message")) (worded(" in the queue")) small { (scope(replay, plan)) } })),
                 ("Made", Some(ago(Some(seconds(&plan.made))))),
                 ("Expires", expiry(replay, plan)),
                 ("Causes", (!plan.causes.is_empty()).then(|| html! { @for cause in &plan.causes { div {

@@ -6,6 +6,7 @@ use serde_json::json;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, Duration, ReplayPlan, Selection, Time};
 use crate::console::filter::ShownSelection;
+use crate::console::wording::capabilities;
 
 /// `None` unless the replay has completed at its limit, and the form for a new replay can express its settings.
 pub(super) fn after_test(test: &DlqReplay) -> Option<ShownSelection> {
@@ -23,7 +24,7 @@ pub(super) fn after_test(test: &DlqReplay) -> Option<ShownSelection> {
         select.scan_limit,
     ]);
     let is_supported = options.as_array()?.iter().all(serde_json::Value::is_null)
-        && select.reasons.is_empty() && select.first_death_queues.is_empty() && select.routing_keys.is_empty()
+        && select.reasons.is_empty() && select.first_death_queues.is_empty() && (select.routing_keys.is_empty() || capabilities().has_message_groups)
         // Only the console is known to list fingerprints in the order of the queue.
         && (select.fingerprints.is_empty() || spec.plan_expires_after.is_some());
     let moved = test.progress()?.moved();
@@ -35,7 +36,9 @@ pub(super) fn after_test(test: &DlqReplay) -> Option<ShownSelection> {
 
 fn remaining(select: &Selection, plan: &ReplayPlan, moved: i64) -> Option<ShownSelection> {
     let mut select = Selection { limit: None, ..select.clone() };
-    if select.fingerprints.is_empty() {
+    if capabilities().has_leased_reads {
+        // The test has taken any of the messages, and a period would leave out those without a failure time.
+    } else if select.fingerprints.is_empty() {
         let before_plan = |age: Duration| plan.made.0.checked_sub(age.to_std()).ok().map(Time);
         // A period would leave out messages without a time.
         let has_times =

@@ -8,8 +8,10 @@ use maud::{Markup, html};
 
 use super::activity::SelectedActivity;
 use super::layout::PageRefresh;
+use super::leased_read;
 use super::parts::{NO_REQUESTER, ago, capitalized, command, counted, link_button, number, plain_text};
 use super::replay::path_of;
+use crate::actions::leased_read::mark_count;
 use crate::actions::readable_queue::ASK_FOR_BODIES;
 use crate::actions::retries::unsearched_retries;
 use crate::actions::rights::is_permitted;
@@ -165,7 +167,7 @@ impl QueueSearch {
                 QueueChange::OpenReplay(name) => { a href=(path_of(&self.queue.scope, name)) { (name) } " has been running since the last read." }
                 QueueChange::EndedReplay => { "a replay has ended since the last read." }
                 QueueChange::Depth { before, now } => {
-                    (worded("the queue has ")) (counted(now, "message")) ", " (number(now.abs_diff(*before)))
+                    (worded("the queue has ")) (mark_count(counted(now, "message"), capabilities().has_leased_reads)) ", " (number(now.abs_diff(*before)))
                     @if now > before { " more" } @else { " fewer" } " than at the last read."
                     @if let Some(why) = progress.why_not_followed { (worded(" Choose Read again. The console does not follow this queue, because it ")) (why) "." }
                 }
@@ -201,7 +203,7 @@ impl QueueSearch {
                 @match &progress.result {
                     _ if progress.is_pending() && (progress.index.is_none() || progress.next.is_some()) => { span { (worded("Waiting until the queue can be read: a replay or another read may be using it")) } }
                     None => {
-                        span { "Reading: " (number(read)) " of " (number(progress.in_queue)) }
+                        span { "Reading: " (number(read)) " of " (mark_count(number(progress.in_queue), capabilities().has_leased_reads)) }
                         progress value=(read) max=(progress.in_queue.max(1)) aria-label="Messages read" {}
                     }
                     Some(Ok(())) => { span { (counted(read, "message")) " read " (self.age()) (self.followed_change(progress).unwrap_or_default()) } }
@@ -209,10 +211,13 @@ impl QueueSearch {
                 }
                 @if let Some(time) = progress.postponed_until(self.now) {
                     button.button.small disabled { "Read again from " (time.strftime("%H:%M:%S")) }
+                } @else if progress.awaits_request() {
+                    button.button.primary { "Read the messages" }
                 } @else if !progress.is_pending() && self.queue.source.access().refusal().is_none() { button.button.small { "Read again" } }
             }
             (self.change(progress))
-            @if let Some(Err(why)) = &progress.result { p.notice.warn { b { (worded("The messages can't be read: ")) } (why) } }
+            (leased_read::notices(progress, self.now))
+            @if let Some(Err(why)) = progress.result.as_ref().filter(|_| !progress.awaits_request()) { p.notice.warn { b { (worded("The messages can't be read: ")) } (why) } }
             @if progress.result == Some(Ok(())) {
                 @if listed + others < read {
                     p.notice.warn { "This page and its search cover the first " (number(listed + others)) " of " (number(progress.in_queue.max(read))) (worded(" messages, in queue order. The command redrive replay can select the others.")) }
@@ -283,6 +288,7 @@ impl QueueSearch {
         };
         match key {
             Some(key) => format!("{} or any text", key.label("…")),
+            None if capabilities().has_message_groups => "in body, attributes or error".to_owned(),
             None if !capabilities().has_exchanges => "in key, body, headers or error".to_owned(),
             None => "in body, properties, headers or error".to_owned(),
         }
@@ -308,6 +314,7 @@ impl QueueSearch {
                 label.word { input type="checkbox" name="whole" value="true" checked[filter.whole]; "Whole word" }
                 label { "Header" input name="header" value=(filter.header) placeholder="name=value"; }
                 label { (worded("Message id")) input name="id" value=(filter.id); }
+                @if capabilities().has_message_groups { label { "Message group" input name="group" value=(filter.group); } }
                 (age("newer", "Newer than", &filter.newer))
                 (age("older", "Older than", &filter.older))
                 button.button { "Search" }
@@ -357,6 +364,7 @@ impl QueueSearch {
                 (link_button(if activity.failing > 0 { "replay" } else { "primary replay" }, &label, address(MessageAction::REPLAY)))
                 @for action in self.offered_actions(progress).skip(1) { (link_button("", &format!("{}…", action.label), address(action))) }
                 @if rules.is_some() { @match export {
+                    Ok(address) if capabilities().has_leased_reads => { form method="post" action=(address) { button.button { "Read again and export" } } }
                     Ok(address) if self.is_team => { form method="post" action=(address) { button.button { "Export" } } }
                     export => { (link_button("", "Export", export)) }
                 } }
@@ -390,7 +398,7 @@ fn unknown_queues(index: &MessageIndex) -> Markup {
     counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     html! { @if total > 0 { p.notice.plain {
         (worded("The work queue of ")) (counted(total, "message")) " is unknown. To select them, check their rows" @if capabilities().has_exchanges { ", or use redrive replay --routing-key" } ". "
-        @for (key, count) in counts.iter().take(MAX_ROUTING_KEYS) { span.tag { (key) ": " (number(count)) } }
+        @for (key, count) in counts.iter().filter(|(key, _)| !key.is_empty() || !capabilities().has_message_groups).take(MAX_ROUTING_KEYS) { span.tag { (key) ": " (number(count)) } }
     } } }
 }
 

@@ -70,6 +70,7 @@ impl CheckedRestore {
         stop: &CancellationToken,
     ) -> Result<Self, ConsoleRestoreError> {
         let (mut queue, broker) = source.open().await.map_err(ConsoleRestoreError::OpenQueue)?;
+        queue.is_requested = true;
         let client = broker.client();
         // In an application's queue, the routes can decide which pipeline a message belongs to.
         if queue.is_isolated && queue.queues.dead_letter_queue != DeadLetterQueueUse::Managed {

@@ -1,6 +1,7 @@
 //! Why the console can't show the messages of a queue.
 
 use crate::actions::error::ActionError;
+use crate::actions::leased_read::UnrequestedRead;
 use crate::actions::readable_queue::ReadableQueueError;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -10,6 +11,8 @@ pub(in crate::console) enum QueueScanError {
     Access(#[from] ActionError),
     #[error(transparent)]
     Queue(#[from] ReadableQueueError),
+    #[error(transparent)]
+    Unrequested(#[from] UnrequestedRead),
     /// The broker's error, as explained to the user.
     #[error("{0}")]
     Broker(String),

@@ -4,7 +4,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::{MAX_KEPT_BYTES, QueueChange, SCAN_LIMIT, ScanProgress};
 use crate::actions::retries::{RetryCount, count_retries, shows_all_failures};
-use crate::brokers::interface::QueueState;
+use crate::brokers::interface::{CoveredScan, QueueState};
 use crate::replay::cause::activity::CauseActivity;
 use crate::replay::fill_level::FillLevel;
 
@@ -48,6 +48,16 @@ impl ScanTrigger {
 }
 
 impl ScanProgress {
+    /// The broker's counts are late and approximate, so they neither confirm the read nor cause another.
+    pub(super) fn end_leased_read<V>(&mut self, scan: &CoveredScan<V>, queue: QueueState) {
+        self.why_not_followed = Some("hides its messages during a read, and bills for it");
+        self.hides_arrivals = true;
+        self.in_queue = scan.counts.read + scan.coverage.missed();
+        self.release_warning = scan.counts.requeue_warning();
+        let oldest = self.index.as_ref().map(|index| index.oldest_send).unwrap_or_default();
+        self.next_expiry = oldest.to_expiry(queue.retention, scan.coverage.is_complete());
+    }
+
     /// Postpones or ends the automatic reads, by what this read has found.
     pub(super) fn limit_following(&mut self, now: Timestamp) {
         let Some(index) = &self.index else { return };

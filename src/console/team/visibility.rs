@@ -161,6 +161,7 @@ impl MessageData {
             whole: _,
             header: _,
             id: _,
+            group: _,
             fingerprint: _,
             newer: _,
             older: _,

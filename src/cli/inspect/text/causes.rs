@@ -71,13 +71,15 @@ fn heading(cause: &CauseReport) -> String {
         .filter(|_| capabilities().has_exchanges)
         .map(|key| format!(", routing key \"{key}\""));
     let message_type = cause.message_type.as_ref().map(|name| format!(", type {name}"));
-    let details: String = [pattern, key, message_type].into_iter().flatten().collect();
+    let source = cause.source_queue.as_ref().map(|queue| format!(", from {queue}"));
+    let details: String = [pattern, key, source, message_type].into_iter().flatten().collect();
     format!("  {name:<10}  {} ({share}%){variants}  {}{details}", count(cause.count), cause.summary)
 }
 
 /// The period of the failures, and whether it has ended.
 fn failure_period(cause: &CauseReport, now: Timestamp) -> Option<String> {
-    let period = range(cause.first_failure, cause.last_failure)?;
+    let (first, last) = cause.period();
+    let period = range(first, last)?;
     Some(match cause.activity {
         CauseActivity::Unknown => format!("{period}, unknown whether it has ended"),
         activity => format!("{period}, {}", activity.describe(now)),
@@ -95,7 +97,13 @@ fn blocks(cause: &CauseReport, is_short: bool, now: Timestamp) -> Vec<(BlockPrio
     let mut blocks = vec![
         (Faults, labelled("variants", variant_lines(cause, max_items, is_short))),
         (Faults, labelled("bodies", trait_lines(&cause.traits, max_items, is_short))),
-        (Context, labelled("failed", failure_period(cause, now))),
+        (
+            Context,
+            labelled(
+                if cause.source_queue.is_some() { "sent" } else { "failed" },
+                failure_period(cause, now),
+            ),
+        ),
         (Rest, labelled("attempts", range(cause.min_attempts, cause.max_attempts))),
         (Rest, labelled("example", (!example.is_empty()).then(|| example.join(": ")))),
         (Rest, labelled("typical", typical)),

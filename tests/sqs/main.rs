@@ -1,0 +1,29 @@
+//! Tests of the commands on an imitation of Amazon SQS: `hack/dev up sqs`, then `eval "$(hack/dev env)"`.
+
+#![cfg(feature = "sqs")]
+#![allow(clippy::unwrap_used)] // a test fails by panicking
+
+#[path = "../support/command.rs"]
+mod command;
+#[path = "../support/full.rs"]
+mod full;
+#[path = "../support/patience.rs"]
+mod patience;
+#[path = "../support/plain_console.rs"]
+mod plain_console;
+#[path = "../support/printed.rs"]
+mod printed;
+#[path = "../support/sqs.rs"]
+mod sqs;
+
+mod commands;
+mod console;
+mod credentials;
+mod fifo;
+mod guard;
+mod orders;
+mod reads;
+mod replays;
+mod restore;
+mod targets;
+mod writers;

@@ -122,7 +122,7 @@ impl ReadCounts {
         if self.unreleased > 0 {
             return Some(format!(
                 "some messages could not be released, and stay hidden for up to two minutes ({} in all): check the \
-                 permission sqs:ChangeMessageVisibility",
+                 connection, and the permission sqs:ChangeMessageVisibility",
                 self.unreleased
             ));
         }

@@ -9,7 +9,7 @@ use std::collections::HashSet;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, SystemTime};
 
-use futures::{StreamExt, TryStreamExt, stream};
+use futures::{StreamExt, stream};
 use tokio::sync::{RwLock, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
@@ -193,15 +193,27 @@ impl Leases {
         }
         let _no_receives = self.receives.write().await;
         let ids = Vec::from_iter(lock(&self.table).ids());
-        let releases = stream::iter(to_batches(&ids)).map(Ok);
-        if let Err(error) =
-            releases.try_for_each_concurrent(MAX_REQUESTS, |batch| self.release_batch(batch)).await
-        {
-            tracing::warn!(%error, queue = self.queue, "messages stay hidden until their lease ends");
-        }
+        self.release_all(&ids).await;
         let unreleased = self.filter_held(ids).len() as u64;
         *lock(&self.table) = LeaseTable::new();
         self.unreleased.send_replace(Some(unreleased));
+    }
+
+    /// Gives up when as many requests as are in flight fail in a row, so that an outage does not delay the end.
+    async fn release_all(&self, ids: &[IdHash]) {
+        let releases = stream::iter(to_batches(ids)).map(|batch| self.release_batch(batch));
+        let mut results = releases.buffer_unordered(MAX_REQUESTS);
+        let mut failures = 0;
+        while failures < MAX_REQUESTS {
+            match results.next().await {
+                Some(Ok(())) => failures = 0,
+                Some(Err(error)) => {
+                    tracing::warn!(%error, queue = self.queue, "messages stay hidden until their lease ends");
+                    failures += 1;
+                }
+                None => break,
+            }
+        }
     }
 
     async fn renew_batch(&self, ids: Vec<IdHash>) {
@@ -220,7 +232,7 @@ impl Leases {
         }
     }
 
-    /// Fails only if the whole request has failed, as the next ones would.
+    /// Fails only if the whole request has failed.
     async fn release_batch(&self, ids: Vec<IdHash>) -> Result<(), EntryError> {
         let (ids, receipts) = self.find_receipts(self.filter_held(ids));
         let concurrent = lock(&self.table).concurrent_receipts(&ids);

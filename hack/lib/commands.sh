@@ -13,12 +13,12 @@ cmd_up() {
                 ;;
             broker-43 | broker-40) parts+=("${what/-/_}") ;;
             brokers) parts+=(broker_43 broker_40) ;;
-            kafka) parts+=(kafka) ;;
+            kafka | sqs) parts+=("$what") ;;
             all)
                 if is_rootless; then parts+=(kubernetes); else parts+=(node); fi
                 parts+=(broker_43 broker_40)
                 ;;
-            *) die "usage: hack/dev up [control-plane|kube|node] [broker-43|broker-40|brokers] [kafka], or hack/dev up all" ;;
+            *) die "usage: hack/dev up [control-plane|kube|node] [broker-43|broker-40|brokers] [kafka] [sqs], or hack/dev up all" ;;
         esac
     done
     start=$(now_ms)
@@ -34,8 +34,8 @@ cmd_up() {
         say "nothing is left to start"
         return 0
     fi
-    [ "${ours[*]}" = kafka ] || machine_require
-    [[ ${ours[*]} != *kafka* ]] || "$HACK/check-machine" kafka
+    [[ ${ours[*]} =~ ^(kafka|sqs|\ )+$ ]] || machine_require
+    [[ ! ${ours[*]} =~ kafka|sqs ]] || "$HACK/check-machine" java
     lock_name
     settings_claim_slot
     mkdir -p "$LOGS" "$STATE/run" "$CACHE"
@@ -77,6 +77,7 @@ up_node() {
 up_broker_43() { broker_up 43; }
 up_broker_40() { broker_up 40; }
 up_kafka() { kafka_up; }
+up_sqs() { sqs_up; }
 
 up_together() {
     local pipeline pids=() pid failed=0
@@ -109,6 +110,7 @@ packages_together() {
             node) machine_packages_node ;;
             broker_*) machine_packages_brokers ;;
             kafka) machine_packages openssl=openssl javac=default-jdk-headless mvn=maven ;;
+            sqs) machine_packages python3=python3 javac=default-jdk-headless mvn=maven ;;
         esac
     done
 }
@@ -137,6 +139,8 @@ cmd_down() {
     upgraded_down &
     pids+=("$!")
     kafka_down &
+    pids+=("$!")
+    sqs_down &
     pids+=("$!")
     trio_down &
     pids+=("$!")
@@ -221,6 +225,7 @@ cmd_status() {
         done
     fi
     kafka_status
+    sqs_status
     [ "$STATUS_ALL_RUN" = 1 ]
 }
 
@@ -253,6 +258,10 @@ cmd_env() {
     if daemon_runs kafka; then
         export_line REDRIVE_KAFKA "$(kafka_address kafka)"
         export_line REDRIVE_KAFKA_PKI "$(kafka_pki)"
+        any=1
+    fi
+    if daemon_runs sqs-proxy; then
+        sqs_env
         any=1
     fi
     export_line REDRIVE_DEV_OURS "${ours[*]:-}"

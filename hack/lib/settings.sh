@@ -53,6 +53,8 @@ settings_addresses() {
     API_PORT=443
     ! is_rootless || API_PORT=$(port 6)
     SCHEMA_REGISTRY_PORT=$(port 7)
+    SQS_PORT=$(port 8)
+    ELASTICMQ_PORT=$(port 9)
     NODE_NAME=redrive-$NAME
     KUBECONFIG_ADMIN=$STATE/kube/admin.kubeconfig
 }
@@ -177,11 +179,11 @@ external_broker() {
     [ -n "${!uri:-}" ] && [[ " ${REDRIVE_DEV_OURS:-} " != *" ${!uri} "* ]]
 }
 
-# part_is_external control_plane|kubernetes|node|broker_VERSION|kafka
+# part_is_external control_plane|kubernetes|node|broker_VERSION|kafka|sqs
 part_is_external() {
     case $1 in
         broker_*) external_broker "${1#broker_}" ;;
-        kafka) return 1 ;;
+        kafka | sqs) return 1 ;;
         *) external_kube ;;
     esac
 }

@@ -2,7 +2,8 @@
 
 use crate::kafka::Resource::{AllGroups, Cluster, Group, Topic};
 use crate::kafka::User;
-use crate::orders::{Orders, Printed};
+use crate::orders::Orders;
+use crate::printed::Printed;
 
 const UNKNOWN_GROUPS: &str = "Describe on all groups";
 

@@ -3,9 +3,9 @@
 use std::fs::File;
 
 use crate::command::redrive;
-use crate::console::Console;
 use crate::kafka::{Kafka, Resource, Transaction, dev_kafka};
 use crate::orders::Orders;
+use crate::plain_console::Console;
 
 /// Removes the broker when it is dropped.
 struct SingleBroker {

@@ -13,6 +13,10 @@ mod kafka;
 mod killed_leader;
 #[path = "../support/patience.rs"]
 mod patience;
+#[path = "../support/plain_console.rs"]
+mod plain_console;
+#[path = "../support/printed.rs"]
+mod printed;
 
 mod acls;
 mod commands;

@@ -4,8 +4,9 @@ use std::process::Command;
 
 use tempfile::{NamedTempFile, TempDir};
 
-use crate::command::{feed, redrive};
+use crate::command::redrive;
 use crate::kafka::{Kafka, Listener, TestRecord, User};
+use crate::printed::Printed;
 
 /// The flags of a replay that waits neither for a consumer nor for returns.
 pub(crate) const UNATTENDED: [&str; 4] =
@@ -20,50 +21,6 @@ pub(crate) struct Orders {
     /// The working directory of the commands.
     pub(crate) directory: TempDir,
     login: Option<NamedTempFile>,
-}
-
-pub(crate) struct Printed {
-    code: i32,
-    pub(crate) out: String,
-    /// Both outputs, without their line breaks.
-    text: String,
-}
-
-impl Printed {
-    pub(crate) fn of(command: &mut Command) -> Self {
-        let output = feed(command, "");
-        let out = String::from_utf8(output.stdout).unwrap();
-        let both = format!("{out} {}", String::from_utf8(output.stderr).unwrap());
-        Self {
-            code: output.status.code().unwrap(),
-            out,
-            text: Vec::from_iter(both.split_whitespace()).join(" "),
-        }
-    }
-
-    #[track_caller]
-    pub(crate) fn succeeds(self) -> Self {
-        assert_eq!(self.code, 0, "{}", self.text);
-        self
-    }
-
-    #[track_caller]
-    pub(crate) fn fails(self) -> Self {
-        assert_ne!(self.code, 0, "{}", self.text);
-        self
-    }
-
-    #[track_caller]
-    pub(crate) fn has(self, wanted: &str) -> Self {
-        assert!(self.text.contains(wanted), "no {wanted:?} in: {}", self.text);
-        self
-    }
-
-    #[track_caller]
-    pub(crate) fn lacks(self, unwanted: &str) -> Self {
-        assert!(!self.text.contains(unwanted), "{unwanted:?} in: {}", self.text);
-        self
-    }
 }
 
 impl Orders {
@@ -142,7 +99,7 @@ impl Orders {
     #[track_caller]
     pub(crate) fn count(&self, flags: &[&str]) -> u64 {
         let printed = Printed::of(self.command("inspect").args(["-o", "json"]).args(flags)).succeeds();
-        serde_json::from_str::<serde_json::Value>(&printed.out).unwrap()["messages"].as_u64().unwrap()
+        printed.json()["messages"].as_u64().unwrap()
     }
 
     /// Returns the name of the file.

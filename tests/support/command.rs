@@ -2,6 +2,9 @@
 
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used, reason = "for tests only")]
 
+#[path = "aws.rs"]
+pub mod aws;
+
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
@@ -20,13 +23,14 @@ impl From<Output> for Ended {
     }
 }
 
-/// A `redrive` command in the project's directory, without any `REDRIVE_*` environment variables.
+/// A `redrive` command in the project's directory, without any `REDRIVE_*` environment variables, and without
+/// access to AWS.
 pub fn redrive(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("REDRIVE_")) {
         command.env_remove(name);
     }
-    command.args(arguments).current_dir(env!("CARGO_MANIFEST_DIR"));
+    aws::isolate(&mut command).args(arguments).current_dir(env!("CARGO_MANIFEST_DIR"));
     command
 }
 

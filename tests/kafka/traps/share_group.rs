@@ -5,8 +5,9 @@ use std::process::Command;
 use rstest::rstest;
 
 use crate::kafka::TestRecord;
-use crate::orders::{Orders, Printed};
+use crate::orders::Orders;
 use crate::patience::eventually;
+use crate::printed::Printed;
 
 /// Lets the share group reject one record, and waits for its dead letter.
 async fn reject_record(orders: &Orders, copies_record: bool) {

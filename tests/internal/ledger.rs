@@ -14,7 +14,7 @@ mod on_kafka {
     };
     use crate::internal_tests::kafka::{TestRecord, Transaction};
 
-    const LEDGER: &str = "orders.dead.redrive";
+    const LEDGER: &str = "orders-dead.redrive";
     const MINUTE: i64 = 60_000;
 
     async fn with_three_partitions() -> KafkaFixture {

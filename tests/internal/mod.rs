@@ -19,6 +19,8 @@ mod lab;
 mod ledger;
 #[cfg(feature = "kafka")]
 mod on_kafka;
+#[path = "../support/patience.rs"]
+pub(crate) mod patience;
 mod plans;
 mod preflight;
 mod rabbitmq;
@@ -31,6 +33,9 @@ mod replay_golden;
 mod routing;
 #[path = "../support/specs.rs"]
 mod specs;
+#[cfg(feature = "sqs")]
+#[path = "../support/sqs.rs"]
+pub(crate) mod sqs;
 mod topology_damage;
 mod topology_drift;
 mod topology_edits;

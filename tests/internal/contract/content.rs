@@ -63,29 +63,40 @@ pub(super) async fn replay_keeps_body_key_and_typed_headers(fixture: &impl Broke
     assert_unchanged(received);
 }
 
-pub(super) async fn replay_that_selects_by_decoded_bodies_publishes_the_original_bytes(
-    fixture: &impl BrokerFixture,
-) {
+/// Bodies in which `a` is 1, and others.
+fn encoded_bodies(fixture: &impl BrokerFixture) -> ([Vec<u8>; 3], [Vec<u8>; 2]) {
+    if !fixture.has_binary_bodies() {
+        let selected = ["{ \"a\" : 1 }\r\n", r#"{"\u0061":1}"#, r#"{"z":1.50,"a":1}"#];
+        return (selected.map(Vec::from), [r#"{"a":1"#, r#"{"a":2}"#].map(Vec::from));
+    }
     let message_pack = b"\x81\xa1a\x01".to_vec();
     let zstd = Compression::Zstd.compress(&message_pack).unwrap();
     let utf_16 = r#"{"a":1}"#.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let left = [zstd[..8].to_vec(), b"\x81\xa1a\x02".to_vec()];
     let selected = [message_pack, zstd, utf_16];
+    (selected, left)
+}
+
+pub(super) async fn replay_that_selects_by_decoded_bodies_publishes_the_original_bytes(
+    fixture: &impl BrokerFixture,
+) {
+    let (selected, left) = encoded_bodies(fixture);
     let to_message = |body: &Vec<u8>| Message { body: body.clone(), ..Message::default() };
     fixture.dead_letter(left.iter().chain(&selected).map(to_message).collect()).await;
 
     TestReplay::plan(fixture, json!({"select": {"expression": "body.a == 1"}})).await.finish().await;
 
     let bodies =
-        async |queue| Vec::from_iter(fixture.take_ready(queue).await.into_iter().map(|one| one.body));
-    assert_eq!(bodies(WORK_QUEUE).await, selected);
-    assert_eq!(bodies(DLQ).await, left);
+        async |queue| fixture.comparable(fixture.take_ready(queue).await.into_iter().map(|one| one.body));
+    assert_eq!(bodies(WORK_QUEUE).await, fixture.comparable(selected));
+    assert_eq!(bodies(DLQ).await, fixture.comparable(left));
 }
 
 /// Exports the only dead letter, takes it, and restores it.
 pub(super) async fn export_and_restore(fixture: &impl BrokerFixture) {
     let broker = fixture.client();
-    let queue = ReadableQueue::without_pipeline(fixture.vhost().to_owned(), DLQ.to_owned());
+    let mut queue = ReadableQueue::without_pipeline(fixture.vhost().to_owned(), DLQ.to_owned());
+    queue.is_requested = true;
     let (file, lines) = mpsc::channel();
     let write = move |message: &ExportedMessage| {
         file.send(serde_json::to_vec(message)?).map_err(std::io::Error::other)

@@ -1,8 +1,10 @@
-//! The contract of `brokers::interface`, on the in-memory broker, RabbitMQ and Kafka.
+//! The contract of `brokers::interface`, on the in-memory broker, RabbitMQ, Kafka and SQS.
 //!
 //! A new broker implements `BrokerFixture`, and gets a module in [`contract!`].
 
 mod content;
+#[cfg(feature = "sqs")]
+mod leases;
 #[cfg(feature = "kafka")]
 mod logs;
 mod moves;
@@ -56,10 +58,29 @@ macro_rules! on_logs {
     };
 }
 
+macro_rules! on_leases {
+    ($($module:ident::$test:ident,)*) => {
+        #[cfg(feature = "sqs")]
+        mod on_sqs {
+            use crate::internal_tests::harness::SqsFixture;
+
+            $(
+                #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+                async fn $test() {
+                    let fixture = SqsFixture::new().await;
+                    Box::pin(super::$module::$test(&fixture)).await;
+                    assert!(!fixture.sqs.occurred_faults().await.is_empty(), "the test has met no fault");
+                }
+            )*
+        }
+    };
+}
+
 macro_rules! contract {
-    (all { $($all:tt)* } queues { $($queues:tt)* } logs { $($logs:tt)* }) => {
+    (all { $($all:tt)* } queues { $($queues:tt)* } logs { $($logs:tt)* } leases { $($leases:tt)* }) => {
         on_queues! { $($all)* $($queues)* }
         on_logs! { $($all)* $($logs)* }
+        on_leases! { $($all)* $($leases)* }
     };
 }
 
@@ -89,5 +110,13 @@ contract! {
         logs::replay_keeps_keys_nulls_and_repeated_headers,
         logs::restored_export_keeps_keys_nulls_and_repeated_headers,
         logs::counters_follow_the_commits_of_the_consumer_group,
+    }
+    // SQS has no locks, length limits or counters of deliveries.
+    leases {
+        reads::scan_is_partial_while_another_reader_holds_a_message,
+        leases::replay_keeps_body_group_trace_and_typed_attributes,
+        leases::restored_export_keeps_body_group_trace_and_typed_attributes,
+        leases::counts_include_held_messages_and_need_no_read,
+        leases::replay_that_meets_every_fault_moves_each_message_once,
     }
 }

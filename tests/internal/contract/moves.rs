@@ -6,12 +6,12 @@ use serde_json::json;
 use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{
-    BrokerFixture, DLQ, QueueFixture, TestReplay, WORK_QUEUE, number_of, numbers_of, orders, wait_until,
+    BrokerFixture, DLQ, QueueFixture, TestReplay, WORK_QUEUE, number_of, orders, wait_until,
 };
 
 pub(super) async fn only_planned_messages_move_and_only_once(fixture: &impl BrokerFixture) {
     fixture.dead_letter(orders(0..20)).await;
-    let even = json!({"select": {"expression": "properties.messageId.matches('[02468]$')"}});
+    let even = json!({"select": {"expression": "int(string(body)) % 2 == 0"}});
     let replay = TestReplay::plan(fixture, even.clone()).await;
     let repeated = TestReplay::plan(fixture, even).await;
     fixture.dead_letter(orders(20..30)).await;
@@ -19,14 +19,14 @@ pub(super) async fn only_planned_messages_move_and_only_once(fixture: &impl Brok
     let outcome = replay.finish().await;
 
     assert_eq!(outcome.result, ReplayReason::Completed, "{}", outcome.message);
-    assert_eq!(numbers_of(&fixture.take_ready(WORK_QUEUE).await), Vec::from_iter((0..20).step_by(2)));
+    assert_eq!(fixture.take_numbers(WORK_QUEUE).await, Vec::from_iter((0..20).step_by(2)));
 
     repeated.finish().await;
 
     assert_eq!(repeated.progress().replayed, 0);
     assert_eq!(fixture.count_ready(WORK_QUEUE).await, 0);
     let others = Vec::from_iter((1..20).step_by(2).chain(20..30));
-    assert_eq!(numbers_of(&fixture.take_ready(DLQ).await), others);
+    assert_eq!(fixture.take_numbers(DLQ).await, others);
 }
 
 pub(super) async fn replay_that_ends_at_its_limit_keeps_the_order_of_the_rest(fixture: &impl BrokerFixture) {
@@ -34,7 +34,10 @@ pub(super) async fn replay_that_ends_at_its_limit_keeps_the_order_of_the_rest(fi
 
     TestReplay::plan(fixture, json!({"select": {"limit": 3}, "pace": {"window": 2}})).await.finish().await;
 
-    assert_eq!(numbers_of(&fixture.take_ready(DLQ).await), Vec::from_iter(3..30));
+    let moved = fixture.take_numbers(WORK_QUEUE).await;
+    assert_eq!(moved.len(), 3);
+    let left = fixture.take_numbers(DLQ).await;
+    assert_eq!(fixture.comparable([moved, left].concat()), Vec::from_iter(0..30));
 }
 
 pub(super) async fn kill_at_each_step_loses_nothing_and_duplicates_at_most_a_window(
@@ -47,14 +50,15 @@ pub(super) async fn kill_at_each_step_loses_nothing_and_duplicates_at_most_a_win
     let mut kills = 0;
     while replay.kill_at(kills as u64).await {
         kills += 1;
+        fixture.expire_leases().await;
     }
     let outcome = replay.finish().await;
 
     assert!(kills > 6, "only {kills} workers were killed");
-    let moved = numbers_of(&fixture.take_ready(WORK_QUEUE).await);
+    let moved = fixture.take_numbers(WORK_QUEUE).await;
     let all = BTreeSet::from_iter(0..40);
     assert_eq!(BTreeSet::from_iter(moved.iter().copied()), all, "{}", outcome.message);
-    assert_eq!(replay.audited(), all);
+    assert_eq!(replay.audited_ids(), all.iter().map(|number| fixture.message_id(*number)).collect());
     assert_eq!(fixture.count_ready(DLQ).await, 0);
     let duplicates = moved.len() - all.len();
     assert!(duplicates <= kills * WINDOW, "{duplicates} duplicates after {kills} kills");
@@ -73,7 +77,7 @@ pub(super) async fn two_replays_at_once_move_no_message_twice(fixture: &impl Bro
 
     tokio::join!(Box::pin(first.finish()), Box::pin(second.finish()));
 
-    assert_eq!(numbers_of(&fixture.take_ready(WORK_QUEUE).await), Vec::from_iter(0..40));
+    assert_eq!(fixture.take_numbers(WORK_QUEUE).await, Vec::from_iter(0..40));
     assert_eq!(first.progress().replayed + second.progress().replayed, 40);
 }
 

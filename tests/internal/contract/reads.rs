@@ -11,7 +11,7 @@ use crate::brokers::interface::{
     ScanSink,
 };
 use crate::internal_tests::harness::{
-    BrokerFixture, DLQ, QueueFixture, TestReplay, WORK_QUEUE, number_of, numbers_of, orders, wait_until,
+    BrokerFixture, DLQ, HoldingFixture, QueueFixture, TestReplay, WORK_QUEUE, number_of, orders, wait_until,
 };
 use crate::replay::message::Message;
 use crate::topology::read_safety::ReaderOptions;
@@ -38,7 +38,8 @@ impl ScanSink for StuckSink {
 }
 
 async fn open(broker: &dyn Broker, vhost: &str) -> Result<Box<dyn DeadLetterQueue>, ScanError> {
-    let queue = ReadableQueue::without_pipeline(vhost.to_owned(), DLQ.to_owned());
+    let mut queue = ReadableQueue::without_pipeline(vhost.to_owned(), DLQ.to_owned());
+    queue.is_requested = true;
     queue.open(broker, "a test", &CancellationToken::new()).await
 }
 
@@ -54,7 +55,7 @@ pub(super) async fn scan_changes_nothing_even_if_it_is_dropped(fixture: &impl Br
     let all = Vec::from_iter(0..30);
     for _ in 0..2 {
         let scan = scan(&*fixture.client(), fixture.vhost()).await.unwrap();
-        assert_eq!(scan.visitor.0, all);
+        assert_eq!(fixture.comparable(scan.visitor.0), all);
         assert!(scan.coverage.is_complete(), "{:?}", scan.coverage);
     }
 
@@ -68,12 +69,12 @@ pub(super) async fn scan_changes_nothing_even_if_it_is_dropped(fixture: &impl Br
 
     wait_until("all messages are ready again", async || fixture.count_ready(DLQ).await == 30).await;
     // A reader that dies can't restore the order.
-    let mut left = numbers_of(&fixture.take_ready(DLQ).await);
+    let mut left = fixture.take_numbers(DLQ).await;
     left.sort_unstable();
     assert_eq!(left, all);
 }
 
-pub(super) async fn scan_is_partial_while_another_reader_holds_a_message(fixture: &impl QueueFixture) {
+pub(super) async fn scan_is_partial_while_another_reader_holds_a_message(fixture: &impl HoldingFixture) {
     fixture.dead_letter(orders(0..5)).await;
     let _held = fixture.hold_one(DLQ).await;
     let broker = fixture.client();
@@ -83,7 +84,7 @@ pub(super) async fn scan_is_partial_while_another_reader_holds_a_message(fixture
 
     let scan = scan(&*broker, fixture.vhost()).await.unwrap();
 
-    assert_eq!(scan.visitor.0, [1, 2, 3, 4]);
+    assert_eq!(fixture.comparable(scan.visitor.0), [1, 2, 3, 4]);
     assert!(!scan.coverage.is_complete());
 }
 

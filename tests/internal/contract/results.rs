@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{
-    BrokerFixture, DLQ, QueueFixture, TestReplay, WORK_QUEUE, number_of, numbers_of, orders, wait_until,
+    BrokerFixture, DLQ, QueueFixture, TestReplay, WORK_QUEUE, number_of, orders, wait_until,
 };
 
 pub(super) async fn consumer_that_fails_everything_stops_the_replay(fixture: &impl BrokerFixture) {
@@ -23,7 +23,11 @@ pub(super) async fn consumer_that_fails_everything_stops_the_replay(fixture: &im
 
     let progress = replay.progress();
     assert!(progress.replayed < 100, "{progress:?}");
-    assert!(progress.returned >= Some(10), "{progress:?}");
+    if fixture.sends_tests_first() {
+        assert_eq!((progress.replayed, progress.returned), (5, Some(5)));
+    } else {
+        assert!(progress.returned >= Some(10), "{progress:?}");
+    }
     assert!(outcome.message.contains("failed again"), "{}", outcome.message);
     wait_until("all messages are dead letters", async || fixture.count_ready(DLQ).await == 100).await;
 }
@@ -61,7 +65,11 @@ pub(super) async fn counters_include_rejected_deliveries_and_counts_include_held
 pub(super) async fn every_count_equals_the_ledger_of_the_test(fixture: &impl BrokerFixture) {
     fixture.dead_letter(orders(0..30)).await;
     let first_twenty = Vec::from_iter((0..20).map(|number| fixture.message_id(number)));
-    let spec = json!({"select": {"messageIds": first_twenty}, "guard": {"waitForReturns": "3s"}});
+    let mut spec = json!({"select": {"messageIds": first_twenty}, "guard": {"waitForReturns": "3s"}});
+    if fixture.sends_tests_first() {
+        // The three that fail may be among the test messages.
+        spec["guard"]["stopOnReturnPercent"] = json!(100);
+    }
     let replay = TestReplay::plan(fixture, spec).await;
     let fail_three = |message: &_| match number_of(message) {
         3..6 => ConsumerVerdict::Reject,
@@ -79,9 +87,9 @@ pub(super) async fn every_count_equals_the_ledger_of_the_test(fixture: &impl Bro
     assert_eq!(progress.returned, Some(3));
     assert_eq!(progress.failed + progress.duplicates_possible, 0);
     assert_eq!(outcome.result, ReplayReason::MessagesReturned, "{}", outcome.message);
-    assert_eq!(replay.audited(), BTreeSet::from_iter(0..20));
+    assert_eq!(replay.audited_ids(), BTreeSet::from_iter(first_twenty));
     // In a quorum queue, a message that arrives as a read ends can overtake the requeued ones.
-    let mut left = numbers_of(&fixture.take_ready(DLQ).await);
+    let mut left = fixture.take_numbers(DLQ).await;
     let mut returned = Vec::from_iter(left.extract_if(.., |number| *number < 20));
     returned.sort_unstable();
     assert_eq!(returned, [3, 4, 5]);

@@ -8,7 +8,7 @@ use crate::brokers::memory::ConsumerVerdict;
 use crate::replay::message::{Message, Properties};
 
 pub(crate) const WORK_QUEUE: &str = "orders";
-pub(crate) const DLQ: &str = "orders.dead";
+pub(crate) const DLQ: &str = "orders-dead";
 pub(crate) const ROUTING_KEY: &str = "order.created";
 
 /// The exchange to which the application publishes.
@@ -24,6 +24,28 @@ pub(crate) trait BrokerFixture {
 
     fn vhost(&self) -> &str;
 
+    fn keeps_order(&self) -> bool {
+        true
+    }
+
+    fn has_binary_bodies(&self) -> bool {
+        true
+    }
+
+    /// Whether the replay guard judges five test messages before it sends the others.
+    fn sends_tests_first(&self) -> bool {
+        false
+    }
+
+    /// Sorts the items if the broker keeps no order, so that a comparison ignores it.
+    fn comparable<T: Ord>(&self, items: impl IntoIterator<Item = T>) -> Vec<T> {
+        let mut items = Vec::from_iter(items);
+        if !self.keeps_order() {
+            items.sort();
+        }
+        items
+    }
+
     /// Publishes each message with [`ROUTING_KEY`], rejects it, and returns when it is in the DLQ.
     async fn dead_letter(&self, messages: Vec<Message>);
 
@@ -37,15 +59,26 @@ pub(crate) trait BrokerFixture {
     /// Removes the ready messages, and returns them in their order.
     async fn take_ready(&self, queue: &str) -> Vec<Message>;
 
+    /// Removes the ready orders, and returns their [`Self::comparable`] numbers.
+    async fn take_numbers(&self, queue: &str) -> Vec<u32> {
+        self.comparable(numbers_of(&self.take_ready(queue).await))
+    }
+
+    /// Skips the time until the broker frees the messages of a killed reader.
+    async fn expire_leases(&self) {}
+
     /// Consumes from the work queue until the result is dropped.
     async fn consume(&self, handle: impl FnMut(&Message) -> ConsumerVerdict + Send + 'static) -> impl Sized;
 }
 
-/// A broker that gives each message to one reader at a time, unlike a log.
-pub(crate) trait QueueFixture: BrokerFixture {
+/// A broker with length limits, locks and counters of deliveries.
+pub(crate) trait QueueFixture: HoldingFixture {
     /// Makes the work queue drop its oldest messages beyond this length.
     async fn limit_work_queue(&self, length: u64);
+}
 
+/// A broker that gives each message to one reader at a time, unlike a log.
+pub(crate) trait HoldingFixture: BrokerFixture {
     /// Holds the first ready message until the result is dropped.
     async fn hold_one(&self, queue: &str) -> impl Sized;
 }

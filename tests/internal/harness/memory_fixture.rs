@@ -1,7 +1,7 @@
 use std::future::ready;
 use std::sync::Arc;
 
-use super::fixture::{BrokerFixture, DLQ, EXCHANGE, QueueFixture, ROUTING_KEY, WORK_QUEUE};
+use super::fixture::{BrokerFixture, DLQ, EXCHANGE, HoldingFixture, QueueFixture, ROUTING_KEY, WORK_QUEUE};
 use crate::brokers::interface::Broker;
 use crate::brokers::memory::{ConsumerVerdict, MemoryBroker};
 use crate::replay::message::{Message, Outgoing};
@@ -63,7 +63,9 @@ impl QueueFixture for MemoryFixture {
         self.broker.set_max_length(WORK_QUEUE, length);
         ready(())
     }
+}
 
+impl HoldingFixture for MemoryFixture {
     fn hold_one(&self, queue: &str) -> impl Future<Output = impl Sized> {
         ready(self.broker.hold_one(queue))
     }

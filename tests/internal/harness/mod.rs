@@ -7,19 +7,24 @@ mod kafka_fixture;
 mod memory_fixture;
 mod rabbitmq_fixture;
 mod replay;
+#[cfg(feature = "sqs")]
+mod sqs_fixture;
 mod storage;
 
 use std::time::Duration;
 
 pub(super) use self::direct::{EndedPart, TestDirectReplay};
 pub(super) use self::fixture::{
-    BrokerFixture, DLQ, QueueFixture, ROUTING_KEY, WORK_QUEUE, number_of, numbers_of, order, orders,
+    BrokerFixture, DLQ, HoldingFixture, QueueFixture, ROUTING_KEY, WORK_QUEUE, number_of, numbers_of, order,
+    orders,
 };
 #[cfg(feature = "kafka")]
 pub(super) use self::kafka_fixture::KafkaFixture;
 pub(super) use self::memory_fixture::MemoryFixture;
 pub(super) use self::rabbitmq_fixture::RabbitMqFixture;
 pub(super) use self::replay::{TestReplay, to_spec};
+#[cfg(feature = "sqs")]
+pub(super) use self::sqs_fixture::SqsFixture;
 
 /// Waits for a condition by the runtime's clock, which may be paused.
 pub(super) async fn wait_until(what: &str, mut condition: impl AsyncFnMut() -> bool) {

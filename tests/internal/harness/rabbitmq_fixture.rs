@@ -10,7 +10,7 @@ use lapin::types::FieldTable;
 use serde_json::json;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::fixture::{BrokerFixture, DLQ, EXCHANGE, QueueFixture, ROUTING_KEY, WORK_QUEUE};
+use super::fixture::{BrokerFixture, DLQ, EXCHANGE, HoldingFixture, QueueFixture, ROUTING_KEY, WORK_QUEUE};
 use super::wait_until;
 use crate::brokers::interface::Broker;
 use crate::brokers::memory::ConsumerVerdict;
@@ -125,7 +125,9 @@ impl QueueFixture for RabbitMqFixture {
         let limit = [("max-length", length.cast_signed().into())];
         self.vhost.policy("limit", &format!("^{WORK_QUEUE}$"), ApplyTo::Queues, limit).await;
     }
+}
 
+impl HoldingFixture for RabbitMqFixture {
     async fn hold_one(&self, queue: &str) -> impl Sized {
         let (connection, channel) = open_channel(self.vhost.version, &self.vhost.name).await;
         assert!(channel.basic_get(queue.into(), BasicGetOptions::default()).await.unwrap().is_some());

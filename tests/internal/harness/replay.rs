@@ -166,11 +166,15 @@ impl TestReplay {
 
     /// The numbers of the messages that have an audit record.
     pub(crate) fn audited(&self) -> BTreeSet<u32> {
-        let to_number = |record: &Vec<u8>| {
+        self.audited_ids().iter().map(|id| id.trim_start_matches("order-").parse().unwrap()).collect()
+    }
+
+    pub(crate) fn audited_ids(&self) -> BTreeSet<String> {
+        let to_id = |record: &Vec<u8>| {
             let record: Value = serde_json::from_slice(record).unwrap();
             let id = record["messageId"].as_str().unwrap_or_else(|| panic!("no message id in {record}"));
-            id.rsplit(['-', ':']).next().unwrap().parse().unwrap()
+            id.to_owned()
         };
-        self.storage.audit_records.lock().unwrap().iter().map(to_number).collect()
+        self.storage.audit_records.lock().unwrap().iter().map(to_id).collect()
     }
 }

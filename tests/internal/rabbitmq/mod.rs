@@ -3,8 +3,6 @@
 #[path = "../../support/authority.rs"]
 mod authority;
 mod client;
-#[path = "../../support/patience.rs"]
-mod patience;
 #[path = "../../support/readable_queue.rs"]
 mod readable_queue;
 mod released_wrappers;
@@ -16,3 +14,6 @@ mod replay_queues;
 pub(super) mod support;
 #[path = "../../support/tls_listener.rs"]
 mod tls_listener;
+
+// For `support`.
+use super::patience;

@@ -5,26 +5,22 @@ alternating runs. A replay includes its plan, archive and audit file. Fails if t
 """
 
 import argparse
-import json
 import os
-import statistics
-import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from pathlib import Path
 
 from confluent_kafka import Producer, TopicPartition  # type: ignore[import-not-found]
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec  # type: ignore[import-not-found]
 
+from benches.measurement import Measurement, body, measure, measure_inspect, print_header, print_row, summarize
+
 ADDRESS = os.environ["REDRIVE_KAFKA"]
 WORK_TOPIC = f"bench-{os.getpid()}"
 DEAD_LETTER_TOPIC = f"{WORK_TOPIC}-dlt"
 PARTITIONS = 12
-BODY_BYTES = 1024
 ERRORS = ["java.net.ConnectException", "java.sql.SQLException", "shop.StockException", "shop.PriceException"]
 
 ANCHORS = {"inspect": "kcat", "replay": "script"}
@@ -32,13 +28,6 @@ MAX_RATIO = 2
 MAX_MIB = 128
 
 admin = AdminClient({"bootstrap.servers": ADDRESS})
-
-
-@dataclass
-class Measurement:
-    seconds: float
-    cpu_seconds: float
-    peak_mib: float
 
 
 def delete_topic(name: str) -> None:
@@ -64,13 +53,6 @@ def require_count(topic: str, expected: int) -> None:
         sys.exit(f"{topic} has {count} records instead of {expected}")
 
 
-def body(number: int) -> str:
-    items = [{"sku": f"A-{number % 977 + item}", "quantity": item, "price": 9.5} for item in range(4)]
-    order = {"id": number, "tenant": f"t{number % 20}", "items": items, "note": ""}
-    room = BODY_BYTES - len(json.dumps(order))
-    return json.dumps(order | {"note": os.urandom(room // 2 + 1).hex()[:room]})
-
-
 def fill(count: int) -> None:
     producer = Producer({"bootstrap.servers": ADDRESS, "enable.idempotence": True})
     for number in range(count):
@@ -87,26 +69,6 @@ def fill(count: int) -> None:
             producer.poll(0.01)
     producer.flush()
     require_count(DEAD_LETTER_TOPIC, count)
-
-
-def measure(command: list[str], output: int = subprocess.DEVNULL) -> Measurement:
-    with tempfile.TemporaryDirectory() as directory:
-        timed = ["/usr/bin/time", "--format=%e %U %S %M", "--output=usage", *command]
-        ended = subprocess.run(timed, cwd=directory, stdout=output, stderr=subprocess.PIPE, text=True)
-        if ended.returncode:
-            sys.exit(f"{' '.join(command)} has ended with {ended.returncode}:\n{ended.stderr[-2000:]}")
-        seconds, user, system, peak_kib = map(float, Path(directory, "usage").read_text().split())
-    return Measurement(seconds, user + system, peak_kib / 1024)
-
-
-def measure_inspect(command: list[str], count: int) -> Measurement:
-    with tempfile.TemporaryFile() as report:
-        measurement = measure([*command, "--output=json"], report.fileno())
-        report.seek(0)
-        counted = sum(cause["count"] for cause in json.load(report)["causes"])
-    if counted != count:
-        sys.exit(f"inspect has counted {counted} records instead of {count}")
-    return measurement
 
 
 def measure_replay(command: list[str], count: int) -> Measurement:
@@ -131,14 +93,6 @@ def run_each_once(binary: str, count: int, replay_flags: list[str]) -> dict[str,
         "script": measure_replay([*script, ADDRESS, DEAD_LETTER_TOPIC, WORK_TOPIC, str(count)], count),
         "replay": measure_replay([binary, "replay", *source, *fastest, *replay_flags], count),
     }
-
-
-def summarize(runs: list[Measurement]) -> Measurement:
-    return Measurement(
-        statistics.median(run.seconds for run in runs),
-        statistics.median(run.cpu_seconds for run in runs),
-        max(run.peak_mib for run in runs),
-    )
 
 
 def report_targets(results: dict[int, dict[str, Measurement]]) -> bool:
@@ -166,15 +120,14 @@ def main() -> None:
     parser.add_argument("--runs", type=int, default=3)
     options, replay_flags = parser.parse_known_args()
     results = {}
-    print("| records | program | seconds | CPU seconds | peak memory, MiB |\n|---|---|---|---|---|", flush=True)
+    print_header("records")
     for count in options.records:
         with new_topic(DEAD_LETTER_TOPIC):
             fill(count)
             runs = [run_each_once(options.binary, count, replay_flags) for _ in range(options.runs)]
         results[count] = {name: summarize([run[name] for run in runs]) for name in runs[0]}
         for name, result in results[count].items():
-            figures = f"{result.seconds:.1f} | {result.cpu_seconds:.1f} | {result.peak_mib:.0f}"
-            print(f"| {count:,} | {name} | {figures} |", flush=True)
+            print_row(count, name, result)
     sys.exit(0 if report_targets(results) else 1)
 
 

@@ -1,0 +1,63 @@
+"""What the comparisons on Kafka and SQS share: the bodies, the measurement of a command, and the table."""
+
+import json
+import os
+import statistics
+import subprocess
+import sys
+import tempfile
+from dataclasses import dataclass
+from pathlib import Path
+
+BODY_BYTES = 1024
+
+
+@dataclass
+class Measurement:
+    seconds: float
+    cpu_seconds: float
+    peak_mib: float
+
+
+def body(number: int) -> str:
+    items = [{"sku": f"A-{number % 977 + item}", "quantity": item, "price": 9.5} for item in range(4)]
+    order = {"id": number, "tenant": f"t{number % 20}", "items": items, "note": ""}
+    room = BODY_BYTES - len(json.dumps(order))
+    return json.dumps(order | {"note": os.urandom(room // 2 + 1).hex()[:room]})
+
+
+def measure(command: list[str], output: int = subprocess.DEVNULL) -> Measurement:
+    with tempfile.TemporaryDirectory() as directory:
+        timed = ["/usr/bin/time", "--format=%e %U %S %M", "--output=usage", *command]
+        ended = subprocess.run(timed, cwd=directory, stdout=output, stderr=subprocess.PIPE, text=True)
+        if ended.returncode:
+            sys.exit(f"{' '.join(command)} has ended with {ended.returncode}:\n{ended.stderr[-2000:]}")
+        seconds, user, system, peak_kib = map(float, Path(directory, "usage").read_text().split())
+    return Measurement(seconds, user + system, peak_kib / 1024)
+
+
+def measure_inspect(command: list[str], count: int) -> Measurement:
+    with tempfile.TemporaryFile() as report:
+        measurement = measure([*command, "--output=json"], report.fileno())
+        report.seek(0)
+        counted = sum(cause["count"] for cause in json.load(report)["causes"])
+    if counted != count:
+        sys.exit(f"inspect has counted {counted} messages instead of {count}")
+    return measurement
+
+
+def summarize(runs: list[Measurement]) -> Measurement:
+    return Measurement(
+        statistics.median(run.seconds for run in runs),
+        statistics.median(run.cpu_seconds for run in runs),
+        max(run.peak_mib for run in runs),
+    )
+
+
+def print_header(unit: str) -> None:
+    print(f"| {unit} | program | seconds | CPU seconds | peak memory, MiB |\n|---|---|---|---|---|", flush=True)
+
+
+def print_row(count: int, program: str, result: Measurement) -> None:
+    figures = f"{result.seconds:.1f} | {result.cpu_seconds:.1f} | {result.peak_mib:.0f}"
+    print(f"| {count:,} | {program} | {figures} |", flush=True)

@@ -47,7 +47,7 @@ imagePullSecrets: []
 
 # The namespaces whose pipelines and replays the operator manages. Empty: all. With a list, the operator has Roles in these namespaces, and no ClusterRole except that of `rbac.readPolicies`.
 watchNamespaces: []
-# The cluster id in the ownership markers on the broker. Empty: the UID of the namespace kube-system. Never change it while pipelines exist.
+# The cluster id in the ownership markers on the broker, and in the external ids of AWS roles. Empty: the UID of the namespace kube-system. Never change it while pipelines exist.
 clusterId: ""
 # How often the operator compares each vhost with the specs of its pipelines.
 pollInterval: 60s
@@ -73,6 +73,9 @@ brokerEvents:
   secrets: []
   # The vhost of the exchange `amq.rabbitmq.event` on these brokers.
   vhost: /
+aws:
+  # For pipelines on SQS, with IRSA: the IAM role of the service accounts of the operator, the replay workers and, with `console.awsRoles`, the team console. It needs only `sts:AssumeRole`. Every user who may create or enter pods in the release's namespace can use it. EKS Pod Identity needs no value here.
+  roleArn: ""
 
 ## Replays
 
@@ -168,7 +171,9 @@ console:
   groups: []
   # The connection Secrets with which the console may read dead letters, by namespace, such as `{shop: [rabbit-replay]}`.
   secrets: {}
-  # Further namespaces to search for users who may not list pipelines cluster-wide, in addition to those of `secrets` and `watchNamespaces`.
+  # The roles of pipelines on SQS with which the console may read dead letters, by namespace, such as `{shop: ["arn:aws:iam::111122223333:role/orders"]}`.
+  awsRoles: {}
+  # Further namespaces to search for users who may not list pipelines cluster-wide, in addition to those of `secrets`, `awsRoles` and `watchNamespaces`.
   namespaces: []
   approvals:
     # How names in the console correspond to names in the cluster. `SameAsCluster`: claim and prefix give each user's name in the cluster. `ConsoleOnly`: no user of the console can also request or approve with kubectl. Empty: the console can't approve, and its requests can't be approved.
@@ -373,7 +378,7 @@ networkPolicy:
     # Addresses of the API server. Empty: all.
     to: []
   brokers:
-    # Ports of the brokers: the management API and AMQP, each without and with TLS. Managed brokers serve the management API on 443. For Kafka, add the ports of its listener and of any schema registry.
+    # Ports of the brokers: the management API and AMQP, each without and with TLS. Managed brokers serve the management API on 443, which SQS, STS and Lambda use too. For Kafka, add the ports of its listener and of any schema registry.
     ports:
       - 443
       - 15672
@@ -382,6 +387,8 @@ networkPolicy:
       - 5671
     # Addresses of the brokers. Empty: all.
     to: []
+  # Allow egress to the agent of EKS Pod Identity.
+  podIdentity: false
   collector:
     # Ports of the pods behind `traces.endpoint`. They are used only if that is set.
     ports:

@@ -9,13 +9,16 @@ use kube::Api;
 use super::cluster::Connected;
 use super::error::{ActionError, chain};
 use crate::api::{Broker, RetryPipeline};
+use crate::kubernetes::aws_role::{RoleReference, RoleReferenceError};
+use crate::kubernetes::cluster_id::default_cluster_id;
 use crate::kubernetes::connection_secret::{ConnectionSecret, ConnectionSecretError, read_any_endpoint};
 use crate::kubernetes::rabbitmq_cluster::{Clusters, resource_of};
 
 /// For code that only passes an endpoint on.
 pub(crate) type BrokerEndpoint = crate::brokers::endpoint::BrokerEndpoint;
 
-/// The endpoint of one of a pipeline's brokers. For a RabbitmqCluster it has the credentials of the default user.
+/// The endpoint of one of a pipeline's brokers. For a RabbitmqCluster it has the credentials of the default user, and
+/// for an AWS role those of the caller, whom the role does not trust.
 pub(crate) async fn of_broker(
     cluster: &Connected,
     pipeline: &RetryPipeline,
@@ -24,12 +27,34 @@ pub(crate) async fn of_broker(
     if let Some(secret) = broker.secret_ref() {
         return from_checked_secret(cluster, pipeline, &secret.name, |_| Ok(())).await;
     }
+    if broker.sqs().is_some() {
+        return Ok(RoleReference::of(broker)?.with_own_credentials()?);
+    }
     let missing = || ActionError::Invalid("the pipeline refers to no RabbitmqCluster".to_owned());
     let key = resource_of(pipeline).ok_or_else(missing)?;
     match Clusters::new(cluster.client.clone(), Duration::ZERO).read(&key).await {
         Ok(endpoint) => Ok(endpoint.into()),
         Err(error) if is_forbidden(&error) => Err(ActionError::Forbidden(chain(&error))),
         Err(error) => Err(ActionError::Unavailable(chain(&error))),
+    }
+}
+
+/// The endpoint with the role of a pipeline in this namespace. `cluster_id` is the operator's setting.
+pub(crate) async fn from_role(
+    cluster: &Connected,
+    broker: &Broker,
+    cluster_id: Option<&str>,
+) -> Result<BrokerEndpoint, ActionError> {
+    let cluster_id = match cluster_id {
+        Some(id) => id.to_owned(),
+        None => default_cluster_id(&cluster.client).await?,
+    };
+    Ok(RoleReference::of(broker)?.assume_for(&cluster_id, &cluster.namespace)?)
+}
+
+impl From<RoleReferenceError> for ActionError {
+    fn from(error: RoleReferenceError) -> Self {
+        Self::Invalid(error.to_string())
     }
 }
 

@@ -5,14 +5,15 @@ pub const ALLOW_RECREATE: &str = "redrive.dev/allow-recreate";
 /// On a RetryPipeline under deletion: `"true"` removes the finalizer even if the broker can't be cleaned up
 /// or queues still contain messages. The queues stay on the broker.
 pub const RELEASE: &str = "redrive.dev/release";
-/// On a RetryPipeline: the `internal_cluster_id`, or Kafka's cluster id, of the broker that replaces the former one.
+/// On a RetryPipeline: the `internal_cluster_id`, Kafka's cluster id or AWS's `ACCOUNT/REGION` of the broker that
+/// replaces the former one.
 pub const ACCEPT_BROKER: &str = "redrive.dev/accept-broker";
 /// On a RetryPipeline: `CLUSTER/NAMESPACE/NAME` of the pipeline whose objects it takes over, once.
 pub const TAKE_OVER: &str = "redrive.dev/take-over";
 /// On a RetryPipeline: a new value makes the operator compare it with its broker immediately.
 pub const REQUESTED_AT: &str = "redrive.dev/requested-at";
 /// On a RabbitmqCluster: which namespaces may use which vhosts and name prefixes. On a connection Secret for
-/// Kafka: which namespaces may use which topics.
+/// Kafka or SQS: which namespaces may use which topics or queues.
 pub const GRANTS: &str = "redrive.dev/grants";
 /// On a RabbitmqCluster: the topology operator's list of namespaces that may refer to it.
 pub const TOPOLOGY_ALLOWED_NAMESPACES: &str = "rabbitmq.com/topology-allowed-namespaces";

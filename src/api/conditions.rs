@@ -65,6 +65,9 @@ words! {
         /// Only on Kafka. False while the dead-letter topic is missing or can lose records, and Unknown where its
         /// settings can't be read.
         DeadLetterTopicHealthy,
+        /// Only on SQS. False while the dead-letter queue is missing or a setting endangers failed messages, and Unknown
+        /// if the work queue dead-letters to another queue.
+        DeadLetterQueueHealthy,
     }
 }
 
@@ -139,7 +142,7 @@ words! {
         NotSettling,
         /// The broker's statistics can't show whether the consumers make a mistake, or a topic's settings can't be read.
         Inconclusive,
-        /// No consumer mistake, or no problem of the dead-letter topic, was detected.
+        /// No consumer mistake, or no problem of the dead-letter queue or topic, was detected.
         Healthy,
         /// A topic of the application doesn't exist.
         TopicNotFound,
@@ -155,6 +158,16 @@ words! {
         GroupNotFound,
         /// The ledger was deleted or recreated, so replays would repeat records.
         LedgerReplaced,
+        /// A queue of the application doesn't exist.
+        QueueNotFound,
+        /// The dead-letter queue has a redrive policy, so reads would move its messages.
+        QueueUnsafeToRead,
+        /// The work queue has no redrive policy, so failing messages repeat until they expire.
+        RedrivePolicyMissing,
+        /// The work queue has `maxReceiveCount: 1`, so no message is retried.
+        NoRetries,
+        /// The dead-letter queue keeps messages no longer than the work queue.
+        RetentionTooShort,
     }
 }
 

@@ -17,6 +17,7 @@ mod dlq_replay;
 pub mod duration;
 pub(crate) mod field_phrase;
 mod json_object;
+mod listed_targets;
 mod operation;
 mod pace;
 mod retry_pipeline;

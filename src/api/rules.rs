@@ -88,7 +88,12 @@ pub(crate) const EXTERNAL_DLQ: [(&str, &str); 5] = [
 
 // The Secret may change: the operator identifies the broker by its id, and writes nothing to another one. `clusterRef`
 // may not: the operator identifies a cluster by its UID, which can't tell a recreated cluster from a different one.
-const PIPELINE_IMMUTABLE: [(&str, &str); 9] = [
+const PIPELINE_IMMUTABLE: [(&str, &str); 10] = [
+    (
+        "has(self.broker.sqs) == has(oldSelf.broker.sqs) && (!has(self.broker.sqs) || \
+         self.broker.sqs.region == oldSelf.broker.sqs.region)",
+        "broker.sqs can't be added or removed, and its region is immutable: create a new RetryPipeline",
+    ),
     (
         concat!(
             "!has(self.broker.kafka) || !has(oldSelf.broker.kafka) || ",

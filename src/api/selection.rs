@@ -46,7 +46,7 @@ pub struct Selection {
     )]
     pub first_death_queues: Vec<String>,
 
-    /// The routing key: any of these topic patterns, at most 64.
+    /// The routing key: any of these topic patterns, at most 64. On SQS: any of these message group ids, exactly.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 64),
@@ -74,7 +74,8 @@ pub struct Selection {
     )]
     pub fingerprints: Vec<String>,
 
-    /// Dead-lettered at this time or later, such as 2026-11-29T22:00:00Z.
+    /// Dead-lettered at this time or later, such as 2026-11-29T22:00:00Z. On a standard queue of SQS, a message of
+    /// a redrive policy matches a time only if its time of sending proves it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub failed_after: Option<Time>,

@@ -139,9 +139,10 @@ pub(super) enum ClientCodeError {
     )]
     UnsupportedMode(RetryMode),
     #[error(
-        "the pipeline is on Kafka, and this command has code only for RabbitMQ: docs/reference/kafka.md lists the headers that Redrive reads"
+        "the pipeline is on {product}, and this command has code only for RabbitMQ: docs/reference/{}.md lists the headers that Redrive reads",
+        .product.to_lowercase()
     )]
-    OnKafka,
+    OtherProduct { product: &'static str },
 }
 
 pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
@@ -158,8 +159,8 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
         Ok(spec) => spec,
         Err(why) => return fail(why),
     };
-    if spec.broker.kafka().is_some() {
-        return fail(ClientCodeError::OnKafka);
+    if !spec.broker.has_topology() {
+        return fail(ClientCodeError::OtherProduct { product: spec.broker.capabilities().words.product });
     }
     if spec.has_external_dlq() && arguments.without_cause {
         return fail(ClientCodeError::ExternalWithoutCause);

@@ -281,15 +281,30 @@ impl ControllerArguments {
                 vhost: self.events_vhost.clone(),
             },
             replays: ReplaySettings {
-                worker_environment: vec![
-                    (LOG.to_owned(), self.log.to_string()),
-                    (LOG_FORMAT.to_owned(), self.log_format.name()),
-                ],
+                worker_environment: self.worker_environment(),
                 ..self.replays.settings()
             },
         }
     }
+
+    fn worker_environment(&self) -> Vec<(String, String)> {
+        let logging = [(LOG, self.log.to_string()), (LOG_FORMAT, self.log_format.name())];
+        let aws =
+            AWS_ENDPOINT_VARIABLES.into_iter().filter_map(|name| Some((name, std::env::var(name).ok()?)));
+        logging.into_iter().chain(aws).map(|(name, value)| (name.to_owned(), value)).collect()
+    }
 }
+
+/// A worker must reach the endpoints with which its plan was made. It never inherits the operator's credentials.
+const AWS_ENDPOINT_VARIABLES: [&str; 7] = [
+    "AWS_EC2_METADATA_DISABLED",
+    "AWS_ENDPOINT_URL",
+    "AWS_ENDPOINT_URL_LAMBDA",
+    "AWS_ENDPOINT_URL_SQS",
+    "AWS_ENDPOINT_URL_STS",
+    "AWS_USE_DUALSTACK_ENDPOINT",
+    "AWS_USE_FIPS_ENDPOINT",
+];
 
 /// Runs the operator until SIGTERM or SIGINT.
 pub(super) fn run(arguments: ControllerArguments) -> CommandOutcome {

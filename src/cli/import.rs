@@ -13,7 +13,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 pub(super) use self::error::ImportError;
-use super::broker_access::BrokerAccess;
+use super::broker_access::{BrokerAccess, BrokerAccessError};
 use super::cluster::Cluster;
 use super::output::OutputError;
 use super::{CommandError, CommandOutcome, fail, print};
@@ -234,6 +234,9 @@ fn load(
         return Ok((ImportSettings::new(arguments, vhost)?, facts, observed, QueueClients::default()));
     }
     let access = arguments.broker.clone().or_environment();
+    if !access.capabilities().has_exchanges {
+        return Err(BrokerAccessError::NeedsRabbitMq.into());
+    }
     let vhost = arguments.vhost.clone().or_else(|| access.vhost());
     let vhost = vhost.ok_or(ImportError::MissingVhost)?;
     let settings = ImportSettings::new(arguments, vhost)?;

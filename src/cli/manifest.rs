@@ -96,12 +96,12 @@ impl Manifest {
         problem(&self.file, Some(self.document), None, message)
     }
 
-    /// The refusal of a command or flag that needs RabbitMQ, if the pipeline is on Kafka.
-    pub(super) fn refuse_on_kafka(&self, feature: &str) -> Option<ManifestProblem> {
-        self.spec.broker.kafka()?;
+    /// The refusal of a command or flag that needs RabbitMQ, if the pipeline is on another broker.
+    pub(super) fn refuse_without_topology(&self, feature: &str) -> Option<ManifestProblem> {
+        let words = (!self.spec.broker.has_topology()).then_some(self.spec.broker.capabilities().words)?;
         Some(self.problem(format!(
-            "{feature} works only with RabbitMQ, and the pipeline {:?} is on Kafka: leave it out. `redrive plan -f FILE` prints the manifests of its topics",
-            self.name
+            "{feature} works only with RabbitMQ, and the pipeline {:?} is on {}: leave it out. `redrive plan -f FILE` prints the {}s that it needs",
+            self.name, words.product, words.queue
         )))
     }
 
@@ -284,7 +284,7 @@ fn pipeline(
     let written = spec.clone();
     match serde_json::from_value::<RetryPipelineSpec>(spec) {
         Ok(spec) => {
-            for violation in spec.kafka_violations(&written) {
+            for violation in [spec.kafka_violations(&written), spec.sqs_violations(&written)].concat() {
                 problems.push(place.at(&format!("spec.{}", violation.field), &violation.message));
             }
             if written["deadLetter"]["parkingLot"] == false && spec.preset_needs_parking_lot() {

@@ -13,6 +13,7 @@ mod local;
 mod notes;
 mod ownership;
 mod report;
+mod sqs;
 mod summary;
 pub(super) mod text;
 
@@ -44,7 +45,8 @@ nothing to do.
 The command plans only RetryPipelines; it skips other kinds, but a misspelt kind
 or API group is an error. It never writes to a broker. REDRIVE_BROKER_URI and
 REDRIVE_BROKER_CA replace --broker and --ca. For a pipeline on Kafka it reads no
-broker, and prints KafkaTopic manifests for Strimzi.
+broker, and prints KafkaTopic manifests for Strimzi. For one on SQS it prints
+the IAM policy that the pipeline needs.
 
 Examples:
   redrive plan -f orders.yaml
@@ -54,8 +56,8 @@ Examples:
       --message-size 4KiB --failure-percent 5
 
 JSON and YAML output have the apiVersion plan.redrive.dev/v1 and the fields
-outcome, pipelines, kafkaPipelines, skipped and errors. Within v1, new releases
-only add fields.";
+outcome, pipelines, kafkaPipelines, sqsPipelines, skipped and errors. Within v1,
+new releases only add fields.";
 
 /// The RabbitMQ version to plan for, unless the arguments name another version or a broker.
 const DEFAULT_VERSION: &str = "4.3";
@@ -159,7 +161,7 @@ enum PlanTarget {
 }
 
 impl PlanSettings {
-    /// The flag whose result would be incomplete with a pipeline on Kafka.
+    /// The flag whose result would be incomplete with a pipeline on another broker.
     fn rabbitmq_feature(&self) -> Option<&'static str> {
         match self.output {
             PlanOutput::Definitions => Some("--output definitions"),
@@ -214,6 +216,7 @@ pub(super) fn run(arguments: PlanArguments) -> CommandOutcome {
             }
             let mut out = if is_summary { summary::render(&report) } else { text::render(&report) };
             report.kafka_pipelines.iter().for_each(|planned| planned.write(&mut out));
+            report.sqs_pipelines.iter().for_each(|planned| planned.write(&mut out));
             super::print(&out)
         }
         PlanOutput::Json => print_json(&report),
@@ -238,10 +241,13 @@ fn print_whole(report: &PlanReport, document: fn(&PlanReport) -> serde_json::Val
 fn plan(settings: &PlanSettings, manifests: Manifests) -> PlanReport {
     let Manifests { mut pipelines, skipped, problems } = manifests;
     let mut report = PlanReport::new(skipped, problems);
-    for manifest in pipelines.extract_if(.., |manifest| manifest.spec.broker.kafka().is_some()) {
-        match settings.rabbitmq_feature().and_then(|feature| manifest.refuse_on_kafka(feature)) {
+    for manifest in pipelines.extract_if(.., |manifest| !manifest.spec.broker.has_topology()) {
+        match settings.rabbitmq_feature().and_then(|feature| manifest.refuse_without_topology(feature)) {
             Some(refusal) => report.errors.push(refusal),
-            None => report.kafka_pipelines.push(kafka::PlannedTopics::new(manifest)),
+            None => match sqs::PlannedAccess::new(&manifest, settings.cluster_id.as_deref()) {
+                Some(planned) => report.sqs_pipelines.push(planned),
+                None => report.kafka_pipelines.push(kafka::PlannedTopics::new(manifest)),
+            },
         }
     }
     let broker_state = match &settings.target {

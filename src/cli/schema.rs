@@ -257,7 +257,7 @@ mod tests {
             "spec.retry.mode: \"broker\" is none of Broker, Application, Native, None",
             "spec.retry.delays[1]: is the number 7 instead of text",
             "spec.retry.delays[3]: a duration of zero has no meaning here: write 1ms or more",
-            "spec.broker: set exactly one of clusterRef, kafka, secretRef",
+            "spec.broker: set exactly one of clusterRef, kafka, secretRef, sqs",
         ] {
             assert!(found.iter().any(|line| line == wanted), "{wanted} is not among {found:#?}");
         }
@@ -273,7 +273,7 @@ mod tests {
         spec["broker"]["vhost"] = json!("shop");
         assert_eq!(
             found(spec),
-            ["spec.broker.vhost: is not a known field: the fields are clusterRef, kafka, secretRef"]
+            ["spec.broker.vhost: is not a known field: the fields are clusterRef, kafka, secretRef, sqs"]
         );
     }
 }

@@ -26,6 +26,12 @@ pub(crate) struct TeamSettings {
     /// The Secrets that the console may read, by namespace.
     #[serde(default)]
     pub(crate) secrets: BTreeMap<String, Vec<String>>,
+    /// The AWS roles that the console may assume, by namespace.
+    #[serde(default)]
+    pub(crate) aws_roles: BTreeMap<String, Vec<String>>,
+    /// The operator's cluster id, for the external ids of these roles. Default: the UID of `kube-system`.
+    #[serde(default)]
+    pub(crate) cluster_id: Option<String>,
     /// Where to look for pipelines if a user may not list them cluster-wide.
     #[serde(default)]
     pub(crate) namespaces: Vec<String>,

@@ -1,4 +1,4 @@
-//! The cluster of the team console. Its own account only impersonates users and reads the listed Secrets.
+//! The cluster of the team console. Its own account only impersonates users and uses the listed Secrets and roles.
 
 mod grant;
 mod overview;
@@ -26,6 +26,8 @@ pub(crate) struct TeamCluster {
     /// Private, so that no page can call the API server as the console.
     own_client: Client,
     secrets: BTreeMap<String, Vec<String>>,
+    aws_roles: BTreeMap<String, Vec<String>>,
+    cluster_id: Option<String>,
     guard: AddressGuard,
     recent_reads: RecentReads,
 }
@@ -40,9 +42,10 @@ pub(super) struct ScanLimits {
 
 impl TeamCluster {
     pub(super) fn new(own_client: Client, api_servers: Vec<IpAddr>, settings: &TeamSettings) -> Self {
+        let with_credentials = settings.secrets.keys().chain(settings.aws_roles.keys());
         Self {
             name: settings.cluster_name.clone(),
-            namespaces: settings.namespaces.iter().chain(settings.secrets.keys()).cloned().collect(),
+            namespaces: settings.namespaces.iter().chain(with_credentials).cloned().collect(),
             names: settings.approvals.names,
             limits: ScanLimits {
                 bytes: usize::try_from(settings.scan_memory_mib << 20).unwrap_or(usize::MAX),
@@ -50,6 +53,8 @@ impl TeamCluster {
             },
             own_client,
             secrets: settings.secrets.clone(),
+            aws_roles: settings.aws_roles.clone(),
+            cluster_id: settings.cluster_id.clone(),
             guard: AddressGuard::new(settings.allow_local_brokers, api_servers),
             recent_reads: RecentReads::default(),
         }

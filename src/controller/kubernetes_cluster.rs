@@ -2,19 +2,17 @@
 
 use std::net::IpAddr;
 
-use k8s_openapi::api::core::v1::{Namespace, Service};
-use kube::{Api, Client, ResourceExt};
+use k8s_openapi::api::core::v1::Service;
+use kube::{Api, Client};
 
 use super::ControllerError;
+use crate::kubernetes::cluster_id::default_cluster_id;
 
-/// The cluster's default id in ownership markers: the UID of a namespace that every cluster has.
 pub(super) async fn id(client: &Client) -> Result<String, ControllerError> {
-    let namespaces: Api<Namespace> = Api::all(client.clone());
-    let system = namespaces.get("kube-system").await.map_err(|source| ControllerError::Kubernetes {
+    default_cluster_id(client).await.map_err(|source| ControllerError::Kubernetes {
         what: "the namespace kube-system (or set the chart value clusterId, without Helm --cluster-id)",
         source,
-    })?;
-    Ok(system.uid().unwrap_or_default())
+    })
 }
 
 /// The API server's addresses, which no Secret may use as a broker's address.

@@ -18,10 +18,10 @@ mod delivery_counts;
 mod dlq_identity;
 pub mod dlq_replay;
 mod events;
-mod kafka_clients;
 mod kubernetes_cluster;
 mod metrics;
 mod patch_status;
+mod pipeline_clients;
 mod pipeline_name;
 mod queue_metrics;
 pub(crate) mod recovery;
@@ -108,7 +108,7 @@ pub(crate) struct Context {
     pub(crate) secrets: Arc<secrets::Secrets>,
     pub(crate) clusters: Arc<rabbitmq_cluster::Clusters>,
     pub(crate) vhosts: vhost::VhostWorkers,
-    pub(crate) kafka_clients: kafka_clients::KafkaClients,
+    pub(crate) pipeline_clients: pipeline_clients::PipelineClients,
     pub(crate) claims: Arc<claims::QueueClaims>,
     pub(crate) broker_events: Arc<BrokerEvents>,
     pub(crate) event_sources: broker_events::EventSources,
@@ -130,12 +130,12 @@ pub(crate) struct Context {
 impl Context {
     /// The budget of the broker that a pipeline was last read from.
     fn budget_of(&self, uid: &str) -> Option<Arc<broker_budget::BrokerBudget>> {
-        self.vhosts.budget_of(uid).or_else(|| Some(self.kafka_clients.get(uid)?.budget))
+        self.vhosts.budget_of(uid).or_else(|| Some(self.pipeline_clients.get(uid)?.budget))
     }
 
     /// The client with which a pipeline was last read.
     fn observer_of(&self, uid: &str) -> Option<Arc<dyn QueueObserver>> {
-        match self.kafka_clients.get(uid) {
+        match self.pipeline_clients.get(uid) {
             Some(client) => Some(client.broker),
             None => Some(Arc::new(self.vhosts.client_of(uid)?)),
         }
@@ -298,7 +298,7 @@ fn context(
         store: store.clone(),
         namespaces: (!settings.namespaces.is_empty()).then_some(listed),
     };
-    let kafka_clients = kafka_clients::KafkaClients::new(guard.clone(), term.clone());
+    let pipeline_clients = pipeline_clients::PipelineClients::new(guard.clone(), term.clone());
     let vhosts = vhost::VhostWorkers::new(vhost::VhostWorkerContext {
         guard,
         broker_events: broker_events.clone(),
@@ -314,7 +314,7 @@ fn context(
         secrets,
         clusters,
         vhosts,
-        kafka_clients,
+        pipeline_clients,
         claims,
         broker_events,
         event_sources: broker_events::EventSources::default(),

@@ -56,6 +56,9 @@ impl SecretError {
             Self::NotFound { name, .. } if spec.broker.kafka().is_some() => {
                 Self::NotFound { name, keys: "the key bootstrapServers" }
             }
+            Self::NotFound { name, .. } if spec.broker.sqs().is_some() => {
+                Self::NotFound { name, keys: "the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" }
+            }
             Self::Invalid { name, source } => Self::Invalid { name, source: source.for_pipeline(spec) },
             other => other,
         }
@@ -107,7 +110,7 @@ impl Secrets {
 
     /// The endpoint of [`Self::connection`], for any product.
     pub(crate) async fn any_endpoint(&self, key: &SecretKey) -> Result<BrokerEndpoint, SecretError> {
-        Ok(self.connection(key).await?.endpoint.clone())
+        self.connection(key).await?.endpoint().cloned().map_err(|error| SecretError::invalid(key, error))
     }
 
     /// As [`Self::connection`], for RabbitMQ.

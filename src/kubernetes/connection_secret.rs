@@ -12,9 +12,9 @@ use std::sync::Arc;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, ResourceExt as _};
 
-use crate::api::RetryPipelineSpec;
 use crate::api::annotations::{BROKER_CREDENTIALS, GRANTS};
-use crate::brokers::endpoint::{BrokerEndpoint, KafkaSecretError};
+use crate::api::{Broker, RetryPipelineSpec};
+use crate::brokers::endpoint::{BrokerEndpoint, KafkaSecretError, SqsEndpointError};
 use crate::brokers::rabbitmq::{Endpoint, EndpointError};
 
 pub(crate) use self::kafka::kafka_options;
@@ -80,38 +80,63 @@ pub(crate) enum InvalidConnection {
     EmptyCredentials(String),
     #[error(transparent)]
     KafkaSetting(KafkaSecretError),
+    #[error("it has keys for AWS, which only a pipeline with spec.broker.sqs can use: name another Secret")]
+    OnlyForSqs,
+    #[error(
+        "it is not for SQS: give it only the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and any AWS_SESSION_TOKEN"
+    )]
+    NotSqs,
+    #[error(transparent)]
+    SqsSetting(#[from] SqsEndpointError),
 }
 
 impl InvalidConnection {
-    /// A Secret without Kafka's keys is read as one for RabbitMQ, but a pipeline on Kafka must not ask for those keys.
+    /// A Secret without known keys is read as one for RabbitMQ, but another pipeline must not ask for RabbitMQ's keys.
     pub(crate) fn for_pipeline(self, spec: &RetryPipelineSpec) -> Self {
         match self {
             Self::Key(_) | Self::CredentialsKey { .. } if spec.broker.kafka().is_some() => Self::NotKafka,
+            Self::Key(_) | Self::CredentialsKey { .. } if spec.broker.sqs().is_some() => Self::NotSqs,
             other => other,
         }
     }
 }
 
 /// The content of a connection Secret, with that of the Secrets that it names.
-#[derive(Debug)]
 pub(crate) struct SecretConnection {
-    pub(crate) endpoint: BrokerEndpoint,
+    content: SecretContent,
     /// Its annotation [`GRANTS`].
     pub(crate) grants: Option<String>,
 }
 
+enum SecretContent {
+    Endpoint(BrokerEndpoint),
+    /// They need the region of a pipeline.
+    AwsKeys(SecretValues),
+}
+
 impl SecretConnection {
+    pub(crate) fn endpoint(&self) -> Result<&BrokerEndpoint, InvalidConnection> {
+        match &self.content {
+            SecretContent::Endpoint(endpoint) => Ok(endpoint),
+            SecretContent::AwsKeys(_) => Err(InvalidConnection::OnlyForSqs),
+        }
+    }
+
     pub(crate) fn rabbitmq(&self) -> Result<Arc<Endpoint>, InvalidConnection> {
-        self.endpoint.rabbitmq().cloned().ok_or(InvalidConnection::NotRabbitMq)
+        self.endpoint()?.rabbitmq().cloned().ok_or(InvalidConnection::NotRabbitMq)
     }
 
     /// The endpoint with the options of a pipeline, which must be for the same product.
     pub(crate) fn for_pipeline(&self, spec: &RetryPipelineSpec) -> Result<BrokerEndpoint, InvalidConnection> {
-        match spec.broker.kafka() {
-            Some(_) => {
-                self.endpoint.with_kafka_options(kafka_options(spec)).ok_or(InvalidConnection::NotKafka)
+        match (&spec.broker, &self.content) {
+            (Broker::Sqs(sqs), SecretContent::AwsKeys(keys)) => {
+                Ok(BrokerEndpoint::from_sqs_secret(&sqs.region, keys)?)
             }
-            None => Ok(self.rabbitmq()?.into()),
+            (Broker::Sqs(_), SecretContent::Endpoint(_)) => Err(InvalidConnection::NotSqs),
+            (Broker::Kafka(_), _) => {
+                self.endpoint()?.with_kafka_options(kafka_options(spec)).ok_or(InvalidConnection::NotKafka)
+            }
+            (Broker::ClusterRef(_) | Broker::SecretRef(_), _) => Ok(self.rabbitmq()?.into()),
         }
     }
 }
@@ -137,6 +162,12 @@ impl ConnectionSecret {
 
     /// Reads the further Secrets, if there are any. The keys show which product the Secret is for.
     pub(crate) async fn resolve(self, api: &Api<Secret>) -> Result<SecretConnection, ConnectionSecretError> {
+        if is_for_aws(&self.values) {
+            return Ok(SecretConnection {
+                content: SecretContent::AwsKeys(self.values),
+                grants: self.grants,
+            });
+        }
         let credentials =
             read_referenced(api, self.credentials_name, InvalidConnection::MissingCredentials).await?;
         let ca = read_referenced(api, self.ca_name, InvalidConnection::MissingCa).await?;
@@ -145,7 +176,7 @@ impl ConnectionSecret {
             Some(credentials) => with_credentials(self.values, credentials)?.into(),
             None => Endpoint::from_secret(&self.values).map_err(InvalidConnection::Key)?.into(),
         };
-        Ok(SecretConnection { endpoint, grants: self.grants })
+        Ok(SecretConnection { content: SecretContent::Endpoint(endpoint), grants: self.grants })
     }
 
     /// As [`Self::resolve`], with the options of a pipeline.
@@ -175,7 +206,12 @@ pub(crate) async fn read_any_endpoint(
     api: &Api<Secret>,
     name: &str,
 ) -> Result<BrokerEndpoint, ConnectionSecretError> {
-    Ok(ConnectionSecret::read(api, name).await?.resolve(api).await?.endpoint)
+    Ok(ConnectionSecret::read(api, name).await?.resolve(api).await?.endpoint()?.clone())
+}
+
+/// A Secret for another broker may have the application's keys for AWS too.
+fn is_for_aws(values: &SecretValues) -> bool {
+    values.contains_key("AWS_ACCESS_KEY_ID") && !values.contains_key("uri") && !kafka::is_for_kafka(values)
 }
 
 async fn read_referenced(

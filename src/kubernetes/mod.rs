@@ -1,5 +1,7 @@
 //! Access to Kubernetes that the operator, the replay workers and the commands share.
 
+pub(crate) mod aws_role;
+pub(crate) mod cluster_id;
 pub(crate) mod connection_secret;
 pub(crate) mod rabbitmq_cluster;
 pub(crate) mod replay;

@@ -97,6 +97,9 @@ mod seeded;
 mod shared;
 mod size;
 mod soak;
+#[path = "../support/sqs.rs"]
+mod sqs;
+mod sqs_pipeline;
 mod status_command;
 mod stop;
 mod stranded;

@@ -12,6 +12,7 @@ import { keycloak } from "./keycloak.mjs";
 import { live } from "./live.mjs";
 import { notes } from "./notes.mjs";
 import { onCall, refusals } from "./on-call.mjs";
+import { sqsPipeline } from "./sqs-pipeline.mjs";
 import { team } from "./team.mjs";
 import { interruptedRestore, restore } from "./restore.mjs";
 import { triage } from "./triage.mjs";
@@ -359,7 +360,7 @@ async function outage(address) {
 
 const [scenario, ...addresses] = process.argv.slice(2);
 try {
-  await { arrivals, causes, direct, example, incident, interruptedRestore, kafkaPipeline, keycloak, live, markup, notes, onCall, operations, outage, refusals, restore, team, triage }[scenario](...addresses);
+  await { arrivals, causes, direct, example, incident, interruptedRestore, kafkaPipeline, keycloak, live, markup, notes, onCall, operations, outage, refusals, restore, sqsPipeline, team, triage }[scenario](...addresses);
   assert.deepEqual(incidents, []);
 } catch (error) {
   const pages = browser.contexts().flatMap((context) => context.pages());

@@ -50,6 +50,7 @@ pub(crate) fn assert_golden(name: &str, found: &str) {
 #[case("orders")]
 #[case("rabbitkit")]
 #[case("recovery")]
+#[case("sqs")]
 fn an_example_is_planned_offline(#[case] example: &str) {
     let ended = redrive(&["plan", "-f", &format!("examples/{example}.yaml")]);
     assert_eq!((ended.code, ended.err.as_str()), (0, ""));
@@ -79,7 +80,8 @@ fn every_pipeline_example_has_a_test_case() {
             "none",
             "orders",
             "rabbitkit",
-            "recovery"
+            "recovery",
+            "sqs"
         ]
     );
 }

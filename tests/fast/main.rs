@@ -14,7 +14,7 @@ mod cli;
 mod cli_help;
 mod cli_import;
 mod cli_input;
-mod cli_kafka_pipeline;
+mod cli_polled_pipeline;
 mod cli_replay;
 #[path = "../support/command.rs"]
 mod command;

@@ -1,6 +1,7 @@
 # Network policies with the default rules and additional ones.
 networkPolicy:
   enabled: true
+  podIdentity: true
   extraIngress:
     - ports: [{port: 9000}]
   extraEgress:

@@ -1,6 +1,7 @@
 # Generated from values.yaml by `make chart`.
 approvals:
   names: ''
+awsRoles: {}
 clusterName: ''
 enabled: false
 extraEnv: []

@@ -164,6 +164,19 @@ groups:
           description: "Kafka may delete dead letters before they are replayed, or refuse large ones. Run `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to see which setting of the topic to change."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedeadlettertopicunhealthy
 
+      # RedrivePipelineNotReady reports a missing or unsafe queue.
+      - alert: RedriveDeadLetterQueueUnhealthy
+        expr: |
+          max by (resource_namespace, pipeline, owner, reason) (
+            redrive_pipeline_condition{type="DeadLetterQueueHealthy",status="False",reason!~"QueueNotFound|QueueUnsafeToRead"}
+          ) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A setting on SQS endangers the failed messages of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}: {{ $labels.reason }}"
+          description: "Failed messages may expire before they are replayed, or get no retry. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: the condition DeadLetterQueueHealthy names the setting to change."
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedeadletterqueueunhealthy
+
       # last_over_time keeps a restart of the operator from paging again.
       - alert: RedriveDlqNearlyFull
         expr: |

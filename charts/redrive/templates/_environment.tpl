@@ -104,6 +104,9 @@ separates the operator's pods could leave no node for a worker.
 {{- if and .Values.serviceMonitor.enabled (not .Values.metrics.enabled) -}}
 {{- fail "serviceMonitor.enabled: there is nothing to scrape without metrics.enabled" -}}
 {{- end -}}
+{{- if and (.Values.aws).roleArn (not (or .Values.serviceAccount.create .Values.replays.serviceAccount.create (.Values.console).awsRoles)) -}}
+{{- fail "aws.roleArn: the chart creates no service account for it; annotate your own accounts instead" -}}
+{{- end -}}
 {{- if and .Values.rbac.readPolicies (not .Values.watchNamespaces) -}}
 {{- fail "rbac.readPolicies: is only for watchNamespaces; an operator that watches all namespaces has that right" -}}
 {{- end -}}

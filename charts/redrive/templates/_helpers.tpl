@@ -109,3 +109,10 @@ imagePullSecrets:
 host: {{ .Values.bindAddress | trimPrefix "[" | trimSuffix "]" | quote }}
 {{- end -}}
 {{- end -}}
+
+{{/* The annotation of a service account for IRSA, as YAML. */}}
+{{- define "redrive.awsAnnotations" -}}
+{{- with (.Values.aws).roleArn -}}
+eks.amazonaws.com/role-arn: {{ quote . }}
+{{- end -}}
+{{- end -}}

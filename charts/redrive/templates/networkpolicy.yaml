@@ -61,6 +61,14 @@ spec:
 {{- include "redrive.way" (dict "place" $policy.dns "protocols" (list "UDP" "TCP")) }}
 {{ include "redrive.way" (dict "place" $policy.apiServer "protocols" (list "TCP")) }}
 {{ include "redrive.way" (dict "place" $policy.brokers "protocols" (list "TCP")) }}
+{{- if $policy.podIdentity }}
+- ports:
+    - port: 80
+      protocol: TCP
+  to:
+    - ipBlock: {cidr: 169.254.170.23/32}
+    - ipBlock: {cidr: "fd00:ec2::23/128"}
+{{- end }}
 {{- with $policy.extraEgress }}
 {{ toYaml . }}
 {{- end }}

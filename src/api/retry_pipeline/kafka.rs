@@ -4,10 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::super::schema;
-use super::{Broker, RetryPipelineSpec, SecretRef};
-use crate::replay::capabilities::Capabilities;
+use super::{RetryPipelineSpec, SecretRef};
 pub(super) use crate::replay::topic::LEDGER_SUFFIX;
-use crate::topology::rights::UsedName;
 
 /// A Kafka cluster, and how the application uses it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
@@ -51,57 +49,10 @@ pub struct RecordedLedger {
     pub topic_id: Option<String>,
 }
 
-impl Broker {
-    pub(crate) fn kafka(&self) -> Option<&KafkaBroker> {
-        match self {
-            Self::Kafka(kafka) => Some(kafka),
-            Self::ClusterRef(_) | Self::SecretRef(_) => None,
-        }
-    }
-
-    /// The group to which the pipeline's counts and replays are limited.
-    pub(crate) fn consumer_group(&self) -> Option<&str> {
-        self.kafka()?.consumer_group.as_deref()
-    }
-
-    /// The connection Secret, for any product.
-    pub(crate) fn secret_ref(&self) -> Option<&SecretRef> {
-        match self {
-            Self::SecretRef(secret) => Some(secret),
-            Self::Kafka(kafka) => Some(&kafka.secret_ref),
-            Self::ClusterRef(_) => None,
-        }
-    }
-
-    pub(crate) fn capabilities(&self) -> Capabilities {
-        match self {
-            Self::Kafka(_) => Capabilities::KAFKA,
-            Self::ClusterRef(_) | Self::SecretRef(_) => Capabilities::RABBITMQ,
-        }
-    }
-}
-
 impl RetryPipelineSpec {
     /// The name of the ledger, if the broker needs one.
     pub(crate) fn ledger_topic(&self) -> Option<String> {
         let named = self.broker.kafka()?.ledger_topic.clone();
         Some(named.unwrap_or_else(|| self.dead_letter_name() + LEDGER_SUFFIX))
-    }
-
-    /// Every topic that the pipeline reads, writes or creates. Empty on another broker.
-    pub(crate) fn used_topics(&self) -> Vec<UsedName> {
-        let Some(kafka) = self.broker.kafka() else { return Vec::new() };
-        let originals = self.replay_policy.as_ref().and_then(|policy| policy.originals_queue.clone());
-        let topics = [
-            ("source.queue.name", Some(self.source.queue.name.clone())),
-            ("deadLetter.name", Some(self.dead_letter_name())),
-            ("broker.kafka.replayTopic", kafka.replay_topic.clone()),
-            ("broker.kafka.ledgerTopic", self.ledger_topic()),
-            ("replayPolicy.originalsQueue", originals),
-        ];
-        let to_used = |(field, name): (&str, Option<String>)| {
-            Some(UsedName { field: field.to_owned(), kind: "topic", name: name? })
-        };
-        topics.into_iter().filter_map(to_used).collect()
     }
 }

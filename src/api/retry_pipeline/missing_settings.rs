@@ -133,7 +133,7 @@ fn spec_patch(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Value {
                 set("allowedTargets", json!(limits.allowed_targets));
             }
             PolicyNeed::OriginalsQueue if policy.originals_queue.is_none() => {
-                set("originalsQueue", json!(format!("{}.originals", spec.source.queue.name)));
+                set("originalsQueue", json!(suggest_originals_queue(spec)));
             }
             _ => {}
         }
@@ -157,6 +157,14 @@ fn spec_patch(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Value {
         patch["deadLetter"]["parkingLot"] = json!(true);
     }
     patch
+}
+
+/// On SQS, a name has at most 80 characters and no dot, and the work queue can be a function.
+fn suggest_originals_queue(spec: &RetryPipelineSpec) -> String {
+    match spec.broker.sqs() {
+        Some(_) => format!("{:.70}-originals", spec.dead_letter_name().trim_end_matches(".fifo")),
+        None => format!("{}.originals", spec.source.queue.name),
+    }
 }
 
 /// The new value of `visibleHeaders`, or `None` if the needed headers are shown.

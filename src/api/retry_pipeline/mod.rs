@@ -1,7 +1,9 @@
 //! `RetryPipeline`: the whole retry topology of one work queue.
 
+mod broker;
 mod dead_letter;
 mod drift;
+mod external_rules;
 mod framework_headers;
 mod kafka;
 mod kafka_rules;
@@ -12,10 +14,13 @@ mod recovery;
 mod replay_policy;
 mod retry;
 mod source;
+mod sqs;
+mod sqs_rules;
 mod status;
 mod survey;
 mod topology;
 
+pub use broker::Broker;
 pub use dead_letter::*;
 pub use drift::*;
 pub use framework_headers::*;
@@ -27,6 +32,7 @@ pub use recovery::*;
 pub use replay_policy::*;
 pub use retry::*;
 pub use source::*;
+pub use sqs::SqsBroker;
 pub use status::*;
 pub use survey::*;
 
@@ -51,7 +57,7 @@ use crate::topology::read_safety::ReaderOptions;
     namespaced,
     status = "RetryPipelineStatus",
     derive = "PartialEq",
-    doc = "A complete, guarded retry topology on RabbitMQ for one work queue, or the dead-letter topic of one work topic on Kafka.",
+    doc = "A complete, guarded retry topology on RabbitMQ for one work queue, or the existing dead-letter queue of one work queue on Kafka or Amazon SQS.",
     validation = rules::OBJECT_NAME,
     printcolumn(name = "Ready", type_ = "string", json_path = r#".status.conditions[?(@.type=="Ready")].status"#, description = "Whether the topology is complete and matches the spec"),
     printcolumn(name = "Reason", type_ = "string", json_path = r#".status.conditions[?(@.type=="Ready")].reason"#, description = "The reason of the condition Ready"),
@@ -71,7 +77,8 @@ use crate::topology::read_safety::ReaderOptions;
 #[schemars(
     extend("x-kubernetes-validations" = rules::retry_pipeline()),
     transform = schema::spec,
-    transform = kafka_rules::add_rules
+    transform = kafka_rules::add_rules,
+    transform = sqs_rules::add_rules
 )]
 pub struct RetryPipelineSpec {
     /// The team that is responsible for this pipeline. Alerts show only `team`, as the label `owner`.
@@ -121,7 +128,7 @@ pub struct RetryPipelineSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replay_policy: Option<ReplayPolicy>,
 
-    /// Replays dead letters automatically after an outage; {} enables it with the defaults. Default: off.
+    /// Replays dead letters automatically after an outage; {} enables it with the defaults. Not on SQS. Default: off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<Recovery>,
 
@@ -247,6 +254,9 @@ impl RetryPipelineSpec {
             (Some(secret_ref), Broker::Kafka(kafka)) => {
                 Broker::Kafka(KafkaBroker { secret_ref, ..kafka.clone() })
             }
+            (Some(secret_ref), Broker::Sqs(sqs)) => {
+                Broker::Sqs(SqsBroker { role_arn: None, secret_ref: Some(secret_ref), ..sqs.clone() })
+            }
             (Some(secret_ref), Broker::ClusterRef(_) | Broker::SecretRef(_)) => Broker::SecretRef(secret_ref),
         }
     }
@@ -308,40 +318,6 @@ pub struct Owner {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048))]
     pub runbook: Option<String>,
-}
-
-/// How to find the broker and how to log in.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-#[schemars(transform = schema::union)]
-pub enum Broker {
-    /// A RabbitmqCluster (rabbitmq.com/v1beta1), used with its default user.
-    ClusterRef(ClusterRef),
-    /// A Secret in the same namespace with the keys uri, username and password (or token instead of both), and optionally
-    /// amqpUri, ca.crt, tls.crt and tls.key. Its key credentialsSecret can name a second Secret with the credentials.
-    SecretRef(SecretRef),
-    /// A Kafka cluster. source.queue.name is then the work topic, and deadLetter.name the dead-letter topic. Both need
-    /// ownership External.
-    Kafka(KafkaBroker),
-}
-
-impl Broker {
-    /// The source of the address and credentials, for error messages.
-    pub fn connection_source(&self) -> String {
-        match self {
-            Self::SecretRef(SecretRef { name }) => {
-                format!(
-                    "address and credentials are from the Secret {name}: uri, amqpUri, username, password"
-                )
-            }
-            Self::Kafka(kafka) => {
-                format!("address and credentials are from the Secret {}", kafka.secret_ref.name)
-            }
-            Self::ClusterRef(cluster) => {
-                format!("address and credentials are from the RabbitmqCluster {}", cluster.name)
-            }
-        }
-    }
 }
 
 /// A RabbitmqCluster.

@@ -35,13 +35,14 @@ pub struct RetryPipelineStatus {
     #[schemars(schema_with = "schema::arguments")]
     pub applied_spec: Option<JsonObject>,
 
-    /// Ready, AtLeastOnce, ConsumersHealthy, DeadLetterTopicHealthy, Drifted, Suspended, Stalled, Reconciling.
+    /// Ready, AtLeastOnce, ConsumersHealthy, DeadLetterTopicHealthy, DeadLetterQueueHealthy, Drifted, Suspended,
+    /// Stalled, Reconciling.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
 
-    /// The broker's `internal_cluster_id` or Kafka's cluster id, recorded at the first contact. If the same reference
-    /// leads to a broker with another id, Redrive stops all writes.
+    /// The broker's `internal_cluster_id`, Kafka's cluster id or AWS's ACCOUNT/REGION, recorded at the first contact.
+    /// If the same reference leads to a broker with another id, Redrive stops all writes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 255))]
     pub broker_id: Option<String>,
@@ -249,7 +250,7 @@ pub struct EffectiveDeadLetter {
     /// The queue's type.
     #[serde(rename = "type")]
     pub type_: ChosenQueueType,
-    /// How long a dead letter is kept; absent if Redrive sets no limit, as for a topic.
+    /// How long a dead letter is kept; absent if Redrive sets no limit, as for a topic. On SQS, the queue's setting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Duration>,
     /// The maximum number of dead letters; absent if there is no limit.

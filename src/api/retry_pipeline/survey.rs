@@ -68,7 +68,8 @@ impl RetryPipeline {
             })
         };
         let requested = self.spec.dead_letter.as_ref().and_then(|dlq| dlq.survey);
-        requested.unwrap_or_else(|| self.spec.broker.capabilities().has_free_reads || is_declared())
+        let broker = self.spec.broker.capabilities();
+        !broker.has_leased_reads && requested.unwrap_or_else(|| broker.has_free_reads || is_declared())
     }
 
     /// The time of the last replay, by a user or by recovery.

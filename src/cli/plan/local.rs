@@ -52,7 +52,8 @@ impl LocalArguments {
         let broker = if self.broker.is_given() { self.broker } else { self.broker.or_environment() };
         let Manifests { mut pipelines, problems, .. } =
             Manifests::read(&self.files, &self.cluster.default_namespace().map_err(only_error)?);
-        let refusals = pipelines.iter().filter_map(|manifest| manifest.refuse_on_kafka("this command"));
+        let refusals =
+            pipelines.iter().filter_map(|manifest| manifest.refuse_without_topology("this command"));
         let refusals = Vec::from_iter(refusals.map(CommandError::from));
         if !refusals.is_empty() {
             return Err(refusals);

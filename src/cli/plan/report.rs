@@ -18,6 +18,7 @@
 //!             cost            {policyWrites, queues?, policies?, estimatedSeconds?}
 //!             capacity?       {load, rows[], total, assumptions[]}
 //! kafkaPipelines[]? file, document, namespace, name, manifests[] of KafkaTopics, notes[]
+//! sqsPipelines[]?   file, document, namespace, name, policy for IAM, notes[]
 //! skipped[]   file, document, kind, name
 //! errors[]    file?, document?, line?, field?, message
 //! ```
@@ -28,6 +29,7 @@ use serde::ser::{SerializeStruct, Serializer};
 use super::cost::Cost;
 use super::kafka::PlannedTopics;
 use super::notes::Note;
+use super::sqs::PlannedAccess;
 use crate::cli::CommandOutcome;
 use crate::cli::capacity::Capacity;
 use crate::cli::manifest::{ManifestProblem, Skipped};
@@ -47,6 +49,8 @@ pub(super) struct PlanReport {
     pub(super) pipelines: Vec<PlannedPipeline>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) kafka_pipelines: Vec<PlannedTopics>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) sqs_pipelines: Vec<PlannedAccess>,
     pub(super) skipped: Vec<Skipped>,
     pub(super) errors: Vec<ManifestProblem>,
 }
@@ -58,6 +62,7 @@ impl PlanReport {
             outcome: CommandOutcome::Nothing,
             pipelines: Vec::new(),
             kafka_pipelines: Vec::new(),
+            sqs_pipelines: Vec::new(),
             skipped,
             errors,
         }

@@ -14,7 +14,7 @@ use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::rights::{is_permitted, is_permitted_on};
-use crate::api::{ReplayFrom, RetryPipeline};
+use crate::api::{Broker, ReplayFrom, RetryPipeline};
 use crate::brokers::interface::LockPolicy;
 use crate::replay::fingerprint::Fingerprint;
 
@@ -29,6 +29,10 @@ pub(super) enum ReadRefusal {
         "the team console may not use the Secret {secret}: list it in the chart value console.secrets.{namespace}"
     )]
     UnlistedSecret { namespace: String, secret: String },
+    #[error(
+        "the team console may not assume the role {role}: list it in the chart value console.awsRoles.{namespace}"
+    )]
+    UnlistedRole { namespace: String, role: String },
     #[error(
         "the team console does not use the default user of a RabbitmqCluster: set replayPolicy.secretRef, and list \
          that Secret in the chart value console.secrets"
@@ -162,24 +166,39 @@ fn require_listed_secret(team: &TeamCluster, namespace: &str, secret: &str) -> R
     Err(ReadRefusal::UnlistedSecret { namespace: namespace.to_owned(), secret: secret.to_owned() })
 }
 
-/// The Secret with which the console may reach the broker of a pipeline.
-pub(super) fn usable_secret(team: &TeamCluster, pipeline: &RetryPipeline) -> Result<String, ReadRefusal> {
-    let secret = pipeline.spec.broker_for_replays().secret_ref().cloned().ok_or(ReadRefusal::DefaultUser)?;
-    require_listed_secret(team, &pipeline.namespace().unwrap_or_default(), &secret.name)?;
-    // A spec can name any queue. Only the operator checks grants and ownership.
-    pipeline.why_unusable().map(ReadRefusal::UnusablePipeline).map_or(Ok(secret.name), Err)
+fn require_listed_role(team: &TeamCluster, namespace: &str, role: &str) -> Result<(), ReadRefusal> {
+    if team.aws_roles.get(namespace).into_iter().flatten().any(|listed| listed == role) {
+        return Ok(());
+    }
+    Err(ReadRefusal::UnlistedRole { namespace: namespace.to_owned(), role: role.to_owned() })
 }
 
-/// Reads the pipeline's Secret as the console, if it is usable.
-pub(super) async fn read_secret(
+/// The connection with which the console may reach the broker of a pipeline.
+pub(super) fn usable_connection(team: &TeamCluster, pipeline: &RetryPipeline) -> Result<Broker, ReadRefusal> {
+    let broker = pipeline.spec.broker_for_replays();
+    let namespace = pipeline.namespace().unwrap_or_default();
+    match (broker.secret_ref(), broker.role_arn()) {
+        (Some(secret), _) => require_listed_secret(team, &namespace, &secret.name)?,
+        (None, Some(role)) => require_listed_role(team, &namespace, role)?,
+        (None, None) => return Err(ReadRefusal::DefaultUser),
+    }
+    // A spec can name any queue. Only the operator checks grants and ownership.
+    pipeline.why_unusable().map(ReadRefusal::UnusablePipeline).map_or(Ok(broker), Err)
+}
+
+/// Resolves the pipeline's Secret or role as the console, if it is usable.
+pub(super) async fn resolve_endpoint(
     team: &TeamCluster,
     pipeline: &RetryPipeline,
 ) -> Result<BrokerEndpoint, ActionError> {
-    let secret = usable_secret(team, pipeline)?;
+    let broker = usable_connection(team, pipeline)?;
     let own =
         Connected { client: team.own_client.clone(), namespace: pipeline.namespace().unwrap_or_default() };
+    let Some(secret) = broker.secret_ref() else {
+        return credentials::from_role(&own, &broker, team.cluster_id.as_deref()).await;
+    };
     let check = |second: &str| require_listed_secret(team, &own.namespace, second).map_err(ActionError::from);
-    credentials::from_checked_secret(&own, pipeline, &secret, check).await
+    credentials::from_checked_secret(&own, pipeline, &secret.name, check).await
 }
 
 impl ReadGrant {
@@ -191,7 +210,7 @@ impl ReadGrant {
         may_read_bodies: bool,
     ) -> Result<Self, ReadRefusal> {
         let namespace = pipeline.namespace().unwrap_or_default();
-        usable_secret(team, pipeline)?;
+        usable_connection(team, pipeline)?;
         let checked = pipeline.to_pipeline().map_err(|_| ReadRefusal::InvalidSpec)?;
         let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
         let allows_all_headers = policy.shown_headers().is_none();
@@ -217,7 +236,7 @@ impl ReadGrant {
         &self,
         queue: ReadableQueue,
     ) -> Result<(ReadableQueue, ReachedBroker), ActionError> {
-        let mut broker = ReachedBroker::direct(read_secret(&self.team, &self.pipeline).await?);
+        let mut broker = ReachedBroker::direct(resolve_endpoint(&self.team, &self.pipeline).await?);
         broker.guard = self.team.guard.clone();
         let queue = ReadableQueue {
             headers: (!self.scope.with_all_headers).then(|| self.visibility.headers.clone()),

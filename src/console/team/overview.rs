@@ -10,7 +10,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Client, ResourceExt};
 
-use super::grant::{read_secret, usable_secret};
+use super::grant::{resolve_endpoint, usable_connection};
 use super::{TeamCluster, TeamUser};
 use crate::actions::cluster::Connected;
 use crate::actions::credentials::BrokerEndpoint;
@@ -43,7 +43,7 @@ impl TeamCluster {
         let access = |pipeline: &RetryPipeline| {
             granted.get(&pipeline.metadata.uid).cloned().unwrap_or_else(|| {
                 LiveAccess::Refused(
-                    usable_secret(self, pipeline)
+                    usable_connection(self, pipeline)
                         .err()
                         .map_or_else(|| NO_INSPECTOR.to_owned(), |refusal| refusal.to_string()),
                 )
@@ -65,7 +65,7 @@ impl TeamCluster {
 
     async fn check_access(&self, pipelines: &[RetryPipeline]) -> Result<PipelineAccess, ActionError> {
         let usable =
-            Vec::from_iter(pipelines.iter().filter(|pipeline| usable_secret(self, pipeline).is_ok()));
+            Vec::from_iter(pipelines.iter().filter(|pipeline| usable_connection(self, pipeline).is_ok()));
         let everywhere = Connected { client: TeamUser::current()?.client, namespace: String::new() };
         if may_inspect(&everywhere, None).await? {
             return Ok(usable.iter().map(|pipeline| (pipeline.uid(), LiveAccess::Vhost)).collect());
@@ -124,7 +124,7 @@ impl BrokerConnector for TeamConnector {
         &'a self,
         pipeline: &'a RetryPipeline,
     ) -> BoxFuture<'a, Result<BrokerEndpoint, ActionError>> {
-        Box::pin(read_secret(&self.0, pipeline))
+        Box::pin(resolve_endpoint(&self.0, pipeline))
     }
 
     fn reach<'a>(

@@ -93,7 +93,7 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
             true => given(AdmittedBy::Approval, Some(approval.max_messages)),
         };
     }
-    let needed = replay.message_limit().map_or(plan.matching, |limit| limit.min(plan.matching));
+    let needed = replay.message_limit().unwrap_or(i64::MAX).min(plan.max_messages());
     let missing = |why: &str| ApprovalState::Missing(format!("{why}: {}", how_to_approve(replay, plan)));
     if replay.spec.always_needs_approval(pipeline.spec.replay_policy.as_ref()) {
         let messages = counted(needed);
@@ -157,7 +157,8 @@ fn counted(messages: i64) -> String {
 
 fn over_budget(replay: &DlqReplay, needed: i64, left: i64, budget: i64) -> String {
     let noun = replay.spec.operation().noun();
-    let why = format!("the {noun} would move {}, and the limit without approval is {left}", counted(needed));
+    let verb = if replay.plan().is_some_and(ReplayPlan::has_unseen_messages) { "could" } else { "would" };
+    let why = format!("the {noun} {verb} move {}, and the limit without approval is {left}", counted(needed));
     match left < budget {
         true => format!("{why} ({budget} in 24 hours, less those of earlier replays)"),
         false => why,

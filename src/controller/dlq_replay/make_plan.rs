@@ -13,6 +13,7 @@ use crate::api::{DlqReplay, Finding, MAX_FINDING, ReplayPlan, RetryPipeline, Sev
 use crate::brokers::interface::{DeadLetterQueue, OpenOptions, ScanError};
 use crate::controller::Context;
 use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
+use crate::replay::framework::is_sqs_error_text;
 use crate::replay::plan::preflight::PARTITION_UNKNOWN_CHECK;
 use crate::replay::run::ReplayTarget;
 use crate::replay_worker::plan;
@@ -61,16 +62,20 @@ pub(super) async fn make_plan(
     }
     let broker = resolve::broker(pipeline, context, failed_before).await;
     let broker = broker.map_err(|error| failure(error.to_string(), true))?;
+    let mut may_repeat = true;
     let read = async {
         let queue = match locked {
             Some(queue) => queue,
             None => broker.open(&run.vhost, &run.from, plan::open_options(&run)).await?,
         };
+        // Each further attempt would hide the messages again, and count as a receive.
+        may_repeat = !broker.capabilities().has_leased_reads;
         let plan = plan::make_plan(&*queue, &run, stop).await;
         queue.close().await;
         plan
     };
-    let mut plan = Box::pin(read).await.map_err(|error| {
+    let result = Box::pin(read).await;
+    let mut plan = result.map_err(|error| {
         tracing::warn!(replay = run.rewriting.request, %error, "the plan can't be made");
         let message = match &error {
             ScanError::Broker(error) if error.concerns_connection() => {
@@ -78,7 +83,7 @@ pub(super) async fn make_plan(
             }
             error => error.to_string(),
         };
-        failure(message, error.can_pass())
+        failure(message, may_repeat && error.can_pass())
     })?;
     refuse_discard_of_retries(&mut plan.shown.findings, &run.target);
     require_recorded_ledger(&plan.shown, pipeline)?;
@@ -144,7 +149,10 @@ async fn check_audit(context: &Context) -> Option<Finding> {
 fn check_headers(pipeline: &RetryPipeline) -> Option<Finding> {
     let listed = &pipeline.spec.replay_policy.as_ref()?.audit_headers;
     let frameworks = pipeline.spec.frameworks();
-    let header = listed.iter().find(|name| frameworks.may_have_error_text(name))?;
+    let is_sqs = pipeline.spec.broker.sqs().is_some();
+    let header = listed
+        .iter()
+        .find(|name| frameworks.may_have_error_text(name) || is_sqs && is_sqs_error_text(name))?;
     let message = format!(
         "replayPolicy.auditHeaders lists {header}, but plans and audit records contain no error texts: read them with redrive inspect"
     );

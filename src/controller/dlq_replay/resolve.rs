@@ -47,7 +47,7 @@ pub(in crate::controller) async fn open_dlq(
     let endpoint = replay_endpoint(pipeline, context, false)
         .await
         .map_err(|error| ScanError::Failed(error.to_string()))?;
-    let cached = context.kafka_clients.reader_of(&pipeline.uid().unwrap_or_default(), &endpoint);
+    let cached = context.pipeline_clients.reader_of(&pipeline.uid().unwrap_or_default(), &endpoint);
     let broker = cached.unwrap_or_else(|| endpoint.client(context.replays.guard.clone()));
     let reader = ReaderOptions { is_periodic: true, ..pipeline.spec.reader_options() };
     let delivery_count = context.delivery_counts.get(pipeline);

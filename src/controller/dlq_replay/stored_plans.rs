@@ -60,6 +60,7 @@ impl StoredPlans {
         let names_messages =
             replay.spec.select.as_ref().is_some_and(|select| !select.fingerprints.is_empty());
         if names_messages
+            || plan.moves_groups()
             || plan.finding(WITHHELD_CHECK).is_some()
             || replay.spec.operation() == ReplayOperation::Discard
         {
@@ -81,7 +82,7 @@ impl StoredPlans {
 
     /// The messages of the replay's plan; `None` if it is not exact, or they are lost.
     pub(super) async fn load(&self, replay: &DlqReplay) -> Result<Option<Arc<PlannedMessages>>, WriteError> {
-        if replay.plan().is_none_or(|plan| plan.exact.is_none()) {
+        if replay.plan().is_none_or(|plan| !plan.has_stored_list()) {
             return Ok(None);
         }
         let known = self.lock().get(&uid(replay)).cloned();

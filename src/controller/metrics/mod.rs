@@ -109,7 +109,7 @@ impl Collector for Resources {
             }
         }
         for ((broker, vhost), up) in
-            context.vhosts.reachable().into_iter().chain(context.kafka_clients.reachable())
+            context.vhosts.reachable().into_iter().chain(context.pipeline_clients.reachable())
         {
             let labels = MetricLabels(vec![("broker", broker), ("vhost", vhost)]);
             families.add("redrive_broker_up", "Whether the last read of a vhost succeeded", labels, flag(up));

@@ -334,6 +334,13 @@ pub(super) fn explain(object: &RetryPipeline, obstacle: &Obstacle) -> (PipelineR
                  copies of replayed records count as dead letters again"
             ),
         ),
+        Obstacle::BrokerChanged { recorded, found } if object.spec.broker.sqs().is_some() => (
+            PipelineReason::BrokerChanged,
+            format!(
+                "spec.broker leads to the account {found}, but the pipeline's queues are in {recorded}: correct the \
+                 role or the Secret, or set the annotation redrive.dev/accept-broker: \"{found}\" to use the new account"
+            ),
+        ),
         Obstacle::BrokerChanged { recorded, found } => (
             PipelineReason::BrokerChanged,
             format!(

@@ -2,7 +2,7 @@
 //!
 //! [`reconcile_pipeline`] shows all steps from an edited resource to its status: bring the resource up to date,
 //! [`declare`] its topology (resolve, validate, read the vhost, compare, record, write), and report. A pipeline on Kafka
-//! has no topology, and continues in [`kafka`].
+//! or SQS has no topology, and continues in [`polled`].
 
 mod applied;
 mod changes;
@@ -14,17 +14,17 @@ mod drift;
 mod finalizer;
 mod freshness;
 mod inventory;
-mod kafka;
 mod obstacle;
 mod own_objects;
+mod polled;
 mod prepared;
 mod removal;
 mod replaced_broker;
 mod report;
 mod resolve;
+mod secret_grants;
 mod state;
 mod takeover;
-mod topic_grants;
 mod unlisted_bindings;
 mod update_status;
 mod watched;
@@ -147,8 +147,8 @@ async fn reconcile_pipeline(object: Arc<RetryPipeline>, context: &Context) -> Re
     };
     let reported = if object.spec.suspend {
         Box::pin(report::report_suspended(&object, context)).await.map(|()| Ok(Action::await_change()))
-    } else if let Some(broker) = object.spec.broker.kafka() {
-        Box::pin(kafka::reconcile(&object, broker, context)).await
+    } else if !object.spec.broker.has_topology() {
+        Box::pin(polled::reconcile(&object, context)).await
     } else {
         let mut inventory = None;
         match Box::pin(declare(&object, &mut inventory, context)).await {
@@ -181,7 +181,7 @@ async fn bring_up_to_date(
     let object = freshness::current(object, context).await?;
     // A suspended pipeline has a finalizer as well: its deletion still proceeds.
     let object = finalizer::ensure(object, context).await?;
-    if object.spec.suspend || object.spec.broker.kafka().is_some() {
+    if object.spec.suspend || !object.spec.broker.has_topology() {
         return Ok(object);
     }
     replaced_broker::forget_replaced_broker(object, context).await
@@ -414,7 +414,7 @@ fn changed_broker(object: &RetryPipeline, found: Option<&String>) -> Option<Obst
 /// Removes a pipeline from its vhost worker, and drops the state that depends on the vhost.
 fn leave_vhost(uid: &str, context: &Context) {
     context.vhosts.forget(uid);
-    context.kafka_clients.forget(uid);
+    context.pipeline_clients.forget(uid);
     context.queue_metrics.forget(uid);
     context.survey_times.forget(uid);
     context.unlisted_bindings.forget(uid);

@@ -245,8 +245,7 @@ async fn write(
                 publish_transition(object, next, PipelineCondition::Ready, "Reconcile", context).await;
             }
             publish_transition(object, next, PipelineCondition::ConsumersHealthy, "Consume", context).await;
-            publish_transition(object, next, PipelineCondition::DeadLetterTopicHealthy, "Check", context)
-                .await;
+            publish_transition(object, next, object.spec.broker.health_condition(), "Check", context).await;
         }
         // A deleted pipeline needs no status.
         Ok(None) | Err(WriteError::Gone) => {}

@@ -6,11 +6,12 @@ use kube::ResourceExt;
 
 use super::super::Context;
 use super::super::secrets::{self, SecretKey};
-use super::topic_grants::{self, TopicGrantError};
+use super::secret_grants::{self, SecretGrantError};
 use crate::api::conditions::PipelineReason;
-use crate::api::{RetryPipeline, SecretRef};
+use crate::api::{Broker, RetryPipeline};
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::rabbitmq::Endpoint;
+use crate::kubernetes::aws_role::{RoleReference, RoleReferenceError};
 use crate::kubernetes::rabbitmq_cluster;
 use crate::kubernetes::rabbitmq_cluster::{
     ClusterFacts, ClusterName, check_names, check_namespace, resource_of,
@@ -27,9 +28,11 @@ pub(crate) enum ResolveError {
     /// The connection Secret can't be used.
     #[error(transparent)]
     Secret(#[from] secrets::SecretError),
-    /// The connection Secret does not grant a topic.
+    /// The connection Secret does not grant a topic or queue.
     #[error(transparent)]
-    Grant(#[from] TopicGrantError),
+    Grant(#[from] SecretGrantError),
+    #[error(transparent)]
+    Role(#[from] RoleReferenceError),
 }
 
 impl ResolveError {
@@ -37,6 +40,7 @@ impl ResolveError {
         match self {
             Self::Cluster(error) => error.reason(),
             Self::Grant(_) => PipelineReason::NamespaceNotAllowed,
+            Self::Role(_) => PipelineReason::InvalidSpec,
             Self::Secret(secrets::SecretError::NotFound { .. } | secrets::SecretError::Invalid { .. }) => {
                 PipelineReason::SecretNotFound
             }
@@ -49,7 +53,8 @@ impl ResolveError {
     /// Whether only a user's change can help. A missing Secret is not permanent: it is often created a
     /// moment later.
     pub(crate) fn is_permanent(&self) -> bool {
-        matches!(self, Self::Grant(_)) || matches!(self, Self::Cluster(error) if error.is_permanent())
+        matches!(self, Self::Grant(_) | Self::Role(_))
+            || matches!(self, Self::Cluster(error) if error.is_permanent())
     }
 
     /// Whether the credentials are missing or invalid, and not just temporarily unreadable.
@@ -57,7 +62,7 @@ impl ResolveError {
         match self {
             Self::Cluster(error) => error.is_missing(),
             Self::Secret(error) => is_gone(error),
-            Self::Grant(_) => false,
+            Self::Grant(_) | Self::Role(_) => false,
         }
     }
 
@@ -68,7 +73,8 @@ impl ResolveError {
 
     /// Whether Redrive must not contact the broker for this pipeline until the error is fixed.
     pub(crate) fn parks(&self) -> bool {
-        matches!(self, Self::Grant(_)) || matches!(self, Self::Cluster(error) if error.parks())
+        matches!(self, Self::Grant(_) | Self::Role(_))
+            || matches!(self, Self::Cluster(error) if error.parks())
     }
 }
 
@@ -154,8 +160,9 @@ pub(crate) async fn check_also(
     uses: &[UsedName],
     context: &Context,
 ) -> Result<(), ResolveError> {
-    if let Some(kafka) = object.spec.broker_for_replays().kafka() {
-        return kafka_endpoint(object, &kafka.secret_ref, uses, context, false).await.map(drop);
+    let broker = object.spec.broker_for_replays();
+    if !broker.has_topology() {
+        return polled_endpoint(object, &broker, uses, context, false).await.map(drop);
     }
     let everything = context.settings.cluster_wide_rights;
     match resource_of(object) {
@@ -171,9 +178,9 @@ pub(crate) async fn replay_endpoint(
     context: &Context,
     is_fresh: bool,
 ) -> Result<BrokerEndpoint, ResolveError> {
-    if let Some(kafka) = object.spec.broker_for_replays().kafka() {
-        return kafka_endpoint(object, &kafka.secret_ref, &object.spec.used_topics(), context, is_fresh)
-            .await;
+    let broker = object.spec.broker_for_replays();
+    if !broker.has_topology() {
+        return polled_endpoint(object, &broker, &object.spec.used_queues(), context, is_fresh).await;
     }
     let own = object.spec.replay_policy.as_ref().and_then(|policy| policy.secret_ref.as_ref());
     let endpoint = match own.map(|secret| (object.namespace().unwrap_or_default(), secret.name.clone())) {
@@ -187,22 +194,26 @@ pub(crate) async fn replay_endpoint(
     Ok(endpoint.into())
 }
 
-/// The endpoint of one of a pipeline's Secrets for Kafka, if that Secret grants `topics`.
-pub(super) async fn kafka_endpoint(
+/// The endpoint of one of the connections of a pipeline without a topology. A Secret must grant `uses`.
+pub(super) async fn polled_endpoint(
     object: &RetryPipeline,
-    secret: &SecretRef,
-    topics: &[UsedName],
+    broker: &Broker,
+    uses: &[UsedName],
     context: &Context,
     is_fresh: bool,
 ) -> Result<BrokerEndpoint, ResolveError> {
     let namespace = object.namespace().unwrap_or_default();
+    let Some(secret) = broker.secret_ref() else {
+        return Ok(RoleReference::of(broker)?.assume_for(&context.cluster, &namespace)?);
+    };
     let key = (namespace.clone(), secret.name.clone());
     let connection = match is_fresh {
         true => context.secrets.current_connection(&key).await,
         false => context.secrets.connection(&key).await,
     };
     let connection = connection.map_err(|error| error.for_pipeline(&object.spec))?;
-    topic_grants::check(connection.grants.as_deref(), &secret.name, &namespace, topics)?;
+    let noun = broker.capabilities().words.queue;
+    secret_grants::check(connection.grants.as_deref(), &secret.name, &namespace, noun, uses)?;
     Ok(connection.for_pipeline(&object.spec).map_err(|error| secrets::SecretError::invalid(&key, error))?)
 }
 

@@ -164,6 +164,7 @@ pub(super) fn effective(object: &RetryPipeline, pipeline: &Pipeline, shares_dlq:
                 format!("cluster {namespace}/{}", cluster.name)
             }
             Broker::Kafka(kafka) => format!("kafka secret {}", kafka.secret_ref.name),
+            Broker::Sqs(sqs) => format!("sqs {}", sqs.region),
             Broker::SecretRef(secret) => format!("secret {}", secret.name),
         },
         vhost: spec.vhost().to_owned(),

@@ -111,7 +111,7 @@ fn pace_and_guard(spec: &DlqReplaySpec, policy: &ReplayPolicy) -> Result<(RunPac
 /// A restarted worker would otherwise publish to a topic that no approver has seen.
 fn has_other_replay_topic(replay: &DlqReplay, pipeline: &RetryPipeline) -> bool {
     let current = [cut(pipeline.spec.replay_queue(), MAX_PLAN_VALUE)];
-    !pipeline.spec.broker.capabilities().has_exchanges
+    pipeline.spec.broker.capabilities().has_consumer_groups
         && replay.spec.to() == (ReplayTo::WorkQueue {})
         && replay.plan().is_some_and(|plan| plan.routes != current)
 }
@@ -143,6 +143,9 @@ fn forbidden(replay: &DlqReplay, pipeline: &RetryPipeline, has_stream: bool) -> 
     let to = replay.spec.to();
     if !policy.allowed_targets.contains(&to.kind()) {
         return Some("the pipeline's replayPolicy.allowedTargets no longer lists its target");
+    }
+    if pipeline.spec.why_unlisted_target(&to).is_some() {
+        return Some("the pipeline's broker.sqs.replayTargets no longer lists its target");
     }
     if policy.audit == AuditLevel::Required && !has_stream {
         return Some("the pipeline's replayPolicy.audit is Required now, and there is no audit stream");

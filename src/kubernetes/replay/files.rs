@@ -2,6 +2,8 @@
 
 #[cfg(feature = "kafka")]
 mod kafka;
+#[cfg(feature = "sqs")]
+mod sqs;
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -12,10 +14,11 @@ use crate::brokers::rabbitmq::{Credentials, Endpoint};
 
 /// A whole connection to Kafka, whose settings have no fixed list of names.
 const KAFKA_KEY: &str = "kafka.json";
+const SQS_KEY: &str = "sqs.json";
 
 /// The keys of a connection, which are the names of its files too. Every connection has the first.
-pub(super) const KEYS: [&str; 9] =
-    ["uri", "amqpUri", "username", "password", "token", "ca.crt", "tls.crt", "tls.key", KAFKA_KEY];
+pub(super) const KEYS: [&str; 10] =
+    ["uri", "amqpUri", "username", "password", "token", "ca.crt", "tls.crt", "tls.key", KAFKA_KEY, SQS_KEY];
 
 /// Why no connection can be read from a directory.
 #[derive(Debug, thiserror::Error)]
@@ -49,6 +52,10 @@ pub(crate) fn data(endpoint: &BrokerEndpoint) -> BTreeMap<&'static str, Vec<u8>>
             ("uri", endpoint.url().into_bytes()),
             (KAFKA_KEY, kafka::encode(endpoint, options)),
         ]),
+        #[cfg(feature = "sqs")]
+        BrokerEndpoint::Sqs(endpoint) => {
+            BTreeMap::from([("uri", endpoint.url().into_bytes()), (SQS_KEY, sqs::encode(endpoint))])
+        }
     }
 }
 
@@ -93,12 +100,16 @@ pub(crate) fn read(directory: &Path) -> Result<BrokerEndpoint, ConnectionFilesEr
 }
 
 fn parse(files: &BTreeMap<String, Vec<u8>>) -> Result<BrokerEndpoint, Box<dyn Error + Send + Sync>> {
-    match files.get(KAFKA_KEY) {
-        None => Ok(Endpoint::from_secret(files)?.into()),
+    match (files.get(KAFKA_KEY), files.get(SQS_KEY)) {
+        (None, None) => Ok(Endpoint::from_secret(files)?.into()),
         #[cfg(feature = "kafka")]
-        Some(file) => kafka::decode(file),
+        (Some(file), _) => kafka::decode(file),
         #[cfg(not(feature = "kafka"))]
-        Some(_) => Err(crate::brokers::endpoint::NO_KAFKA.into()),
+        (Some(_), _) => Err(crate::brokers::endpoint::NO_KAFKA.into()),
+        #[cfg(feature = "sqs")]
+        (None, Some(file)) => sqs::decode(file),
+        #[cfg(not(feature = "sqs"))]
+        (None, Some(_)) => Err(crate::brokers::endpoint::SqsEndpointError::NoClient.into()),
     }
 }
 

@@ -139,7 +139,7 @@ impl WorkerInput {
         let plan = WorkerPlan {
             broker: self.endpoint.client(self.guard.clone()),
             run,
-            messages: self.messages.clone().filter(|_| shown.exact.is_some()),
+            messages: self.messages.clone().filter(|_| shown.has_stored_list()),
             shown,
             broker_id: pipeline.status.as_ref().and_then(|status| status.broker_id.clone()),
             has_retries: retry_queues.is_some(),

@@ -5,3 +5,4 @@ mod cut_deletion;
 mod kafka;
 pub(crate) mod port_forward;
 mod replay_job;
+mod sqs;

@@ -50,6 +50,25 @@ fn released_operator_accepts_the_identity_policy(#[case] released: &str, #[case]
 }
 
 #[test]
+fn console_gets_an_identity_on_aws_and_the_cluster_id_only_with_listed_roles() {
+    let own = "--set=aws.roleArn=arn:aws:iam::111122223333:role/redrive";
+    let listed = "--set=console.awsRoles.shop={arn:aws:iam::444455556666:role/orders}";
+    let with_identity = |rendered: &str| {
+        let mut accounts = objects(rendered);
+        accounts.retain(|object| object["metadata"]["annotations"]["eks.amazonaws.com/role-arn"].is_string());
+        accounts.len()
+    };
+    let without_roles = Helm::Four.template(&[VALUES, own]);
+    assert_eq!(with_identity(&without_roles), 2);
+    assert!(!without_roles.contains("redrive-console-cluster-id"));
+    let with_roles = Helm::Four.template(&[VALUES, own, listed]);
+    assert_eq!(with_identity(&with_roles), 3);
+    assert!(with_roles.contains("redrive-console-cluster-id") && with_roles.contains("role/orders"));
+    let with_id = Helm::Four.template(&[VALUES, listed, "--set=clusterId=production"]);
+    assert!(with_id.contains("clusterId: \"production\"") && !with_id.contains("redrive-console-cluster-id"));
+}
+
+#[test]
 fn selectors_and_routes_separate_the_console_from_the_operator() {
     let route = "--set=console.httpRoute.enabled=true,console.httpRoute.parentRefs[0].name=public";
     let rendered = objects(&Helm::Four.template(&[VALUES, route]));

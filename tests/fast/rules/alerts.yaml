@@ -247,6 +247,25 @@ tests:
           - labels: 'ALERTS{alertname="RedriveDeadLetterTopicUnhealthy",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",reason="TopicCompacted"}'
             value: 1
 
+  # RedriveDeadLetterQueueUnhealthy
+  - interval: 1m
+    input_series:
+      - series: 'redrive_pipeline_condition{resource_namespace="shop",pipeline="orders",owner="checkout",type="DeadLetterQueueHealthy",status="False",reason="RetentionTooShort",pod="a"}'
+        values: '1x20'
+      - series: 'redrive_pipeline_condition{resource_namespace="shop",pipeline="bills",owner="checkout",type="DeadLetterQueueHealthy",status="False",reason="QueueNotFound",pod="a"}'
+        values: '1x20'
+      - series: 'redrive_pipeline_condition{resource_namespace="shop",pipeline="carts",owner="checkout",type="DeadLetterQueueHealthy",status="Unknown",reason="Inconclusive",pod="a"}'
+        values: '1x20'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveDeadLetterQueueUnhealthy",alertstate="firing"}
+        eval_time: 14m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveDeadLetterQueueUnhealthy",alertstate="firing"}
+        eval_time: 16m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveDeadLetterQueueUnhealthy",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",reason="RetentionTooShort"}'
+            value: 1
+
   # RedriveDeadLettersExpiring: a retention of an hour, until a replay removes the oldest messages (orders);
   # a retention of a week (bills); no retention (mails).
   - interval: 1m

@@ -377,6 +377,22 @@ spec:
         for: 15m
         labels:
           severity: warning
+      - alert: RedriveDeadLetterQueueUnhealthy
+        annotations:
+          description: 'Failed messages may expire before they are replayed, or get no
+            retry. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline
+            {{ $labels.pipeline }}`: the condition DeadLetterQueueHealthy names the setting
+            to change.'
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedeadletterqueueunhealthy
+          summary: 'A setting on SQS endangers the failed messages of {{ $labels.resource_namespace
+            }}/{{ $labels.pipeline }}: {{ $labels.reason }}'
+        expr: |
+          max by (resource_namespace, pipeline, owner, reason) (
+            redrive_pipeline_condition{type="DeadLetterQueueHealthy",status="False",reason!~"QueueNotFound|QueueUnsafeToRead"}
+          ) == 1
+        for: 15m
+        labels:
+          severity: warning
       - alert: RedriveDlqNearlyFull
         annotations:
           description: A full queue accepts no more dead letters. They are then held in

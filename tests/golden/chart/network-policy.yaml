@@ -179,6 +179,12 @@ spec:
         - port: 5671
           protocol: TCP
     - ports:
+        - port: 80
+          protocol: TCP
+      to:
+        - ipBlock: {cidr: 169.254.170.23/32}
+        - ipBlock: {cidr: "fd00:ec2::23/128"}
+    - ports:
       - port: 4317
     - ports:
         - port: 4318
@@ -232,6 +238,12 @@ spec:
           protocol: TCP
         - port: 5671
           protocol: TCP
+    - ports:
+        - port: 80
+          protocol: TCP
+      to:
+        - ipBlock: {cidr: 169.254.170.23/32}
+        - ipBlock: {cidr: "fd00:ec2::23/128"}
     - ports:
       - port: 4317
 ---

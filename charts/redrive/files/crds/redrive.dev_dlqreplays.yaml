@@ -510,7 +510,7 @@ spec:
                     nullable: true
                     type: string
                   failedAfter:
-                    description: Dead-lettered at this time or later, such as 2026-11-29T22:00:00Z.
+                    description: Dead-lettered at this time or later, such as 2026-11-29T22:00:00Z. On a standard queue of SQS, a message of a redrive policy matches a time only if its time of sending proves it.
                     format: date-time
                     maxLength: 64
                     nullable: true
@@ -607,7 +607,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   routingKeys:
-                    description: 'The routing key: any of these topic patterns, at most 64.'
+                    description: 'The routing key: any of these topic patterns, at most 64. On SQS: any of these message group ids, exactly.'
                     items:
                       maxLength: 255
                       type: string

@@ -76,7 +76,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: A complete, guarded retry topology on RabbitMQ for one work queue, or the dead-letter topic of one work topic on Kafka.
+        description: A complete, guarded retry topology on RabbitMQ for one work queue, or the existing dead-letter queue of one work queue on Kafka or Amazon SQS.
         properties:
           spec:
             description: 'A retry pipeline: a work queue, its retries and its dead-letter queue.'
@@ -177,10 +177,43 @@ spec:
                     required:
                     - name
                     type: object
+                  sqs:
+                    description: Amazon SQS. source.queue.name is then the work queue, or a Lambda function as function:NAME, and deadLetter.name its dead-letter queue. Both need ownership External.
+                    properties:
+                      region:
+                        description: The region of the queues, such as eu-west-1. Immutable.
+                        maxLength: 32
+                        type: string
+                      replayTargets:
+                        description: 'The queues, and Lambda functions as function:NAME, that a replay may name in to.queue, at most 16. Needs Queue in replayPolicy.allowedTargets. Default: replays reach only the work queue.'
+                        items:
+                          maxLength: 255
+                          type: string
+                        maxItems: 16
+                        type: array
+                        x-kubernetes-list-type: set
+                      roleArn:
+                        description: An IAM role in the account of the queues. Its trust policy must require the external id CLUSTER/NAMESPACE, which the condition Ready shows.
+                        maxLength: 640
+                        type: string
+                      secretRef:
+                        description: 'Instead of a role: a Secret in the same namespace with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and optionally AWS_SESSION_TOKEN.'
+                        properties:
+                          name:
+                            description: Its name.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                    required:
+                    - region
+                    type: object
                 type: object
                 x-kubernetes-validations:
-                - message: set exactly one of clusterRef, kafka, secretRef
-                  rule: '[has(self.clusterRef), has(self.kafka), has(self.secretRef)].filter(set, set).size() == 1'
+                - message: set exactly one of clusterRef, kafka, secretRef, sqs
+                  rule: '[has(self.clusterRef), has(self.kafka), has(self.secretRef), has(self.sqs)].filter(set, set).size() == 1'
               deadLetter:
                 description: 'The queue for messages that failed for good. Default: "{queue}.dlq", without limits.'
                 properties:
@@ -302,7 +335,7 @@ spec:
                     - message: 'a duration of zero has no meaning here: write 1ms or more'
                       rule: self >= duration('1ms')
                   survey:
-                    description: 'Whether the operator reads the queue when its depth changes, to report causes and the oldest dead letter. Default: true if Redrive declared the queue and it has no consumer, and on Kafka.'
+                    description: 'Whether the operator reads the queue when its depth changes, to report causes and the oldest dead letter. Default: true if Redrive declared the queue and it has no consumer, and on Kafka. Not on SQS.'
                     type: boolean
                 type: object
                 x-kubernetes-validations:
@@ -451,7 +484,7 @@ spec:
                     type: string
                 type: object
               recovery:
-                description: 'Replays dead letters automatically after an outage; {} enables it with the defaults. Default: off.'
+                description: 'Replays dead letters automatically after an outage; {} enables it with the defaults. Not on SQS. Default: off.'
                 properties:
                   circuitBreaker:
                     description: 'Pauses retries while all deliveries fail, so that rejected messages go straight to the dead-letter queue. Only for mode Broker. Default: off.'
@@ -595,7 +628,7 @@ spec:
                         nullable: true
                         type: string
                       failedAfter:
-                        description: Dead-lettered at this time or later, such as 2026-11-29T22:00:00Z.
+                        description: Dead-lettered at this time or later, such as 2026-11-29T22:00:00Z. On a standard queue of SQS, a message of a redrive policy matches a time only if its time of sending proves it.
                         format: date-time
                         maxLength: 64
                         nullable: true
@@ -692,7 +725,7 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                       routingKeys:
-                        description: 'The routing key: any of these topic patterns, at most 64.'
+                        description: 'The routing key: any of these topic patterns, at most 64. On SQS: any of these message group ids, exactly.'
                         items:
                           maxLength: 255
                           type: string
@@ -1237,6 +1270,8 @@ spec:
             - source
             type: object
             x-kubernetes-validations:
+            - message: 'broker.sqs can''t be added or removed, and its region is immutable: create a new RetryPipeline'
+              rule: has(self.broker.sqs) == has(oldSelf.broker.sqs) && (!has(self.broker.sqs) || self.broker.sqs.region == oldSelf.broker.sqs.region)
             - message: 'broker.kafka.consumerGroup is immutable: create a new RetryPipeline for another group'
               rule: '!has(self.broker.kafka) || !has(oldSelf.broker.kafka) || (has(self.broker.kafka.consumerGroup) ? self.broker.kafka.consumerGroup : '''') == (has(oldSelf.broker.kafka.consumerGroup) ? oldSelf.broker.kafka.consumerGroup : '''')'
             - message: 'broker.kafka can''t be added or removed: create a new RetryPipeline for another broker'
@@ -1389,6 +1424,90 @@ spec:
               rule: '!has(self.broker.kafka) || !(has(self.vhost))'
             - message: 'frameworkHeaders.partition applies only to Kafka: leave it out'
               rule: has(self.broker.kafka) || !(has(self.frameworkHeaders) && has(self.frameworkHeaders.partition))
+            - message: 'on SQS the application owns its queues: set source.ownership and deadLetter.ownership to External'
+              rule: '!has(self.broker.sqs) || has(self.source) && has(self.source.ownership) && self.source.ownership == ''External'' && has(self.deadLetter) && has(self.deadLetter.ownership) && self.deadLetter.ownership == ''External'''
+            - message: 'on SQS, replayPolicy.allowedTargets can list only WorkQueue, Queue and Discard: remove the others'
+              rule: '!has(self.broker.sqs) || !(has(self.replayPolicy) && has(self.replayPolicy.allowedTargets)) || self.replayPolicy.allowedTargets.all(target, target in ["WorkQueue","Queue","Discard"])'
+            - message: 'edits need a queue for the original messages, and SQS has no parking lot: name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
+              rule: '!has(self.broker.sqs) || !has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || !(has(self.replayPolicy.allowEdit) ? self.replayPolicy.allowEdit : has(self.replayPolicy.preset))'
+            - message: 'a pipeline never uses the operator''s rights on AWS: set exactly one of broker.sqs.roleArn and broker.sqs.secretRef'
+              rule: '!has(self.broker.sqs) || has(self.broker.sqs.roleArn) != has(self.broker.sqs.secretRef)'
+            - message: 'SQS has no surveys, because each read hides messages, counts as a receive and can clear your alarms: leave out deadLetter.survey, and run redrive inspect'
+              rule: '!has(self.broker.sqs) || !(has(self.deadLetter) && has(self.deadLetter.survey) && self.deadLetter.survey)'
+            - message: 'SQS has no recovery, because each read hides messages, counts as a receive and can clear your alarms: leave out recovery, and run redrive replay'
+              rule: '!has(self.broker.sqs) || !has(self.recovery)'
+            - message: 'broker.sqs.replayTargets has no effect without Queue in replayPolicy.allowedTargets: add it, or leave out the list'
+              rule: '!has(self.broker.sqs) || !has(self.broker.sqs.replayTargets) || self.broker.sqs.replayTargets.all(name, has(self.replayPolicy) && has(self.replayPolicy.allowedTargets) && ''Queue'' in self.replayPolicy.allowedTargets)'
+            - message: 'broker.sqs.region is not a region: write its code, such as eu-west-1'
+              rule: '!has(self.broker.sqs) || !(has(self.broker) && has(self.broker.sqs) && has(self.broker.sqs.region)) || self.broker.sqs.region.matches(''^([a-z]{2}|eusc)(-[a-z]{1,16}){1,2}-[0-9]{1,2}$'')'
+            - message: 'broker.sqs.roleArn is not the ARN of a role: write arn:aws:iam::ACCOUNT:role/NAME'
+              rule: '!has(self.broker.sqs) || !(has(self.broker) && has(self.broker.sqs) && has(self.broker.sqs.roleArn)) || self.broker.sqs.roleArn.matches(''^arn:aws(-[a-z]+)*:iam::[0-9]{12}:role/[A-Za-z0-9+=,.@_/-]+$'')'
+            - message: 'source.queue.name names no queue or Lambda function: write the queue''s name without URL or ARN, function:NAME or function:NAME:ALIAS'
+              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.name)) || self.source.queue.name.matches(''^([A-Za-z0-9_-]{1,80}|[A-Za-z0-9_-]{1,75}[.]fifo|function:[A-Za-z0-9_-]{1,64}(:[A-Za-z0-9_-]{1,128})?)$'')'
+            - message: 'deadLetter.name needs the name of a queue, without URL or ARN: write at most 80 ASCII letters, digits, hyphens and underscores, including any suffix .fifo'
+              rule: '!has(self.broker.sqs) || (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).matches(''^([A-Za-z0-9_-]{1,80}|[A-Za-z0-9_-]{1,75}[.]fifo)$'')'
+            - message: 'replayPolicy.originalsQueue needs the name of a queue, without URL or ARN: write at most 80 ASCII letters, digits, hyphens and underscores, including any suffix .fifo'
+              rule: '!has(self.broker.sqs) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsQueue)) || self.replayPolicy.originalsQueue.matches(''^([A-Za-z0-9_-]{1,80}|[A-Za-z0-9_-]{1,75}[.]fifo)$'')'
+            - message: 'broker.sqs.replayTargets names no queue or Lambda function: write the queue''s name without URL or ARN, function:NAME or function:NAME:ALIAS'
+              rule: '!has(self.broker.sqs) || !has(self.broker.sqs.replayTargets) || self.broker.sqs.replayTargets.all(name, name.matches(''^([A-Za-z0-9_-]{1,80}|[A-Za-z0-9_-]{1,75}[.]fifo|function:[A-Za-z0-9_-]{1,64}(:[A-Za-z0-9_-]{1,128})?)$''))'
+            - message: 'adopt does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.adopt))'
+            - message: 'deadLetter.additionalQueues does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.deadLetter) && has(self.deadLetter.additionalQueues))'
+            - message: 'deadLetter.allowUnknownSettings does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.deadLetter) && has(self.deadLetter.allowUnknownSettings))'
+            - message: 'deadLetter.groupSize does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.deadLetter) && has(self.deadLetter.groupSize))'
+            - message: 'deadLetter.maxLength does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.deadLetter) && has(self.deadLetter.maxLength))'
+            - message: 'deadLetter.parkingLot does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.deadLetter) && has(self.deadLetter.parkingLot))'
+            - message: 'deadLetter.quarantine does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.deadLetter) && has(self.deadLetter.quarantine))'
+            - message: 'deadLetter.queueType does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.deadLetter) && has(self.deadLetter.queueType))'
+            - message: 'deadLetter.retention does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.deadLetter) && has(self.deadLetter.retention))'
+            - message: 'deleteAdopted does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.deleteAdopted))'
+            - message: 'deletionPolicy does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.deletionPolicy))'
+            - message: 'driftPolicy does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.driftPolicy))'
+            - message: 'mergePolicy does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.mergePolicy))'
+            - message: 'replayPolicy.stringHeaders does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.replayPolicy) && has(self.replayPolicy.stringHeaders))'
+            - message: 'retry does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.retry))'
+            - message: 'settings does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.settings))'
+            - message: 'source.bindings does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.bindings))'
+            - message: 'source.deliveryLimit does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.deliveryLimit))'
+            - message: 'source.exchange does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.exchange))'
+            - message: 'source.exclusiveBindings does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.exclusiveBindings))'
+            - message: 'source.queue.consumerTimeout does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.consumerTimeout))'
+            - message: 'source.queue.groupSize does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.groupSize))'
+            - message: 'source.queue.maxLength does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxLength))'
+            - message: 'source.queue.maxLengthBytes does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxLengthBytes))'
+            - message: 'source.queue.maxPriority does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxPriority))'
+            - message: 'source.queue.messageTTL does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.messageTTL))'
+            - message: 'source.queue.singleActiveConsumer does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.singleActiveConsumer))'
+            - message: 'source.queue.type does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.type))'
+            - message: 'vhost does not apply to SQS: leave it out'
+              rule: '!has(self.broker.sqs) || !(has(self.vhost))'
           status:
             default:
               observedGeneration: -1
@@ -1408,7 +1527,7 @@ spec:
                 maxLength: 64
                 type: string
               brokerId:
-                description: The broker's `internal_cluster_id` or Kafka's cluster id, recorded at the first contact. If the same reference leads to a broker with another id, Redrive stops all writes.
+                description: The broker's `internal_cluster_id`, Kafka's cluster id or AWS's ACCOUNT/REGION, recorded at the first contact. If the same reference leads to a broker with another id, Redrive stops all writes.
                 maxLength: 255
                 type: string
               cleanup:
@@ -1462,7 +1581,7 @@ spec:
                 maxLength: 64
                 type: string
               conditions:
-                description: Ready, AtLeastOnce, ConsumersHealthy, DeadLetterTopicHealthy, Drifted, Suspended, Stalled, Reconciling.
+                description: Ready, AtLeastOnce, ConsumersHealthy, DeadLetterTopicHealthy, DeadLetterQueueHealthy, Drifted, Suspended, Stalled, Reconciling.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -1714,7 +1833,7 @@ spec:
                         - External
                         type: string
                       retention:
-                        description: How long a dead letter is kept; absent if Redrive sets no limit, as for a topic.
+                        description: How long a dead letter is kept; absent if Redrive sets no limit, as for a topic. On SQS, the queue's setting.
                         format: duration
                         maxLength: 32
                         minLength: 2

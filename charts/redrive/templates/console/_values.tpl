@@ -74,6 +74,12 @@ The values of the team console as YAML, with the name of its objects, its host a
 {{- $_ := set $oidc "caFile" "/etc/redrive/ca.crt" -}}
 {{- end -}}
 {{- pick . "url" "sessionSeconds" "groups" "secrets" "approvals" "scanMemoryMiB" "minScanIntervalSeconds" | toYaml }}
+{{- with .awsRoles }}
+{{ dict "awsRoles" . | toYaml }}
+{{- with $values.clusterId }}
+clusterId: {{ quote . }}
+{{- end }}
+{{- end }}
 {{ dict
   "clusterName" (.clusterName | default .host)
   "listen" (printf "%s:%v" $values.bindAddress .port)

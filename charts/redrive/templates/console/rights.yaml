@@ -1,9 +1,10 @@
 {{- with include "redrive.console" . | fromYaml }}
+{{- $aws := empty .awsRoles | ternary "" (include "redrive.awsAnnotations" $) | fromYaml }}
 ---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  {{- include "redrive.consoleMetadata" (dict "root" $ "console" .) | nindent 2 }}
+  {{- include "redrive.consoleMetadata" (dict "root" $ "console" . "annotations" $aws) | nindent 2 }}
 automountServiceAccountToken: false
 {{- if $.Values.rbac.create }}
 {{- /* An empty resourceNames would allow all names. redrive.refuseConsole refuses empty lists. */}}
@@ -12,6 +13,10 @@ automountServiceAccountToken: false
 {{- if $.Values.rbac.apiServerAddress }}
 {{- $rules := include "redrive.rules" (dict "root" $ "role" "redrive-operator" "about" "services") }}
 {{- include "redrive.grant" (merge (dict "name" (printf "%s-api-server-address" .name) "namespace" "default" "rules" $rules) $grant) }}
+{{- end }}
+{{- if and .awsRoles (not $.Values.clusterId) }}
+{{- $rules := include "redrive.rules" (dict "root" $ "role" "redrive-operator" "about" "namespaces") }}
+{{- include "redrive.grant" (merge (dict "name" (printf "%s-cluster-id" .name) "namespace" "kube-system" "rules" $rules) $grant) }}
 {{- end }}
 {{- range $namespace, $secrets := .secrets }}
 {{- $rules := list (dict "apiGroups" (list "") "resources" (list "secrets") "resourceNames" $secrets "verbs" (list "get")) | toYaml }}

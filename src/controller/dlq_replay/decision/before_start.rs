@@ -216,6 +216,10 @@ pub(super) fn end_if_nothing_is_selected(facts: &ReplayFacts, plan: &ReplayPlan)
     if let Some(finding) = replay.finding(SCAN_LIMIT_CHECK) {
         return end((ReplayReason::ScanLimitReached, format!("no message was selected, but {finding}")));
     }
+    // The selected messages may be those that another reader hides.
+    if let Some(finding) = replay.finding(plan::INCOMPLETE_READ_CHECK).filter(|_| facts.has_leased_reads()) {
+        return end((ReplayReason::PreflightFailed, format!("no message was selected, but {finding}")));
+    }
     let mistake = replay.finding(NO_SUCH_MESSAGE_CHECK).or_else(|| replay.finding(EDIT_CHECK));
     end_if(mistake.map(|finding| (ReplayReason::PreflightFailed, finding)))?;
     let text = "no message is selected, so nothing had to move";

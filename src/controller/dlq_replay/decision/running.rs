@@ -131,9 +131,10 @@ fn progress(facts: &ReplayFacts) -> ReplayConditionUpdate {
     match progress.and_then(|progress| progress.state) {
         None => ReplayConditionUpdate::starting(),
         Some(ProgressState::Running) => moving(ReplayReason::Running, message.unwrap_or(running)),
-        Some(ProgressState::Canary) => {
-            moving(ReplayReason::Canary, "a few test messages show whether messages still fail")
-        }
+        Some(ProgressState::Canary) => moving(
+            ReplayReason::Canary,
+            message.unwrap_or("a few test messages show whether messages still fail"),
+        ),
         Some(ProgressState::Paused) => ReplayConditionUpdate::paused(
             message.unwrap_or_default().to_owned() + &next_test.unwrap_or_default(),
         ),

@@ -201,9 +201,9 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
         observed_generation: Some(i64::MAX),
         last_transition_time: now(),
     };
-    // Only a pipeline on Kafka has this condition, and it has no inventory.
-    let kinds =
-        PipelineCondition::ALL.iter().filter(|kind| **kind != PipelineCondition::DeadLetterTopicHealthy);
+    // Only a pipeline without a topology has these conditions, and it has no inventory.
+    let absent = [PipelineCondition::DeadLetterTopicHealthy, PipelineCondition::DeadLetterQueueHealthy];
+    let kinds = PipelineCondition::ALL.iter().filter(|kind| !absent.contains(kind));
     status.conditions = kinds.map(condition).collect();
     let finding = DriftFinding {
         time: now(),

@@ -1,4 +1,5 @@
-//! The clients of the pipelines on Kafka. A client is kept between polls, because it caches its counts of records.
+//! The clients of the pipelines without a topology. A client is kept between polls, because it caches Kafka's counts of
+//! records, or the session of an AWS role.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -30,13 +31,13 @@ pub(crate) struct PipelineClient {
 }
 
 /// The clients, by the pipeline's UID.
-pub(crate) struct KafkaClients {
+pub(crate) struct PipelineClients {
     guard: AddressGuard,
     term: Term,
     clients: Mutex<HashMap<String, PipelineClient>>,
 }
 
-impl KafkaClients {
+impl PipelineClients {
     pub(crate) fn new(guard: AddressGuard, term: Term) -> Self {
         Self { guard, term, clients: Mutex::default() }
     }
@@ -61,8 +62,11 @@ impl KafkaClients {
         let address = endpoint.address();
         let neighbour = clients.values().find(|other| other.address == address);
         let new_budget = || Arc::new(BrokerBudget::new(settings.broker_time_percent, settings.poll_interval));
+        // One session serves all pipelines of a role and a namespace. A ledger's cache belongs to one pipeline.
+        let equal = clients.values().find(|other| other.fingerprint == fingerprint);
+        let shared = equal.filter(|_| !endpoint.capabilities().has_ledger).map(|other| other.broker.clone());
         let client = PipelineClient {
-            broker: endpoint.client(self.guard.clone()),
+            broker: shared.unwrap_or_else(|| endpoint.client(self.guard.clone())),
             budget: neighbour.map_or_else(new_budget, |other| other.budget.clone()),
             reads: neighbour
                 .map_or_else(|| Arc::new(Semaphore::new(PARALLEL_READS)), |other| other.reads.clone()),

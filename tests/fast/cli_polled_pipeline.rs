@@ -1,4 +1,4 @@
-//! The commands that read the manifest of a pipeline on Kafka.
+//! The commands that read the manifest of a pipeline on Kafka or SQS.
 
 use rstest::rstest;
 use serde::Deserialize as _;
@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use crate::command::{Ended, feed, redrive};
 
 const EXAMPLE: &str = include_str!("../../examples/kafka.yaml");
+const SQS_EXAMPLE: &str = include_str!("../../examples/sqs.yaml");
 
 fn run(command: &str, manifest: &str) -> Ended {
     let arguments = Vec::from_iter(command.split(' ').chain(["-f", "-"]));
@@ -47,7 +48,9 @@ fn topic_whose_name_kubernetes_refuses_gets_another_resource_name() {
 #[case("plan -o asyncapi")]
 #[case("plan --capacity --rate 5/s --message-size 1KiB")]
 fn command_for_rabbitmq_refuses_the_pipeline(#[case] command: &str) {
-    let ended = run(command, EXAMPLE);
-    assert_eq!((ended.code, ended.out.as_str()), (1, ""));
-    assert!(ended.err.contains("is on Kafka"), "{}", ended.err);
+    for (manifest, expected) in [(EXAMPLE, "is on Kafka"), (SQS_EXAMPLE, "is on SQS")] {
+        let ended = run(command, manifest);
+        assert_eq!((ended.code, ended.out.as_str()), (1, ""));
+        assert!(ended.err.contains(expected), "{}", ended.err);
+    }
 }

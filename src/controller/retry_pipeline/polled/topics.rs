@@ -2,70 +2,57 @@
 
 use std::time::Duration;
 
+use super::result::{PollBlocker, PollResult, to_health, to_numbers};
+use crate::api::conditions::PipelineReason;
 use crate::api::{RecordedLedger, RetryPipelineSpec};
 use crate::brokers::interface::{Broker, BrokerError, TopicCheck};
-use crate::controller::kafka_clients::KafkaClients;
+use crate::controller::pipeline_clients::PipelineClients;
 use crate::controller::queue_metrics::QueueNumbers;
-use crate::replay::plan::preflight::PreflightFinding;
 use crate::topology::desired::QueuePurpose;
-use crate::topology::observed::Totals;
 use crate::topology::rights::UsedName;
 
 /// How long one poll counts dead letters. The next poll continues the count.
 const COUNT_TIME: Duration = Duration::from_secs(10);
 
-#[derive(Debug, Default)]
-pub(super) struct PolledTopics {
-    pub(super) blocker: Option<TopicBlocker>,
-    /// The findings about the dead-letter topic.
-    pub(super) findings: Vec<PreflightFinding>,
-    pub(super) queues: Vec<QueueNumbers>,
-    /// Whether the count of dead letters is unfinished.
-    pub(super) is_counting: bool,
-}
-
-/// Why no replay can run, although the cluster answers.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum TopicBlocker {
-    #[error("the {0} does not exist: create it, or correct the name")]
-    MissingTopic(UsedName),
-    #[error("{0}")]
-    UnreadableTopic(String),
-    #[error("{0}")]
-    UnusableLedger(String),
-    #[error(
-        "the ledger {0:?} was deleted or recreated, so replays would repeat records: to continue with a new ledger, delete this pipeline and apply it again"
-    )]
-    ReplacedLedger(String),
-}
+/// The checks that make a dead-letter topic unhealthy, the most urgent first.
+const TOPIC_PROBLEMS: [(&str, PipelineReason); 6] = [
+    ("DeadLetterTopicMissing", PipelineReason::TopicNotFound),
+    ("DeadLetterTopicCompacted", PipelineReason::TopicCompacted),
+    ("DeadLettersExpiring", PipelineReason::RecordsExpiring),
+    ("ConsumerGroupMissing", PipelineReason::GroupNotFound),
+    ("DeadLetterTopicTooSmall", PipelineReason::TopicTooSmall),
+    ("DeadLetterTopicLimited", PipelineReason::TopicSizeLimited),
+];
 
 /// `recorded` is the ledger of earlier polls, and receives that of this poll.
 pub(super) async fn poll(
     broker: &dyn Broker,
     spec: &RetryPipelineSpec,
     recorded: &mut Option<RecordedLedger>,
-    clients: &KafkaClients,
-) -> Result<PolledTopics, BrokerError> {
+    clients: &PipelineClients,
+) -> Result<PollResult, BrokerError> {
     let Some(topic_check) = broker.topic_check() else { unreachable!("the Secret was resolved for Kafka") };
     let dead_letter_topic = spec.dead_letter_name();
     let findings = topic_check.check_dead_letters(&dead_letter_topic, &spec.source.queue.name).await?;
     let unreadable = findings.iter().find(|finding| finding.check == "DeadLetterTopicForbidden");
     let blocker = if let Some(finding) = unreadable {
-        Some(TopicBlocker::UnreadableTopic(finding.message.clone()))
+        Some(PollBlocker::UnreadableTopic(finding.message.clone()))
     } else if let Some(topic) = find_missing_topic(broker, spec).await? {
-        Some(TopicBlocker::MissingTopic(topic))
+        Some(PollBlocker::MissingQueue(topic))
     } else {
         declare_ledger(broker, spec, recorded, clients).await?
     };
-    if blocker.is_some() {
-        return Ok(PolledTopics { blocker, findings, ..PolledTopics::default() });
+    let health = to_health(&spec.broker, &TOPIC_PROBLEMS, &findings);
+    let checked = PollResult::new("the topics exist, and the ledger is writable", health, blocker);
+    if checked.blocker.is_some() {
+        return Ok(checked);
     }
     let work_topic = count_work_topic(broker, topic_check, spec).await?;
     let count =
         tokio::time::timeout(COUNT_TIME, broker.count_messages(spec.vhost(), &dead_letter_topic)).await;
     let is_counting = count.is_err();
     let dead_letters = to_numbers(QueuePurpose::DeadLetter, &dead_letter_topic, count.unwrap_or(Ok(None))?);
-    Ok(PolledTopics { blocker: None, findings, queues: vec![work_topic, dead_letters], is_counting })
+    Ok(PollResult { queues: vec![work_topic, dead_letters], is_counting, ..checked })
 }
 
 /// The plan of a replay checks the topic for originals, because most replays don't need it.
@@ -75,7 +62,7 @@ async fn find_missing_topic(
 ) -> Result<Option<UsedName>, BrokerError> {
     let originals = spec.replay_policy.as_ref().and_then(|policy| policy.originals_queue.clone());
     let exempt = Vec::from_iter(spec.ledger_topic().into_iter().chain(originals));
-    for topic in spec.used_topics() {
+    for topic in spec.used_queues() {
         if !exempt.contains(&topic.name) && !broker.has_queue(spec.vhost(), &topic.name).await? {
             return Ok(Some(topic));
         }
@@ -87,15 +74,15 @@ async fn declare_ledger(
     broker: &dyn Broker,
     spec: &RetryPipelineSpec,
     recorded: &mut Option<RecordedLedger>,
-    clients: &KafkaClients,
-) -> Result<Option<TopicBlocker>, BrokerError> {
+    clients: &PipelineClients,
+) -> Result<Option<PollBlocker>, BrokerError> {
     let dead_letter_topic = spec.dead_letter_name();
     let Some(mut ledger) = broker.ledger(&dead_letter_topic).await? else { return Ok(None) };
     let topic = ledger.name.clone();
     if let Some(known) = recorded.as_ref().filter(|known| known.topic == topic) {
         let ids = known.topic_id.as_ref().zip(ledger.id.as_ref());
         if ledger.is_missing || ids.is_some_and(|(known, found)| known != found) {
-            return Ok(Some(TopicBlocker::ReplacedLedger(topic)));
+            return Ok(Some(PollBlocker::ReplacedLedger(topic)));
         }
     }
     if !ledger.has_history && ledger.refusal.is_none() {
@@ -107,7 +94,7 @@ async fn declare_ledger(
     if ledger.refusal.is_none() {
         *recorded = Some(RecordedLedger { topic, topic_id: ledger.id });
     }
-    Ok(ledger.refusal.map(TopicBlocker::UnusableLedger))
+    Ok(ledger.refusal.map(PollBlocker::UnusableLedger))
 }
 
 async fn count_work_topic(
@@ -133,20 +120,5 @@ fn if_permitted<T>(result: Result<T, BrokerError>) -> Result<Option<T>, BrokerEr
     match result {
         Err(BrokerError::Forbidden { .. }) => Ok(None),
         result => result.map(Some),
-    }
-}
-
-fn to_numbers(role: QueuePurpose, topic: &str, count: Option<u64>) -> QueueNumbers {
-    let count = count.and_then(|count| i64::try_from(count).ok());
-    QueueNumbers {
-        name: topic.to_owned(),
-        role,
-        delay: None,
-        max_length: None,
-        totals: Totals { messages: count, ready: count, unacknowledged: None },
-        dead_lettering: 0,
-        consumers: None,
-        deliveries: None,
-        filled: None,
     }
 }

@@ -1,36 +1,35 @@
-//! Reconciles a pipeline on Kafka: resolve the Secrets, check the topics, declare the ledger, count and report.
+//! Reconciles a pipeline without a topology: resolve its connection, check and count its queues, and report.
 //!
-//! The application owns its topics, and Kafka publishes no events, so the pipeline is polled. Its deletion changes
+//! The application owns its queues, and the broker publishes no events, so the pipeline is polled. Its deletion changes
 //! nothing on the broker.
 
-mod poll;
+mod queues;
+mod result;
 mod status;
+mod topics;
 
 use std::time::Duration;
 
 use kube::ResourceExt;
 use kube::runtime::controller::Action;
 
-use self::poll::PolledTopics;
+use self::result::PollResult;
 use super::obstacle::Obstacle;
 use super::{Reconciled, applied, changed_broker, report, resolve, uid, update_status};
 use crate::api::annotations::ACCEPT_BROKER;
-use crate::api::{KafkaBroker, RetryPipeline, RetryPipelineStatus};
+use crate::api::{self, RetryPipeline, RetryPipelineStatus};
 use crate::brokers::interface::BrokerError;
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
 use crate::controller::backoff::jittered;
 use crate::controller::dlq_identity::DlqIdentity;
 use crate::controller::vhost::VhostError;
+use crate::kubernetes::aws_role::external_id;
 
 /// The pause before an unfinished count continues.
 const COUNT_PAUSE: Duration = Duration::from_secs(1);
 
-pub(super) async fn reconcile(
-    object: &RetryPipeline,
-    kafka: &KafkaBroker,
-    context: &Context,
-) -> Result<Reconciled, WriteError> {
+pub(super) async fn reconcile(object: &RetryPipeline, context: &Context) -> Result<Reconciled, WriteError> {
     let uid = uid(object);
     let interval = context.settings.poll_interval;
     context.convergence.begin(
@@ -39,7 +38,7 @@ pub(super) async fn reconcile(
         applied::is_settled(object),
     );
     let mut next = object.status.clone().unwrap_or_default();
-    let pause = match observe(object, kafka, &mut next, context).await {
+    let pause = match observe(object, &mut next, context).await {
         Ok(polled) => {
             status::record_poll(&mut next, object, &polled);
             context.queue_metrics.replace(&uid, polled.queues);
@@ -55,8 +54,12 @@ pub(super) async fn reconcile(
             None
         }
     };
+    if object.spec.broker.role_arn().is_some() {
+        let namespace = object.namespace().unwrap_or_default();
+        status::show_external_id(&mut next, &external_id(&context.cluster, &namespace));
+    }
     report::save(object, &next, context).await?;
-    // Only a poll notices a new topic, ACL or Secret, so even a stalled pipeline is polled.
+    // Only a poll notices a new queue, permission or Secret, so even a stalled pipeline is polled.
     let Some(pause) = pause else {
         return Ok(Err(Action::requeue(context.backoff.next(&uid).min(jittered(interval)))));
     };
@@ -65,41 +68,47 @@ pub(super) async fn reconcile(
     Ok(Ok(Action::requeue(jittered(pause))))
 }
 
-/// Polls the cluster. `next` receives the cluster's identity and the effective settings.
+/// Polls the broker. `next` receives the broker's identity and the effective settings.
 async fn observe(
     object: &RetryPipeline,
-    kafka: &KafkaBroker,
     next: &mut RetryPipelineStatus,
     context: &Context,
-) -> Result<PolledTopics, Obstacle> {
+) -> Result<PollResult, Obstacle> {
     let pipeline = object.to_pipeline().map_err(Obstacle::Invalid)?;
-    let topics = object.spec.used_topics();
+    let uses = object.spec.used_queues();
     let endpoint =
-        resolve::kafka_endpoint(object, &kafka.secret_ref, &topics, context, !object.is_ready()).await?;
+        resolve::polled_endpoint(object, &object.spec.broker, &uses, context, !object.is_ready()).await?;
     // The team console reads with the Secret for replays, and relies on Ready for its grants.
     resolve::replay_endpoint(object, context, false).await?;
 
-    let clients = &context.kafka_clients;
+    let clients = &context.pipeline_clients;
     let client = clients.connect(&uid(object), &endpoint, &context.settings);
     let to_obstacle = |error: BrokerError| {
         clients.record_poll(&uid(object), !error.concerns_connection());
         Obstacle::Vhost(VhostError::Broker(error))
     };
-    record_cluster(object, client.broker.id().await.map_err(to_obstacle)?, next)?;
+    record_broker(object, client.broker.id().await.map_err(to_obstacle)?, next)?;
     let _turn = client.reads.acquire().await;
-    let polled =
-        poll::poll(&*client.broker, &object.spec, &mut next.ledger, clients).await.map_err(to_obstacle)?;
+    let polled = match client.broker.capabilities().has_ledger {
+        true => topics::poll(&*client.broker, &object.spec, &mut next.ledger, clients).await,
+        false => queues::poll(&*client.broker, &object.spec).await,
+    };
+    let polled = polled.map_err(to_obstacle)?;
     clients.record_poll(&uid(object), true);
 
     let users = DlqIdentity::on(next.broker_id.as_deref(), object).pipelines(&context.store);
-    let shares_dlq = users.iter().any(|other| other.metadata.uid != object.metadata.uid);
-    next.effective = Some(update_status::effective(object, &pipeline, shares_dlq));
+    let shares_dlq =
+        polled.has_other_sources || users.iter().any(|other| other.metadata.uid != object.metadata.uid);
+    let mut effective = update_status::effective(object, &pipeline, shares_dlq);
+    let retention = polled.retention.and_then(|retention| retention.as_millis().try_into().ok());
+    effective.dead_letter.retention = retention.map(api::Duration::from_millis);
+    next.effective = Some(effective);
     next.broker_address_hash = Some(endpoint.address_hash());
     Ok(polled)
 }
 
-/// Records the id of the first cluster, or of one that a user has accepted.
-fn record_cluster(
+/// Records the id of the first broker, or of one that a user has accepted.
+fn record_broker(
     object: &RetryPipeline,
     found: Option<String>,
     next: &mut RetryPipelineStatus,

@@ -1,0 +1,129 @@
+//! The broker of a pipeline, and the queues that the pipeline uses on a broker without a topology.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::super::conditions::PipelineCondition;
+use super::super::schema;
+use super::{ClusterRef, KafkaBroker, RetryPipelineSpec, SecretRef, SqsBroker};
+use crate::replay::capabilities::Capabilities;
+use crate::topology::rights::UsedName;
+
+/// How to find the broker and how to log in.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(transform = schema::union)]
+pub enum Broker {
+    /// A RabbitmqCluster (rabbitmq.com/v1beta1), used with its default user.
+    ClusterRef(ClusterRef),
+    /// A Secret in the same namespace with the keys uri, username and password (or token instead of both), and optionally
+    /// amqpUri, ca.crt, tls.crt and tls.key. Its key credentialsSecret can name a second Secret with the credentials.
+    SecretRef(SecretRef),
+    /// A Kafka cluster. source.queue.name is then the work topic, and deadLetter.name the dead-letter topic. Both need
+    /// ownership External.
+    Kafka(KafkaBroker),
+    /// Amazon SQS. source.queue.name is then the work queue, or a Lambda function as function:NAME, and deadLetter.name
+    /// its dead-letter queue. Both need ownership External.
+    Sqs(SqsBroker),
+}
+
+impl Broker {
+    /// The source of the address and credentials, for error messages.
+    pub fn connection_source(&self) -> String {
+        match self {
+            Self::SecretRef(SecretRef { name }) => {
+                format!(
+                    "address and credentials are from the Secret {name}: uri, amqpUri, username, password"
+                )
+            }
+            Self::Kafka(kafka) => {
+                format!("address and credentials are from the Secret {}", kafka.secret_ref.name)
+            }
+            Self::Sqs(SqsBroker { secret_ref: Some(secret), .. }) => {
+                format!("credentials are from the Secret {}", secret.name)
+            }
+            Self::Sqs(_) => "credentials are from the role in broker.sqs.roleArn".to_owned(),
+            Self::ClusterRef(cluster) => {
+                format!("address and credentials are from the RabbitmqCluster {}", cluster.name)
+            }
+        }
+    }
+
+    pub(crate) fn kafka(&self) -> Option<&KafkaBroker> {
+        match self {
+            Self::Kafka(kafka) => Some(kafka),
+            Self::ClusterRef(_) | Self::SecretRef(_) | Self::Sqs(_) => None,
+        }
+    }
+
+    pub(crate) fn sqs(&self) -> Option<&SqsBroker> {
+        match self {
+            Self::Sqs(sqs) => Some(sqs),
+            Self::ClusterRef(_) | Self::SecretRef(_) | Self::Kafka(_) => None,
+        }
+    }
+
+    pub(crate) fn role_arn(&self) -> Option<&str> {
+        self.sqs()?.role_arn.as_deref()
+    }
+
+    /// Whether Redrive can declare retry queues and routes. On other brokers it only polls the application's queues.
+    pub(crate) fn has_topology(&self) -> bool {
+        self.capabilities().has_exchanges
+    }
+
+    /// The condition for the settings of the dead-letter queue. A pipeline with a topology does not have it.
+    pub(crate) fn health_condition(&self) -> PipelineCondition {
+        match self.capabilities().has_ledger {
+            true => PipelineCondition::DeadLetterTopicHealthy,
+            false => PipelineCondition::DeadLetterQueueHealthy,
+        }
+    }
+
+    /// The group to which the pipeline's counts and replays are limited.
+    pub(crate) fn consumer_group(&self) -> Option<&str> {
+        self.kafka()?.consumer_group.as_deref()
+    }
+
+    /// The connection Secret, for any product.
+    pub(crate) fn secret_ref(&self) -> Option<&SecretRef> {
+        match self {
+            Self::SecretRef(secret) => Some(secret),
+            Self::Kafka(kafka) => Some(&kafka.secret_ref),
+            Self::Sqs(sqs) => sqs.secret_ref.as_ref(),
+            Self::ClusterRef(_) => None,
+        }
+    }
+
+    pub(crate) fn capabilities(&self) -> Capabilities {
+        match self {
+            Self::Kafka(_) => Capabilities::KAFKA,
+            Self::Sqs(_) => Capabilities::SQS,
+            Self::ClusterRef(_) | Self::SecretRef(_) => Capabilities::RABBITMQ,
+        }
+    }
+}
+
+impl RetryPipelineSpec {
+    /// Every queue or topic that the pipeline reads, writes or creates. Empty on a broker with a topology.
+    pub(crate) fn used_queues(&self) -> Vec<UsedName> {
+        if self.broker.has_topology() {
+            return Vec::new();
+        }
+        let originals = self.replay_policy.as_ref().and_then(|policy| policy.originals_queue.clone());
+        let mut queues = vec![
+            ("source.queue.name", Some(self.source.queue.name.clone())),
+            ("deadLetter.name", Some(self.dead_letter_name())),
+            ("broker.kafka.replayTopic", self.broker.kafka().and_then(|kafka| kafka.replay_topic.clone())),
+            ("broker.kafka.ledgerTopic", self.ledger_topic()),
+            ("replayPolicy.originalsQueue", originals),
+        ];
+        let targets = self.broker.sqs().into_iter().flat_map(|sqs| &sqs.replay_targets);
+        queues.extend(targets.map(|name| ("broker.sqs.replayTargets", Some(name.clone()))));
+        let kind = self.broker.capabilities().words.queue;
+        let to_used = |(field, name): (&str, Option<String>)| {
+            Some(UsedName { field: field.to_owned(), kind, name: name? })
+        };
+        queues.into_iter().filter_map(to_used).collect()
+    }
+}

@@ -1,0 +1,176 @@
+//! What a pipeline may contain on a broker on which Redrive declares no topology, as CEL rules for the API server and
+//! as checks for files.
+//!
+//! The rules are generated from a list of the fields that apply, so a new field is refused until it is listed.
+
+use schemars::Schema;
+use serde_json::Value;
+
+use super::super::schema;
+use super::{Ownership, RetryPipelineSpec, TargetKind};
+use crate::replay::capabilities::BrokerWords;
+use crate::topology::validate::Problem;
+
+/// The fields that apply, by their parent. A field that is no parent here applies with all its members.
+const APPLICABLE_FIELDS: [(&str, &[&str]); 5] = [
+    (
+        "",
+        &[
+            "broker",
+            "deadLetter",
+            "frameworkHeaders",
+            "messageKey",
+            "owner",
+            "recovery",
+            "replayPolicy",
+            "source",
+            "suspend",
+        ],
+    ),
+    ("source.", &["ownership", "queue"]),
+    ("source.queue.", &["name"]),
+    ("deadLetter.", &["name", "ownership", "survey"]),
+    (
+        "replayPolicy.",
+        &[
+            "allowBody",
+            "allowEdit",
+            "allowedTargets",
+            "audit",
+            "auditHeaders",
+            "keepOriginals",
+            "maxRate",
+            "messagesWithoutApproval",
+            "originalsQueue",
+            "preset",
+            "requireApproval",
+            "secretRef",
+            "traceUrl",
+            "visibleHeaders",
+        ],
+    ),
+];
+
+/// The targets of replays that need no topology.
+const TARGETS: [TargetKind; 3] = [TargetKind::WorkQueue, TargetKind::Queue, TargetKind::Discard];
+
+/// CEL for the name of the dead-letter queue.
+pub(super) const DEAD_LETTER_NAME: &str = "(has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : '{queue}.dlq').replace('{queue}', self.source.queue.name)";
+
+/// The shared rules, for one product.
+pub(super) struct ExternalRules {
+    /// The member of `spec.broker`.
+    pub(super) member: &'static str,
+    pub(super) words: BrokerWords,
+    /// Further parents, as in `APPLICABLE_FIELDS`.
+    pub(super) further_fields: &'static [(&'static str, &'static [&'static str])],
+}
+
+impl ExternalRules {
+    /// Adds the shared rules and the product's `own` to the schema of a spec.
+    pub(super) fn add_to(&self, spec: &mut Schema, own: Vec<(String, String)>) {
+        let refused = self.find_inapplicable(spec.as_value(), "", |schema| &schema["properties"]);
+        let to_rule =
+            |path: &String| (format!("!({})", has(path)), format!("{path} {}", self.not_applicable()));
+        for (rule, message) in self.policy_rules().into_iter().chain(own).chain(refused.iter().map(to_rule)) {
+            schema::push_rules(spec, &[(&format!("!has(self.broker.{}) || {rule}", self.member), &message)]);
+        }
+    }
+
+    /// `written` is the spec as its file has it, without defaults.
+    pub(super) fn violations(&self, spec: &RetryPipelineSpec, written: &Value) -> Vec<Problem> {
+        let inapplicable = self.find_inapplicable(written, "", |value| value);
+        let mut problems =
+            Vec::from_iter(inapplicable.iter().map(|path| problem(path, &self.not_applicable())));
+        if spec.source.ownership() != Ownership::External || !spec.has_external_dlq() {
+            problems.push(problem("deadLetter.ownership", &self.needs_external()));
+        }
+        if let Some(policy) = &spec.replay_policy {
+            let has_other_target =
+                policy.allowed_targets.iter().flatten().any(|kind| !TARGETS.contains(kind));
+            if has_other_target && written["replayPolicy"]["allowedTargets"].is_array() {
+                problems.push(problem("replayPolicy.allowedTargets", &self.invalid_target()));
+            }
+            if policy.allow_edit && policy.originals_queue.is_none() {
+                problems.push(problem("replayPolicy", &self.needs_originals()));
+            }
+        }
+        problems
+    }
+
+    /// The paths of the fields below `parent` that don't apply. `members` leads from a schema or a value to its fields.
+    fn find_inapplicable(&self, value: &Value, parent: &str, members: fn(&Value) -> &Value) -> Vec<String> {
+        let mut parents = APPLICABLE_FIELDS.iter().chain(self.further_fields);
+        let Some((_, applicable)) = parents.find(|(listed, _)| *listed == parent) else {
+            return Vec::new();
+        };
+        let mut paths = Vec::new();
+        for (name, member) in members(value).as_object().into_iter().flatten() {
+            match applicable.contains(&name.as_str()) {
+                true => paths.extend(self.find_inapplicable(member, &format!("{parent}{name}."), members)),
+                false => paths.push(format!("{parent}{name}")),
+            }
+        }
+        paths
+    }
+
+    fn policy_rules(&self) -> [(String, String); 3] {
+        let is_external = |path| format!("{} && self.{path} == 'External'", has(path));
+        let ownership = ["source.ownership", "deadLetter.ownership"].map(is_external).join(" && ");
+        let targets = format!(
+            "!({}) || self.replayPolicy.allowedTargets.all(target, target in {})",
+            has("replayPolicy.allowedTargets"),
+            serde_json::json!(TARGETS)
+        );
+        let originals = "!has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || \
+            !(has(self.replayPolicy.allowEdit) ? self.replayPolicy.allowEdit : has(self.replayPolicy.preset))";
+        [
+            (ownership, self.needs_external()),
+            (targets, self.invalid_target()),
+            (originals.to_owned(), self.needs_originals()),
+        ]
+    }
+
+    fn not_applicable(&self) -> String {
+        format!("does not apply to {}: leave it out", self.words.product)
+    }
+
+    fn needs_external(&self) -> String {
+        let BrokerWords { product, queue, .. } = self.words;
+        format!(
+            "on {product} the application owns its {queue}s: set source.ownership and deadLetter.ownership to External"
+        )
+    }
+
+    fn invalid_target(&self) -> String {
+        let product = self.words.product;
+        format!(
+            "on {product}, replayPolicy.allowedTargets can list only WorkQueue, Queue and Discard: remove the others"
+        )
+    }
+
+    fn needs_originals(&self) -> String {
+        let BrokerWords { product, queue, message, .. } = self.words;
+        format!(
+            "edits need a {queue} for the original {message}s, and {product} has no parking lot: name an existing \
+             {queue} in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false"
+        )
+    }
+}
+
+/// CEL for "this field and all its parents are set".
+pub(super) fn has(path: &str) -> String {
+    let ends = path.match_indices('.').map(|(index, _)| index).chain([path.len()]);
+    ends.map(|end| format!("has(self.{})", &path[..end])).collect::<Vec<_>>().join(" && ")
+}
+
+pub(super) fn problem(field: &str, message: &str) -> Problem {
+    Problem { field: field.to_owned(), message: message.to_owned() }
+}
+
+impl RetryPipelineSpec {
+    /// Whether the pipeline's broker has this kind of target.
+    pub(crate) fn broker_has_target(&self, target: TargetKind) -> bool {
+        self.broker.has_topology() || TARGETS.contains(&target)
+    }
+}

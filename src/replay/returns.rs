@@ -1,8 +1,13 @@
 //! Recognises the messages of a run that are dead letters again, even if a framework has dropped Redrive's headers.
 
+mod sent;
+
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::sync::Arc;
 
+pub(crate) use self::sent::SentMessage;
+use self::sent::SentMessages;
 use super::classifier::was_moved_by;
 use super::count::Count;
 use super::end_offsets::EndOffsets;
@@ -13,6 +18,7 @@ use super::pipeline_queues::PipelineQueues;
 use super::record::{RecordView, is_faithful_copy};
 use super::rewrite::header;
 use super::run::RunFence;
+use super::sqs::is_sqs_message;
 use super::{death, envelope};
 
 /// The maximum number of moved messages that a worker remembers, with 16 bytes each.
@@ -55,14 +61,27 @@ impl ReturnKey {
 
 /// The latest messages that a worker has published, each with the time in milliseconds since 1970.
 #[derive(Debug, Default)]
-pub(crate) struct MovedKeys(VecDeque<(ReturnKey, u64)>);
+pub(crate) struct MovedKeys {
+    keys: VecDeque<(ReturnKey, u64)>,
+    /// Replaces the keys if the broker answers each publish with an id.
+    sent: Arc<SentMessages>,
+}
 
 impl MovedKeys {
     pub(crate) fn record(&mut self, return_key: ReturnKey, time: u64, criteria: &ReturnCriteria) {
-        if self.0.len() >= if criteria.may_drop_headers { MAX_REMEMBERED } else { MAX_SAMPLED } {
-            self.0.pop_front();
+        if self.keys.len() >= if criteria.may_drop_headers { MAX_REMEMBERED } else { MAX_SAMPLED } {
+            self.keys.pop_front();
         }
-        self.0.push_back((return_key, time));
+        self.keys.push_back((return_key, time));
+    }
+
+    pub(crate) fn record_sent(&mut self, sent: &SentMessage<'_>) {
+        Arc::make_mut(&mut self.sent).add(sent);
+    }
+
+    /// The number of the publish of which this dead letter is the return.
+    pub(crate) fn find_sent(&self, message: &Message, fence: RunFence) -> Option<u64> {
+        self.sent.find(message, fence)
     }
 }
 
@@ -96,6 +115,8 @@ pub(crate) struct EarlierMessages {
 pub(crate) struct ReturnObservation {
     /// The moved messages that are dead letters again.
     pub(crate) returned: Count,
+    /// The numbers of their publishes, if the broker has answered those with ids.
+    pub(crate) publishes: HashSet<u64>,
     /// Dead letters that resemble moved messages. They can pause a run, but don't prove that it has failed.
     pub(crate) suspected: u64,
     /// Dead letters that are neither recognised as returns, nor known to be other messages.
@@ -107,7 +128,14 @@ pub(crate) struct ReturnObservation {
 impl ReturnObservation {
     /// For a queue that was not read.
     pub(crate) fn unknown(why: String) -> Self {
-        Self { returned: Count::unknown(why), suspected: 0, unidentified: 0, with_other_id: 0, remembered: 0 }
+        Self {
+            returned: Count::unknown(why),
+            publishes: HashSet::new(),
+            suspected: 0,
+            unidentified: 0,
+            with_other_id: 0,
+            remembered: 0,
+        }
     }
 
     /// The dead letters that may be among the `moved` messages of the run. An id rules that out only if the worker
@@ -135,6 +163,9 @@ pub(crate) struct ReturnCounter {
     missing: HashMap<ReturnKey, u32>,
     /// The keys that several moved messages share. New failures probably have them too.
     repeated: HashSet<ReturnKey>,
+    sent: Arc<SentMessages>,
+    /// The publishes among `sent` that were found.
+    publishes: HashSet<u64>,
     pub(crate) returned: u64,
     /// The unidentified dead letters with a repeated key. They can pause a run, but don't prove that it has failed.
     pub(crate) suspected: u64,
@@ -157,17 +188,19 @@ impl ReturnCounter {
         earlier: EarlierMessages,
     ) -> Self {
         let mut missing = HashMap::new();
-        for (return_key, _) in moved.0.iter().filter(|(_, time)| *time >= fence.time) {
+        for (return_key, _) in moved.keys.iter().filter(|(_, time)| *time >= fence.time) {
             *missing.entry(*return_key).or_default() += 1;
         }
         let repeated = missing.iter().filter(|(_, count)| **count > 1).map(|(key, _)| *key).collect();
-        let remembered = missing.values().copied().map(u64::from).sum();
+        let remembered = missing.values().copied().map(u64::from).sum::<u64>() + moved.sent.remembered;
         Self {
             criteria,
             fence,
             earlier,
             missing,
             repeated,
+            sent: moved.sent.clone(),
+            publishes: HashSet::new(),
             suspected: Default::default(),
             returned: Default::default(),
             unidentified: Default::default(),
@@ -180,7 +213,14 @@ impl ReturnCounter {
     pub(crate) fn observation(&self, gap: Option<String>) -> ReturnObservation {
         let Self { suspected, unidentified, with_other_id, remembered, .. } = *self;
         let returned = gap.into_iter().fold(Count::Complete(self.returned), Count::with_gap);
-        ReturnObservation { returned, suspected, unidentified, with_other_id, remembered }
+        ReturnObservation {
+            returned,
+            publishes: self.publishes.clone(),
+            suspected,
+            unidentified,
+            with_other_id,
+            remembered,
+        }
     }
 
     pub(crate) fn add(&mut self, message: Message) {
@@ -196,7 +236,27 @@ impl ReturnCounter {
         counters.iter_mut().for_each(|counter| counter.count(letter));
     }
 
+    /// Counts a message of a leased queue, whose position means nothing.
+    fn count_by_sent_id(&mut self, letter: IdentifiedMessage<'_>) {
+        let IdentifiedMessage { message, has_replay_headers, .. } = letter;
+        let ReturnCriteria { request, queues, frameworks, .. } = &self.criteria;
+        if let Some(publish) = self.sent.find(message, self.fence) {
+            self.returned += u64::from(self.publishes.insert(publish));
+        } else if was_moved_by(message, request, self.fence) {
+            self.returned += 1;
+        } else if !has_replay_headers
+            && !sent::is_earlier(message, self.fence)
+            && !Failure::read(message, FailureContext { queues, frameworks }).is_foreign(queues)
+        {
+            self.unidentified += 1;
+            self.with_other_id += u64::from(sent::keeps_sent_id(message));
+        }
+    }
+
     fn count(&mut self, letter: IdentifiedMessage<'_>) {
+        if is_sqs_message(&letter.message.properties) {
+            return self.count_by_sent_id(letter);
+        }
         let IdentifiedMessage { message, key, has_id, has_replay_headers } = letter;
         let ReturnCriteria { request, queues, frameworks, may_drop_headers, earlier_records } =
             &self.criteria;

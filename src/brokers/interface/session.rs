@@ -13,7 +13,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use super::error::BrokerError;
 use super::queue::DeadLetterQueue;
 use super::scan_error::ScanError;
-use crate::replay::engine::{Tag, TargetQueueState};
+use crate::replay::engine::{DrainedRead, Tag, TargetQueueState};
 use crate::replay::exits::QueueDepth;
 use crate::replay::message::{Message, Outgoing};
 
@@ -30,7 +30,8 @@ pub(crate) trait TransferSession: Send + Sync {
 
     fn unlock(&self) -> BoxFuture<'_, ()>;
 
-    /// The ready messages of the replayed queue, once there are at least `expected`, or after `wait`.
+    /// The ready messages of the replayed queue, once there are at least `expected`, or after `wait`. A leased
+    /// queue answers immediately with an estimate, which includes hidden messages.
     ///
     /// # Errors
     /// [`BrokerError::NotFound`] if the queue does not exist.
@@ -117,9 +118,15 @@ pub(crate) struct PendingPublish {
 #[derive(Debug)]
 pub(crate) enum Published {
     Confirmed(Tag),
+    /// As `Confirmed`, with the id that the broker has given to the new message or to the invocation.
+    #[cfg_attr(not(feature = "sqs"), allow(dead_code))]
+    Sent(Tag, String),
     Unroutable(Tag),
     /// With the message, which is published again later.
     Refused(Tag, Arc<PendingPublish>),
+    /// As `Refused`, but the answer was lost, so the message may have arrived.
+    #[cfg_attr(not(feature = "sqs"), allow(dead_code))]
+    InDoubt(Tag, Arc<PendingPublish>),
 }
 
 /// Everything that a session reports, except deliveries.
@@ -138,6 +145,16 @@ pub(crate) enum SessionSignal {
     Published(Vec<Published>),
 }
 
+impl From<ScanError> for SessionSignal {
+    fn from(error: ScanError) -> Self {
+        match error {
+            ScanError::Broker(error) if error.is_transient() => Self::Lost,
+            ScanError::Broker(error) => Self::Refused(error),
+            lasting => Self::Failed(lasting.to_string()),
+        }
+    }
+}
+
 /// The output of a consumer.
 #[derive(Debug)]
 pub(crate) enum Delivered {
@@ -145,6 +162,8 @@ pub(crate) enum Delivered {
     Messages(Vec<(Tag, Message)>, OwnedSemaphorePermit),
     /// The consumer is cancelled, and all its deliveries precede this.
     Cancelled,
+    /// A leased queue has no more messages for this pass. All its deliveries so far precede this.
+    Drained(DrainedRead),
 }
 
 /// The receiving ends of all sessions of a run. Each item comes with the number of its session.
@@ -193,6 +212,11 @@ impl SessionOutput {
 
     pub(crate) async fn confirm_cancellation(&self) -> Result<(), SessionEnded> {
         self.deliveries.send((self.number, Delivered::Cancelled)).await.map_err(|_| SessionEnded)
+    }
+
+    #[cfg_attr(not(feature = "sqs"), allow(dead_code))]
+    pub(crate) async fn report_drained(&self, read: DrainedRead) -> Result<(), SessionEnded> {
+        self.deliveries.send((self.number, Delivered::Drained(read))).await.map_err(|_| SessionEnded)
     }
 
     pub(crate) async fn signal(&self, signal: SessionSignal) -> Result<(), SessionEnded> {

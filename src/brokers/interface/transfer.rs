@@ -20,6 +20,12 @@ pub(crate) trait Transfer: TargetCheck {
     /// `None` for a discard that keeps no originals.
     fn exits(&self) -> Option<&dyn ExitWatch>;
 
+    /// How long a message that fails on every attempt takes to be a dead letter again, if the target's settings say so.
+    /// `None` also if it never reaches the replayed queue.
+    fn failure_time(&self) -> Option<Duration> {
+        None
+    }
+
     /// Whether the broker would accept this message, as far as is known by now.
     fn can_publish(&self, message: &Outgoing) -> bool;
 

@@ -4,9 +4,14 @@
 //! counts its own messages among them. If too many of its own have returned, it waits, and then tests with a few
 //! messages (canary).
 
+mod leased;
+mod sent_test;
+
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use self::leased::LeasedGuard;
+use self::sent_test::SentTest;
 use super::event::{CommandNumber, EngineCommand, ReturnCount};
 use super::options::PendingTest;
 use super::outbox::Outbox;
@@ -36,6 +41,8 @@ enum GuardState {
         unsent: u32,
     },
     Watching(WatchedTest),
+    /// The test messages from a leased queue have moved, and can still fail.
+    AwaitingReturns(SentTest),
 }
 
 /// A test whose messages have moved.
@@ -61,7 +68,7 @@ enum SuspectArrivals {
 pub(super) enum GuardDemand {
     /// Begin the next pass.
     Move,
-    /// Keep the lock for a count.
+    /// Keep the lock for a count, now or later.
     Count,
     /// Keep the lock, and check the depth of the queue.
     Watch,
@@ -98,6 +105,7 @@ pub(super) struct GuardStateMachine {
     next_count: (u64, Duration),
     /// Whether the last count includes messages that may be other failures.
     is_estimate: bool,
+    leased: Option<LeasedGuard>,
 }
 
 impl GuardStateMachine {
@@ -112,6 +120,7 @@ impl GuardStateMachine {
             recent_counts: VecDeque::new(),
             next_count: (0, Duration::ZERO),
             is_estimate: false,
+            leased: None,
         }
     }
 
@@ -127,7 +136,9 @@ impl GuardStateMachine {
     /// Why the replay guard pauses the run.
     pub(super) fn pause(&self) -> Option<&str> {
         match &self.state {
-            GuardState::Counting { .. } => Some("the replay counts the messages that came back"),
+            GuardState::Counting { .. } if !self.is_judging_leased_test() => {
+                Some("the replay counts the messages that came back")
+            }
             GuardState::Waiting { why, .. } => Some(why),
             _ => None,
         }
@@ -138,6 +149,7 @@ impl GuardStateMachine {
         self.state = GuardState::Waiting { until: at.as_duration().unsigned_abs(), why };
         self.count_since = now;
         self.total_returned = returned;
+        self.on_failures();
     }
 
     pub(super) fn next_test(&self) -> Option<Duration> {
@@ -152,6 +164,7 @@ impl GuardStateMachine {
 
     pub(super) fn is_testing(&self) -> bool {
         matches!(self.state, GuardState::Testing { .. } | GuardState::Watching(_))
+            || self.is_judging_leased_test()
     }
 
     pub(super) fn is_test_sent(&self) -> bool {
@@ -164,10 +177,16 @@ impl GuardStateMachine {
     }
 
     pub(super) fn begin_pass(&mut self, moved: u64, now: Duration) {
+        if let Some(leased) = &mut self.leased {
+            leased.begin_pass();
+            // Late counts show no usual rate of arrivals, and can't be compared between passes.
+            self.replay_guard = ReplayGuard::new(0.0);
+        }
         self.replay_guard.begin_pass(moved, now);
     }
 
     pub(super) fn on_publish(&mut self) {
+        self.leased.iter_mut().for_each(LeasedGuard::on_publish);
         if let GuardState::Testing { unsent } = &mut self.state {
             *unsent -= 1;
         }
@@ -192,7 +211,9 @@ impl GuardStateMachine {
 
     /// Begins to watch a test whose messages have all moved.
     pub(super) fn end_pass(&mut self, guard: &RunGuard, now: Duration) {
-        if self.is_test_sent() {
+        if self.is_test_sent() && self.leased.is_some() {
+            self.state = GuardState::AwaitingReturns(SentTest::new(now));
+        } else if self.is_test_sent() {
             let until = now + guard.canary.after.min(MAX_WATCH);
             self.state = GuardState::Watching(WatchedTest { until, checked: now, others: 0, returned: 0 });
         }
@@ -200,7 +221,7 @@ impl GuardStateMachine {
 
     /// Repeats a test that can't be evaluated, because the run has lost its connection or released its lock.
     pub(super) fn interrupt_test(&mut self, now: Duration) {
-        if self.is_testing() {
+        if self.is_testing() && !self.is_scanning() {
             self.repeat_test(now);
         }
     }
@@ -209,6 +230,7 @@ impl GuardStateMachine {
         self.state = GuardState::Waiting { until: now + guard.canary.after, why };
         self.count_since = now;
         self.returned = 0;
+        self.on_failures();
     }
 
     fn repeat_test(&mut self, now: Duration) {
@@ -218,9 +240,12 @@ impl GuardStateMachine {
 
     /// Takes the next step while the run holds no messages.
     pub(super) fn advance(&mut self, guard: &RunGuard, outbox: &mut Outbox, now: Duration) -> GuardDemand {
+        self.await_returns(guard, outbox, now);
         let since = self.count_since;
         match &mut self.state {
             GuardState::Open | GuardState::Testing { .. } => {}
+            GuardState::AwaitingReturns(test) if test.needs_checks => return GuardDemand::Watch,
+            GuardState::AwaitingReturns(_) => return GuardDemand::Count,
             GuardState::Counting { request, .. } => {
                 request.get_or_insert_with(|| {
                     (outbox.request(|number| EngineCommand::CountReturns { number, since }), now)
@@ -232,6 +257,7 @@ impl GuardStateMachine {
                     return GuardDemand::Wait;
                 }
                 self.state = GuardState::Testing { unsent: guard.canary.messages.max(1) };
+                self.leased.iter_mut().for_each(LeasedGuard::begin_test);
             }
             GuardState::Watching(test) => {
                 if test.checked < test.until {
@@ -275,6 +301,15 @@ impl GuardStateMachine {
         };
         if requested != number {
             return None;
+        }
+        if self.leased.is_some() && count != ReturnCount::Lost {
+            self.is_estimate = count == ReturnCount::TooMany;
+            return match arrivals {
+                SuspectArrivals::DuringSample(arrived) => {
+                    self.judge_sample_by_read(arrived, moved, guard, now.saturating_sub(since), now)
+                }
+                SuspectArrivals::DuringTest(..) => self.judge_test_by_read(pass, guard, now),
+            };
         }
         let new = match count {
             ReturnCount::Returned(total) => {

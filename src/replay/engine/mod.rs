@@ -19,6 +19,7 @@ mod event;
 mod fence_estimate;
 mod flow;
 mod guard;
+mod leased;
 mod ledger;
 mod options;
 mod outbox;
@@ -33,7 +34,7 @@ pub use event::{
     CommandNumber, EngineCommand, EngineEvent, MessageAction, ReturnCount, Setup, Tag, TargetQueueState,
 };
 pub use flow::CONFIRM_TIMEOUT;
-pub(crate) use options::{EngineOptions, PendingTest, ReadExtent, TargetObservation};
+pub(crate) use options::{DrainedRead, EngineOptions, LeasedRun, PendingTest, ReadExtent, TargetObservation};
 
 use std::time::Duration;
 
@@ -98,6 +99,9 @@ impl Engine {
         let mut guard = GuardStateMachine::new();
         if let Some((planned, checkpoint)) = setup.planned.zip(setup.checkpoint.as_ref()) {
             guard.set_usual_arrivals(planned, checkpoint.fence);
+        }
+        if let Some(run) = options.extent.leased() {
+            guard.use_leases(run, &setup.controls.guard);
         }
         if let Some(test) = options.pending_test {
             guard.restore_pause(test, now);
@@ -206,6 +210,9 @@ impl Engine {
             .or(self.flags.connection_problem.as_deref());
         match pause {
             Some(why) => Activity::Paused(why.to_owned()),
+            None if self.guard.awaits_consumer(&self.controls.guard, now) => {
+                Activity::Paused(self.describe_wait_for_consumer())
+            }
             None if self.guard.is_testing() => Activity::Canary,
             None => Activity::Running,
         }
@@ -260,7 +267,10 @@ impl Engine {
                 progress.counts.unroutable = progress.counts.unroutable.max(pass.counts.unroutable);
             }
             EngineEvent::Refused(tag) => {
-                progress.counts.nacked += u64::from(flow.on_refused(tag, pass, options, now))
+                if flow.on_refused(tag, pass, options, now) {
+                    progress.counts.nacked += 1;
+                    self.guard.on_refused();
+                }
             }
             EngineEvent::Recorded(number) => flow.on_recorded(number, pass, now),
             EngineEvent::RecordFailed(number, why) => flow.on_record_failed(number, &why, now),
@@ -291,7 +301,7 @@ impl Engine {
         }
     }
 
-    fn on_opened(&mut self, ready: u64, now: Duration) {
+    fn on_opened(&mut self, mut ready: u64, now: Duration) {
         self.flags.has_lock = true;
         self.flags.connection_problem = None;
         if self.phase != EnginePhase::Opening {
@@ -301,9 +311,16 @@ impl Engine {
             let start = RunFence { count: ready, time: millis(now) };
             let planned = self.planned.unwrap_or(start);
             self.guard.set_usual_arrivals(planned, start);
-            let count =
-                if self.progress.extent == ReadExtent::AtPlan { ready.min(planned.count) } else { ready };
+            let count = match self.progress.extent {
+                ReadExtent::AtStart | ReadExtent::WholeQueue => ready,
+                ReadExtent::AtPlan => ready.min(planned.count),
+                ReadExtent::UntilDrained(_) => planned.count,
+            };
             self.progress.fence = Some(RunFence { count, ..start });
+        }
+        if let Some(fence) = self.progress.fence.filter(|_| self.is_leased()) {
+            // A late count may lack messages that the plan has seen.
+            ready = ready.max(fence.count.saturating_sub(self.progress.moved()));
         }
         self.pass = self.pass.next(ready, &mut self.progress, now);
         self.flow.reset();
@@ -314,7 +331,8 @@ impl Engine {
             self.rate.restart(now);
         }
         self.phase = EnginePhase::Moving;
-        self.pass.start(&self.progress, self.controls.pace.window, &mut self.outbox);
+        let window = self.read_window();
+        self.pass.start(&self.progress, window, &mut self.outbox);
     }
 
     fn on_flushed(&mut self, number: CommandNumber, now: Duration) {
@@ -356,6 +374,9 @@ impl Engine {
             self.flags.target_end = Some(why.clone());
         }
         self.checks.check_target(target, &self.controls.guard, permit, &self.options, check.moved, now);
+        if self.is_leased() {
+            return self.on_depth_estimated(check, target, now);
+        }
         // To the replay guard, a message in a delay queue has failed like one in the replayed queue.
         check.ready += self.checks.newly_delayed;
         if self.checks.is_queue_drained(ready, self.pass.counts.received, now) {
@@ -372,14 +393,19 @@ impl Engine {
         if self.phase != EnginePhase::Idle {
             return;
         }
-        match self.guard.on_counted(
+        let verdict = self.guard.on_counted(
             (number, count),
             self.checks.newly_delayed,
             self.progress.moved(),
             &self.pass,
             &self.controls.guard,
             now,
-        ) {
+        );
+        self.apply_verdict(verdict);
+    }
+
+    fn apply_verdict(&mut self, verdict: Option<CountVerdict>) {
+        match verdict {
             Some(CountVerdict::FalseAlarm) => self.flags.keeps_rate = true,
             Some(CountVerdict::Stop(why)) => self.end(AfterPass::End(ReplayOutcome::Stopped(why))),
             None => {}
@@ -509,7 +535,11 @@ impl Engine {
         }
         // No confirm follows a discard.
         self.flow.record(self.controls.pace.window, &mut self.outbox, now);
-        self.pass.advance_consumer(false, &self.progress, self.controls.pace.window, &mut self.outbox);
+        if self.pass.is_drained(self.flow.waiting.is_empty() && self.flow.is_settled()) {
+            self.pass.cancel(&mut self.outbox);
+        }
+        let window = self.read_window();
+        self.pass.advance_consumer(false, &self.progress, window, &mut self.outbox);
         if let Some(next) = self.reason_to_end_pass() {
             self.begin_settling(next, now);
         }
@@ -605,7 +635,7 @@ impl Engine {
         let is_read = self.pass.is_read() && self.flow.waiting.is_empty();
         if self.flow.unsettled > 0 {
             None
-        } else if self.guard.is_test_sent() {
+        } else if self.guard.is_test_sent() && !self.has_moved_all_leased(is_read) {
             Some(AfterPass::Idle)
         } else if self.progress.is_limit_reached(0) {
             Some(AfterPass::Finish)

@@ -1,5 +1,7 @@
 //! Settings of the engine that follow from the plan, the target and earlier workers.
 
+use std::time::Duration;
+
 use jiff::Timestamp;
 
 use crate::replay::exits::TargetPermit;
@@ -44,6 +46,16 @@ pub(crate) struct TargetObservation {
     pub(crate) delayed: Option<u64>,
 }
 
+/// A session's report that a leased queue delivers no more messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct DrainedRead {
+    /// Set if an acknowledgement can uncover more messages: how many of this pass were flushed before the empty polls
+    /// began. The session then reads on after each further one, and reports again.
+    pub(crate) after_acks: Option<u64>,
+    /// False if another reader may hide messages, or the session can hold no more.
+    pub(crate) is_complete: bool,
+}
+
 /// How far a pass reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum ReadExtent {
@@ -54,6 +66,25 @@ pub(crate) enum ReadExtent {
     AtPlan,
     /// All messages. The classifier recognises each planned message, even after a crash has reordered the queue.
     WholeQueue,
+    /// Until the session reports that the queue is drained, or all planned messages are read. No count is trusted.
+    UntilDrained(LeasedRun),
+}
+
+impl ReadExtent {
+    pub(crate) fn leased(self) -> Option<LeasedRun> {
+        if let Self::UntilDrained(run) = self { Some(run) } else { None }
+    }
+}
+
+/// A run from a queue that has no order, no lock and only approximate counts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct LeasedRun {
+    /// The number of messages in an exact plan.
+    pub(crate) planned: Option<u64>,
+    /// How long a moved message takes to be a dead letter again, if that is known.
+    pub(crate) failure_time: Option<Duration>,
+    /// Whether test messages precede all others.
+    pub(crate) tests_first: bool,
 }
 
 /// A pause of the replay guard that an earlier worker has left unfinished.

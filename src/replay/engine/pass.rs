@@ -1,7 +1,10 @@
 //! One read of the replayed queue: its consumers, and the messages that they have delivered.
 
+mod leased;
+
 use std::time::Duration;
 
+use self::leased::LeasedPass;
 use super::event::{EngineCommand, MessageAction, Tag};
 use super::ledger::{Ledger, LedgerSlot, MessageState};
 use super::options::ReadExtent;
@@ -71,6 +74,7 @@ pub(super) struct Pass {
     pub(super) consumer: PassConsumer,
     pub(super) ledger: Ledger,
     pub(super) memory: MessageMemory,
+    leased: Option<LeasedPass>,
 }
 
 impl Pass {
@@ -79,6 +83,11 @@ impl Pass {
         let moved = progress.moved();
         let remaining = progress.remaining();
         let scan = progress.limits.scan.saturating_sub(moved);
+        let next =
+            Self { number: self.number + 1, began: now, ready, moved_before: moved, ..Self::default() };
+        if progress.extent.leased().is_some() {
+            return Self { limit: scan, leased: Some(LeasedPass::new(remaining)), ..next };
+        }
         let mut to_fence = ready;
         if progress.extent != ReadExtent::WholeQueue {
             to_fence = remaining.min(ready);
@@ -88,20 +97,16 @@ impl Pass {
         // Another replay may have moved requeued messages during a pause.
         progress.requeued = progress.requeued.min(ready);
         Self {
-            number: self.number + 1,
-            began: now,
-            ready,
-            moved_before: moved,
             limit: to_fence.min(scan),
             is_scan_limited: scan < to_fence,
             counts: PassCounts { overtaking: to_fence.saturating_sub(remaining), ..PassCounts::default() },
-            ..Self::default()
+            ..next
         }
     }
 
     /// Starts the first consumer, if there are messages to read.
     pub(super) fn start(&mut self, progress: &RunProgress, window: u32, outbox: &mut Outbox) {
-        if self.limit > 0 {
+        if self.limit > 0 && !self.has_read_plan() {
             self.consumer.state = ConsumerState::Active;
             self.consume(progress, window, outbox);
         }
@@ -122,7 +127,9 @@ impl Pass {
             MessageAction::Leave { why: KeptReason::Returned | KeptReason::BehindFence, .. }
         );
         progress.may_be_purged &= is_newer;
-        if is_moving && !is_newer {
+        if let Some(leased) = &mut self.leased {
+            leased.drained = None;
+        } else if is_moving && !is_newer {
             self.raise_limit_for_overtaking(progress.limits.scan);
         }
         let is_selected = !matches!(action, MessageAction::Leave { .. });
@@ -199,7 +206,9 @@ impl Pass {
 
     /// Whether no further message of this pass will be selected.
     pub(super) fn is_read(&self) -> bool {
-        self.consumer.state == ConsumerState::Cancelled || self.counts.read >= self.limit
+        self.consumer.state == ConsumerState::Cancelled
+            || self.counts.read >= self.limit
+            || self.has_read_plan()
     }
 
     /// Cancels the consumer if the pass is read or `is_settled`, or replaces a consumer that holds its whole prefetch.
@@ -215,7 +224,8 @@ impl Pass {
         }
         let channel = self.consumer.channel;
         let prefetch = u64::from(self.consumer.prefetch);
-        if (is_settled || self.is_read()) && self.can_cancel_in_order(progress.requeued) {
+        if (is_settled || self.is_read()) && (self.is_leased() || self.can_cancel_in_order(progress.requeued))
+        {
             self.cancel(outbox);
         } else if self.consumer.held >= prefetch && self.ledger.held_on(channel) >= prefetch {
             self.ledger.seal(channel);
@@ -280,6 +290,9 @@ impl Pass {
 
     /// The outcome of a run whose last pass has reached the fence or a limit. Counts the missing messages.
     pub(super) fn finish(&self, is_limit_reached: bool, progress: &mut RunProgress) -> ReplayOutcome {
+        if self.is_leased() {
+            return self.finish_leased(is_limit_reached, progress);
+        }
         let PassCounts { read, newer, skipped, unmovable, unroutable, timed_out, .. } = self.counts;
         if self.is_scan_limited || is_limit_reached {
             progress.counts.disappeared = 0;

@@ -57,9 +57,10 @@ impl RunProgress {
         self.fence.map_or(0, |fence| fence.count)
     }
 
-    /// Messages before the fence that are not counted as moved.
+    /// Messages before the fence that are not counted as moved. In a leased queue, only an exact plan bounds them.
     pub(super) fn remaining(&self) -> u64 {
-        self.at_start().saturating_sub(self.moved())
+        let total = self.extent.leased().map_or(self.at_start(), |run| run.planned.unwrap_or(u64::MAX));
+        total.saturating_sub(self.moved())
     }
 
     pub(super) fn deadline(&self) -> Duration {
@@ -72,7 +73,11 @@ impl RunProgress {
     pub(super) fn is_limit_reached(&self, unsettled: u64) -> bool {
         let Some(limit) = self.limits.messages else { return false };
         let selected = self.at_start().saturating_sub(self.limits.unselected);
-        let could_exceed = selected > limit && self.extent != ReadExtent::WholeQueue;
+        let could_exceed = match self.extent {
+            ReadExtent::AtStart | ReadExtent::AtPlan => selected > limit,
+            ReadExtent::WholeQueue => false,
+            ReadExtent::UntilDrained(run) => run.planned.is_none(),
+        };
         let uncounted = if could_exceed { self.estimate.uncounted() } else { 0 };
         self.moved() + unsettled + uncounted >= limit
     }

@@ -125,6 +125,9 @@ impl QueueChecks {
     ) {
         let since = self.target_problem.as_ref().map_or(now, |(_, since)| *since);
         let unconsumed = options.wakes_consumers.then(|| (moved / 2).clamp(MIN_UNCONSUMED, MAX_UNCONSUMED));
+        // A leased queue does not count its consumers.
+        let require_consumers = guard.require_consumers && options.extent.leased().is_none();
+        let guard = &RunGuard { require_consumers, ..guard.clone() };
         let problem = target.and_then(|target| target_problem(target, guard, unconsumed, options.names));
         let waiting_since = self.waiting_since.take().unwrap_or(now);
         self.permitted = 0;

@@ -9,6 +9,7 @@ use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::plan::messages::{PlanChecklist, PlanPosition};
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
+use crate::replay_worker::transfer::UnmovedMessages;
 
 /// Counts the planned messages of a queue that have not moved.
 pub(in crate::replay_worker) struct RemainingMessages {
@@ -46,11 +47,12 @@ impl RemainingMessages {
 
     fn add(&mut self, mut message: Message, position: PlanPosition) {
         self.classifier.prepare(&mut message);
-        let reason = match self.classifier.classify(message, self.fence) {
-            MessageDecision::Leave(KeptReason::TooManyReplays) => StayReason::TooManyReplays,
-            MessageDecision::Leave(KeptReason::UnknownOrigin) => StayReason::UnknownOrigin,
-            MessageDecision::Leave(KeptReason::Incompatible) => StayReason::Incompatible,
-            MessageDecision::Leave(KeptReason::Unmovable) => StayReason::Unmovable,
+        let refusal = match self.classifier.classify(message, self.fence) {
+            MessageDecision::Leave(why) => to_stay_reason(why),
+            MessageDecision::Publish { .. } | MessageDecision::Discard => None,
+        };
+        let reason = match refusal {
+            Some(reason) => reason,
             _ if !self.checklist.is_within_limit(position) => StayReason::AboveLimit,
             _ if self.withheld.contains(&position) => StayReason::HeldBack,
             _ => StayReason::NotReached,
@@ -59,12 +61,50 @@ impl RemainingMessages {
     }
 }
 
+fn to_stay_reason(why: KeptReason) -> Option<StayReason> {
+    match why {
+        KeptReason::TooManyReplays => Some(StayReason::TooManyReplays),
+        KeptReason::UnknownOrigin => Some(StayReason::UnknownOrigin),
+        KeptReason::Incompatible => Some(StayReason::Incompatible),
+        KeptReason::Unmovable => Some(StayReason::Unmovable),
+        _ => None,
+    }
+}
+
 /// The planned messages that a read has found.
-#[derive(Default)]
 pub(in crate::replay_worker) struct FoundMessages {
     pub(in crate::replay_worker) by_reason: BTreeMap<StayReason, i64>,
-    /// Whether it has read the whole queue.
-    pub(in crate::replay_worker) is_complete: bool,
+    /// The reason for all other messages. `None` if the read proves that they have left the queue.
+    pub(in crate::replay_worker) unseen: Option<StayReason>,
+}
+
+impl Default for FoundMessages {
+    fn default() -> Self {
+        Self { by_reason: BTreeMap::new(), unseen: Some(StayReason::Unchecked) }
+    }
+}
+
+impl FoundMessages {
+    /// The run never touches the messages `above_limit`, so it does not look for them.
+    pub(in crate::replay_worker) fn in_last_pass(
+        checklist: &PlanChecklist,
+        unmoved: &UnmovedMessages,
+        mut above_limit: i64,
+        unseen: StayReason,
+    ) -> Self {
+        let mut by_reason = BTreeMap::new();
+        for (position, left) in unmoved {
+            let is_within_limit = checklist.is_within_limit(*position);
+            if let Some(reason) =
+                left.and_then(to_stay_reason).or(is_within_limit.then_some(StayReason::NotReached))
+            {
+                *by_reason.entry(reason).or_default() += 1;
+                above_limit -= i64::from(!is_within_limit);
+            }
+        }
+        by_reason.insert(StayReason::AboveLimit, above_limit);
+        Self { by_reason, unseen: Some(unseen) }
+    }
 }
 
 /// Sets the counts of the messages that have not moved, so that all counts add up to `planned`. At most `limit` can
@@ -72,14 +112,14 @@ pub(in crate::replay_worker) struct FoundMessages {
 pub(in crate::replay_worker) fn account(
     planned: i64,
     limit: i64,
-    FoundMessages { mut by_reason, is_complete }: FoundMessages,
+    FoundMessages { mut by_reason, unseen }: FoundMessages,
     progress: &mut ReplayProgress,
 ) {
     let mut missing = (planned - progress.moved() - by_reason.values().sum::<i64>()).max(0);
     let uncounted = missing.min(progress.under_way).min((limit - progress.moved()).max(0));
     missing -= uncounted;
-    if !is_complete {
-        by_reason.insert(StayReason::Unchecked, std::mem::take(&mut missing));
+    if let Some(reason) = unseen {
+        *by_reason.entry(reason).or_default() += std::mem::take(&mut missing);
     }
     // Only the run has seen the broker's answers to its publishes.
     let mut not_reached = by_reason.remove(&StayReason::NotReached).unwrap_or_default();
@@ -126,7 +166,10 @@ mod tests {
         account(
             10,
             9,
-            FoundMessages { by_reason: found.iter().copied().collect(), is_complete },
+            FoundMessages {
+                by_reason: found.iter().copied().collect(),
+                unseen: (!is_complete).then_some(StayReason::Unchecked),
+            },
             &mut progress,
         );
         assert_eq!(

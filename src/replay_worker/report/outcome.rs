@@ -9,6 +9,9 @@ use crate::replay::setting_names::{NamedSetting, SettingNames};
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::store::RequestedEnd;
 
+/// What is known about planned messages that a leased queue has not delivered.
+const NOT_FOUND: &str = "were not found (hidden or taken by another reader, or expired)";
+
 pub(in crate::replay_worker) fn outcome(reason: ReplayReason, message: &str) -> ProgressOutcome {
     ProgressOutcome { result: reason, message: shortened(message), finished: now() }
 }
@@ -51,6 +54,10 @@ pub(in crate::replay_worker) fn outcome_of(
             |end| outcome(end.reason, &end.why),
         ),
         ReplayOutcome::Stopped(why) => outcome(ReplayReason::Stopped, &why),
+        ReplayOutcome::Unroutable if is_leased(plan) => outcome(
+            ReplayReason::Stopped,
+            "the target has rejected a message as too large or invalid, so it stayed: check the target's settings, or leave that message out of a new replay",
+        ),
         ReplayOutcome::Unroutable if !plan.broker.capabilities().has_exchanges => outcome(
             ReplayReason::Stopped,
             "the target has rejected a record as too large or invalid: raise its max.message.bytes, or grant DescribeConfigs on it, so that a new replay can skip large records",
@@ -87,8 +94,12 @@ pub(in crate::replay_worker) fn with_counts(
     plan: &WorkerPlan,
     progress: &ReplayProgress,
 ) -> ProgressOutcome {
-    let returned =
-        progress.returned.map(|count| format!("; {count} had failed again by then")).unwrap_or_default();
+    // Only the replay guard has counted the returns in a leased queue.
+    let bound = if is_leased(plan) { "at least " } else { "" };
+    let returned = progress
+        .returned
+        .map(|count| format!("; {bound}{count} had failed again by then"))
+        .unwrap_or_default();
     if progress.fence.is_none() { ended } else { with(ended, &(counts(plan, progress) + &returned)) }
 }
 
@@ -98,6 +109,9 @@ pub(in crate::replay_worker) fn at_end(
     plan: &WorkerPlan,
     progress: &mut ReplayProgress,
 ) -> ProgressOutcome {
+    if is_leased(plan) && plan.shown.exact.is_none() {
+        return with_staying(at_end_of_groups(&ended, plan, progress), plan);
+    }
     let shortfall = plan.total() - progress.moved() - progress.uncounted.unwrap_or_default();
     let refused = progress.failed + progress.skipped;
     // The engine also reports missing messages that were never planned. After a crash it may have noticed a purge.
@@ -117,6 +131,35 @@ pub(in crate::replay_worker) fn at_end(
             false if is_plain => outcome_of(ReplayOutcome::Completed, None, plan),
             false => outcome(ReplayReason::Completed, &counts(plan, progress)),
         };
+    with_staying(reached, plan)
+}
+
+fn is_leased(plan: &WorkerPlan) -> bool {
+    plan.broker.capabilities().has_leased_reads
+}
+
+/// As [`at_end`] for whole groups, of which the plan has seen only the first messages.
+fn at_end_of_groups(ended: &ReplayOutcome, plan: &WorkerPlan, progress: &ReplayProgress) -> ProgressOutcome {
+    let possibly_moved = progress.moved() + progress.under_way;
+    let refused = progress.failed + progress.skipped;
+    let missing = plan.total() - possibly_moved - refused;
+    let counts = counts(plan, progress);
+    let failed = outcome(ReplayReason::CompletedWithFailures, &counts);
+    if missing > 0 {
+        with(failed, &format!("at least {missing} {NOT_FOUND}"))
+    } else if *ended != ReplayOutcome::Completed {
+        with(failed, "more messages of the selected groups may be in the queue")
+    } else if let Some(limit) = plan.limit().filter(|limit| possibly_moved >= *limit) {
+        with(
+            outcome(ReplayReason::Completed, &counts),
+            &format!("the groups have moved up to the limit of {limit}"),
+        )
+    } else {
+        outcome(ReplayReason::Completed, &counts)
+    }
+}
+
+fn with_staying(reached: ProgressOutcome, plan: &WorkerPlan) -> ProgressOutcome {
     STAYING_CHECKS.into_iter().filter_map(|check| plan.shown.finding(check)).fold(reached, with)
 }
 
@@ -124,14 +167,16 @@ pub(in crate::replay_worker) fn at_end(
 fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
     let moved = &plan.broker.capabilities().translate_effect(plan.run.operation().participle());
     let planned = plan.shown.exact.as_ref().map_or(plan.shown.matching, |exact| exact.messages);
-    let stayed = progress
-        .stayed_because
-        .iter()
-        .map(|one| (one.count, format!("stayed ({})", one.reason.explanation())));
+    let stayed = progress.stayed_because.iter().map(|one| match one.reason {
+        StayReason::Unchecked if is_leased(plan) => (one.count, NOT_FOUND.to_owned()),
+        reason => (one.count, format!("stayed ({})", reason.explanation())),
+    });
     let unexplained = if progress.stayed_because.is_empty() { progress.failed + progress.skipped } else { 0 };
     let has_ledger = plan.broker.capabilities().has_ledger;
     let removed = if has_ledger {
         "expired or been taken by another replay"
+    } else if is_leased(plan) {
+        "been hidden or taken by another reader"
     } else {
         "been purged or taken by another reader"
     };
@@ -149,7 +194,14 @@ fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
         (progress.uncounted.unwrap_or_default(), interrupted),
     ];
     let clauses = stayed.chain(others).filter(|(count, _)| *count > 0);
-    let first = format!("{} of {planned} planned messages were {moved}", progress.replayed);
+    let replayed = progress.replayed;
+    let first = match progress.under_way {
+        _ if !plan.shown.moves_groups() => format!("{replayed} of {planned} planned messages were {moved}"),
+        0 => format!("{replayed} messages of the selected groups were {moved}"),
+        more => format!(
+            "{replayed} messages of the selected groups were {moved}, and up to {more} more while a worker was interrupted"
+        ),
+    };
     clauses.fold(first, |text, (count, clause)| format!("{text}; {count} {clause}"))
 }
 

@@ -92,11 +92,11 @@ impl Progress {
             let (state, message) = match &report.activity {
                 Activity::Running => (ProgressState::Running, None),
                 Activity::Paused(why) => (ProgressState::Paused, Some(shortened(why))),
-                Activity::Canary => (ProgressState::Canary, None),
+                Activity::Canary => (ProgressState::Canary, report.next_test.map(describe_test)),
             };
             progress.state = Some(state);
             progress.message = message;
-            progress.next_test = report.next_test.map(second);
+            progress.next_test = report.next_test.filter(|_| state != ProgressState::Canary).map(second);
             progress.queue_released = report.has_released_queue && state == ProgressState::Paused;
             if let Some(fence) = report.fence {
                 progress.fence = Some(fence_status(fence));
@@ -199,6 +199,10 @@ impl Progress {
         written.progress = Some(progress);
         Ok(())
     }
+}
+
+fn describe_test(end: Timestamp) -> String {
+    format!("the test messages have moved: waiting until {end:.0}, because a failure takes that long to show")
 }
 
 /// The checkpoint of an earlier worker of the same run.

@@ -1,6 +1,7 @@
 //! From the end of a transfer to the outcome of its runs.
 
 use super::{WorkResult, Worker};
+use crate::api::StayReason;
 use crate::api::conditions::ReplayReason;
 use crate::replay::outcome::ReplayOutcome;
 use crate::replay::plan::preflight::SCAN_LIMIT_CHECK;
@@ -27,7 +28,12 @@ impl WorkerGroup<'_> {
         if !ended.is_at_end() {
             return self.end_early(ended).await;
         }
-        let is_accounted = first.until_grace_ends(async |stop| self.account_for_plans(&stop).await).await;
+        let is_accounted = if first.task.is_leased() {
+            first.account_by_last_pass(StayReason::Unchecked);
+            true
+        } else {
+            first.until_grace_ends(async |stop| self.account_for_plans(&stop).await).await
+        };
         if !is_accounted && first.stop.is_cancelled() {
             return self.0.iter().map(|_| WorkResult::Interrupted).collect();
         }
@@ -44,7 +50,10 @@ impl WorkerGroup<'_> {
         let Some(first) = self.0.first() else { return Vec::new() };
         let requested = first.supervision.requested_end();
         // The other requested ends withdraw the permission to read the queue.
-        if requested.as_ref().is_none_or(|end| end.reason == ReplayReason::Cancelled) {
+        let may_read = requested.as_ref().is_none_or(|end| end.reason == ReplayReason::Cancelled);
+        if first.task.is_leased() {
+            first.account_by_last_pass(StayReason::NotReached);
+        } else if may_read {
             let count = async |stop| {
                 self.account_for_plans(&stop).await;
                 for worker in self.0 {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
 use tokio::time::Instant;
 
 use super::Worker;
@@ -9,6 +10,7 @@ use crate::api::ProgressState;
 use crate::api::conditions::shortened;
 use crate::replay::drain::{DrainState, TargetDrain};
 use crate::replay::run::FailureHandling;
+use crate::replay_worker::clock;
 use crate::replay_worker::report::verdict::{FinalCheck, span};
 
 /// The interval between reads of the target's depth. The broker updates it every five seconds.
@@ -18,6 +20,9 @@ impl Worker {
     /// Waits for `waitForReturns`, and then while consumers may still work on moved messages. `None` if the worker is
     /// stopped.
     pub(super) async fn wait_for_consumers(&self, check: &mut FinalCheck) -> Option<()> {
+        if self.task.is_leased() {
+            return self.wait_for_failures(check).await;
+        }
         let at_least = self.supervision.controls.borrow().guard.wait_for_returns;
         let before = self.progress.update(|progress| progress.target_depth_before);
         // An earlier depth may lack the moved messages.
@@ -71,6 +76,75 @@ impl Worker {
             self.report_waiting("waiting until the consumers have finished them".to_owned());
             delay = DEPTH_INTERVAL;
         }
+    }
+
+    /// As [`Self::wait_for_consumers`] for a leased queue, and first as long as a failure takes. The depth of the target
+    /// is approximate, so it can prolong the wait or leave the result open, but it proves no failure.
+    async fn wait_for_failures(&self, check: &mut FinalCheck) -> Option<()> {
+        let mut controls = self.supervision.controls.subscribe();
+        let wait = async {
+            self.wait_for_failure_time(check).await?;
+            self.wait_for_backlog(check).await
+        };
+        let began = Instant::now();
+        let is_skipped = tokio::select! {
+            result = wait => result.map(|()| false)?,
+            true = async { controls.wait_for(|controls| controls.guard.wait_for_returns.is_zero()).await.is_ok() } => true,
+        };
+        check.waited = began.elapsed();
+        if is_skipped {
+            check.add_gap("the wait for failures was skipped");
+        }
+        if let Some(target) = self.task.exits()
+            && let Err(error) = target.refresh().await
+        {
+            check.add_gap(format!("the settings of the target can't be read: {error}"));
+        }
+        Some(())
+    }
+
+    async fn wait_for_failure_time(&self, check: &mut FinalCheck) -> Option<()> {
+        let mut wait = self.supervision.controls.borrow().guard.wait_for_returns;
+        let mut reason = String::new();
+        if let Some(time) = self.task.failure_time() {
+            let takes = format!("a failure takes {} on the target", span(time));
+            if time > self.time_to_deadline() {
+                check.add_gap(format!("{takes}, which is beyond the deadline"));
+            } else {
+                wait += time;
+                reason = format!(", because {takes}");
+            }
+        }
+        let until = clock::now().checked_add(wait).unwrap_or(Timestamp::MAX);
+        self.report_waiting(format!("waiting until {until:.0} for messages that come back{reason}"));
+        (!self.is_over_within(wait).await).then_some(())
+    }
+
+    async fn wait_for_backlog(&self, check: &mut FinalCheck) -> Option<()> {
+        // A function has no depth.
+        let Some(before) = self.progress.update(|progress| progress.target_depth_before) else {
+            return Some(());
+        };
+        let mut drain = TargetDrain::new(before.unsigned_abs());
+        let began = Instant::now();
+        while let Some(depth) = self.task.target_depth().await {
+            match drain.update(depth, began.elapsed()) {
+                DrainState::Drained => return Some(()),
+                DrainState::Draining
+                    if self.supervision.controls.borrow().guard.require_consumers
+                        && !self.is_past_deadline() => {}
+                DrainState::Draining | DrainState::Stalled => {
+                    check.add_gap(format!("about {depth} messages are still in the target"));
+                    return Some(());
+                }
+            }
+            self.report_waiting("waiting until the consumers have finished them".to_owned());
+            if self.is_over_within(DEPTH_INTERVAL).await {
+                return None;
+            }
+        }
+        check.add_gap("the depth of the target can't be read");
+        Some(())
     }
 
     /// Moved messages that have failed can be among the messages that wait for a retry.

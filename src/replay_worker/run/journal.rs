@@ -38,6 +38,10 @@ impl TransferJournal for RunJournal {
         })
     }
 
+    fn keeps_messages(&self) -> bool {
+        self.trail.has_archive()
+    }
+
     fn checkpoint(&self, checkpoint: Checkpoint) -> BoxFuture<'_, Result<(), JournalError>> {
         Box::pin(async move { self.progress.checkpoint(&checkpoint).await.map_err(|error| error.0) })
     }

@@ -4,6 +4,7 @@ mod conclusion;
 mod consumers;
 mod joint;
 mod journal;
+mod leased;
 mod remaining;
 mod returns;
 mod round;
@@ -321,10 +322,15 @@ impl Worker {
     }
 
     fn is_past_deadline(&self) -> bool {
+        self.time_to_deadline().is_zero()
+    }
+
+    fn time_to_deadline(&self) -> Duration {
         let WorkerPlan { admitted, run, .. } = &self.task.plan;
         let started =
             self.progress.update(|progress| progress.started.clone()).map_or(*admitted, |time| time.0);
-        started.checked_add(run.limits.deadline).is_ok_and(|deadline| deadline <= clock::now())
+        let Ok(deadline) = started.checked_add(run.limits.deadline) else { return Duration::MAX };
+        deadline.duration_since(clock::now()).try_into().unwrap_or_default()
     }
 
     /// Reports a pause outside the engine. The replay keeps its turn, unless it is suspended.

@@ -6,7 +6,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::{RETRY_DELAY, Worker, WorkerGroup};
-use crate::api::ProgressState;
+use crate::api::{ProgressState, StayReason};
 use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, OpenOptions, ScanError};
 use crate::replay::message::Message;
 use crate::replay::run::RunFence;
@@ -105,7 +105,13 @@ async fn find_remaining(
                 queue.count_ready().await? <= Some(limit) && !scan.coverage.may_miss_held_messages();
             remaining = scan.visitor;
         }
-        Ok(remaining.into_iter().map(|one| FoundMessages { by_reason: one.by_reason, is_complete }).collect())
+        Ok(remaining
+            .into_iter()
+            .map(|one| FoundMessages {
+                by_reason: one.by_reason,
+                unseen: (!is_complete).then_some(StayReason::Unchecked),
+            })
+            .collect())
     };
     let found = scan.await;
     queue.close().await;
@@ -113,6 +119,16 @@ async fn find_remaining(
 }
 
 impl Worker {
+    /// Accounts for an exact plan without another read of its leased queue. The messages that the last pass has not
+    /// seen get the reason `unseen`, because any reader can hide them.
+    pub(super) fn account_by_last_pass(&self, unseen: StayReason) {
+        let Some(run) = ExactRun::of(self) else { return };
+        let above_limit = self.task.plan.limit().map_or(0, |limit| (run.planned - limit).max(0));
+        let found =
+            FoundMessages::in_last_pass(&run.checklist.lock(), &run.checklist.unmoved(), above_limit, unseen);
+        run.account(found);
+    }
+
     /// Runs reads with a token that ends them when the worker stops, or shortly after a cancellation.
     pub(super) async fn until_grace_ends<F: Future>(
         &self,

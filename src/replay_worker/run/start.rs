@@ -1,5 +1,6 @@
 //! Decides whether a run may start or continue. Hours may have passed since its plan. Pure.
 
+use super::leased::refuse_leased_run;
 use crate::api::conditions::cut;
 use crate::api::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE, Severity};
 use crate::brokers::interface::Transfer;
@@ -22,6 +23,7 @@ pub(super) fn refuse_start(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option
         .or_else(|| compare_routes(&facts.routes, &plan.shown.routes))
         .or_else(|| refuse_full_queue(plan, transfer))
         .or_else(dropping_exit)
+        .or_else(|| refuse_leased_run(plan, transfer))
 }
 
 fn refuse_full_queue(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::leased::to_leased_run;
 use super::round::RoundClassifier;
 use super::start::needs_duplicate_room;
 use crate::api::{ReplayPlan, ReplayProgress};
@@ -40,6 +41,7 @@ pub(super) struct ReplayTask {
 
 impl ReplayTask {
     pub(super) fn new(mut plan: WorkerPlan, saved: &ReplayProgress) -> Self {
+        plan.take_groups();
         plan.run.end_offsets = plan.shown.end_offsets.clone().map(Into::into);
         plan.run.has_exact_plan = plan.messages.is_some();
         let WorkerPlan { run, shown, messages, .. } = &plan;
@@ -59,7 +61,8 @@ impl ReplayTask {
             may_drop_headers: plan.may_drop_headers,
             earlier_records: run.end_offsets.clone(),
         };
-        let returns = ReturnTracker::new(criteria, run.limits.scan, run.names);
+        let returns = ReturnTracker::new(criteria, run.limits.scan, run.names)
+            .unordered(plan.broker.capabilities().has_leased_reads);
         Self {
             plan,
             checklist: checklist.map(SharedChecklist::new),
@@ -68,6 +71,15 @@ impl ReplayTask {
             draining,
             transfer: None,
         }
+    }
+
+    pub(super) fn is_leased(&self) -> bool {
+        self.plan.broker.capabilities().has_leased_reads
+    }
+
+    /// How long a moved message takes to be a dead letter again, if the target's settings say so.
+    pub(super) fn failure_time(&self) -> Option<Duration> {
+        self.transfer.as_ref()?.failure_time()
     }
 
     /// The exits of the target, once they are checked.
@@ -264,6 +276,10 @@ impl ReplayTask {
         let WorkerPlan { run, shown, .. } = &self.plan;
         let is_topic = run.end_offsets.is_some();
         let extent = match (&shown.exact, &shown.cut_off) {
+            _ if self.is_leased() => ReadExtent::UntilDrained(
+                progress
+                    .update(|saved| to_leased_run(&self.plan, &*started.transfer, &controls.guard, saved)),
+            ),
             _ if is_topic => ReadExtent::WholeQueue,
             (Some(_), _) => ReadExtent::WholeQueue,
             (None, Some(_)) => ReadExtent::AtPlan,
@@ -294,7 +310,7 @@ impl ReplayTask {
                 wakes_consumers: run.criteria.recovery.is_some(),
                 is_round: round.is_some(),
                 extent,
-                batches_single_acks: is_topic,
+                batches_single_acks: is_topic || self.is_leased(),
                 requeued: if keeps_order { requeued } else { 0 },
                 pending_test,
                 originals_queue: run.originals_queue().cloned(),

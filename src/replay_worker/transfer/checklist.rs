@@ -5,18 +5,30 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::replay::engine::Tag;
 use crate::replay::plan::messages::{PlanChecklist, PlanPosition};
+use crate::replay::run::KeptReason;
 
 /// The classifier's thread finds messages in it, the driver checks them off, and the worker saves it.
 #[derive(Clone)]
-pub(crate) struct SharedChecklist(Arc<Mutex<PlanChecklist>>);
+pub(crate) struct SharedChecklist {
+    checklist: Arc<Mutex<PlanChecklist>>,
+    unmoved: Arc<Mutex<UnmovedMessages>>,
+}
+
+/// The planned messages that the last pass over a leased queue has read and not moved, each with the classifier's
+/// reason if it had one. They save another read at the end.
+pub(crate) type UnmovedMessages = BTreeMap<PlanPosition, Option<KeptReason>>;
 
 impl SharedChecklist {
     pub(crate) fn new(checklist: PlanChecklist) -> Self {
-        Self(Arc::new(Mutex::new(checklist)))
+        Self { checklist: Arc::new(Mutex::new(checklist)), unmoved: Arc::default() }
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, PlanChecklist> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.checklist.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn unmoved(&self) -> MutexGuard<'_, UnmovedMessages> {
+        self.unmoved.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -41,7 +53,10 @@ impl UnsettledPositions {
 
     pub(super) fn on_ack(&mut self, channel: u16, number: u64, multiple: bool) {
         let tags = (channel, if multiple { 0 } else { number })..=(channel, number);
-        self.acknowledged.extend(self.recorded.extract_if(tags, |_, _| true).map(|(_, entry)| entry));
+        for (_, entry) in self.recorded.extract_if(tags, |_, _| true) {
+            entry.checklist.unmoved().remove(&entry.position);
+            self.acknowledged.push(entry);
+        }
     }
 
     pub(super) fn on_connection_closed(&mut self) {

@@ -1,16 +1,19 @@
 //! Classifies messages on the blocking threads, so that expressions and rewriting don't delay IO.
 
+mod leased;
+
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::task::spawn_blocking;
 
+pub(super) use self::leased::LeasedClassification;
 use super::part::TransferPart;
 use crate::brokers::interface::{Delivered, PendingPublish, Transfer};
 use crate::replay::classifier::arrived_later;
 use crate::replay::edit::{AppliedEdit, EditRecord};
-use crate::replay::engine::{MessageAction, Tag};
+use crate::replay::engine::{DrainedRead, MessageAction, Tag};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::HeaderValue;
 use crate::replay::message::{Message, Outgoing, Properties};
@@ -39,6 +42,8 @@ pub(super) struct MessageContent {
     /// `None` unless the message goes to the target.
     pub(super) return_key: Option<ReturnKey>,
     pub(super) edit: Option<Box<EditRecord>>,
+    /// The number of its last publish.
+    pub(super) publish: u64,
 }
 
 /// A classified message. The content of one that is left in the queue has been dropped.
@@ -48,6 +53,8 @@ pub(super) struct ClassifiedMessage {
     pub(super) bytes: u64,
     pub(super) decision: MessageAction,
     pub(super) content: Option<MessageContent>,
+    /// On a leased queue, the number of the publish of which it is the return.
+    pub(super) return_of: Option<u64>,
 }
 
 /// The output of the classification, in the order of its input.
@@ -56,12 +63,14 @@ pub(super) enum ClassifierOutput {
     /// The messages, and the memory that the reader has reserved for them.
     Classified(Vec<ClassifiedMessage>, OwnedSemaphorePermit),
     Cancelled,
+    Drained(DrainedRead),
     /// The classifier has panicked, and no more output follows.
     Panicked,
 }
 
 /// The part to which a message belongs.
 struct PartMatch {
+    fingerprint: Fingerprint,
     part: usize,
     position: Option<PlanPosition>,
     is_above_limit: bool,
@@ -74,6 +83,7 @@ pub(super) struct Classification {
     pub(super) audit_headers: Option<Vec<String>>,
     /// The driver sets it before it starts the first consumer.
     pub(super) fence: Arc<OnceLock<RunFence>>,
+    pub(super) leased: Option<LeasedClassification>,
 }
 
 impl Classification {
@@ -102,7 +112,11 @@ impl Classification {
     }
 
     fn classify_batch(&mut self, delivered: Delivered) -> ClassifierOutput {
-        let Delivered::Messages(messages, memory) = delivered else { return ClassifierOutput::Cancelled };
+        let (messages, memory) = match delivered {
+            Delivered::Messages(messages, memory) => (messages, memory),
+            Delivered::Cancelled => return ClassifierOutput::Cancelled,
+            Delivered::Drained(read) => return ClassifierOutput::Drained(read),
+        };
         let fence = *self.fence.get().expect("a consumer starts only after the fence is set");
         let classified = messages.into_iter().map(|(tag, message)| self.classify(tag, message, fence));
         ClassifierOutput::Classified(classified.collect(), memory)
@@ -112,11 +126,12 @@ impl Classification {
     fn find_part(&self, fingerprint: Fingerprint, pass: u32) -> Option<PartMatch> {
         self.parts.iter().enumerate().find_map(|(part, TransferPart { tracking, .. })| {
             let Some(checklist) = &tracking.checklist else {
-                return Some(PartMatch { part, position: None, is_above_limit: false });
+                return Some(PartMatch { fingerprint, part, position: None, is_above_limit: false });
             };
             let mut checklist = checklist.lock();
             let position = checklist.find(fingerprint, pass)?;
             Some(PartMatch {
+                fingerprint,
                 part,
                 position: Some(position),
                 is_above_limit: !checklist.is_within_limit(position),
@@ -132,12 +147,31 @@ impl Classification {
         requests.find_map(|request| arrived_later(message, request, fence)).unwrap_or(unplanned)
     }
 
-    fn classify(&mut self, tag: Tag, mut message: Message, fence: RunFence) -> ClassifiedMessage {
+    fn classify(&mut self, tag: Tag, message: Message, fence: RunFence) -> ClassifiedMessage {
         let fingerprint = Fingerprint::of(&message);
         let found = self.find_part(fingerprint, tag.pass);
+        match self.leased {
+            Some(_) => self.classify_leased(tag, message, found, fence),
+            None => self.classify_found(tag, message, found, fence),
+        }
+    }
+
+    fn classify_found(
+        &mut self,
+        tag: Tag,
+        mut message: Message,
+        found: Option<PartMatch>,
+        fence: RunFence,
+    ) -> ClassifiedMessage {
         self.parts[found.as_ref().map_or(0, |found| found.part)].classifier.prepare(&mut message);
         let size = size::header_frame(&message.properties).saturating_add(message.body.len());
-        let classified = |decision, content| ClassifiedMessage { tag, bytes: size as u64, decision, content };
+        let classified = |decision, content| ClassifiedMessage {
+            tag,
+            bytes: size as u64,
+            decision,
+            content,
+            return_of: None,
+        };
         let name = message.properties.message_id.clone();
         let leave = |why| {
             classified(
@@ -145,7 +179,7 @@ impl Classification {
                 None,
             )
         };
-        let Some(PartMatch { part, position, is_above_limit }) = found else {
+        let Some(PartMatch { fingerprint, part, position, is_above_limit }) = found else {
             return leave(self.reason_for_unplanned(&message, fence));
         };
         let original = Arc::new(match &self.audit_headers {

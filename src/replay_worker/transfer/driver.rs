@@ -28,6 +28,7 @@ use crate::replay::engine::{
     CommandNumber, Engine, EngineCommand, EngineEvent, ReturnCount, Tag, TargetObservation,
 };
 use crate::replay::outcome::{Activity, Checkpoint, RunEnd};
+use crate::replay::returns::{ReturnObservation, SentMessage};
 use crate::replay::run::{ReplayControls, RunFence};
 use crate::replay_worker::clock::WallClock;
 
@@ -45,7 +46,7 @@ enum FinishedTask {
     OfSession(u32, EngineEvent, Option<TargetObservation>),
     Checkpoint(EngineEvent),
     /// The session of the scan, and its result.
-    Scan(u32, CommandNumber, Option<u64>),
+    Scan(u32, CommandNumber, Option<ReturnObservation>),
     Recorded(CommandNumber, Vec<Tag>, Result<(), JournalError>),
 }
 
@@ -206,8 +207,12 @@ impl Driver {
                 self.save_first_checkpoint();
                 event
             }
-            FinishedTask::Scan(session, number, returned) => {
+            FinishedTask::Scan(session, number, observed) => {
                 self.scan = None;
+                let returned = observed.and_then(|observed| {
+                    self.parts.engine.observe_returns(observed.publishes);
+                    Some(observed.returned.complete()? + observed.suspected)
+                });
                 // An error in a session that is still open would recur.
                 let unknown = if self.is_current(session) { ReturnCount::TooMany } else { ReturnCount::Lost };
                 EngineEvent::ReturnsCounted(number, returned.map_or(unknown, ReturnCount::Returned))
@@ -272,7 +277,25 @@ impl Driver {
                 }
                 EngineEvent::Confirmed(tag)
             }
+            Published::Sent(tag, id) => {
+                if let Some(content) = self.contents.get(&tag)
+                    && let Some(body) = content.return_key
+                {
+                    let sent = SentMessage {
+                        publish: content.publish,
+                        id: &id,
+                        replay_id: content.replay_id.as_deref(),
+                        body,
+                    };
+                    self.parts.tracked[content.part].returns.moved().record_sent(&sent);
+                }
+                EngineEvent::Confirmed(tag)
+            }
             Published::Unroutable(tag) => EngineEvent::Unroutable(tag),
+            Published::InDoubt(tag, outgoing) => {
+                self.parts.engine.count_possible_duplicate();
+                self.on_published(Published::Refused(tag, outgoing))
+            }
             Published::Refused(tag, outgoing) => {
                 self.contents.entry(tag).and_modify(|content| content.outgoing = Some(outgoing));
                 EngineEvent::Refused(tag)
@@ -287,10 +310,15 @@ impl Driver {
             }
             _ if !self.is_current(session) => {}
             ClassifierOutput::Cancelled => self.send_event(EngineEvent::Cancelled),
+            ClassifierOutput::Drained(read) => {
+                self.parts.engine.observe_drained(read);
+                self.send_event(EngineEvent::Tick);
+            }
             ClassifierOutput::Classified(messages, _memory) => {
                 self.revoke_outdated_permit();
                 let mut events = Vec::with_capacity(messages.len());
-                for ClassifiedMessage { tag, bytes, decision, content } in messages {
+                for ClassifiedMessage { tag, bytes, decision, content, return_of } in messages {
+                    self.parts.engine.observe_returns(return_of);
                     self.contents.extend(content.map(|content| (tag, content)));
                     events.push(EngineEvent::Read { tag, bytes, decision });
                 }
@@ -335,6 +363,11 @@ impl Driver {
         match command {
             EngineCommand::Open { expected } => {
                 self.contents.clear();
+                self.parts
+                    .tracked
+                    .iter()
+                    .flat_map(|part| &part.checklist)
+                    .for_each(|list| list.unmoved().clear());
                 self.parts.opening.begin(self.session.take(), expected);
             }
             EngineCommand::Consume { pass, channel, prefetch } => {
@@ -405,6 +438,7 @@ impl Driver {
         let Some(session) = &self.session else { return };
         let outgoing = self.contents.get_mut(&tag).and_then(|content| {
             self.parts.tracked[content.part].on_publish();
+            content.publish = self.parts.tracked[content.part].publishes();
             content.outgoing.take()
         });
         if outgoing.is_none_or(|outgoing| session.link.publish(tag, outgoing).is_err()) {
@@ -477,8 +511,7 @@ impl Driver {
             let count = async { returns.observe(&*link.open_queue().await?, fence, earlier, &stop).await };
             let log =
                 |error: &ScanError| tracing::warn!(%error, "the messages that came back can't be counted");
-            let observed = count.await.inspect_err(log).ok()?;
-            Some(observed.returned.complete()? + observed.suspected)
+            count.await.inspect_err(log).ok()
         };
         // No session has the number 0.
         self.tasks
@@ -515,10 +548,11 @@ impl Driver {
             Activity::Paused(why) => tracing::info!(why, "the replay waits"),
             Activity::Running | Activity::Canary => tracing::info!(?activity, "the replay continues"),
         }
+        let test_end = engine.test_end().filter(|_| activity == Activity::Canary);
         self.parts.reports.send_replace(RunReport {
             activity,
             is_connecting: !engine.has_connected(),
-            next_test: engine.next_test(),
+            next_test: engine.next_test().or(test_end),
             returned: engine.total_returned(),
             has_released_queue: engine.has_released_queue(),
             fence: engine.fence(),

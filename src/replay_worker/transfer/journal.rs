@@ -33,6 +33,11 @@ pub(crate) trait TransferJournal: Send + Sync {
     /// Records moved messages, before they are acknowledged on the replayed queue. An error leaves them unacknowledged.
     fn record(&self, entries: Vec<MovedMessage>) -> BoxFuture<'_, Result<(), JournalError>>;
 
+    /// Whether it needs whole messages with their bodies, for an archive.
+    fn keeps_messages(&self) -> bool {
+        false
+    }
+
     /// Saves a checkpoint. The run waits for it once the previous checkpoint permits no more messages.
     fn checkpoint(&self, checkpoint: Checkpoint) -> BoxFuture<'_, Result<(), JournalError>>;
 }
@@ -55,7 +60,8 @@ pub struct RunReport {
     pub rate: f64,
     /// Whether the worker has not opened the queue yet.
     pub is_connecting: bool,
-    /// When the next test begins, if the replay guard has paused the run.
+    /// When the next test begins, if the replay guard has paused the run. During a test on a leased queue, when
+    /// that test ends.
     pub next_test: Option<jiff::Timestamp>,
     /// The moved messages that the replay guard has found among the dead letters.
     pub returned: u64,

@@ -17,8 +17,8 @@ use std::sync::Arc;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::checklist::SharedChecklist;
-use self::classification::Classification;
+pub(crate) use self::checklist::{SharedChecklist, UnmovedMessages};
+use self::classification::{Classification, LeasedClassification};
 use self::driver::{Driver, DriverParts, Inputs};
 pub(crate) use self::journal::{JournalError, TransferJournal};
 pub use self::journal::{MovedMessage, RunReport};
@@ -76,8 +76,15 @@ impl TransferRun {
         let (output, inbox) = SessionOutput::with_inbox();
         let (classified_sender, classified) = mpsc::channel(CLASSIFIED_CAPACITY);
         let fence = Arc::default();
-        let classification =
-            Classification { parts, transfer: transfer.clone(), audit_headers, fence: Arc::clone(&fence) };
+        let leased =
+            options.extent.leased().map(|run| LeasedClassification::new(run, journal.keeps_messages()));
+        let classification = Classification {
+            parts,
+            transfer: transfer.clone(),
+            audit_headers,
+            fence: Arc::clone(&fence),
+            leased,
+        };
         let classification = tokio::spawn(classification.run(inbox.deliveries, classified_sender));
         let clock = WallClock::start();
         let opening =

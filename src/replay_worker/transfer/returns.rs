@@ -19,12 +19,18 @@ pub(crate) struct ReturnTracker {
     /// The maximum number of messages to read.
     pub(crate) scan_limit: u64,
     names: SettingNames,
+    /// Whether a return can be anywhere in the queue, so that each gap of a read may hide one.
+    is_unordered: bool,
     moved: Arc<Mutex<MovedKeys>>,
 }
 
 impl ReturnTracker {
     pub(crate) fn new(criteria: ReturnCriteria, scan_limit: u64, names: SettingNames) -> Self {
-        Self { criteria, scan_limit, names, moved: Arc::default() }
+        Self { criteria, scan_limit, names, is_unordered: false, moved: Arc::default() }
+    }
+
+    pub(crate) fn unordered(self, is_unordered: bool) -> Self {
+        Self { is_unordered, ..self }
     }
 
     pub(super) fn moved(&self) -> MutexGuard<'_, MovedKeys> {
@@ -34,6 +40,9 @@ impl ReturnTracker {
     /// Why a read of the queue may have missed returns.
     pub(crate) fn gap(&self, queue: &dyn DeadLetterQueue, coverage: &ReadCoverage) -> Option<String> {
         let name = queue.state().map(|_| queue.name())?;
+        if self.is_unordered {
+            return coverage.describe_gaps();
+        }
         // Expired messages don't matter: they leave from the head of a queue, and returns are at its tail.
         let other_client = coverage.may_miss_held_messages().then(|| {
             if coverage.gaps().contains(&CoverageGap::HeldNotReported) {
@@ -52,7 +61,7 @@ impl ReturnTracker {
     fn unreachable_end(&self, queue: &dyn DeadLetterQueue) -> Option<String> {
         let limit = self.scan_limit;
         let setting = self.names.name(NamedSetting::SCAN_LIMIT);
-        (queue.ready() > Some(limit))
+        (!self.is_unordered && queue.ready() > Some(limit))
             .then(|| format!("{} has more than {limit} messages ({setting})", queue.name()))
     }
 

@@ -3,6 +3,8 @@
 mod capacity;
 mod credit;
 mod kinds;
+mod leased;
+mod leased_model;
 mod model;
 pub(super) mod properties;
 mod queue_checks;

@@ -26,11 +26,15 @@ pub(crate) struct JointPlan {
 }
 
 impl JointPlan {
-    /// Rounds and a slow start give each consumer its own pace.
+    /// Rounds and a slow start give each consumer its own pace. On a leased queue, each part needs its own test.
     pub(super) fn can_join(&self) -> bool {
         let WorkerPlan { run, shown, .. } = &self.plan;
         let waits_for_consumer = run.guard.require_consumers && shown.finding(NO_CONSUMER_CHECK).is_some();
-        self.plan.is_intact() && !run.is_adaptive && run.pace.ramp.is_none() && !waits_for_consumer
+        self.plan.is_intact()
+            && !run.is_adaptive
+            && run.pace.ramp.is_none()
+            && !waits_for_consumer
+            && !self.plan.broker.capabilities().has_leased_reads
     }
 }
 

@@ -1,0 +1,81 @@
+//! What the engine does differently on a leased queue.
+//!
+//! Such a queue has no order to keep, so a pass can end at any time. Its counts are late and approximate, so they
+//! decide no result.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use super::Engine;
+use super::event::TargetQueueState;
+use super::options::DrainedRead;
+use super::phase::{AfterPass, EnginePhase};
+use crate::replay::replay_guard::DepthCheck;
+use crate::replay::run::{from_epoch_millis, millis};
+
+impl Engine {
+    pub(super) fn is_leased(&self) -> bool {
+        self.options.extent.leased().is_some()
+    }
+
+    /// Takes a report of the session, for the next step.
+    pub(crate) fn observe_drained(&mut self, read: DrainedRead) {
+        self.pass.on_drained(read);
+    }
+
+    /// Takes the publishes whose messages a read has found among the dead letters. The first publish has the number 1.
+    pub(crate) fn observe_returns(&mut self, publishes: impl IntoIterator<Item = u64>) {
+        self.guard.add_returns(publishes);
+    }
+
+    /// Counts a publish that is repeated although it may have arrived.
+    pub(crate) fn count_possible_duplicate(&mut self) {
+        self.progress.counts.duplicates_possible += 1;
+        self.checkpoints.revoke();
+    }
+
+    /// Until when the run waits for its test messages to fail.
+    pub(crate) fn test_end(&self) -> Option<Timestamp> {
+        self.guard.test_end(&self.controls.guard).map(|end| from_epoch_millis(millis(end)))
+    }
+
+    pub(super) fn describe_wait_for_consumer(&self) -> String {
+        format!(
+            "the target is deeper than before the test messages, so no consumer may have received them: start one, or use {}",
+            self.options.names.without_consumers()
+        )
+    }
+
+    /// The window from which the prefetch follows. A test leases few messages, because each lease has a price.
+    pub(super) fn read_window(&self) -> u32 {
+        let window = self.controls.pace.window;
+        if self.is_leased() && self.guard.is_testing() {
+            return window.min(self.controls.guard.canary.messages);
+        }
+        window
+    }
+
+    pub(super) fn on_depth_estimated(
+        &mut self,
+        check: DepthCheck,
+        target: Option<TargetQueueState>,
+        now: Duration,
+    ) {
+        let guard = &self.controls.guard;
+        self.guard.on_target_counted(target.map(|target| target.ready), guard, check.time);
+        if self.phase == EnginePhase::Idle {
+            let verdict = self.guard.judge_test_by_depth(check, &self.pass, guard, now);
+            self.apply_verdict(verdict);
+        } else if self.phase == EnginePhase::Moving
+            && self.guard.trips_on_leases(check, &self.pass, guard, now)
+        {
+            self.begin_settling(AfterPass::Idle, now);
+        }
+    }
+
+    /// Whether a test has moved the last messages. The count at the end of the run then replaces its read.
+    pub(super) fn has_moved_all_leased(&self, is_read: bool) -> bool {
+        self.is_leased() && (self.progress.is_limit_reached(0) || (is_read && !self.pass.is_out_of_memory))
+    }
+}

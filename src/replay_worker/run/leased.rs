@@ -1,0 +1,50 @@
+//! The settings of a run from a leased queue, and the runs that such a queue refuses. Pure.
+
+use crate::api::{ProgressState, ReplayOperation, ReplayProgress};
+use crate::brokers::interface::Transfer;
+use crate::replay::engine::LeasedRun;
+use crate::replay::run::RunGuard;
+use crate::replay::setting_names::NamedSetting;
+use crate::replay_worker::plan::WorkerPlan;
+use crate::replay_worker::report::verdict::span;
+
+pub(super) fn to_leased_run(
+    plan: &WorkerPlan,
+    transfer: &dyn Transfer,
+    guard: &RunGuard,
+    saved: &ReplayProgress,
+) -> LeasedRun {
+    let test_messages = i64::from(guard.canary.messages);
+    // The ids of an unfinished test are lost with its worker, so the next worker tests again.
+    let has_passed_test = saved.state == Some(ProgressState::Running) && saved.moved() > test_messages;
+    let most = plan.shown.max_messages().min(plan.limit().unwrap_or(i64::MAX));
+    LeasedRun {
+        planned: plan.shown.exact.as_ref().map(|exact| exact.messages.unsigned_abs()),
+        failure_time: transfer.failure_time(),
+        tests_first: plan.run.operation() == ReplayOperation::Replay
+            && transfer.failure_time().is_some()
+            && !guard.wait_for_returns.is_zero()
+            && most - saved.moved() > test_messages
+            && !has_passed_test,
+    }
+}
+
+/// Why the first message must not move.
+pub(super) fn refuse_leased_run(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
+    let run = &plan.run;
+    if run.is_adaptive && plan.broker.capabilities().has_leased_reads {
+        return Some(
+            "an adaptive pace would read and hide the whole queue in each round: use a fixed pace".to_owned(),
+        );
+    }
+    let wait = transfer.failure_time()? + run.guard.wait_for_returns;
+    let tests_first = to_leased_run(plan, transfer, &run.guard, &ReplayProgress::default()).tests_first;
+    (tests_first && wait >= run.limits.deadline).then(|| {
+        format!(
+            "the replay would wait {} for its test messages to fail, which is beyond its deadline: raise {}, or set {} to 0s to replay without a test",
+            span(wait),
+            run.names.full_name(NamedSetting::DEADLINE),
+            run.names.name(NamedSetting::WAIT_FOR_RETURNS)
+        )
+    })
+}

@@ -1,0 +1,185 @@
+//! The replay guard, and the count of the messages that come back.
+
+use std::process::Stdio;
+
+use rstest::rstest;
+use serde_json::json;
+
+use crate::full::full;
+use crate::orders::{Orders, UNATTENDED};
+use crate::patience::eventually;
+use crate::printed::Printed;
+use crate::sqs::{Effect, Faults, Injection, TestMessage};
+
+const GUARDED: [&str; 4] = ["--yes", "--no-archive", "--wait-for-returns=2s", "--canary-tries=1"];
+
+async fn orders_with(messages: u32, attributes: u32) -> Orders {
+    let orders = Orders::create().await;
+    let message = |number| {
+        (0..attributes)
+            .fold(TestMessage::new(number), |message, index| message.attribute(&format!("a{index}"), "x"))
+    };
+    orders.dead_letter_messages(&Vec::from_iter((0..messages).map(message))).await;
+    orders
+}
+
+#[rstest]
+#[case::with_redrives_attribute(0)]
+#[case::without_room_for_it(10)]
+#[tokio::test(flavor = "multi_thread")]
+async fn broken_consumer_gets_only_the_test_messages(#[case] attributes: u32) {
+    let orders = orders_with(30, attributes).await;
+    orders.sqs.set_faults(Faults::USUAL).await;
+    let _consumer = orders.sqs.consume(orders.queue, |_| false);
+    orders
+        .run("replay", &GUARDED)
+        .fails()
+        .has("the test messages have moved: waiting until")
+        .has("5 of 5 test messages came back")
+        .has("5 of 30 planned messages");
+    assert_eq!(orders.take_left().await.len(), 30);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn working_consumer_gets_all_messages_after_the_test() {
+    let orders = orders_with(30, 0).await;
+    orders.sqs.set_faults(Faults::USUAL).await;
+    let _consumer = orders.sqs.consume(orders.queue, |_| true);
+    orders.run("replay", &GUARDED).succeeds().has("because a failure takes 1s").has("none came back within");
+    assert!(orders.take_left().await.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn failures_after_the_test_are_counted_by_their_ids() {
+    let orders = orders_with(20, 10).await;
+    let mut received = 0;
+    let _consumer = orders.sqs.consume(orders.queue, move |_| {
+        received += 1;
+        received <= 17
+    });
+    orders.run("replay", &GUARDED).fails().has("3 of 20 moved messages came back").lacks("at least 3");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn failures_after_the_test_stop_the_replay() {
+    if !full("a replay that outlasts the delay of SQS's counts") {
+        return;
+    }
+    let orders = orders_with(500, 10).await;
+    let mut received = 0;
+    let _consumer = orders.sqs.consume(orders.queue, move |_| {
+        received += 1;
+        received <= 5
+    });
+    let flags = [&GUARDED[..], &["--rate=5", "--canary-after=1s"]].concat();
+    orders.run("replay", &flags).fails().has("test messages came back").has("not reached before the end");
+    assert_eq!(orders.take_left().await.len(), 495);
+}
+
+#[tokio::test]
+async fn consumers_own_copy_without_attributes_is_a_return() {
+    let orders = orders_with(20, 0).await;
+    let replay =
+        orders.command("replay").args(GUARDED).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let failed =
+        eventually("a test message", async || orders.take_replayed().await.pop().ok_or_else(String::new))
+            .await;
+    orders.sqs.send(orders.dlq, &[TestMessage::new(failed)]).await;
+    Printed::from_output(replay.wait_with_output().unwrap()).fails().has("1 of 5 test messages came back");
+}
+
+#[tokio::test]
+async fn new_envelope_of_a_function_is_a_return() {
+    let orders = Orders::create().await;
+    let function = orders.sqs.create_function("bill").await;
+    let envelope = |request: &str| {
+        TestMessage::new(json!({
+            "version": "1.0",
+            "timestamp": "2026-01-01T00:00:00.000Z",
+            "requestContext": {
+                "requestId": request,
+                "functionArn": format!("{function}:$LATEST"),
+                "condition": "RetriesExhausted",
+                "approximateInvokeCount": 3,
+            },
+            "requestPayload": {"order": 1},
+            "responseContext": {"statusCode": 200, "functionError": "Unhandled"},
+            "responsePayload": {"errorType": "Timeout", "errorMessage": "too slow"},
+        }))
+    };
+    orders.sqs.send(orders.dlq, &[envelope("first"), envelope("second")]).await;
+    // Lambda's retries end after this deadline, so the replay does not wait for them.
+    let mut command = orders.command("replay");
+    command.args(GUARDED).arg("--deadline=1m").stdout(Stdio::piped()).stderr(Stdio::piped());
+    let replay = command.spawn().unwrap();
+    let failed = eventually("an invocation", async || {
+        orders.sqs.invocations("bill").await.pop().ok_or_else(String::new)
+    })
+    .await;
+    orders.sqs.send(orders.dlq, &[envelope(&failed.request_id), envelope("unrelated")]).await;
+    Printed::from_output(replay.wait_with_output().unwrap())
+        .fails()
+        .has("at least 1 of 2 moved messages came back");
+}
+
+#[tokio::test]
+async fn test_messages_that_no_consumer_receives_do_not_pass() {
+    let orders = orders_with(20, 0).await;
+    orders
+        .run("replay", &[&GUARDED[..], &["--deadline=9s"]].concat())
+        .fails()
+        .has("no consumer may have received them");
+    assert_eq!(orders.take_replayed().await.len(), 5);
+    orders
+        .run("replay", &[&GUARDED[..], &["--without-consumers"]].concat())
+        .succeeds()
+        .has("unknown: about 15 messages are still in the target");
+}
+
+#[tokio::test]
+async fn wait_beyond_the_deadline_is_refused_and_can_be_skipped() {
+    let orders = orders_with(8, 0).await;
+    orders.sqs.set_attributes(orders.queue, &[("VisibilityTimeout", "7200")]).await;
+    orders.run("replay", &GUARDED).fails().has("--deadline").has("--wait-for-returns");
+    assert!(orders.take_replayed().await.is_empty());
+    orders.replay(&[]).succeeds().has("whether some came back is unknown");
+    assert_eq!(orders.take_replayed().await.len(), 8);
+}
+
+#[tokio::test]
+async fn messages_above_the_limit_are_not_read_for_the_result() {
+    let orders = orders_with(20, 0).await;
+    orders.replay(&["--limit=3"]).succeeds().has("up to the limit of 3");
+    let left = orders.sqs.take(orders.dlq).await;
+    assert_eq!(left.len(), 17);
+    // The failure, the plan, the pass and this test have each received them.
+    assert!(
+        left.iter().all(|message| message.system["ApproximateReceiveCount"].parse::<u32>().unwrap() <= 4),
+        "{left:?}"
+    );
+}
+
+#[tokio::test]
+async fn planned_messages_that_another_reader_takes_are_reported_as_not_found() {
+    let orders = orders_with(200, 0).await;
+    orders.sqs.inject(Injection::new("SendMessageBatch", Effect::Stall)).await;
+    let mut command = orders.command("replay");
+    command
+        .args(UNATTENDED)
+        .args(["--window=5", "--rate=1000"])
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped());
+    let replay = command.spawn().unwrap();
+    eventually("the first send", async || {
+        (orders.sqs.count_requests("SendMessageBatch").await > 0).then_some(()).ok_or_else(String::new)
+    })
+    .await;
+    let taken = orders.sqs.hold(orders.dlq, 2).await;
+    orders.sqs.delete(orders.dlq, &taken).await;
+    orders.sqs.clear_injections().await;
+    Printed::from_output(replay.wait_with_output().unwrap())
+        .fails()
+        .has("198 of 200")
+        .has("2 were not found")
+        .lacks("no longer in the queue");
+}

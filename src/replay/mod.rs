@@ -68,9 +68,9 @@ pub mod size;
 pub mod sketch;
 #[cfg_attr(not(feature = "sqs"), allow(dead_code, unused_imports))]
 pub(crate) mod sqs;
-#[cfg(feature = "sqs")]
+#[cfg_attr(not(feature = "sqs"), allow(dead_code))]
 pub(crate) mod sqs_checks;
-#[cfg(feature = "sqs")]
+#[cfg_attr(not(feature = "sqs"), allow(dead_code))]
 pub(crate) mod sqs_routes;
 mod sqs_view;
 mod stack_trace;

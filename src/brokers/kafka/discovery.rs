@@ -30,6 +30,7 @@ pub(super) async fn discover_topics(cluster: &ClusterView) -> Result<Vec<Discove
             is_dead_letter_queue,
             has_pipeline: false,
             capacity: None,
+            retention_seconds: None,
             routes: topic_routes(name, &topics, is_dead_letter_queue),
         }
     };

@@ -41,6 +41,10 @@ impl TargetLookup {
             Self::Queue(queue) if queue.dead_letter_queue() == query.replayed_queue.as_deref() => {
                 queue.failure_time()
             }
+            // Its consumer may write the dead letters itself, which it must do before the message reappears.
+            Self::Queue(queue) if queue.redrive_policy.is_none() => {
+                Some(queue.delay? + queue.visibility_timeout?)
+            }
             Self::Function => Some(FUNCTION_FAILURE_TIME),
             Self::Queue(_) | Self::Missing | Self::Forbidden => None,
         }
@@ -59,6 +63,9 @@ impl TargetLookup {
             }
             Self::Queue(queue) if lacks_groups(queue, query) => {
                 Some("is a FIFO queue, unlike the dead-letter queue: name a standard queue")
+            }
+            Self::Queue(queue) if queue.redrive_policy.is_some() => {
+                Some("has a RedrivePolicy, so reads would move its messages: remove that policy")
             }
             Self::Queue(queue) => (queue.retention < Some(MIN_RETENTION))
                 .then_some("may delete them soon: raise its MessageRetentionPeriod to at least an hour"),
@@ -205,7 +212,7 @@ mod tests {
     #[case(orders(Some("dlq"), 30, 600), Some(("TargetExpires", Drops)), Some(97))]
     #[case(orders(Some("dlq"), 3_000, 7_200), Some(("TargetExpires", Drops)), Some(9_007))]
     #[case(orders(Some("other"), 30, 3_600), Some(("FailuresElsewhere", Unverified)), None)]
-    #[case(orders(None, 30, 3_600), Some(("NoDeadLetterQueue", Unverified)), None)]
+    #[case(orders(None, 30, 3_600), Some(("NoDeadLetterQueue", Unverified)), Some(37))]
     #[case(TargetLookup::Function, Some(("FailuresUnknown", Unverified)), Some(240))]
     #[case(TargetLookup::Forbidden, Some(("TargetForbidden", Drops)), None)]
     fn target_has_an_exit_unless_its_failures_are_known_to_come_back(
@@ -226,6 +233,12 @@ mod tests {
         let query = ExitQuery { accepted: [ExitKind::Expiry].into(), ..query() };
         let target = orders(Some("dlq"), 30, 600);
         assert_eq!(list_target_exits("orders", &target, &query)[0].effect, Accepted);
-        assert!(target.storage_problem(&query).is_some());
+        assert!(orders(None, 30, 600).storage_problem(&query).is_some());
+    }
+
+    #[test]
+    fn originals_need_a_queue_that_can_be_read() {
+        assert!(orders(Some("other"), 30, 3_600).storage_problem(&query()).is_some());
+        assert_eq!(orders(None, 30, 3_600).storage_problem(&query()), None);
     }
 }

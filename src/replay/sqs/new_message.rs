@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use sha2::{Digest, Sha256};
+
 use super::arn::is_fifo;
 use super::attribute::{
-    MessageAttribute, MessageAttributes, is_accepted_text, is_attribute_name, total_size,
+    AttributeValue, MessageAttribute, MessageAttributes, is_accepted_text, is_attribute_name, total_size,
 };
 use super::own_attribute::{OWN_ATTRIBUTE, key_of, pack};
 use crate::replay::message::Properties;
@@ -76,8 +78,6 @@ pub(crate) struct NewMessage {
 }
 
 impl NewMessage {
-    /// The deduplication id derives from the dead letter's id, so a FIFO queue drops only the copy that a crash
-    /// repeats. With the message's own deduplication id, it could accept and drop the first copy too.
     pub(crate) fn from_parts(
         properties: Properties,
         body: Vec<u8>,
@@ -85,6 +85,8 @@ impl NewMessage {
     ) -> Result<Self, SendRefusal> {
         let body = String::from_utf8(body).map_err(|_| SendRefusal::Body)?;
         let (mut attributes, own_fields) = checked_attributes(&properties, &body, target)?;
+        let view = SqsView::of(&properties).unwrap_or_default();
+        let deduplication_id = target.is_fifo.then(|| to_deduplication_id(view.id, &body, &attributes));
         let free_bytes = target.max_bytes - body.len() - total_size(&attributes);
         let has_place = attributes.len() < MAX_ATTRIBUTES && !attributes.contains_key(OWN_ATTRIBUTE);
         let mut omits_own_headers = false;
@@ -93,12 +95,11 @@ impl NewMessage {
             omits_own_headers = own.is_none();
             attributes.extend(own.map(|own| (OWN_ATTRIBUTE.to_owned(), own)));
         }
-        let view = SqsView::of(&properties).unwrap_or_default();
         Ok(Self {
             body,
             attributes,
             group: view.group.map(str::to_owned),
-            deduplication_id: target.is_fifo.then(|| format!("redrive-{}", view.id)),
+            deduplication_id,
             trace: view.trace.map(str::to_owned),
             omits_own_headers,
         })
@@ -114,6 +115,25 @@ impl NewMessage {
     pub(crate) fn size(&self) -> usize {
         self.body.len() + total_size(&self.attributes)
     }
+}
+
+/// Covers the dead letter's id and the content that is sent, so a FIFO queue drops only the copy that a crash repeats.
+/// With the message's own deduplication id, it could accept and drop the first copy, or an edited one.
+fn to_deduplication_id(id: &str, body: &str, attributes: &MessageAttributes) -> String {
+    let mut parts = vec![id.as_bytes(), body.as_bytes()];
+    for (name, attribute) in attributes {
+        let value = match &attribute.value {
+            AttributeValue::Text(text) => text.as_bytes(),
+            AttributeValue::Binary(bytes) => bytes.as_slice(),
+        };
+        parts.extend([name.as_bytes(), attribute.data_type.as_bytes(), value]);
+    }
+    let mut digest = Sha256::new();
+    for part in parts {
+        digest.update((part.len() as u64).to_be_bytes());
+        digest.update(part);
+    }
+    format!("redrive-{:x}", digest.finalize())
 }
 
 /// The application's attributes, and the fields of Redrive's attribute.

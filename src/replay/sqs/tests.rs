@@ -179,11 +179,27 @@ fn own_attribute_is_omitted_only_without_room() {
 }
 
 #[test]
+fn deduplication_id_repeats_only_for_the_same_dead_letter_with_the_same_content() {
+    let send = |id: &str, attributes: &str, body: &str| {
+        let group = Some("acme".to_owned());
+        let message = read(ReceivedMessage { id: id.to_owned(), group, ..received(attributes, body) });
+        replay(message, "orders.fifo").unwrap().deduplication_id
+    };
+    let first = send("m-1", "a=1", "{}");
+    assert_eq!(send("m-1", "a=1", "{}"), first);
+    for other in [send("m-2", "a=1", "{}"), send("m-1", "a=2", "{}"), send("m-1", "a=1", "[]")] {
+        assert_ne!(other, first);
+    }
+}
+
+#[test]
 fn fifo_target_needs_a_group_and_never_gets_the_own_deduplication_id() {
     let deduplication_id = Some("order-1".to_owned());
     let grouped =
         read(ReceivedMessage { group: Some("acme".to_owned()), deduplication_id, ..received("", "{}") });
-    assert_eq!(replay(grouped.clone(), "orders.fifo").unwrap().deduplication_id.unwrap(), "redrive-m-1");
+    assert!(
+        replay(grouped.clone(), "orders.fifo").unwrap().deduplication_id.unwrap().starts_with("redrive-")
+    );
     assert_eq!(replay(grouped, "orders").unwrap().deduplication_id, None);
     assert_eq!(replay(read(received("", "{}")), "orders.fifo"), None);
 }

@@ -55,7 +55,7 @@ async fn polls_report_depth_and_mistakes_without_receiving_a_message() {
     let changes_nothing =
         |action: &String| ["sts:", "sqs:Get", "sqs:List"].iter().any(|start| action.starts_with(start));
     assert!(used.iter().all(changes_nothing), "{used:?}");
-    assert!(sqs.count_requests("AssumeRole").await <= 4, "polls share one session");
+    assert!(sqs.count_requests("AssumeRole").await <= 5, "polls share one session");
     scene.world.leave().await;
 }
 

@@ -45,12 +45,13 @@ async fn role_is_assumed_once_and_has_only_its_own_rights() {
     let (sqs, client) = with_role(Some("prod/shop")).await;
     client.describe("orders").await.unwrap();
     assert!(client.list_queues().await.unwrap_err().to_string().contains("it needs sqs:ListQueues"));
-    assert_eq!(sqs.count_requests("AssumeRole").await, 3, "the session and two probes");
+    assert_eq!(sqs.count_requests("AssumeRole").await, 4, "the session and three probes");
 }
 
 #[rstest]
 #[case(None, "without an external id")]
 #[case(Some("prod/*"), "with a wrong external id")]
+#[case(Some("prod/*shop"), "with a wrong external id")]
 #[case(Some("prod/billing"), "needs sts:AssumeRole")]
 #[tokio::test]
 async fn role_must_require_the_id_of_its_namespace(#[case] trusted_id: Option<&str>, #[case] why: &str) {

@@ -30,9 +30,14 @@ pub(super) async fn assume_role(
     if try_assume(&sts, &role.arn, None).await?.is_some() {
         return Err(refuse("it can be assumed without an external id, so every namespace could use it"));
     }
-    // This matches a pattern such as `CLUSTER/*`, but no namespace, whose names have no dot.
-    if try_assume(&sts, &role.arn, Some(&format!("{id}.wrong"))).await?.is_some() {
-        return Err(refuse("it can be assumed with a wrong external id, so other namespaces could use it"));
+    // These match patterns such as `CLUSTER/*` and `CLUSTER/*-prod`, but no namespace, whose names have no dot.
+    let (cluster, namespace) = id.rsplit_once('/').unwrap_or_default();
+    for wrong in [format!("{id}.wrong"), format!("{cluster}/wrong.{namespace}")] {
+        if try_assume(&sts, &role.arn, Some(&wrong)).await?.is_some() {
+            return Err(refuse(
+                "it can be assumed with a wrong external id, so other namespaces could use it",
+            ));
+        }
     }
     Ok(credentials)
 }

@@ -57,7 +57,12 @@ pub(crate) async fn suggest_vhost(broker: &dyn Broker, error: &BrokerError) -> S
 }
 
 /// Fails if the queue is not in this vhost. Other errors are left to the later read or write.
-pub(crate) async fn require_queue(broker: &dyn Broker, vhost: &str, name: &str) -> Result<(), ActionError> {
+pub(crate) async fn require_queue(
+    broker: &dyn Broker,
+    region: Option<&str>,
+    vhost: &str,
+    name: &str,
+) -> Result<(), ActionError> {
     let error = match broker.has_queue(vhost, name).await {
         Ok(false) => None,
         Err(error @ (BrokerError::VhostNotFound { .. } | BrokerError::Forbidden { .. })) => Some(error),
@@ -65,15 +70,21 @@ pub(crate) async fn require_queue(broker: &dyn Broker, vhost: &str, name: &str) 
     };
     let all = broker.list_queues().await.unwrap_or_default();
     let (here, elsewhere): (Vec<_>, Vec<_>) = all.into_iter().partition(|queue| queue.vhost == vhost);
-    let mut advice = suggest_nearest(name, here.into_iter().map(|queue| queue.name));
+    let capabilities = broker.capabilities();
+    let fifo_name = format!("{name}.fifo");
+    let mut advice = if capabilities.has_message_groups && here.iter().any(|queue| queue.name == fifo_name) {
+        format!(": did you mean {fifo_name:?}?")
+    } else {
+        suggest_nearest(name, here.into_iter().map(|queue| queue.name))
+    };
     let namesakes = elsewhere.iter().filter(|queue| queue.name == name && advice.is_empty());
     if let Some(queue) = namesakes.min_by_key(|queue| strsim::damerau_levenshtein(vhost, &queue.vhost)) {
         advice = format!(": did you mean the vhost {:?}?", queue.vhost);
     }
-    let capabilities = broker.capabilities();
     Err(ActionError::NotFound(match error {
         None if !capabilities.has_vhosts => {
-            format!("there is no {} {name:?}{advice}", capabilities.words.queue)
+            let place = region.map(|region| format!(" in {region}")).unwrap_or_default();
+            format!("there is no {} {name:?}{place}{advice}", capabilities.words.queue)
         }
         None => format!("there is no queue {name:?} in vhost {vhost:?}{advice}"),
         Some(error) if !advice.is_empty() => format!("{error}{advice}"),

@@ -219,7 +219,7 @@ impl BrokerAccess {
         let default = if has_vhosts { "/" } else { "" };
         let vhost = vhost.map(str::to_owned).or_else(|| access.vhost()).unwrap_or_else(|| default.to_owned());
         let broker = access.connect().await?;
-        missing::require_queue(&*broker.client(), &vhost, &queue)
+        missing::require_queue(&*broker.client(), access.region().as_deref(), &vhost, &queue)
             .await
             .map_err(BrokerAccessError::MissingQueue)?;
         Ok((broker, vhost, queue))

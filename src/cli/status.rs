@@ -155,7 +155,7 @@ async fn show(arguments: &StatusArguments) -> Result<CommandOutcome, CommandErro
             )])?;
             let broker = Arc::new(access.connect().await?);
             if let Some(name) = &monitor.only_queue {
-                require_queue(&*broker.client(), "", name).await?;
+                require_queue(&*broker.client(), access.region().as_deref(), "", name).await?;
             }
             let vhost = arguments.vhost.clone().or_else(|| access.vhost());
             let read = async |wait| queues::read(arguments, &broker, vhost.as_deref(), &monitor, wait).await;

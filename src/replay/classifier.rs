@@ -372,7 +372,7 @@ impl ReplayClassifier {
         })
     }
 
-    fn changing_edit(&self) -> Option<&MessageEdit> {
+    pub(super) fn changing_edit(&self) -> Option<&MessageEdit> {
         self.edit.as_ref().filter(|edit| edit.has_changes())
     }
 

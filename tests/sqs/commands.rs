@@ -121,7 +121,12 @@ async fn dead_letters_of_a_function_are_not_suggested_for_the_only_source_queue(
         .typed("ErrorCode", "Number", "200")
         .attribute("ErrorMessage", "no stock");
     orders.sqs.send(orders.dlq, &[failed]).await;
-    orders.run("inspect", &[]).succeeds().has("--to function:FUNCTION").lacks("queue:orders");
+    orders
+        .run("inspect", &[])
+        .succeeds()
+        .has("(100%) no stock")
+        .has("--to function:FUNCTION")
+        .lacks("queue:orders");
 }
 
 #[tokio::test]
@@ -180,4 +185,18 @@ async fn check_finds_the_three_mistakes_without_a_cluster() {
     sqs.set_attributes(orders.queue, &[("RedrivePolicy", &sqs.redrive_policy(orders.dlq, 5))]).await;
     orders.run("check", &[]).succeeds().has("no problem");
     assert_eq!(sqs.count_requests("ReceiveMessage").await, 0);
+}
+
+#[tokio::test]
+async fn error_for_a_wrong_queue_says_what_to_write() {
+    let orders = Orders::create_fifo().await;
+    orders.sqs.create_queue("orders-dlx", &[]).await;
+    for command in ["status", "inspect"] {
+        let with_queue = |queue: &str| {
+            Printed::of(orders.redrive(&[command, "--queue", queue]).env("REDRIVE_BROKER_URI", BROKER_URI))
+        };
+        with_queue("orders-dlq").fails().has(r#"in eu-west-1: did you mean "orders-dlq.fifo""#);
+        let url = format!("http://127.0.0.1/{}/orders-dlq", orders.sqs.account());
+        with_queue(&url).fails().has("--queue NAME");
+    }
 }

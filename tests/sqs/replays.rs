@@ -124,6 +124,7 @@ async fn user_names_a_queue_by_its_arn_and_learns_what_a_time_means() {
 #[case(&["--to", FOREIGN_QUEUE], "is in 999999999999/eu-west-1")]
 #[case(&["--to=origin"], "--to origin")]
 #[case(&["--reason=rejected"], "--reason")]
+#[case(&["--cause=aaaaaaaaaa"], "consonants")]
 #[case(&["--adaptive"], "--adaptive")]
 #[tokio::test]
 async fn inapplicable_flag_is_refused_before_any_read(#[case] flags: &[&str], #[case] wanted: &str) {

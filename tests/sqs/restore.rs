@@ -113,3 +113,32 @@ async fn limits_of_the_queue_are_checked_before_the_first_send() {
     orders.run("restore", &[file]).fails().has("accepts 1024").has("--skip-lines");
     assert!(orders.take_left().await.is_empty());
 }
+
+#[tokio::test]
+async fn partial_discard_of_a_group_and_its_restore_warn_about_the_order() {
+    let orders = Orders::create_fifo().await;
+    orders.dead_letter_messages(&grouped(&["a-first", "a-second"])).await;
+    let discard = ["--to=discard", "--search=a-first", "--archive=archive.jsonl", "--yes"];
+    orders.run("replay", &discard).succeeds().has("out of order");
+    orders.run("restore", &["archive.jsonl"]).succeeds().has("out of order");
+    assert_eq!(take_by_group(&orders).await, ["a-second", "a-first"]);
+    orders.run("restore", &["archive.jsonl"]).succeeds().lacks("out of order");
+}
+
+#[tokio::test]
+async fn time_of_a_restore_is_no_sign_of_a_failure() {
+    let orders = Orders::create().await;
+    let file = export_and_remove(&orders, &[TestMessage::new("a")]).await;
+    orders.run("restore", &[file]).succeeds();
+    assert_eq!(orders.inspect(&[])["causes"][0]["activity"], "Unknown");
+    orders.replay(&[]).succeeds().lacks("still failing");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restore_is_not_suggested_for_messages_that_came_back() {
+    let orders = Orders::create().await;
+    orders.dead_letter(&Vec::from_iter(0..20)).await;
+    let _consumer = orders.sqs.consume(orders.queue, |_| false);
+    let flags = ["--yes", "--wait-for-returns=2s", "--canary-tries=1"];
+    orders.run("replay", &flags).fails().has("would duplicate").lacks("redrive restore");
+}

@@ -90,12 +90,14 @@ async fn message_with_ten_attributes_moves_unless_an_edit_adds_one() {
     let full = with_ten_attributes("full");
     orders.dead_letter_messages(&[full.clone(), TestMessage::new("plain")]).await;
 
+    orders.replay(&["--set-header=AWS.bad name=1"]).fails().has(r#"can't be named "AWS.bad name""#);
     orders
         .run(
             "replay",
             &["--set-header=fixed=yes", "--archive=archive.jsonl", "--yes", "--wait-for-returns=0s"],
         )
-        .has("attribute");
+        .has("the edit gives them more than ten attributes")
+        .lacks("scheduled call");
     assert_eq!(orders.take_replayed().await, ["plain"]);
 
     orders.replay(&[]).succeeds();
@@ -136,7 +138,7 @@ async fn lambda_destination_invokes_its_function_with_the_exact_payload() {
     let cause = only_cause(&orders);
     assert_eq!((&cause["errorType"], &cause["pattern"]), (&json!("StockError"), &json!("out of stock")));
     assert_eq!(cause["lastFailure"], "2026-01-02T10:00:00Z");
-    orders.replay(&[]).succeeds().has("function:bill:live");
+    orders.replay(&[]).succeeds().has("function:bill:live").lacks("requestPayload");
 
     assert_eq!(payloads(&orders, "bill").await, [PAYLOAD]);
     assert_eq!(orders.sqs.invocations("bill").await[0].qualifier.as_deref(), Some("live"));
@@ -225,4 +227,15 @@ async fn pointer_to_a_stream_is_never_replayed() {
 
     assert!(payloads(&orders, "bill").await.is_empty());
     assert_eq!(orders.take_left().await, [pointer.to_string()]);
+}
+
+#[tokio::test]
+async fn plan_warns_that_a_queue_gets_only_the_payload_of_an_invocation_record() {
+    let orders = Orders::create().await;
+    let record = invocation_record(&orders.sqs.create_function("bill").await);
+    orders.sqs.send(orders.dlq, &[record]).await;
+
+    orders.replay(&["--to=queue:orders"]).succeeds().has("only the requestPayload");
+
+    assert_eq!(orders.take_replayed().await, [PAYLOAD]);
 }

@@ -36,13 +36,20 @@ impl BrokerAccess {
             .map_err(|source| BrokerAccessError::SqsAddress { flag: "--broker", source })
     }
 
+    /// `None` for another broker.
+    pub(in crate::cli) fn region(&self) -> Option<String> {
+        Some(self.sqs_address().ok()??.region)
+    }
+
     /// The name in the value of `--queue`. A URL or an ARN also names the broker from then on.
     pub(super) fn resolve_queue(&self, queue: &str) -> Result<String, BrokerAccessError> {
         let invalid = |source| BrokerAccessError::SqsAddress { flag: "--queue", source };
         let of_broker = self.sqs_address()?;
         let mut address = match &of_broker {
             _ if self.is_queue_address(queue) => SqsAddress::parse(queue).map_err(invalid)?,
-            Some(_) if queue.contains("://") => SqsAddress::parse(queue).map_err(invalid)?,
+            _ if queue.contains("://") && self.clone().or_environment().is_sqs() => {
+                SqsAddress::parse(queue).map_err(invalid)?
+            }
             Some(broker) => SqsAddress::new(&broker.region, None, Some(queue)).map_err(invalid)?,
             None => return Ok(queue.to_owned()),
         };

@@ -224,5 +224,11 @@ pub(super) fn failure_time(text: &str) -> Result<Timestamp, String> {
 }
 
 pub(in crate::cli) fn cause_id(text: &str) -> Result<String, &'static str> {
-    cause::is_id(text).then(|| text.to_owned()).ok_or(NO_CAUSE_ID)
+    if cause::is_id(text) {
+        Ok(text.to_owned())
+    } else if cause::has_id_length(text) {
+        Err("the id of a cause has only lower-case consonants, without y: copy it from `redrive inspect`")
+    } else {
+        Err(NO_CAUSE_ID)
+    }
 }

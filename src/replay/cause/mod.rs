@@ -176,6 +176,11 @@ pub(crate) fn cause_of_id(id: &str) -> &str {
     id.split_once('-').map_or(id, |(cause, _)| cause)
 }
 
+pub(crate) fn has_id_length(text: &str) -> bool {
+    cause_of_id(text).len() == ID_LENGTH
+        && text.split_once('-').is_none_or(|(_, variant)| variant.len() == VARIANT_LENGTH)
+}
+
 /// Whether a string has the form of the id of a cause or a variant.
 #[must_use]
 pub fn is_id(text: &str) -> bool {

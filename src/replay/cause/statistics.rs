@@ -10,6 +10,7 @@ use crate::replay::failure::{FailureContext, publish_time};
 use crate::replay::framework::FrameworkTable;
 use crate::replay::message::{Message, truncate};
 use crate::replay::sketch::ValueSketch;
+use crate::replay::sqs::{DeadLetterWriter, SqsView};
 
 /// The longest attribute value that is kept, in characters.
 const MAX_VALUE: usize = 255;
@@ -127,7 +128,7 @@ impl CauseValues {
             id: cause.id(),
             cause,
             variant: None,
-            time: recorded.or_else(|| publish_time(message)),
+            time: recorded.or_else(|| publish_time(message).filter(|_| !was_sent_after_failure(message))),
             has_failure_time: recorded.is_some(),
             attempts: context.attempts(message),
             example: CauseExample { message_id, error_message },
@@ -142,6 +143,12 @@ impl CauseValues {
             ..self
         }
     }
+}
+
+/// A dead letter of a redrive policy loses the source that SQS has recorded when it is restored or set aside.
+fn was_sent_after_failure(message: &Message) -> bool {
+    SqsView::of(&message.properties)
+        .is_some_and(|view| view.writer == DeadLetterWriter::RedrivePolicy && view.source_arn.is_none())
 }
 
 /// Finds the value that a majority has, in constant memory (Boyer and Moore).

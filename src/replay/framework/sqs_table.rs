@@ -55,9 +55,9 @@ const LAMBDA_DESTINATION: FrameworkFormat = FrameworkFormat {
     ..EMPTY
 };
 
+/// Its `ErrorCode` is an HTTP status, which is 200 for every error of the function.
 const LAMBDA_DEAD_LETTER_QUEUE: FrameworkFormat = FrameworkFormat {
     name: "Lambda dead-letter queue",
-    error_type: &[Header("ErrorCode")],
     error_message: &[Header("ErrorMessage")],
     exported: &["RequestID", "ErrorCode", "ErrorMessage"],
     ..EMPTY
@@ -82,7 +82,11 @@ const EVENTBRIDGE: FrameworkFormat = FrameworkFormat {
 const SCHEDULER: FrameworkFormat = FrameworkFormat { name: "EventBridge Scheduler", ..EVENTBRIDGE };
 
 /// Its dead letters need not have an error.
-const SNS: FrameworkFormat = FrameworkFormat { name: "SNS subscription", ..LAMBDA_DEAD_LETTER_QUEUE };
+const SNS: FrameworkFormat = FrameworkFormat {
+    name: "SNS subscription",
+    error_type: &[Header("ErrorCode")],
+    ..LAMBDA_DEAD_LETTER_QUEUE
+};
 
 const STREAM_POINTER: FrameworkFormat = FrameworkFormat {
     name: "Lambda on a stream",

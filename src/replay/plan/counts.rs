@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use super::discarded_groups::DiscardedGroups;
 use super::failure_route::FailureRoute;
 use super::finding::PreflightFinding;
 use super::groups::{GroupMember, MemberVerdict, SeenGroups};
@@ -14,11 +15,12 @@ use crate::replay::exits::OutgoingMessages;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::framework;
 use crate::replay::message::Message;
+use crate::replay::message_groups::GroupKey;
 use crate::replay::record::is_record;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
 use crate::replay::setting_names::SettingNames;
 use crate::replay::size;
-use crate::replay::sqs::is_sqs_message;
+use crate::replay::sqs::{DeadLetterWriter, is_sqs_message};
 use crate::replay::statistics::{MessageHistogram, MessageStatistics, MessageValues};
 use crate::topology::routes::notes::RouteNote;
 
@@ -87,6 +89,9 @@ pub struct SelectionCounter {
     pub(crate) has_attributes: bool,
     /// Empty unless the run replays a FIFO queue.
     pub(crate) groups: SeenGroups,
+    discarded_groups: DiscardedGroups,
+    /// Messages that stay because the edit gives them too many attributes.
+    overfull: u64,
     input_warnings: BTreeMap<&'static str, u64>,
     ids: HashSet<Fingerprint>,
     /// The first selected messages that can move. `staying` has the first that can't.
@@ -113,6 +118,8 @@ impl SelectionCounter {
             has_records: false,
             has_attributes: false,
             groups: SeenGroups::default(),
+            discarded_groups: DiscardedGroups::default(),
+            overfull: 0,
             input_warnings: BTreeMap::new(),
             movable: Default::default(),
             staying: Default::default(),
@@ -179,14 +186,16 @@ impl SelectionCounter {
         let is_stale =
             properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));
         let is_assumed_own = self.classifier.failure_context().is_assumed_own(&message);
-        let input_warning = writers::replay_warning(&message);
+        let writer = self.has_attributes.then(|| DeadLetterWriter::of(&message));
+        let is_overfull = self.has_attributes
+            && self.classifier.changing_edit().is_some_and(|edit| writers::is_overfull(&message, edit));
         let decision = self.decide(message, (!is_listed).then_some(id));
         let counts = &mut self.counts;
         counts.examined += 1;
         let mut list = &mut self.movable;
         match decision {
             MessageDecision::Publish { over_limit, message } => {
-                if let Some(warning) = input_warning {
+                if let Some(warning) = writer.and_then(|writer| writers::replay_warning(writer, &message)) {
                     *self.input_warnings.entry(warning).or_default() += 1;
                 }
                 counts.amqp10 += u64::from(is_amqp10);
@@ -200,6 +209,7 @@ impl SelectionCounter {
             MessageDecision::Discard => {}
             MessageDecision::Leave(why) => {
                 *counts.left.entry(why).or_default() += 1;
+                self.overfull += u64::from(is_overfull && why == KeptReason::Unmovable);
                 if !why.is_selected() {
                     return;
                 }
@@ -229,7 +239,11 @@ impl SelectionCounter {
 
     fn decide(&mut self, message: Message, fingerprint: Option<Fingerprint>) -> MessageDecision {
         let member = GroupMember::of(&message, self.classifier.selection(), self.fence);
+        let group = GroupKey::of(&message).filter(|_| self.classifier.selection().is_for_discard());
         let decision = self.classifier.classify_next(message, fingerprint, self.fence);
+        if let Some(key) = group {
+            self.discarded_groups.add(key, matches!(decision, MessageDecision::Discard));
+        }
         if member.is_none_or(|member| self.groups.add(member, MemberVerdict::of(&decision))) {
             return decision;
         }
@@ -252,7 +266,15 @@ impl SelectionCounter {
         findings.extend(
             (self.may_lack_times() && selection.criteria().selects_by_time()).then(writers::time_finding),
         );
+        if self.counts.left.get(&KeptReason::Unmovable) == Some(&self.overfull) {
+            findings.push(writers::overfull_finding(self.overfull));
+        }
         findings
+    }
+
+    pub(crate) fn partial_discard_finding(&self, limit: Option<u64>) -> Option<PreflightFinding> {
+        let is_limited = limit.is_some_and(|limit| limit < self.counts.matching);
+        self.discarded_groups.finding(self.counts.examined, is_limited)
     }
 
     /// The selected messages, or the first `limit` if they exceed an exact plan. `None` if `limit` exceeds it too.

@@ -15,7 +15,7 @@ use crate::replay::setting_names::{NamedSetting, SettingNames};
 use crate::topology::routes::notes::list_names;
 
 /// The most that one read sees of a group.
-const VISIBLE_MESSAGES: u64 = 10;
+pub(super) const VISIBLE_MESSAGES: u64 = 10;
 
 pub(crate) const UNSEEN_CHECK: &str = "UnseenMessages";
 pub(super) const BLOCKED_CHECK: &str = "GroupBlocked";

@@ -4,6 +4,7 @@
 //! This module only computes; `broker::replay` reads the broker.
 
 pub mod counts;
+mod discarded_groups;
 pub mod duration;
 pub(crate) mod exit_findings;
 pub mod facts;

@@ -30,8 +30,9 @@ use crate::replay::message_groups::GroupScope;
 use crate::replay::plan::counts::SelectionCounter;
 use crate::replay::plan::messages::PlannedMessages;
 use crate::replay::plan::preflight::{
-    COLLIDING_IDS_CHECK, NO_CONSUMER_CHECK, PlannedRead, with_message_findings,
+    COLLIDING_IDS_CHECK, NO_CONSUMER_CHECK, PlannedRead, PreflightFinding, with_message_findings,
 };
+use crate::replay::plan::writers::header_name_finding;
 use crate::replay::plan::{self, PlannedReplay};
 use crate::replay::rewrite::Wire;
 use crate::replay::run::{ReplayTarget, RunFence};
@@ -138,8 +139,7 @@ pub(crate) async fn complete_plan(
     let is_discard = run.target == ReplayTarget::Discard;
     let has_records = counted.as_ref().is_some_and(|counted| counted.counter.has_records);
     let has_attributes = counted.as_ref().is_some_and(|counted| counted.counter.has_attributes);
-    found.hashed.extend(counted.iter().flat_map(|counted| counted.counter.findings(*ready, run.names)));
-    found.hashed.extend(check_function_headers(run).filter(|_| has_attributes));
+    found.hashed.extend(counted.iter().flat_map(|counted| check_selection(&counted.counter, run, *ready)));
     let read = PlannedRead {
         has_records,
         has_attributes,
@@ -186,6 +186,20 @@ pub(crate) async fn complete_plan(
     let messages = counter.planned_messages(limits.messages);
     shown.bind_to(messages.as_ref());
     Ok(NewPlan { shown, messages: messages.map(Arc::new) })
+}
+
+fn check_selection(
+    counter: &SelectionCounter,
+    run: &RunSettings,
+    ready: Option<u64>,
+) -> Vec<PreflightFinding> {
+    let mut findings = counter.findings(ready, run.names);
+    if counter.has_attributes {
+        findings.extend(check_function_headers(run));
+        findings.extend(run.edit.as_ref().and_then(header_name_finding));
+    }
+    findings.extend(counter.partial_discard_finding(run.limits.messages));
+    findings
 }
 
 /// A hash of the pace and the replay guard of a run.

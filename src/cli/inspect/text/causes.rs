@@ -64,7 +64,12 @@ fn heading(cause: &CauseReport) -> String {
     let name = if cause.ids.len() > 1 { format!("{} causes", cause.ids.len()) } else { cause.id.clone() };
     let share = if cause.share < 0.005 { "<1".to_owned() } else { format!("{:.0}", cause.share * 100.0) };
     let variants = if cause.variants.is_empty() { "" } else { " in variants" };
-    let pattern = cause.pattern.as_ref().map(|pattern| format!(": {pattern}"));
+    let title = match &cause.pattern {
+        // The dead letter of a function has only a text.
+        Some(pattern) if cause.error_type.is_none() && capabilities().has_resource_names => pattern.clone(),
+        Some(pattern) => format!("{}: {pattern}", cause.summary),
+        None => cause.summary.clone(),
+    };
     let key = cause
         .routing_key
         .as_ref()
@@ -72,8 +77,8 @@ fn heading(cause: &CauseReport) -> String {
         .map(|key| format!(", routing key \"{key}\""));
     let message_type = cause.message_type.as_ref().map(|name| format!(", type {name}"));
     let source = cause.source_queue.as_ref().map(|queue| format!(", from {queue}"));
-    let details: String = [pattern, key, source, message_type].into_iter().flatten().collect();
-    format!("  {name:<10}  {} ({share}%){variants}  {}{details}", count(cause.count), cause.summary)
+    let details: String = [key, source, message_type].into_iter().flatten().collect();
+    format!("  {name:<10}  {} ({share}%){variants}  {title}{details}", count(cause.count))
 }
 
 /// The period of the failures, and whether it has ended.

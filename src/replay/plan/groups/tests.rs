@@ -105,6 +105,22 @@ fn discard_may_take_any_message_that_was_seen() {
     assert_eq!(plan(classifier(ids([2]), ReplayTarget::Discard), group("a", 3), 30), (1, Vec::new()));
 }
 
+#[rstest]
+#[case::part(ids([2]), 3, None, true)]
+#[case::whole(ids(1..=3), 3, None, false)]
+#[case::limited(ids(1..=3), 3, Some(2), true)]
+#[case::only_the_visible(ids(1..=10), 10, None, true)]
+fn discard_warns_if_it_may_leave_a_part_of_a_group(
+    #[case] criteria: Criteria,
+    #[case] seen: i64,
+    #[case] limit: Option<u64>,
+    #[case] warns: bool,
+) {
+    let mut counter = SelectionCounter::new(classifier(criteria, ReplayTarget::Discard), "", PLANNED, &[]);
+    group("a", seen).into_iter().chain(group("b", 2)).for_each(|message| counter.add(message));
+    assert_eq!(counter.partial_discard_finding(limit).is_some(), warns);
+}
+
 #[test]
 fn name_of_a_group_is_no_pattern() {
     let criteria = Criteria { routing_keys: vec!["#".to_owned()], ..Criteria::default() };

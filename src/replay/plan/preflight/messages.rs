@@ -1,6 +1,7 @@
 //! Findings about the messages.
 
 use super::super::counts::SelectionCounts;
+use super::super::writers::UNMOVABLE_CHECK;
 use super::{
     COLLIDING_IDS_CHECK, EDIT_CHECK, INCOMPATIBLE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK,
     OTHER_QUEUES_CHECK, PlannedRead, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, SUPERSEDED_ADVICE,
@@ -22,7 +23,10 @@ pub(super) fn check(
     found: &mut PreflightFindings,
 ) {
     let unmovable = counts.left.get(&KeptReason::Unmovable).copied().unwrap_or_default();
-    warn(found, "Unmovable", unmovable, explain_unmovable(read));
+    // An earlier finding has the exact reason, if that is known.
+    if found.0.iter().all(|finding| finding.check != UNMOVABLE_CHECK) {
+        warn(found, UNMOVABLE_CHECK, unmovable, explain_unmovable(read));
+    }
     check_selected(asked, counts, names, found);
     found.0.extend(counts.failure_route.clone());
     check_compatibility(counts, names, found);

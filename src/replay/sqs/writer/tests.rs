@@ -48,7 +48,7 @@ fn restore(message: &Message) -> Message {
 #[case::destination(received("", DESTINATION), "StockError", Ok("function:bill"))]
 #[case::no_response(received("", &DESTINATION.replace("responsePayload", "x")), "RetriesExhausted", Ok("function:bill"))]
 #[case::success(received("", &DESTINATION.replace("RetriesExhausted", "Success")), "no error recorded", Err(Unrecorded))]
-#[case::lambda(received(LAMBDA, DESTINATION), "200", Err(UnnamedFunction))]
+#[case::lambda(received(LAMBDA, DESTINATION), "error without a type", Err(UnnamedFunction))]
 #[case::rule(received(RULE, "{}"), "THROTTLING", Ok("bills"))]
 #[case::schedule(received(SCHEDULE, "{}"), "Denied", Err(ScheduledCall))]
 #[case::sns(received("", NOTIFICATION), "no error recorded, type SNS topic sales", Err(Subscription))]

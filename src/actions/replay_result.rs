@@ -1,6 +1,6 @@
 //! The figures of a replay's result, which the command and the console show.
 
-use crate::api::{DlqReplay, ReplayOperation, ReplaySummary};
+use crate::api::{DlqReplay, ReplayOperation, ReplayPlan, ReplaySummary};
 
 /// A number of messages with its label.
 pub(crate) struct ResultFigure {
@@ -46,8 +46,10 @@ pub(crate) fn result_figures(
         figure("Unaudited", summary.unaudited.unwrap_or_default()),
         figure("Maybe twice", summary.duplicates_possible),
     ];
-    let mut figures =
-        vec![figure("Selected", selected), figure(moved_label(replay.spec.operation()), summary.replayed)];
+    // A run that has not read its groups to their ends knows only a part of the selection.
+    let is_known = summary.selected.is_some() || !replay.plan().is_some_and(ReplayPlan::has_unseen_messages);
+    let mut figures = Vec::from_iter(is_known.then(|| figure("Selected", selected)));
+    figures.push(figure(moved_label(replay.spec.operation()), summary.replayed));
     figures.extend(others.into_iter().filter(|other| other.count > 0));
     figures
 }

@@ -3,11 +3,14 @@
 use std::ops::Range;
 use std::process::Stdio;
 
+use rstest::rstest;
+
 use crate::orders::Orders;
 use crate::patience::eventually;
 use crate::sqs::{Effect, Faults, Injection, TestMessage};
 
 const FAST: &str = "--rate=1000";
+const GUARDED: [&str; 5] = ["--yes", "--no-archive", "--wait-for-returns=2s", "--canary-messages=1", FAST];
 const ARCHIVED: [&str; 4] = ["--yes", "--wait-for-returns=0s", "--archive=archive.jsonl", FAST];
 
 fn group(name: &str, numbers: Range<u32>) -> Vec<TestMessage> {
@@ -116,6 +119,31 @@ async fn message_that_fails_again_moves_once_even_without_room_for_headers() {
 
     assert_eq!(orders.sqs.count_requests("SendMessageBatch").await, 12);
     assert_has(&orders, orders.dlq, &[("a", 0..1)]).await;
+}
+
+#[rstest]
+#[case::one_test("--canary-tries=1", "of 15 test messages came back, after 1 test")]
+#[case::repeated_test("--canary-tries=2", "of 15 test messages came back, after 2 tests")]
+#[case::last_test_takes_the_rest("--canary-tries=3", "of 45 moved messages came back")]
+#[tokio::test(flavor = "multi_thread")]
+async fn failed_test_leaves_every_group_in_order(#[case] tries: &str, #[case] result: &str) {
+    let orders = with_groups(&[("a", 15), ("b", 15), ("c", 15)]).await;
+    let _consumer = orders.sqs.consume(orders.queue, |_| false);
+
+    let flags = [&GUARDED[..], &["--canary-after=1s", tries]].concat();
+    orders.run("replay", &flags).fails().has(result).lacks("Selected 15");
+
+    assert_has(&orders, orders.dlq, &[("a", 0..15), ("b", 0..15), ("c", 0..15)]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn other_groups_follow_a_passed_test() {
+    let orders = with_groups(&[("a", 7), ("b", 7), ("c", 7)]).await;
+    let _consumer = orders.sqs.consume(orders.queue, |_| true);
+
+    orders.run("replay", &GUARDED).succeeds().has("the test messages have moved").has("Moved 21");
+
+    assert_has(&orders, orders.dlq, &[]).await;
 }
 
 #[tokio::test]

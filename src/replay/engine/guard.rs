@@ -6,12 +6,14 @@
 
 mod leased;
 mod sent_test;
+mod test_groups;
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use self::leased::LeasedGuard;
 use self::sent_test::SentTest;
+use self::test_groups::TestGroups;
 use super::event::{CommandNumber, EngineCommand, ReturnCount};
 use super::options::PendingTest;
 use super::outbox::Outbox;
@@ -36,7 +38,7 @@ enum GuardState {
         until: Duration,
         why: String,
     },
-    /// So many more test messages are to be published.
+    /// So many more test messages are to be published. A test of groups ends with its read instead.
     Testing {
         unsent: u32,
     },
@@ -106,6 +108,7 @@ pub(super) struct GuardStateMachine {
     /// Whether the last count includes messages that may be other failures.
     is_estimate: bool,
     leased: Option<LeasedGuard>,
+    test_groups: TestGroups,
 }
 
 impl GuardStateMachine {
@@ -121,6 +124,7 @@ impl GuardStateMachine {
             next_count: (0, Duration::ZERO),
             is_estimate: false,
             leased: None,
+            test_groups: TestGroups::default(),
         }
     }
 
@@ -179,6 +183,7 @@ impl GuardStateMachine {
     pub(super) fn begin_pass(&mut self, moved: u64, now: Duration) {
         if let Some(leased) = &mut self.leased {
             leased.begin_pass();
+            self.test_groups.begin_pass();
             // Late counts show no usual rate of arrivals, and can't be compared between passes.
             self.replay_guard = ReplayGuard::new(0.0);
         }
@@ -187,7 +192,9 @@ impl GuardStateMachine {
 
     pub(super) fn on_publish(&mut self) {
         self.leased.iter_mut().for_each(LeasedGuard::on_publish);
-        if let GuardState::Testing { unsent } = &mut self.state {
+        if !self.tests_groups()
+            && let GuardState::Testing { unsent } = &mut self.state
+        {
             *unsent -= 1;
         }
     }
@@ -258,6 +265,7 @@ impl GuardStateMachine {
                 }
                 self.state = GuardState::Testing { unsent: guard.canary.messages.max(1) };
                 self.leased.iter_mut().for_each(LeasedGuard::begin_test);
+                self.test_groups.begin_test();
             }
             GuardState::Watching(test) => {
                 if test.checked < test.until {

@@ -8,9 +8,10 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::Engine;
-use super::event::TargetQueueState;
+use super::event::{Tag, TargetQueueState};
 use super::options::DrainedRead;
 use super::phase::{AfterPass, EnginePhase};
+use crate::replay::message_groups::GroupKey;
 use crate::replay::replay_guard::DepthCheck;
 use crate::replay::run::{from_epoch_millis, millis};
 
@@ -29,6 +30,11 @@ impl Engine {
         self.guard.add_returns(publishes);
     }
 
+    /// Takes the group of a selected message before its delivery, if the run moves whole groups.
+    pub(crate) fn observe_group(&mut self, tag: Tag, group: Option<GroupKey>) {
+        self.pass.groups.extend(group.map(|group| (tag, group)));
+    }
+
     /// Counts a publish that is repeated although it may have arrived.
     pub(crate) fn count_possible_duplicate(&mut self) {
         self.progress.counts.duplicates_possible += 1;
@@ -41,6 +47,12 @@ impl Engine {
     }
 
     pub(super) fn describe_wait_for_consumer(&self) -> String {
+        if self.guard.tests_groups() {
+            return format!(
+                "the target is deeper than before the test messages: their groups are slow, fail batch after batch, or have no consumer. Check the consumers, or use {}",
+                self.options.names.without_consumers()
+            );
+        }
         format!(
             "the target is deeper than before the test messages, so no consumer may have received them: start one, or use {}",
             self.options.names.without_consumers()

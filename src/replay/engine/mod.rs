@@ -256,7 +256,10 @@ impl Engine {
             EngineEvent::OpenFailed(why) => self.flags.connection_problem = Some(why),
             EngineEvent::Read { tag, bytes, decision } if tag.pass == pass.number => {
                 pass.last_read = now;
-                if pass.on_delivery((tag, bytes, decision), is_moving, progress, outbox) {
+                let group = pass.groups.remove(&tag);
+                let may_move =
+                    is_moving && group.is_none_or(|group| self.guard.admit(group, &self.controls.guard));
+                if pass.on_delivery((tag, bytes, decision), may_move, progress, outbox) {
                     flow.waiting.push_back(tag);
                 }
             }
@@ -641,6 +644,8 @@ impl Engine {
             Some(AfterPass::Finish)
         } else if is_read && self.pass.is_out_of_memory {
             Some(self.renew_pass())
+        } else if is_read && self.guard.complete_test_groups() {
+            Some(AfterPass::Idle)
         } else {
             is_read.then_some(AfterPass::Finish)
         }

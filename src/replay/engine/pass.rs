@@ -2,6 +2,7 @@
 
 mod leased;
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use self::leased::LeasedPass;
@@ -11,6 +12,7 @@ use super::options::ReadExtent;
 use super::outbox::Outbox;
 use super::prefetch::{self, MessageMemory};
 use super::progress::RunProgress;
+use crate::replay::message_groups::GroupKey;
 use crate::replay::outcome::ReplayOutcome;
 use crate::replay::run::KeptReason;
 
@@ -74,6 +76,8 @@ pub(super) struct Pass {
     pub(super) consumer: PassConsumer,
     pub(super) ledger: Ledger,
     pub(super) memory: MessageMemory,
+    /// The groups of the selected messages whose deliveries are about to follow.
+    pub(super) groups: HashMap<Tag, GroupKey>,
     leased: Option<LeasedPass>,
 }
 

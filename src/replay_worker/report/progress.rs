@@ -202,7 +202,7 @@ impl Progress {
 }
 
 fn describe_test(end: Timestamp) -> String {
-    format!("the test messages have moved: waiting until {end:.0}, because a failure takes that long to show")
+    format!("the test messages have moved: waiting until {end:.0} for failures to come back and be counted")
 }
 
 /// The checkpoint of an earlier worker of the same run.

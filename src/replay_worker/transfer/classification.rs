@@ -17,6 +17,7 @@ use crate::replay::engine::{DrainedRead, MessageAction, Tag};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::HeaderValue;
 use crate::replay::message::{Message, Outgoing, Properties};
+use crate::replay::message_groups::GroupKey;
 use crate::replay::origin;
 use crate::replay::plan::messages::PlanPosition;
 use crate::replay::returns::ReturnKey;
@@ -55,6 +56,8 @@ pub(super) struct ClassifiedMessage {
     pub(super) content: Option<MessageContent>,
     /// On a leased queue, the number of the publish of which it is the return.
     pub(super) return_of: Option<u64>,
+    /// Set if it is to move as a part of its whole group.
+    pub(super) group: Option<GroupKey>,
 }
 
 /// The output of the classification, in the order of its input.
@@ -171,6 +174,7 @@ impl Classification {
             decision,
             content,
             return_of: None,
+            group: None,
         };
         let name = message.properties.message_id.clone();
         let leave = |why| {

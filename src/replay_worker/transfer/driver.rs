@@ -317,8 +317,9 @@ impl Driver {
             ClassifierOutput::Classified(messages, _memory) => {
                 self.revoke_outdated_permit();
                 let mut events = Vec::with_capacity(messages.len());
-                for ClassifiedMessage { tag, bytes, decision, content, return_of } in messages {
+                for ClassifiedMessage { tag, bytes, decision, content, return_of, group } in messages {
                     self.parts.engine.observe_returns(return_of);
+                    self.parts.engine.observe_group(tag, group);
                     self.contents.extend(content.map(|content| (tag, content)));
                     events.push(EngineEvent::Read { tag, bytes, decision });
                 }

@@ -178,9 +178,17 @@ impl GuardStateMachine {
             return self.on_test_failed(returned, pass, guard, now);
         }
         // An incomplete read may have missed returns, which only a current count can show.
-        let until = if self.is_estimate { now + COUNT_DELAY } else { now };
+        let counted = if self.is_estimate { now + COUNT_DELAY } else { now };
+        let until = self.next_batch_counted(now).filter(|_| returned > 0).unwrap_or(counted);
         self.state = GuardState::Watching(WatchedTest { until, checked: now, others: 0, returned });
         None
+    }
+
+    /// When a count shows the next failures of a test of groups. A target fails a group batch after batch, so such a
+    /// test lasts while its returns grow.
+    fn next_batch_counted(&self, now: Duration) -> Option<Duration> {
+        let failure_time = self.leased.as_ref()?.failure_time.unwrap_or_default();
+        self.tests_groups().then(|| now + failure_time + COUNT_DELAY)
     }
 
     pub(in crate::replay::engine) fn judge_test_by_depth(
@@ -190,11 +198,19 @@ impl GuardStateMachine {
         guard: &RunGuard,
         now: Duration,
     ) -> Option<CountVerdict> {
+        let next_batch = self.next_batch_counted(now);
         let GuardState::Watching(test) = &mut self.state else { return None };
         test.checked = check.time;
         let arrived = check.ready.saturating_sub(check.expected);
-        if check.time >= test.until && fails_test(arrived, pass, guard) {
+        if check.time < test.until {
+            return None;
+        }
+        if fails_test(arrived, pass, guard) {
+            self.is_estimate = true;
             return self.on_test_failed(arrived, pass, guard, now);
+        }
+        if let Some(until) = next_batch.filter(|_| test.returned > 0 && arrived > test.returned) {
+            *test = WatchedTest { until, returned: arrived, ..*test };
         }
         None
     }

@@ -46,6 +46,7 @@ impl Classification {
             checklist.unmoved().insert(position, left);
         }
         let blocked = self.leased.as_mut().and_then(|leased| leased.blocked.as_mut());
+        let moves_groups = blocked.is_some();
         if blocked.is_some_and(|blocked| blocked.must_stay(group, tag.pass, left.is_some())) {
             classified.decision = MessageAction::Leave { why: KeptReason::Unmovable, name: None };
             classified.content = None;
@@ -59,6 +60,7 @@ impl Classification {
                 content.original = Arc::new(whole);
             }
         }
-        ClassifiedMessage { return_of, ..classified }
+        let group = group.filter(|_| moves_groups && classified.content.is_some());
+        ClassifiedMessage { return_of, group, ..classified }
     }
 }

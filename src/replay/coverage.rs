@@ -32,6 +32,7 @@ pub(crate) enum CoverageGap {
     HeldNotReported,
     /// A producer's open transaction hides the later records of its partition.
     OpenTransaction,
+    #[cfg_attr(not(feature = "sqs"), allow(dead_code))]
     Leased(LeaseGap),
 }
 

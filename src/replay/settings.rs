@@ -60,7 +60,7 @@ pub(crate) struct RunSettings {
     pub(crate) has_exact_plan: bool,
     /// The planned groups of a FIFO queue. The worker sets them.
     pub(crate) groups: Option<Arc<PlannedMessages>>,
-    /// Whether a message of these groups moves only if it has failed in the work queue, whatever the selection.
+    /// Whether a message of these groups moves only if it has failed in the work queue, regardless of the selection.
     pub(crate) requires_work_queue: bool,
     /// The settings of the replay guard.
     pub(crate) guard: RunGuard,

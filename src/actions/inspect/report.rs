@@ -26,7 +26,7 @@ pub(crate) struct InspectReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) messages: Option<u64>,
     pub(crate) read: u64,
-    /// Of the whole queue, whatever the filters.
+    /// Of the whole queue, regardless of the filters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) next_expiry: Option<NextExpiry>,
     /// When the read began.

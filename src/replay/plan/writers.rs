@@ -33,7 +33,7 @@ pub(super) fn replay_warning(writer: DeadLetterWriter, sent: &Outgoing) -> Optio
     writer.replay_warning()
 }
 
-/// Why no queue accepts these attributes, whatever the body.
+/// Why no queue accepts these attributes, regardless of the body.
 fn attribute_refusal(properties: &Properties) -> Option<SendRefusal> {
     NewMessage::check(properties, b"{}", SendTarget { is_fifo: false, max_bytes: MAX_MESSAGE_BYTES }).err()
 }

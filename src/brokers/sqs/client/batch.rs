@@ -194,7 +194,8 @@ fn take_entry<T>(answer: &mut Result<BatchAnswer<T>, CallFailure>, index: usize)
 fn take_batch(waiting: &mut VecDeque<usize>, entries: &[BatchEntry<'_>]) -> Vec<usize> {
     let mut batch = Vec::new();
     let mut groups = BTreeSet::new();
-    let (mut bytes, mut position) = (0, 0);
+    let mut bytes = 0;
+    let mut position = 0;
     while batch.len() < MAX_BATCH_ENTRIES
         && let Some(&index) = waiting.get(position)
     {

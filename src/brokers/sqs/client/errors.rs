@@ -89,7 +89,8 @@ impl AwsError {
     }
 
     fn into_broker_error(self, call: AwsCall<'_>, address: String, username: String) -> BrokerError {
-        let (action, status) = (call.action(), self.status);
+        let action = call.action();
+        let status = self.status;
         let answer = format!("{} {}", self.code, self.message).trim().to_owned();
         match self.kind() {
             AwsErrorKind::Throttled | AwsErrorKind::Internal if self.code.is_empty() => {
@@ -198,7 +199,8 @@ impl<E: ProvideErrorMetadata + Error + Send + Sync + 'static> From<SdkError<E>> 
         let is_unconnected = transport.is_some_and(hyper_util::client::legacy::Error::is_connect);
         match &error {
             SdkError::ServiceError(answer) if !answer.raw().status().is_success() => {
-                let (status, cause) = (answer.raw().status().as_u16(), answer.err());
+                let status = answer.raw().status().as_u16();
+                let cause = answer.err();
                 Self::Answered(AwsError::new(
                     status,
                     cause.code().unwrap_or_default(),

@@ -21,7 +21,7 @@ pub(crate) trait Transfer: TargetCheck {
     fn exits(&self) -> Option<&dyn ExitWatch>;
 
     /// How long a message that fails on every attempt takes to be a dead letter again, if the target's settings say so.
-    /// `None` also if it never reaches the replayed queue.
+    /// A failure that never reaches the replayed queue gives `None` too.
     fn failure_time(&self) -> Option<Duration> {
         None
     }

@@ -59,7 +59,7 @@ pub(crate) struct GroupMember {
 }
 
 impl GroupMember {
-    /// `fence` has the time of the plan. `None` also for a discard, which names its messages and reorders none.
+    /// `fence` has the time of the plan. A discard gives `None` too, because its plan is exact.
     pub(crate) fn of(message: &Message, selection: &CompiledSelection, fence: RunFence) -> Option<Self> {
         let group = ordered_group(message).filter(|_| !selection.is_for_discard())?;
         Some(Self {

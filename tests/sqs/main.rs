@@ -21,6 +21,7 @@ mod console;
 mod credentials;
 mod fifo;
 mod guard;
+mod kept_read;
 mod orders;
 mod reads;
 mod replays;

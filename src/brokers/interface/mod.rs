@@ -22,6 +22,7 @@ mod topics;
 mod transfer;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -185,6 +186,14 @@ pub(crate) trait Broker: QueueObserver {
         queue: &'a str,
         options: OpenOptions<'a>,
     ) -> BoxFuture<'a, Result<Box<dyn DeadLetterQueue>, BrokerError>>;
+
+    /// Announces that a transfer from the same queue follows the next read without a wait. A broker with leased reads
+    /// may then keep the messages hidden, with copies in `directory`, until [`Self::release_kept_read`].
+    fn keep_next_read(&self, _directory: &Path) {}
+
+    fn release_kept_read(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
 
     /// Repeats the checks of the plan, right before a worker moves its first message.
     fn prepare_transfer<'a>(

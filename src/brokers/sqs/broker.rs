@@ -1,6 +1,7 @@
 //! SQS behind the interface of brokers. It has one vhost, whose name is ignored.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
@@ -8,6 +9,7 @@ use futures::future::{BoxFuture, ready};
 use super::client::SqsClient;
 use super::discovery::{check_queues, count_queues, discover_queue, discover_queues};
 use super::endpoint::SqsEndpoint;
+use super::kept_read::KeptRead;
 use super::queue::SqsQueue;
 use super::transfer::SqsTransfer;
 use super::writer::{SqsWriter, UnneededLock};
@@ -22,11 +24,12 @@ use crate::replay::sqs::queue_settings::{QueueCounts, QueueSettings};
 
 pub(crate) struct Sqs {
     client: SqsClient,
+    kept: KeptRead,
 }
 
 impl Sqs {
     pub(crate) fn client(endpoint: impl Into<Arc<SqsEndpoint>>) -> Arc<dyn Broker> {
-        Arc::new(Self { client: SqsClient::new(endpoint.into()) })
+        Arc::new(Self { client: SqsClient::new(endpoint.into()), kept: KeptRead::default() })
     }
 
     /// `None` for a function: Lambda does not show the events that wait for it.
@@ -160,8 +163,17 @@ impl Broker for Sqs {
         _: OpenOptions<'a>,
     ) -> BoxFuture<'a, Result<Box<dyn DeadLetterQueue>, BrokerError>> {
         Box::pin(async move {
-            Ok(Box::new(SqsQueue::open(self.client.clone(), queue).await?) as Box<dyn DeadLetterQueue>)
+            Ok(Box::new(SqsQueue::open(self.client.clone(), queue, self.kept.clone()).await?)
+                as Box<dyn DeadLetterQueue>)
         })
+    }
+
+    fn keep_next_read(&self, directory: &Path) {
+        self.kept.request(directory);
+    }
+
+    fn release_kept_read(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.kept.release())
     }
 
     fn prepare_transfer<'a>(
@@ -169,7 +181,8 @@ impl Broker for Sqs {
         settings: &'a RunSettings,
     ) -> BoxFuture<'a, Result<Arc<dyn Transfer>, ScanError>> {
         Box::pin(async move {
-            Ok(Arc::new(SqsTransfer::prepare(self.client.clone(), settings).await?) as Arc<dyn Transfer>)
+            Ok(Arc::new(SqsTransfer::prepare(self.client.clone(), settings, self.kept.clone()).await?)
+                as Arc<dyn Transfer>)
         })
     }
 

@@ -9,6 +9,7 @@ pub(crate) mod client;
 pub(crate) mod credentials;
 mod discovery;
 pub(crate) mod endpoint;
+mod kept_read;
 mod leases;
 mod plan_check;
 mod queue;

@@ -7,6 +7,7 @@ use futures::future::BoxFuture;
 use tokio_util::sync::CancellationToken;
 
 use super::client::SqsClient;
+use super::kept_read::KeptRead;
 use super::leases::{LEASE, Leases, MovedIds, lock};
 use super::plan_check::SqsPlanCheck;
 use super::reader::{MAX_LEASES, ReadStep, Reader};
@@ -24,6 +25,7 @@ use crate::topology::routes::roles::{QueueRoutes, RouteRole};
 pub(super) struct SqsQueue {
     client: SqsClient,
     name: String,
+    kept: KeptRead,
     /// `None` if the queue does not exist.
     settings: Option<QueueSettings>,
     /// The queue's approximate count, until a read has a better one.
@@ -32,12 +34,14 @@ pub(super) struct SqsQueue {
 }
 
 impl SqsQueue {
-    pub(super) async fn open(client: SqsClient, name: &str) -> Result<Self, BrokerError> {
+    pub(super) async fn open(client: SqsClient, name: &str, kept: KeptRead) -> Result<Self, BrokerError> {
+        kept.release().await;
         let settings = client.find_queue(name).await?;
         let depth = settings.as_ref().and_then(|queue| queue.counts).map(QueueCounts::total);
         Ok(Self {
             client,
             name: name.to_owned(),
+            kept,
             settings,
             depth: Mutex::new(depth),
             report_wait: Box::new(drop),
@@ -180,10 +184,20 @@ impl DeadLetterQueue for SqsQueue {
         sink: &'a mut dyn ScanSink,
     ) -> BoxFuture<'a, Result<ReadResult, ScanError>> {
         Box::pin(async move {
-            let (leases, _release_on_drop) =
+            let (leases, release_on_drop) =
                 Leases::start(self.client.clone(), &self.name, MovedIds::default());
+            // A pass must see the groups of a FIFO queue as SQS delivers them.
+            if self.settings.as_ref().is_some_and(|queue| !queue.is_fifo) {
+                leases.set_spool(self.kept.take_spool());
+            }
             let read = stop.run_until_cancelled(self.read_messages(leases.clone(), limit, sink)).await;
-            let unreleased = leases.release().await;
+            let can_continue = matches!(read, Some(Ok(_))) && leases.count() < MAX_LEASES;
+            let unreleased = if can_continue && leases.rewind().await {
+                self.kept.keep(leases, release_on_drop);
+                0
+            } else {
+                leases.release().await
+            };
             let mut result = read.ok_or(ScanError::Cancelled)??;
             result.counts.unreleased = unreleased;
             *lock(&self.depth) = Some(result.counts.ready_at_start);

@@ -7,7 +7,8 @@ use std::time::Duration;
 use futures::future::{BoxFuture, ready};
 
 use super::client::SqsClient;
-use super::leases::{MAX_HOLD, MovedIds};
+use super::kept_read::KeptRead;
+use super::leases::MAX_HOLD;
 use super::plan_check::SqsPlanCheck;
 use super::queue::add_sources;
 use super::session::{SessionSetup, SqsSession};
@@ -28,7 +29,11 @@ pub(super) struct SqsTransfer {
 }
 
 impl SqsTransfer {
-    pub(super) async fn prepare(client: SqsClient, settings: &RunSettings) -> Result<Self, ScanError> {
+    pub(super) async fn prepare(
+        client: SqsClient,
+        settings: &RunSettings,
+        kept: KeptRead,
+    ) -> Result<Self, ScanError> {
         let check = SqsPlanCheck::read(&client, settings).await?;
         let queues = add_sources(&client, &settings.from, &settings.criteria.queues).await?;
         let facts = TransferFacts {
@@ -41,7 +46,8 @@ impl SqsTransfer {
             ..TransferFacts::default()
         };
         let watch = check.watch.map(Arc::new);
-        let setup = SessionSetup { client, queue: settings.from.clone(), watch, moved: MovedIds::default() };
+        let moved = kept.prepare_run(&settings.pace).await;
+        let setup = SessionSetup { client, queue: settings.from.clone(), watch, moved, kept };
         Ok(Self { setup, facts, moved_at_count: AtomicU64::default() })
     }
 }

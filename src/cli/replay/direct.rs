@@ -25,7 +25,7 @@ use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PartObserve
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::conditions::ReplayReason;
 use crate::api::{AcceptedLoss, DlqReplay, DlqReplaySpec, ReplayOperation, ReplaySummary, TargetKind};
-use crate::brokers::interface::ScanError;
+use crate::brokers::interface::{Broker, ScanError};
 use crate::cli::broker_access::refuse_flags;
 use crate::cli::delivery_limit::offer_to_lift;
 use crate::cli::framework_file::FrameworkFile;
@@ -196,10 +196,26 @@ pub(super) async fn run(
     stop_on_signals(chosen.stop.clone())?;
     let spec = super::search::select_matches(arguments, spec, &chosen).await?;
     let archive_directory = arguments.direct.archive_directory().filter(|_| !spec.dry_run);
+    let broker = chosen.broker.client();
+    if let Some(directory) = archive_directory.filter(|_| arguments.yes) {
+        broker.keep_next_read(directory);
+    }
+    let ending = Box::pin(plan_and_run(arguments, &spec, &chosen, broker.clone(), archive_directory)).await;
+    broker.release_kept_read().await;
+    ending
+}
+
+async fn plan_and_run(
+    arguments: &ReplayArguments,
+    spec: &DlqReplaySpec,
+    chosen: &ChosenQueue,
+    broker: Arc<dyn Broker>,
+    archive_directory: Option<&Path>,
+) -> Result<Ending, CommandError> {
     let mut direct = match DirectReplay::plan(
         &chosen.queue,
-        chosen.broker.client(),
-        &spec,
+        broker,
+        spec,
         SettingNames::Flags,
         archive_directory,
         &chosen.stop,
@@ -207,13 +223,13 @@ pub(super) async fn run(
     .await
     {
         Ok(direct) => direct,
-        Err(error) => return explain_missing_plan(error, arguments, &spec, &chosen),
+        Err(error) => return explain_missing_plan(error, arguments, spec, chosen),
     };
     direct.may_discard_retries = arguments.direct.discard_retries;
-    let is_copy_due = arguments.broker.kafka.ledger.is_some() && ledger_copy::announce(&chosen).await;
-    let ending = review_and_run(arguments, &spec, &chosen, direct).await?;
+    let is_copy_due = arguments.broker.kafka.ledger.is_some() && ledger_copy::announce(chosen).await;
+    let ending = review_and_run(arguments, spec, chosen, direct).await?;
     if is_copy_due {
-        ledger_copy::report(&chosen).await;
+        ledger_copy::report(chosen).await;
     }
     Ok(ending)
 }

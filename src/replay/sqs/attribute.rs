@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use serde::{Deserialize, Serialize};
+
 use crate::replay::message::HeaderValue;
 
 pub(super) const STRING: &str = "String";
@@ -18,14 +20,14 @@ const NUMBER_MAGNITUDES: RangeInclusive<f64> = 1e-128..=1e126;
 
 pub(crate) type MessageAttributes = BTreeMap<String, MessageAttribute>;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct MessageAttribute {
     /// `String`, `Number` or `Binary`, optionally with a dot and the application's own label.
     pub(crate) data_type: String,
     pub(crate) value: AttributeValue,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum AttributeValue {
     /// Also a number, whose 38 digits fit no numeric header.
     Text(String),

@@ -1,5 +1,7 @@
 //! Converts what SQS delivers to a [`Message`].
 
+use serde::{Deserialize, Serialize};
+
 use super::arn::Arn;
 use super::attribute::{MessageAttribute, MessageAttributes};
 use super::own_attribute::{OWN_ATTRIBUTE, unpack};
@@ -9,7 +11,7 @@ use crate::replay::record_view::RESERVED_HEADER;
 use crate::replay::sqs_view::SqsView;
 
 /// A message that was read from a queue, without its receipt and the count and time of its receives.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ReceivedMessage {
     pub(crate) id: String,
     pub(crate) body: String,

@@ -3,6 +3,7 @@
 //! Receives, renewals and the release run in their own tasks. A receive that is dropped in flight would hide messages
 //! whose receipts are lost.
 
+mod spool;
 mod table;
 
 use std::collections::HashSet;
@@ -15,6 +16,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+pub(super) use self::spool::MessageSpool;
 use self::table::LeaseTable;
 pub(super) use self::table::{IdHash, LEASE, MAX_HOLD};
 use super::client::{EntryError, LeasedMessage, MAX_BATCH_ENTRIES, Receipt, ReceiveOptions, SqsClient};
@@ -44,7 +46,8 @@ pub(super) struct Leases {
     pub(super) client: SqsClient,
     pub(super) queue: String,
     table: Mutex<LeaseTable<Receipt>>,
-    moved: MovedIds,
+    pub(super) moved: MovedIds,
+    spool: Mutex<MessageSpool>,
     started: (Instant, SystemTime),
     /// Each receive in flight has a read lock.
     receives: RwLock<()>,
@@ -69,6 +72,7 @@ impl Leases {
             queue: queue.to_owned(),
             table: Mutex::new(LeaseTable::new()),
             moved,
+            spool: Mutex::default(),
             started: (Instant::now(), SystemTime::now()),
             receives: RwLock::default(),
             acknowledged: watch::Sender::default(),
@@ -78,6 +82,17 @@ impl Leases {
         });
         tokio::spawn(leases.clone().renew_then_release());
         (leases, end.drop_guard())
+    }
+
+    /// Copies the messages of all later polls.
+    pub(super) fn set_spool(&self, spool: MessageSpool) {
+        *lock(&self.spool) = spool;
+    }
+
+    /// Returns whether the next polls will bring all held messages again.
+    pub(super) async fn rewind(&self) -> bool {
+        let _no_receives = self.receives.write().await;
+        lock(&self.spool).rewind()
     }
 
     /// The monotonic clock stops while a laptop sleeps, but leases don't.
@@ -121,6 +136,10 @@ impl Leases {
         if self.end.is_cancelled() || self.renewal_refusal.get().is_some() {
             return Err(self.lapse_error());
         }
+        let messages = lock(&self.spool).take(max).map_err(|_| self.lapse_error())?;
+        if !messages.is_empty() {
+            return Ok(PollResult { messages, is_empty: false, may_hide_others: false });
+        }
         let asked_at = self.now();
         let options = ReceiveOptions { max, lease: LEASE, wait: POLL_WAIT };
         let batch = self.client.receive(&self.queue, options).await?;
@@ -136,6 +155,7 @@ impl Leases {
                 messages.push(message);
             }
         }
+        lock(&self.spool).add(&messages);
         self.delete_batch(moved).await?;
         Ok(PollResult { messages, is_empty, may_hide_others: batch.may_hide_others })
     }

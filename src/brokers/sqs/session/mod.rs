@@ -20,6 +20,7 @@ use self::consumer::{PassConsumer, SharedChannel};
 use self::publisher::Publisher;
 use self::sender::{BatchSender, PublishRequest};
 use super::client::SqsClient;
+use super::kept_read::KeptRead;
 use super::leases::{IdHash, Leases, MovedIds, lock};
 use super::queue::SqsQueue;
 use super::reader::read_refusal;
@@ -47,6 +48,7 @@ pub(super) struct SessionSetup {
     /// `None` for a discard that keeps no originals.
     pub(super) watch: Option<Arc<TargetWatch>>,
     pub(super) moved: MovedIds,
+    pub(super) kept: KeptRead,
 }
 
 pub(super) struct SqsSession {
@@ -86,8 +88,8 @@ impl SqsSession {
     }
 
     fn start_pass(&self) -> Arc<LeasedPass> {
-        let SessionSetup { client, queue, watch, moved } = self.setup.clone();
-        let (leases, release_on_drop) = Leases::start(client, &queue, moved);
+        let SessionSetup { client, queue, watch, moved, kept } = self.setup.clone();
+        let (leases, release_on_drop) = kept.take().unwrap_or_else(|| Leases::start(client, &queue, moved));
         let (publishes, requests) = mpsc::unbounded_channel();
         let pass = Arc::new(LeasedPass {
             leases: leases.clone(),
@@ -239,7 +241,8 @@ impl TransferSession for SqsSession {
     fn open_queue(&self) -> BoxFuture<'_, Result<Box<dyn DeadLetterQueue>, BrokerError>> {
         Box::pin(async move {
             self.end_pass().await;
-            let queue = SqsQueue::open(self.setup.client.clone(), &self.setup.queue).await?;
+            let queue =
+                SqsQueue::open(self.setup.client.clone(), &self.setup.queue, self.setup.kept.clone()).await?;
             Ok(Box::new(queue) as Box<dyn DeadLetterQueue>)
         })
     }

@@ -1,0 +1,60 @@
+//! Passes the leases of a plan's read on to the first pass of its run, which saves two of five requests.
+
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+
+use tokio_util::sync::DropGuard;
+
+use super::leases::{LEASE, Leases, MessageSpool, MovedIds, lock};
+use crate::replay::run::RunPace;
+
+/// Clones share their state.
+#[derive(Clone, Default)]
+pub(super) struct KeptRead(Arc<Mutex<KeptReadState>>);
+
+#[derive(Default)]
+struct KeptReadState {
+    /// For the next read.
+    spool: MessageSpool,
+    leases: Option<(Arc<Leases>, DropGuard)>,
+}
+
+impl KeptRead {
+    pub(super) fn request(&self, directory: &Path) {
+        lock(&self.0).spool = MessageSpool::create(directory);
+    }
+
+    pub(super) fn take_spool(&self) -> MessageSpool {
+        std::mem::take(&mut lock(&self.0).spool)
+    }
+
+    pub(super) fn keep(&self, leases: Arc<Leases>, release_on_drop: DropGuard) {
+        lock(&self.0).leases = Some((leases, release_on_drop));
+    }
+
+    pub(super) fn take(&self) -> Option<(Arc<Leases>, DropGuard)> {
+        lock(&self.0).leases.take()
+    }
+
+    /// Releases the messages unless the run is quick. Returns the set that all passes of the run must share.
+    pub(super) async fn prepare_run(&self, pace: &RunPace) -> MovedIds {
+        let leases = lock(&self.0).leases.as_ref().map(|(leases, _)| leases.clone());
+        if let Some(leases) = leases.filter(|leases| ends_before_renewal(leases.count(), pace)) {
+            return leases.moved.clone();
+        }
+        self.release().await;
+        MovedIds::default()
+    }
+
+    pub(super) async fn release(&self) {
+        if let Some((leases, _)) = self.take() {
+            leases.release().await;
+        }
+    }
+}
+
+/// Renewals would cost more than the second read.
+fn ends_before_renewal(messages: u64, pace: &RunPace) -> bool {
+    let is_steady = pace.pause.is_zero() && pace.ramp.is_none();
+    is_steady && messages <= u64::from(pace.per_second) * (LEASE / 2).as_secs()
+}

@@ -122,7 +122,8 @@ async fn partial_discard_of_a_group_and_its_restore_warn_about_the_order() {
     orders.run("replay", &discard).succeeds().has("out of order");
     orders.run("restore", &["archive.jsonl"]).succeeds().has("out of order");
     assert_eq!(take_by_group(&orders).await, ["a-second", "a-first"]);
-    orders.run("restore", &["archive.jsonl"]).succeeds().lacks("out of order");
+    // The count is now zero, as it would be if it were late.
+    orders.run("restore", &["archive.jsonl"]).succeeds().has("out of order");
 }
 
 #[tokio::test]

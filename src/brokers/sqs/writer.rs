@@ -16,8 +16,9 @@ use crate::replay::sqs::{MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarget,
 const LOSES_OWN_HEADERS: &str = "the message has no room for Redrive's attribute, so it loses its source queue and \
 its replay count: a replay may need --to";
 
-const FOLLOWS_NEWER_MESSAGES: &str = "the FIFO queue is not known to be empty, and the message goes behind any newer \
-ones of its group: a replay would deliver that group out of order";
+/// Also for a count of zero, which can be a minute old.
+const FOLLOWS_NEWER_MESSAGES: &str = "if the FIFO queue has newer messages of its group, the message goes behind \
+them, and a replay would deliver that group out of order";
 
 pub(super) struct SqsWriter {
     client: SqsClient,
@@ -55,8 +56,7 @@ impl QueueWriter for SqsWriter {
 
     fn warning(&self, exported: &Message) -> Option<&'static str> {
         if self.queue.is_fifo {
-            let may_have_messages = self.queue.counts.is_none_or(|counts| counts.total() > 0);
-            return may_have_messages.then_some(FOLLOWS_NEWER_MESSAGES);
+            return Some(FOLLOWS_NEWER_MESSAGES);
         }
         is_fifo(SqsView::of(&exported.properties)?.queue_arn)
             .then_some("the message is from a FIFO queue, and a standard queue does not keep its order")

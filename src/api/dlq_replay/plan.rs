@@ -74,6 +74,12 @@ impl From<PlannedOffsets> for EndOffsets {
 }
 
 impl ReplayPlan {
+    /// Whether an error has ended the plan before it counted its selection. `matching` is then no count.
+    pub(crate) fn is_uncounted(&self) -> bool {
+        let has_error = self.findings.iter().any(|finding| finding.severity == Severity::Error);
+        has_error && self.matching == 0 && self.expected_duration.is_none()
+    }
+
     /// The largest variants of a cause; empty unless it has several.
     pub(crate) fn variants_of(&self, cause_id: &str) -> impl Iterator<Item = &VariantCount> {
         self.variants.iter().filter(move |variant| cause_of_id(&variant.id) == cause_id)

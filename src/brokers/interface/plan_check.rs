@@ -1,5 +1,7 @@
 //! A broker's part of a plan.
 
+use std::time::Duration;
+
 use futures::future::BoxFuture;
 
 use super::error::BrokerError;
@@ -10,6 +12,11 @@ use crate::replay::plan::preflight::PreflightFinding;
 /// The objects that a run would touch, as the broker has them. Nothing is written.
 pub(crate) trait PlanCheck: Send + Sync {
     fn facts(&self) -> &PlanFacts;
+
+    /// How long a failing message takes to return to a leased queue, if that is known.
+    fn failure_time(&self) -> Option<Duration> {
+        None
+    }
 
     /// The findings about these objects. `selected` is `None` if the queue was not read, and `outgoing` describes the
     /// messages that would be published.

@@ -1,5 +1,7 @@
 //! Checks the queues or the function that a run touches, for its plan and again before its start.
 
+use std::time::Duration;
+
 use futures::future::{BoxFuture, ready};
 
 use super::client::SqsClient;
@@ -82,6 +84,10 @@ impl SqsPlanCheck {
 impl PlanCheck for SqsPlanCheck {
     fn facts(&self) -> &PlanFacts {
         &self.facts
+    }
+
+    fn failure_time(&self) -> Option<Duration> {
+        self.watch.as_ref()?.failure_time()
     }
 
     fn findings<'a>(

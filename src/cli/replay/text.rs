@@ -188,11 +188,19 @@ pub(super) fn dry_run(operation: ReplayOperation) -> String {
     format!("This is a dry run: {}.\n", nothing_done(operation))
 }
 
-fn overview(replay: &DlqReplay, plan: &ReplayPlan) -> String {
+/// The operation, with the numbers that the plan knows.
+fn planned_counts(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     let operation = replay.spec.operation();
+    let mut out = String::new();
+    if plan.is_uncounted() {
+        row(&mut out, "Operation", &worded_effect(operation, operation.verb()));
+        if plan.in_queue > 0 {
+            row(&mut out, "In the queue", &number(plan.in_queue));
+        }
+        row(&mut out, "Selected", "not counted, because a check has failed");
+        return out;
+    }
     let most = most(replay, plan);
-    let mut out = head(replay);
-    out.push('\n');
     row(&mut out, "Operation", &planned_action(operation, &[(replay, plan)]));
     row(&mut out, "In the queue", &number(plan.in_queue));
     let limited = match operation {
@@ -202,8 +210,14 @@ fn overview(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     };
     let bound = if plan.has_unseen_messages() { "at least " } else { "" };
     row(&mut out, "Selected", &format!("{bound}{}{limited}", number(plan.matching)));
+    out
+}
+
+fn overview(replay: &DlqReplay, plan: &ReplayPlan) -> String {
+    let operation = replay.spec.operation();
+    let mut out = format!("{}\n{}", head(replay), planned_counts(replay, plan));
     if let Some(expected) = plan.expected_duration {
-        // With leased reads, the replay guard waits for its first test.
+        // With leased reads, the replay guard also reads the queue, and waits for a backlog of the target.
         let may_take_longer = replay.spec.is_adaptive() || capabilities().has_leased_reads;
         let (name, bound) = if may_take_longer { ("Takes", "at least ") } else { ("Takes about", "") };
         row(&mut out, name, &format!("{bound}{}", units::span(expected.as_millis())));

@@ -235,8 +235,8 @@ pub(super) fn plan(replay: &DlqReplay) -> Markup {
     html! {
         section.card { h2 { "Plan" } @if let Some(plan) = plan {
             (facts([
-                ("Operation", Some(html! { b { @if replay.spec.edit().is_some() { "Edit and replay" } @else { (capitalized(&verb(replay.spec.operation()))) } " " (bound(replay)) (counted(expected(replay, plan), "message")) } })),
-                ("Selected", Some(html! { b { @if plan.has_unseen_messages() { "at least " } (number(plan.matching)) } " of " (counted(plan.in_queue, "message")) (worded(" in the queue")) small { (scope(replay, plan)) } })),
+                ("Operation", Some(html! { b { @if replay.spec.edit().is_some() { "Edit and replay" } @else { (capitalized(&verb(replay.spec.operation()))) } @if !plan.is_uncounted() { " " (bound(replay)) (counted(expected(replay, plan), "message")) } } })),
+                ("Selected", (!plan.is_uncounted()).then(|| html! { b { @if plan.has_unseen_messages() { "at least " } (number(plan.matching)) } " of " (counted(plan.in_queue, "message")) (worded(" in the queue")) small { (scope(replay, plan)) } })),
                 ("Made", Some(ago(Some(seconds(&plan.made))))),
                 ("Expires", expiry(replay, plan)),
                 ("Causes", (!plan.causes.is_empty()).then(|| html! { @for cause in &plan.causes { div {
@@ -244,7 +244,7 @@ pub(super) fn plan(replay: &DlqReplay) -> Markup {
                     @for variant in plan.variants_of(&cause.id) { small { (number(variant.count)) " " (variant.description()) " " code { (variant.id) } } }
                 } } })),
                 ("Target", (!plan.routes.is_empty()).then(|| html! { (plan.routes.join(", ")) })),
-                ("Duration", plan.expected_duration.map(|duration| html! { @if replay.spec.is_adaptive() { "at least " } @else { "about " } (duration) })),
+                ("Duration", plan.expected_duration.map(|duration| html! { @if replay.spec.is_adaptive() || capabilities().has_leased_reads { "at least " } @else { "about " } (duration) })),
                 ("Hash", Some(html! { code title=(plan.hash) { (truncate(&plan.hash, 12)) } })),
             ]))
             @for finding in &plan.findings {

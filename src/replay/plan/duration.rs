@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::replay::run::RunPace;
+use crate::replay::run::{RunGuard, RunPace};
 
 /// The time for that many messages: the ramp, then the full rate, and a pause after each batch
 /// but the last. The ramp grows while messages move, not in pauses.
@@ -13,6 +13,23 @@ pub fn expected(messages: u64, pace: &RunPace) -> Duration {
     }
     let pauses = (messages - 1) / u64::from(pace.batch.max(1));
     moving(messages, pace).saturating_add(times(pace.pause, pauses))
+}
+
+/// The shortest waits of the replay guard for a leased queue: after its first test, and after the last message.
+/// `units` are the messages that move, or their groups if a test takes whole groups.
+pub(crate) fn guard_waits(
+    units: u64,
+    failure_time: Duration,
+    guard: &RunGuard,
+    time_left: Duration,
+) -> Duration {
+    if units == 0 || guard.wait_for_returns.is_zero() {
+        return Duration::ZERO;
+    }
+    let wait = failure_time + guard.wait_for_returns;
+    let test = if units > u64::from(guard.canary.messages) { wait } else { Duration::ZERO };
+    let last = if test + failure_time > time_left { guard.wait_for_returns } else { wait };
+    test + last
 }
 
 fn moving(messages: u64, pace: &RunPace) -> Duration {
@@ -53,8 +70,10 @@ fn times(span: Duration, count: u64) -> Duration {
 
 #[cfg(test)]
 mod tests {
+    use rstest::rstest;
+
     use super::*;
-    use crate::replay::run::RunRamp;
+    use crate::replay::run::{RunCanary, RunRamp};
 
     fn pace(per_second: u32, batch: u32, pause: u64, ramp: Option<(u32, u64, u32)>) -> RunPace {
         let ramp =
@@ -92,5 +111,31 @@ mod tests {
         let longest = pace(1, 1, u64::MAX / 1_000, Some((1, u64::MAX / 1_000, 2)));
         assert!(expected(u64::MAX, &longest) > Duration::from_secs(1));
         assert!(expected(u64::MAX, &pace(0, 0, 1, None)) > Duration::from_secs(1));
+    }
+
+    #[rstest]
+    #[case::test_and_end(6, 10, 3_600, 200)]
+    #[case::too_few_for_a_test(5, 10, 3_600, 100)]
+    #[case::last_failure_beyond_the_deadline(6, 10, 150, 110)]
+    #[case::no_wait_for_returns(6, 0, 3_600, 0)]
+    #[case::nothing_moves(0, 10, 3_600, 0)]
+    fn guard_waits_for_failures_that_take_90_seconds(
+        #[case] units: u64,
+        #[case] wait_for_returns: u64,
+        #[case] time_left: u64,
+        #[case] wanted: u64,
+    ) {
+        let guard = RunGuard {
+            stop_on_return_percent: 20,
+            sample: 50,
+            min_returns: 10,
+            canary: RunCanary { messages: 5, after: Duration::ZERO, tries: 1 },
+            pause_above_target_depth: None,
+            require_consumers: true,
+            max_unroutable: 1,
+            wait_for_returns: Duration::from_secs(wait_for_returns),
+        };
+        let waits = guard_waits(units, Duration::from_secs(90), &guard, Duration::from_secs(time_left));
+        assert_eq!(waits.as_secs(), wanted);
     }
 }

@@ -140,6 +140,10 @@ impl SeenGroups {
         )
     }
 
+    pub(crate) fn count_planned(&self) -> usize {
+        self.groups.values().filter(|group| group.is_planned).count()
+    }
+
     pub(crate) fn planned_names(&self) -> Option<String> {
         self.names(|group| group.is_planned)
     }

@@ -18,7 +18,7 @@ use self::findings::{
 };
 pub(crate) use self::worker_plan::WorkerPlan;
 use super::clock;
-use crate::api::{MAX_PLAN_ITEMS, ReplayPlan, Time};
+use crate::api::{Duration, MAX_PLAN_ITEMS, ReplayOperation, ReplayPlan, Time};
 use crate::brokers::interface::{
     CoveredScan, DeadLetterQueue, MessageVisitor, OpenOptions, PlanCheck, PlanFacts, ScanError,
 };
@@ -28,6 +28,7 @@ use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::message_groups::GroupScope;
 use crate::replay::plan::counts::SelectionCounter;
+use crate::replay::plan::duration::guard_waits;
 use crate::replay::plan::messages::PlannedMessages;
 use crate::replay::plan::preflight::{
     COLLIDING_IDS_CHECK, NO_CONSUMER_CHECK, PlannedRead, PreflightFinding, with_message_findings,
@@ -177,6 +178,8 @@ pub(crate) async fn complete_plan(
     let Some(CountedSelection { counter, coverage }) = counted else {
         return Ok(NewPlan { shown, messages: None });
     };
+    shown.expected_duration =
+        shown.expected_duration.map(|paced| add_guard_waits(paced, run, check, &counter));
     shown.findings.extend(check_coverage(&coverage, &shown));
     if let Some(names) = counter.groups.planned_names() {
         let groups = counter.groups.to_stored_list();
@@ -186,6 +189,24 @@ pub(crate) async fn complete_plan(
     let messages = counter.planned_messages(limits.messages);
     shown.bind_to(messages.as_ref());
     Ok(NewPlan { shown, messages: messages.map(Arc::new) })
+}
+
+fn add_guard_waits(
+    paced: Duration,
+    run: &RunSettings,
+    check: &dyn PlanCheck,
+    counter: &SelectionCounter,
+) -> Duration {
+    let Some(failure_time) = check.failure_time().filter(|_| run.operation() == ReplayOperation::Replay)
+    else {
+        return paced;
+    };
+    let groups = counter.groups.count_planned();
+    let units = if groups > 0 { groups } else { counter.movable() };
+    let units = (units as u64).min(run.limits.messages.unwrap_or(u64::MAX));
+    let waits =
+        guard_waits(units, failure_time, &run.guard, run.limits.deadline.saturating_sub(paced.to_std()));
+    Duration::from_secs((paced.to_std() + waits).as_secs().cast_signed())
 }
 
 fn check_selection(

@@ -22,6 +22,7 @@ use crate::replay::run::RunFence;
 use crate::replay::search::{SearchGaps, TextSearch};
 use crate::replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use crate::replay::setting_names::SettingNames;
+use crate::replay::sqs::is_sqs_message;
 
 /// The maximum number of omitted headers that a summary names.
 const MAX_OMITTED: usize = 10;
@@ -35,7 +36,9 @@ pub(crate) struct ExportSummary {
     pub(crate) counts: ReadCounts,
     /// Listed fingerprints for which no message was read.
     pub(crate) missing_fingerprints: u64,
-    /// Messages to which the selection can't be applied.
+    /// Messages of SQS that may have failed in the selected period.
+    pub(crate) without_failure_time: u64,
+    /// Other messages to which the selection can't be applied.
     pub(crate) unjudged: u64,
     /// Messages that match, and have failed in the queue of another pipeline.
     pub(crate) of_other_queues: u64,
@@ -195,6 +198,9 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
             SelectionAnswer::No => {}
             SelectionAnswer::OtherQueue => summary.of_other_queues += 1,
             SelectionAnswer::Unjudged(UnjudgedBy::Queue) => summary.work_queue_unknown += 1,
+            SelectionAnswer::Unjudged(UnjudgedBy::Age) if is_sqs_message(&selected.properties) => {
+                summary.without_failure_time += 1;
+            }
             SelectionAnswer::Unjudged(_) => summary.unjudged += 1,
         }
     }

@@ -17,7 +17,9 @@ use crate::api::{
 use crate::replay::body_traits::BodyTrait;
 use crate::replay::cause::{self, MAX_SELECTED_CAUSES};
 use crate::replay::fingerprint::Fingerprint;
+use crate::replay::run::RunFence;
 use crate::replay::search::TextSearch;
+use crate::replay::selection::Criteria;
 use crate::topology::names::shell_word;
 
 pub(super) const NEWEST_FIRST: &str = "newest";
@@ -181,6 +183,21 @@ impl MessageFilter {
         index: &'a MessageIndex,
         now: Timestamp,
     ) -> Result<Vec<(usize, &'a MessageRow)>, FilterError> {
+        self.rows_by_age(index, now, Some(true))
+    }
+
+    /// The number of rows that are left out only because their time of failure is unknown.
+    pub(super) fn count_unknown_ages(&self, index: &MessageIndex, now: Timestamp) -> usize {
+        self.rows_by_age(index, now, None).map_or(0, |rows| rows.len())
+    }
+
+    /// The rows that match the other fields, and for which [`Criteria::fits_period`] gives `answer`.
+    fn rows_by_age<'a>(
+        &self,
+        index: &'a MessageIndex,
+        now: Timestamp,
+        answer: Option<bool>,
+    ) -> Result<Vec<(usize, &'a MessageRow)>, FilterError> {
         let Selection { headers, fingerprints, newer_than, older_than, .. } = self.criteria()?;
         if let Some(name) = headers.keys().find(|name| !index.has_header(name)) {
             return Err(if index.queue.frameworks.is_failure_header(name) {
@@ -207,17 +224,25 @@ impl MessageFilter {
         let mut take = |row: &MessageRow| {
             wanted.get_mut(&row.fingerprint).filter(|count| **count > 0).map(|count| *count -= 1).is_some()
         };
-        let now = self.at.unwrap_or(now).as_second().unsigned_abs();
+        let fence = RunFence { count: 0, time: self.at.unwrap_or(now).as_second().unsigned_abs() * 1_000 };
+        let period = Criteria {
+            newer_than: newer_than.map(Duration::to_std),
+            older_than: older_than.map(Duration::to_std),
+            ..Criteria::default()
+        };
         let is_match = |(position, row): &(usize, &MessageRow)| {
-            let age = row.time.map(|time| std::time::Duration::from_secs(now.saturating_sub(time)));
+            let fits_age = if self.has_age() {
+                period.fits_period(row.time, row.earliest_failure, fence)
+            } else {
+                Some(true)
+            };
             has_content[*position]
                 && self.scan.is_none_or(|scan| index.arrivals.scan_of(*position) <= scan)
                 && (self.cause.is_empty() || row.has_cause(&self.cause))
                 && (self.id.is_empty() || row.id.as_deref().map(str::trim) == Some(self.id.trim()))
                 && (self.group.is_empty() || *row.routing_key == *self.group)
                 && (self.header.is_empty() || row.headers.iter().any(|header| **header == self.header))
-                && newer_than.is_none_or(|most| age.is_some_and(|age| age < most.to_std()))
-                && older_than.is_none_or(|least| age.is_some_and(|age| age > least.to_std()))
+                && fits_age == answer
                 && (fingerprints.is_empty() || take(row))
         };
         Ok(index.rows.iter().enumerate().filter(is_match).collect())
@@ -357,6 +382,7 @@ mod tests {
     use super::*;
     use crate::actions::readable_queue::ReadableQueue;
     use crate::replay::message::Message;
+    use crate::replay::sqs::{Arn, ReceivedMessage};
 
     const NOW: Timestamp = Timestamp::constant(1_000, 0);
 
@@ -393,6 +419,7 @@ mod tests {
                 key: None,
                 error: error.into(),
                 time: Some(time),
+                earliest_failure: None,
                 headers: [header.into()].into(),
                 routing_key: "".into(),
                 attempts: None,
@@ -510,5 +537,28 @@ mod tests {
             .unwrap_err()
             .to_string();
         assert!(error.contains(remedy), "{error}");
+    }
+
+    #[rstest]
+    #[case("newer=90s", 1, 0)]
+    #[case("newer=30s", 0, 1)]
+    #[case("older=90s", 0, 0)]
+    #[case("older=30s", 0, 1)]
+    fn age_of_a_message_that_was_sent_to_sqs_a_minute_ago_needs_proof(
+        #[case] query: &str,
+        #[case] shown: usize,
+        #[case] unknown: usize,
+    ) {
+        let arn = |queue| format!("arn:aws:sqs:eu-west-1:111122223333:{queue}");
+        let received = ReceivedMessage {
+            sent_at: Some(940_000),
+            source_arn: Some(arn("orders")),
+            ..ReceivedMessage::default()
+        };
+        let mut index = MessageIndex::new(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), 0);
+        index.add(received.into_message(&Arn::parse(&arn("q")).unwrap()));
+        let filter = serde_urlencoded::from_str::<MessageFilter>(query).unwrap();
+        assert_eq!(filter.rows(&index, NOW).unwrap().len(), shown);
+        assert_eq!(filter.count_unknown_ages(&index, NOW), unknown);
     }
 }

@@ -27,6 +27,7 @@ use crate::replay::framework::redelivery_warning;
 use crate::replay::message::{Message, truncate};
 use crate::replay::record::is_record;
 use crate::replay::search::{SearchGaps, SearchableText};
+use crate::replay::selection::earliest_failure;
 use crate::replay::sqs::{MissingTarget, SqsView, is_sqs_message, missing_target};
 use crate::replay::statistics::MessageStatistics;
 use crate::replay::{body, origin};
@@ -60,6 +61,8 @@ pub(super) struct MessageRow {
     pub(super) error: Arc<str>,
     /// The time of the failure, in seconds since 1970.
     pub(super) time: Option<u64>,
+    /// A lower bound for an unknown `time`.
+    pub(super) earliest_failure: Option<u64>,
     pub(super) attempts: Option<u64>,
     pub(super) has_unknown_queue: bool,
     /// Whether the index has its complete, decoded body. Only such a body has traits.
@@ -278,6 +281,7 @@ impl MessageIndex {
                 .share(truncate(key.as_deref().unwrap_or(origin::arrival(message).1), MAX_HEADER_BYTES)),
             error: self.share(&error),
             time,
+            earliest_failure: earliest_failure(message),
             attempts: self.queue.failure_context().attempts(message),
             has_unknown_queue: self.queue.failure_context().has_unknown_queue(message),
             has_whole_body: false,

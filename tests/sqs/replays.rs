@@ -109,11 +109,15 @@ async fn user_names_a_queue_by_its_arn_and_learns_what_a_time_means() {
     orders.sqs.create_source("bills", orders.dlq).await;
     orders.dead_letter(&["order"]).await;
 
-    orders.replay(&["--older-than=1h"]).fails().has("records no time of failure");
+    let period = "--failed-before=2100-01-01T00:00:00Z";
+    orders.replay(&[period]).fails().has("records no time of failure");
+    orders.run("export", &[period]).has("properties.timestamp < SECONDS_SINCE_1970");
+    let by_sending = orders.run("export", &["--expression=properties.timestamp < 4102444800"]).succeeds();
+    assert_eq!(by_sending.out.lines().count(), 1);
     orders
         .replay(&["--newer-than=1h", "--to", &orders.sqs.arn("bills")])
         .succeeds()
-        .has("records no time of failure");
+        .lacks("records no time of failure");
 
     assert_eq!(sorted_bodies(&orders.sqs.take("bills").await), ["order"]);
 }

@@ -24,7 +24,7 @@ use crate::replay::plan::groups::{GroupMember, MemberVerdict, SeenGroups};
 use crate::replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES};
 use crate::replay::plan::writers::is_target_unverified;
 use crate::replay::run::RunFence;
-use crate::replay::selection::{CompiledSelection, SelectionAnswer};
+use crate::replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use crate::replay::setting_names::SettingNames;
 use crate::replay::sqs::{is_sqs_message, missing_target};
 use crate::replay_worker::clock;
@@ -381,6 +381,9 @@ impl MessageVisitor for TargetAssignment {
         let fingerprint = Fingerprint::of(&message);
         match self.selection.select_next(&message, fingerprint, self.fence) {
             SelectionAnswer::Yes => return self.assign(message, fingerprint),
+            SelectionAnswer::Unjudged(UnjudgedBy::Age) if is_sqs_message(&message.properties) => {
+                self.unplanned.without_failure_time += 1;
+            }
             SelectionAnswer::Unjudged(_) => {
                 self.unplanned.unjudged += 1;
                 self.unplanned.schema_failure =

@@ -24,7 +24,7 @@ use crate::replay::coverage::ReadCoverage;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::messages::MAX_LOCAL_TOPIC_PLAN;
 use crate::replay::plan::preflight::NO_CONSUMER_CHECK;
-use crate::replay::plan::writers::{time_finding, unverified_target_finding};
+use crate::replay::plan::writers::unverified_target_finding;
 use crate::replay::rewrite::header;
 use crate::replay::run::{ReplayTarget, RunFence};
 use crate::replay::selection::{CompiledSelection, Criteria};
@@ -186,13 +186,12 @@ impl PartPlanner {
             && part.replay.finding(TARGET_MISSING_CHECK).is_some()
     }
 
-    /// The findings that the counter of a part can't make, because it knows neither the selection nor the other queues.
+    /// The findings that the counter of a part can't make, because it does not know the other queues.
     fn writer_findings(&self, target: &str, messages: &AssignedMessages) -> Vec<Finding> {
         let sources = self.surroundings.attribution.queue_routes().work_queues;
         let unverified = unverified_target_finding(target, messages.unverified)
             .filter(|_| sources.iter().all(|source| source != target));
-        let time = (messages.counter.may_lack_times() && self.criteria.selects_by_time()).then(time_finding);
-        unverified.iter().chain(&time).map(Finding::of).collect()
+        unverified.iter().map(Finding::of).collect()
     }
 
     fn start_assignment(

@@ -7,6 +7,7 @@ use crate::replay::coverage::CoverageGap;
 use crate::replay::edit::EditFailure;
 use crate::replay::plan::groups::{BLOCKED_ADVICE, LATE_ADVICE};
 use crate::replay::plan::preflight::SUPERSEDED_ADVICE;
+use crate::replay::selection::UNRECORDED_TIME_ADVICE;
 use crate::replay::setting_names::SettingNames;
 use crate::replay::sqs::MissingTarget;
 
@@ -22,7 +23,9 @@ pub(crate) struct UnplannedMessages {
     /// All other messages, in a replay to the origin.
     pub(super) not_collected: u64,
     pub(super) still_unroutable: u64,
-    /// Messages to which the selection can't be applied.
+    /// Messages of SQS that may have failed in the selected period.
+    pub(crate) without_failure_time: u64,
+    /// Other messages to which the selection can't be applied.
     pub(crate) unjudged: u64,
     /// Why the first of them with a schema is not decoded.
     pub(crate) schema_failure: Option<SchemaFailure>,
@@ -77,6 +80,7 @@ impl UnplannedMessages {
                     "stay, because their work queue is unknown or deleted{or_hidden}: replay the others first, or {choose_target}"
                 ),
             ),
+            (self.without_failure_time, &format!("stay, because {UNRECORDED_TIME_ADVICE}")),
             (unjudged, "stay, because they lack the time, reason or value that the selection needs"),
             (too_many, &format!("stay, because they don't fit into one plan: {repeat}")),
             (unread, &format!("were not read: {}", names.scan_limit_remedy())),

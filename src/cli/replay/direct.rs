@@ -35,7 +35,6 @@ use crate::cli::wording::{capabilities, worded};
 use crate::cli::{CommandError, print};
 use crate::replay::key::KeyLocation;
 use crate::replay::plan::named_target::TargetNameError;
-use crate::replay::plan::writers::MEANING_OF_TIME;
 use crate::replay::setting_names::SettingNames;
 use crate::topology::names::shell_word;
 
@@ -245,9 +244,6 @@ async fn review_and_run(
     let replays: Vec<&DlqReplay> = direct.parts.iter().map(|part| &part.replay).collect();
     let untouched = |why: &str| refuse_start(spec, why);
     if replays.is_empty() {
-        if capabilities().has_leased_reads && arguments.select.selects_by_time() {
-            eprintln!("note: {MEANING_OF_TIME}");
-        }
         chosen.report_omissions(&arguments.broker).await;
     }
     match direct.refusal() {

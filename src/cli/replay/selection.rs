@@ -15,6 +15,7 @@ use crate::cli::wording::worded;
 use crate::replay::cause;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::search::TextSearch;
+use crate::replay::selection::UNRECORDED_TIME_ADVICE;
 
 /// The maximum number of messages to read without `--scan-limit`, as in a replay.
 const DEFAULT_SCAN_LIMIT: u64 = 1_000_000;
@@ -126,10 +127,6 @@ impl SelectionArguments {
         self.search.clone().map(|search| search.with_whole_word(self.whole_word))
     }
 
-    pub(in crate::cli) fn selects_by_time(&self) -> bool {
-        self.older_than.or(self.newer_than).is_some() || self.failed_after.or(self.failed_before).is_some()
-    }
-
     /// Fails for a selector that no message of this broker can match.
     pub(in crate::cli) fn refuse_inapplicable(&self, broker: Capabilities) -> Result<(), BrokerAccessError> {
         check_message_ids(broker, &self.message_ids)?;
@@ -197,7 +194,8 @@ pub(in crate::cli) fn scan_limit(select: &Selection) -> u64 {
 
 /// Why a scan may have missed messages that the user wants.
 pub(in crate::cli) fn selection_gaps(summary: &ExportSummary, participle: &str) -> Vec<String> {
-    let ExportSummary { missing_fingerprints, unjudged, work_queue_unknown, .. } = summary;
+    let ExportSummary { missing_fingerprints, unjudged, without_failure_time, work_queue_unknown, .. } =
+        summary;
     let gaps = [
         (*missing_fingerprints > 0, format!("{missing_fingerprints} of the listed fingerprints were not found in the queue")),
         (
@@ -208,6 +206,10 @@ pub(in crate::cli) fn selection_gaps(summary: &ExportSummary, participle: &str) 
         (
             *unjudged > 0,
             format!("{unjudged} messages are not {participle}, because the selection can't be applied to them"),
+        ),
+        (
+            *without_failure_time > 0,
+            format!("{without_failure_time} messages are not {participle}, because {UNRECORDED_TIME_ADVICE}"),
         ),
     ];
     let unsearched = summary.search_gaps.describe().into_iter().map(|gap| format!("not searched: {gap}"));

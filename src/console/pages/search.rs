@@ -257,9 +257,7 @@ impl QueueSearch {
             }));
         }
         if self.filter.has_age() {
-            let any_age = MessageFilter { newer: String::new(), older: String::new(), ..self.filter.clone() };
-            let count =
-                any_age.rows(index, self.now).iter().flatten().filter(|(_, row)| row.time.is_none()).count();
+            let count = self.filter.count_unknown_ages(index, self.now);
             gaps.extend(
                 (count > 0).then(|| {
                     format!("{} without a failure time (choose any age)", counted(count, "message"))

@@ -251,11 +251,7 @@ impl SelectionCounter {
         MessageDecision::Leave(KeptReason::NotSelected)
     }
 
-    pub(crate) fn may_lack_times(&self) -> bool {
-        self.has_attributes && self.groups.is_empty()
-    }
-
-    /// The findings about groups, writers and times. `ready` is the depth of the queue.
+    /// The findings about groups and writers. `ready` is the depth of the queue.
     pub(crate) fn findings(&self, ready: Option<u64>, names: SettingNames) -> Vec<PreflightFinding> {
         let selection = self.classifier.selection();
         let mut findings =
@@ -263,9 +259,6 @@ impl SelectionCounter {
         let split = self.groups.describe_split(selection, names);
         findings.extend(split.map(|why| PreflightFinding::error("GroupSplit", why)));
         findings.extend(writers::input_findings(&self.input_warnings));
-        findings.extend(
-            (self.may_lack_times() && selection.criteria().selects_by_time()).then(writers::time_finding),
-        );
         if self.counts.left.get(&KeptReason::Unmovable) == Some(&self.overfull) {
             findings.push(writers::overfull_finding(self.overfull));
         }

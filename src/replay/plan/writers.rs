@@ -14,14 +14,6 @@ pub(super) const UNMOVABLE_CHECK: &str = "Unmovable";
 const LOSES_RECORD: &str = "the queue receives only the requestPayload of a Lambda destination's record, without its \
     error and its function: to copy whole records, export and restore them";
 
-pub(crate) const MEANING_OF_TIME: &str = "a redrive policy records no time of failure, except in a FIFO queue. Its \
-    messages are selected only if their time of sending proves that they have failed in the period. To select by that \
-    time itself, compare properties.timestamp in an expression";
-
-pub(crate) fn time_finding() -> PreflightFinding {
-    PreflightFinding::info("TimeOfSending", MEANING_OF_TIME.to_owned())
-}
-
 /// How the target would get another input than at its first attempt.
 pub(super) fn replay_warning(writer: DeadLetterWriter, sent: &Outgoing) -> Option<&'static str> {
     // A message that is only set aside keeps its record, and so its writer.

@@ -17,6 +17,7 @@ use jiff::Timestamp;
 pub use expression::{Expression, ExpressionError};
 
 use self::schedule::{RecoverySchedule, RecoveryScope};
+pub(crate) use self::unrecorded::{UNRECORDED_TIME_ADVICE, earliest_failure};
 use super::cause::{Cause, CauseVariant, earlier_id};
 use super::error_type;
 use super::failure::{Failure, FailureContext};
@@ -311,10 +312,7 @@ impl CompiledSelection {
         if !self.criteria.selects_by_time() {
             return Some(true);
         }
-        let Some(failed) = self.failure_time(message) else {
-            return self.fits_age_by_sending(message, fence);
-        };
-        Some(self.criteria.is_old_enough(failed, fence) && self.criteria.is_recent_enough(failed, fence))
+        self.criteria.fits_period(self.frameworks.failure_time(message), earliest_failure(message), fence)
     }
 
     /// Whether a message has failed after the selected period.

@@ -1,23 +1,46 @@
 //! What a selection may conclude where SQS records no time or place of a failure.
 
-use super::CompiledSelection;
+use jiff::Timestamp;
+
+use super::{CompiledSelection, Criteria};
 use crate::replay::message::Message;
-use crate::replay::run::{RunFence, from_epoch_millis};
+use crate::replay::run::RunFence;
 use crate::replay::sqs::{MissingTarget, SqsView, function_name, is_sqs_message, return_target};
 
-impl CompiledSelection {
-    /// A redrive policy has moved the message at some time after it was sent. `None` if the answer depends on that time.
-    pub(super) fn fits_age_by_sending(&self, message: &Message, fence: RunFence) -> Option<bool> {
-        // A restored message has no source, and was sent after its failure.
-        let view = SqsView::of(&message.properties).filter(|view| view.source_arn.is_some())?;
-        let sent = from_epoch_millis(view.sent_at?);
-        if !self.criteria.is_old_enough(sent, fence) {
+/// Why a selection by time leaves out a message of SQS. Continues "because".
+pub(crate) const UNRECORDED_TIME_ADVICE: &str = "a redrive policy records no time of failure: select by the time of \
+    sending instead, with the expression 'properties.timestamp < SECONDS_SINCE_1970' or its opposite";
+
+/// When a message was sent, in seconds since 1970, if a redrive policy has moved it at some later time.
+pub(crate) fn earliest_failure(message: &Message) -> Option<u64> {
+    // A restored message has no source, and was sent after its failure.
+    let view = SqsView::of(&message.properties).filter(|view| view.source_arn.is_some())?;
+    Some(view.sent_at? / 1_000)
+}
+
+impl Criteria {
+    /// Whether a failure is in the selected period, by its `time` or else by [`earliest_failure`]. `None` if neither
+    /// decides that.
+    pub(crate) fn fits_period(
+        &self,
+        time: Option<u64>,
+        earliest: Option<u64>,
+        fence: RunFence,
+    ) -> Option<bool> {
+        let to_timestamp = |second: u64| Timestamp::from_second(second.cast_signed()).ok();
+        if let Some(failed) = time.and_then(to_timestamp) {
+            return Some(self.is_old_enough(failed, fence) && self.is_recent_enough(failed, fence));
+        }
+        let earliest = earliest.and_then(to_timestamp)?;
+        if !self.is_old_enough(earliest, fence) {
             return Some(false);
         }
-        let has_end = self.criteria.older_than.is_some() || self.criteria.failed_before.is_some();
-        (!has_end && self.criteria.is_recent_enough(sent, fence)).then_some(true)
+        let has_end = self.older_than.is_some() || self.failed_before.is_some();
+        (!has_end && self.is_recent_enough(earliest, fence)).then_some(true)
     }
+}
 
+impl CompiledSelection {
     /// The dead letter of an unnamed function does not belong to a work queue.
     pub(super) fn is_of_other_function(&self, message: &Message) -> bool {
         self.missing_target(message) == Some(MissingTarget::UnnamedFunction)
@@ -45,7 +68,6 @@ mod tests {
     use rstest::rstest;
 
     use super::*;
-    use crate::replay::selection::Criteria;
     use crate::replay::sqs::{Arn, ReceivedMessage};
 
     #[rstest]

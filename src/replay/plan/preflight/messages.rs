@@ -9,6 +9,7 @@ use super::{
 };
 use crate::replay::classifier::UnjudgedMessages;
 use crate::replay::run::KeptReason;
+use crate::replay::selection::UNRECORDED_TIME_ADVICE;
 use crate::replay::setting_names::{NamedSetting, SettingNames};
 
 /// Bytes that a replay may add to the headers, names included: ids and counts, and the origin
@@ -31,7 +32,7 @@ pub(super) fn check(
     found.0.extend(counts.failure_route.clone());
     check_compatibility(counts, names, found);
     check_edit(counts, found);
-    check_unselected(counts, names, found);
+    check_unselected(read, counts, names, found);
     check_room(read, counts, found);
     let ready = read.ready.unwrap_or_default();
     if counts.examined >= asked.scan_limit && ready > counts.examined {
@@ -146,7 +147,12 @@ fn check_edit(counts: &SelectionCounts, found: &mut PreflightFindings) {
 }
 
 /// Messages that the selection leaves although its author may expect them to move.
-fn check_unselected(counts: &SelectionCounts, names: SettingNames, found: &mut PreflightFindings) {
+fn check_unselected(
+    read: PlannedRead,
+    counts: &SelectionCounts,
+    names: SettingNames,
+    found: &mut PreflightFindings,
+) {
     let mut count = |check, count, message: &str| warn(found, check, count, message);
     count(
         OTHER_QUEUES_CHECK,
@@ -161,7 +167,7 @@ fn check_unselected(counts: &SelectionCounts, names: SettingNames, found: &mut P
         counts.left.get(&KeptReason::Superseded).copied().unwrap_or_default(),
         SUPERSEDED_ADVICE,
     );
-    count("UnknownAge", counts.unjudged.without_time, &describe_unknown_age(names));
+    count("UnknownAge", counts.unjudged.without_time, &describe_unknown_age(read, names));
     count(
         "UnknownReason",
         counts.unjudged.without_death,
@@ -198,7 +204,10 @@ fn check_unselected(counts: &SelectionCounts, names: SettingNames, found: &mut P
     }
 }
 
-fn describe_unknown_age(names: SettingNames) -> String {
+fn describe_unknown_age(read: PlannedRead, names: SettingNames) -> String {
+    if read.has_attributes {
+        return format!("stay, because {UNRECORDED_TIME_ADVICE}");
+    }
     let older_than = names.short_name(NamedSetting::OLDER_THAN);
     let newer_than = names.short_name(NamedSetting::NEWER_THAN);
     let failed_after = names.short_name(NamedSetting::FAILED_AFTER);

@@ -23,8 +23,7 @@ pub(super) struct Connection {
     pub(super) config: SdkConfig,
     pub(super) credentials: Arc<CredentialCache>,
     pub(super) sqs: aws_sdk_sqs::Client,
-    /// The client, and the URL of the service.
-    pub(super) lambda: OnceCell<(reqwest::Client, String)>,
+    pub(super) lambda: OnceCell<reqwest::Client>,
 }
 
 impl Connection {

@@ -71,13 +71,8 @@ impl SqsClient {
         let path = invocation_path(address.account.as_deref(), invocation.function).ok_or_else(missing)?;
         let connection = self.connect().await.map_err(CallFailure::Unprepared)?;
         let credentials = connection.credentials.current().await.map_err(CallFailure::Unprepared)?;
-        let prepare = || async {
-            Ok::<_, CallFailure>((
-                http_client()?,
-                find_lambda_url(&connection.config, &address.region).await?,
-            ))
-        };
-        let (http, base_url) = connection.lambda.get_or_try_init(prepare).await?;
+        let http = connection.lambda.get_or_try_init(|| async { http_client() }).await?;
+        let base_url = find_lambda_url(&connection.config, &address.region);
         let url = format!("{}{path}", base_url.trim_end_matches('/'));
         let request = signed_request(http, &url, &address.region, credentials, invocation);
         let response = request.ok_or(CallFailure::Misconfigured)?.send().await?;

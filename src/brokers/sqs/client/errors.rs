@@ -44,7 +44,9 @@ impl AwsError {
             "InvalidParameterValue" if message.contains("ReceiptHandle") => {
                 (INVALID_RECEIPT, "the lease has ended")
             }
-            INVALID_RECEIPT | "MessageNotInflight" => (INVALID_RECEIPT, "the lease has ended"),
+            INVALID_RECEIPT | "InvalidIdFormat" | "MessageNotInflight" => {
+                (INVALID_RECEIPT, "the lease has ended")
+            }
             // Lambda's own text quotes the payload.
             code @ "InvalidRequestContent" => (code, "Lambda can't parse the payload as JSON"),
             code => (code, message),
@@ -58,6 +60,13 @@ impl AwsError {
     pub(super) fn kind(&self) -> AwsErrorKind {
         match self.code.as_str() {
             code if code.contains("Throttl") || self.status == 429 => AwsErrorKind::Throttled,
+            // The SDK repeats these whatever their status.
+            "TooManyRequests"
+            | "RequestLimitExceeded"
+            | "BandwidthLimitExceeded"
+            | "LimitExceeded"
+            | "SlowDown" => AwsErrorKind::Throttled,
+            "RequestTimeout" => AwsErrorKind::Internal,
             "InvalidClientTokenId"
             | "UnrecognizedClient"
             | "InvalidAccessKeyId"
@@ -249,5 +258,15 @@ mod tests {
         let text =
             failure.into_broker_error(AwsCall::Send("orders"), "eu-west-1", "ann".to_owned()).to_string();
         assert!(text.contains(wanted) && !text.contains("private"), "{text}");
+    }
+
+    #[rstest]
+    #[case("RequestThrottled", AwsErrorKind::Throttled)]
+    #[case("RequestLimitExceeded", AwsErrorKind::Throttled)]
+    #[case("RequestTimeoutException", AwsErrorKind::Internal)]
+    #[case("InvalidIdFormat", AwsErrorKind::InvalidEntry)]
+    #[case("OverLimit", AwsErrorKind::TooManyHidden)]
+    fn code_decides_the_kind_of_an_error_with_status_400(#[case] code: &str, #[case] kind: AwsErrorKind) {
+        assert_eq!(AwsError::new(400, code, "").kind(), kind);
     }
 }

@@ -17,43 +17,53 @@ const NO_SURVEY: &str = "SQS has no surveys, because each read hides messages, c
 const NO_RECOVERY: &str = "SQS has no recovery, because each read hides messages, counts as a receive and can clear your alarms: leave out recovery, and run redrive replay";
 const TARGETS_NOT_ALLOWED: &str = "broker.sqs.replayTargets has no effect without Queue in replayPolicy.allowedTargets: add it, or leave out the list";
 
-/// The form of a name. The pattern means the same in CEL and in Rust.
-struct NameFormat {
-    pattern: &'static str,
-    refusal: &'static str,
+const QUEUE_PATTERN: &str = "[A-Za-z0-9_-]{1,80}|[A-Za-z0-9_-]{1,75}[.]fifo";
+const FUNCTION_PATTERN: &str = "function:[A-Za-z0-9_-]{1,64}(:[A-Za-z0-9_-]{1,128})?";
+
+enum NameFormat {
+    /// It becomes part of a host name.
+    Region,
+    Role,
+    Queue,
+    Target,
 }
 
-/// A region becomes part of a host name.
-const REGION: NameFormat = NameFormat {
-    pattern: "^([a-z]{2}|eusc)(-[a-z]{1,16}){1,2}-[0-9]{1,2}$",
-    refusal: "is not a region: write its code, such as eu-west-1",
-};
-const ROLE: NameFormat = NameFormat {
-    pattern: "^arn:aws(-[a-z]+)*:iam::[0-9]{12}:role/[A-Za-z0-9+=,.@_/-]+$",
-    refusal: "is not the ARN of a role: write arn:aws:iam::ACCOUNT:role/NAME",
-};
-const QUEUE: NameFormat = NameFormat {
-    pattern: "^([A-Za-z0-9_-]{1,80}|[A-Za-z0-9_-]{1,75}[.]fifo)$",
-    refusal: "needs the name of a queue, without URL or ARN: write at most 80 ASCII letters, digits, hyphens and underscores, including any suffix .fifo",
-};
-const TARGET: NameFormat = NameFormat {
-    pattern: "^([A-Za-z0-9_-]{1,80}|[A-Za-z0-9_-]{1,75}[.]fifo|function:[A-Za-z0-9_-]{1,64}(:[A-Za-z0-9_-]{1,128})?)$",
-    refusal: "names no queue or Lambda function: write the queue's name without URL or ARN, function:NAME or function:NAME:ALIAS",
-};
-
 impl NameFormat {
+    /// It means the same in CEL and in Rust.
+    fn pattern(&self) -> String {
+        match self {
+            Self::Region => "^([a-z]{2}|eusc)(-[a-z]{1,16}){1,2}-[0-9]{1,2}$".to_owned(),
+            Self::Role => "^arn:aws(-[a-z]+)*:iam::[0-9]{12}:role/[A-Za-z0-9+=,.@_/-]+$".to_owned(),
+            Self::Queue => format!("^({QUEUE_PATTERN})$"),
+            Self::Target => format!("^({QUEUE_PATTERN}|{FUNCTION_PATTERN})$"),
+        }
+    }
+
+    fn refusal(&self) -> &'static str {
+        match self {
+            Self::Region => "is not a region: write its code, such as eu-west-1",
+            Self::Role => "is not the ARN of a role: write arn:aws:iam::ACCOUNT:role/NAME",
+            Self::Queue => {
+                "needs the name of a queue, without URL or ARN: write at most 80 ASCII letters, digits, hyphens and underscores, including any suffix .fifo"
+            }
+            Self::Target => {
+                "names no queue or Lambda function: write the queue's name without URL or ARN, function:NAME or function:NAME:ALIAS"
+            }
+        }
+    }
+
     fn to_cel(&self, value: &str) -> String {
-        format!("{value}.matches('{}')", self.pattern)
+        format!("{value}.matches('{}')", self.pattern())
     }
 
     fn to_rule(&self, path: &str) -> (String, String) {
         let rule = format!("!({}) || {}", has(path), self.to_cel(&format!("self.{path}")));
-        (rule, format!("{path} {}", self.refusal))
+        (rule, format!("{path} {}", self.refusal()))
     }
 
     fn check(&self, path: &str, name: &str) -> Option<Problem> {
-        let is_valid = Regex::new(self.pattern).is_ok_and(|pattern| pattern.is_match(name));
-        (!is_valid).then(|| problem(path, self.refusal))
+        let is_valid = Regex::new(&self.pattern()).is_ok_and(|pattern| pattern.is_match(name));
+        (!is_valid).then(|| problem(path, self.refusal()))
     }
 }
 
@@ -72,12 +82,18 @@ pub(super) fn add_rules(spec: &mut Schema) {
         (format!("!({} && self.deadLetter.survey)", has("deadLetter.survey")), NO_SURVEY.to_owned()),
         ("!has(self.recovery)".to_owned(), NO_RECOVERY.to_owned()),
         (for_each_target(allows_queue), TARGETS_NOT_ALLOWED.to_owned()),
-        REGION.to_rule("broker.sqs.region"),
-        ROLE.to_rule("broker.sqs.roleArn"),
-        TARGET.to_rule("source.queue.name"),
-        (QUEUE.to_cel(DEAD_LETTER_NAME), format!("deadLetter.name {}", QUEUE.refusal)),
-        QUEUE.to_rule("replayPolicy.originalsQueue"),
-        (for_each_target(TARGET.to_cel("name")), format!("broker.sqs.replayTargets {}", TARGET.refusal)),
+        NameFormat::Region.to_rule("broker.sqs.region"),
+        NameFormat::Role.to_rule("broker.sqs.roleArn"),
+        NameFormat::Target.to_rule("source.queue.name"),
+        (
+            NameFormat::Queue.to_cel(DEAD_LETTER_NAME),
+            format!("deadLetter.name {}", NameFormat::Queue.refusal()),
+        ),
+        NameFormat::Queue.to_rule("replayPolicy.originalsQueue"),
+        (
+            for_each_target(NameFormat::Target.to_cel("name")),
+            format!("broker.sqs.replayTargets {}", NameFormat::Target.refusal()),
+        ),
     ];
     RULES.add_to(spec, rules);
 }
@@ -104,12 +120,14 @@ impl RetryPipelineSpec {
     fn malformed_names(&self, sqs: &SqsBroker) -> Vec<Problem> {
         let originals = self.replay_policy.as_ref().and_then(|policy| policy.originals_queue.as_ref());
         let problems = [
-            REGION.check("broker.sqs.region", &sqs.region),
-            sqs.role_arn.as_ref().and_then(|role| ROLE.check("broker.sqs.roleArn", role)),
-            TARGET.check("source.queue.name", &self.source.queue.name),
-            QUEUE.check("deadLetter.name", &self.dead_letter_name()),
-            originals.and_then(|queue| QUEUE.check("replayPolicy.originalsQueue", queue)),
-            sqs.replay_targets.iter().find_map(|name| TARGET.check("broker.sqs.replayTargets", name)),
+            NameFormat::Region.check("broker.sqs.region", &sqs.region),
+            sqs.role_arn.as_ref().and_then(|role| NameFormat::Role.check("broker.sqs.roleArn", role)),
+            NameFormat::Target.check("source.queue.name", &self.source.queue.name),
+            NameFormat::Queue.check("deadLetter.name", &self.dead_letter_name()),
+            originals.and_then(|queue| NameFormat::Queue.check("replayPolicy.originalsQueue", queue)),
+            sqs.replay_targets
+                .iter()
+                .find_map(|name| NameFormat::Target.check("broker.sqs.replayTargets", name)),
         ];
         problems.into_iter().flatten().collect()
     }

@@ -20,7 +20,7 @@ impl GroupKey {
         ordered_group(message).map(Self::of_name)
     }
 
-    pub(super) fn of_name(name: &str) -> Self {
+    pub(crate) fn of_name(name: &str) -> Self {
         let digest = Sha256::digest(name);
         Self(Fingerprint(u64::from_be_bytes(std::array::from_fn(|index| digest[index]))))
     }

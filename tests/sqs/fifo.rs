@@ -61,7 +61,7 @@ async fn selection_that_splits_a_group_is_refused() {
 async fn limit_includes_unseen_messages_and_leaves_the_end_of_the_group() {
     let orders = with_groups(&[("a", 25)]).await;
 
-    orders.replay(&["--limit=14", FAST]).succeeds().has("limit of 14");
+    orders.replay(&["--limit=14", FAST]).succeeds().has("limit of 14").has("a group may be split");
 
     assert_has(&orders, orders.queue, &[("a", 0..14)]).await;
     assert_has(&orders, orders.dlq, &[("a", 14..25)]).await;
@@ -89,7 +89,7 @@ async fn message_that_the_target_rejects_is_not_overtaken() {
         Effect::FailEntries { containing: "a-13", code: "InvalidParameterValue", sender_fault: true };
     orders.sqs.inject(Injection::new("SendMessageBatch", rejection)).await;
 
-    orders.replay(&[FAST]).fails();
+    orders.replay(&[FAST]).fails().has("a group may be split");
 
     assert_has(&orders, orders.queue, &[("a", 0..13)]).await;
     assert_has(&orders, orders.dlq, &[("a", 13..18)]).await;
@@ -144,6 +144,26 @@ async fn other_groups_follow_a_passed_test() {
     orders.run("replay", &GUARDED).succeeds().has("the test messages have moved").has("Moved 21");
 
     assert_has(&orders, orders.dlq, &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn pause_after_a_passed_test_leaves_every_group_in_order() {
+    let names = Vec::from_iter(('a'..='t').map(String::from));
+    let orders = Orders::create_fifo().await;
+    orders.dead_letter_messages(&Vec::from_iter(names.iter().flat_map(|name| group(name, 0..7)))).await;
+    let mut received = 0;
+    let _consumer = orders.sqs.consume(orders.queue, move |_| {
+        received += 1;
+        received <= 7
+    });
+
+    let flags = [&GUARDED[..4], &["--rate=5", "--canary-after=1s", "--canary-tries=1"]].concat();
+    orders.run("replay", &flags).fails().has("of 7 test messages came back");
+
+    let mut left = orders.sqs.take(orders.dlq).await;
+    left.sort_by_key(|message| message.system["MessageGroupId"].clone());
+    assert_eq!(left.len(), 133);
+    assert!(left.is_sorted_by_key(|message| message.body.clone()), "{left:?}");
 }
 
 #[tokio::test]

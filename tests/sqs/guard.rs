@@ -61,6 +61,19 @@ async fn failures_after_the_test_are_counted_by_their_ids() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn failures_after_the_test_stop_a_replay_that_is_shorter_than_the_delay_of_counts() {
+    let orders = orders_with(200, 10).await;
+    let mut received = 0;
+    let _consumer = orders.sqs.consume(orders.queue, move |_| {
+        received += 1;
+        received <= 5
+    });
+    let flags = [&GUARDED[..], &["--rate=8", "--canary-after=1s"]].concat();
+    orders.run("replay", &flags).fails().has("test messages came back").has("not reached before the end");
+    assert_eq!(orders.take_left().await.len(), 195);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn failures_after_the_test_stop_the_replay() {
     if !full("a replay that outlasts the delay of SQS's counts") {
         return;
@@ -182,4 +195,12 @@ async fn planned_messages_that_another_reader_takes_are_reported_as_not_found() 
         .has("198 of 200")
         .has("2 were not found")
         .lacks("no longer in the queue");
+}
+
+#[tokio::test]
+async fn plan_includes_the_waits_and_counts_nothing_for_a_missing_target() {
+    let orders = orders_with(6, 0).await;
+    orders.sqs.set_attributes(orders.queue, &[("VisibilityTimeout", "50")]).await;
+    orders.run("replay", &["--dry-run"]).succeeds().has("Takes at least 2m");
+    orders.replay(&["--to=queue:missing"]).fails().has("Selected not counted").lacks("In the queue 0");
 }

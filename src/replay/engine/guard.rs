@@ -4,16 +4,16 @@
 //! counts its own messages among them. If too many of its own have returned, it waits, and then tests with a few
 //! messages (canary).
 
+mod begun_groups;
 mod leased;
 mod sent_test;
-mod test_groups;
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use self::begun_groups::BegunGroups;
 use self::leased::LeasedGuard;
 use self::sent_test::SentTest;
-use self::test_groups::TestGroups;
 use super::event::{CommandNumber, EngineCommand, ReturnCount};
 use super::options::PendingTest;
 use super::outbox::Outbox;
@@ -28,6 +28,8 @@ const MAX_WATCH: Duration = Duration::from_secs(30);
 enum GuardState {
     /// Messages move normally.
     Open,
+    /// The replay guard has tripped on so many arrivals. Only the groups that have begun still move, before the count.
+    CompletingGroups(u64),
     /// Arrivals suggest failures. `request` is the count of returned messages, and its time.
     Counting {
         arrivals: SuspectArrivals,
@@ -108,7 +110,7 @@ pub(super) struct GuardStateMachine {
     /// Whether the last count includes messages that may be other failures.
     is_estimate: bool,
     leased: Option<LeasedGuard>,
-    test_groups: TestGroups,
+    begun_groups: BegunGroups,
 }
 
 impl GuardStateMachine {
@@ -124,7 +126,7 @@ impl GuardStateMachine {
             next_count: (0, Duration::ZERO),
             is_estimate: false,
             leased: None,
-            test_groups: TestGroups::default(),
+            begun_groups: BegunGroups::default(),
         }
     }
 
@@ -183,7 +185,7 @@ impl GuardStateMachine {
     pub(super) fn begin_pass(&mut self, moved: u64, now: Duration) {
         if let Some(leased) = &mut self.leased {
             leased.begin_pass();
-            self.test_groups.begin_pass();
+            self.begun_groups.begin_pass();
             // Late counts show no usual rate of arrivals, and can't be compared between passes.
             self.replay_guard = ReplayGuard::new(0.0);
         }
@@ -192,7 +194,7 @@ impl GuardStateMachine {
 
     pub(super) fn on_publish(&mut self) {
         self.leased.iter_mut().for_each(LeasedGuard::on_publish);
-        if !self.tests_groups()
+        if !self.moves_groups()
             && let GuardState::Testing { unsent } = &mut self.state
         {
             *unsent -= 1;
@@ -209,8 +211,12 @@ impl GuardStateMachine {
             && is_due
             && let Some(arrivals) = self.replay_guard.trips(guard)
         {
-            self.state =
-                GuardState::Counting { arrivals: SuspectArrivals::DuringSample(arrivals), request: None };
+            self.state = match self.moves_groups() {
+                true => GuardState::CompletingGroups(arrivals),
+                false => {
+                    GuardState::Counting { arrivals: SuspectArrivals::DuringSample(arrivals), request: None }
+                }
+            };
             return true;
         }
         false
@@ -250,7 +256,7 @@ impl GuardStateMachine {
         self.await_returns(guard, outbox, now);
         let since = self.count_since;
         match &mut self.state {
-            GuardState::Open | GuardState::Testing { .. } => {}
+            GuardState::Open | GuardState::CompletingGroups(_) | GuardState::Testing { .. } => {}
             GuardState::AwaitingReturns(test) if test.needs_checks => return GuardDemand::Watch,
             GuardState::AwaitingReturns(_) => return GuardDemand::Count,
             GuardState::Counting { request, .. } => {
@@ -265,7 +271,7 @@ impl GuardStateMachine {
                 }
                 self.state = GuardState::Testing { unsent: guard.canary.messages.max(1) };
                 self.leased.iter_mut().for_each(LeasedGuard::begin_test);
-                self.test_groups.begin_test();
+                self.begun_groups.begin_test();
             }
             GuardState::Watching(test) => {
                 if test.checked < test.until {

@@ -12,7 +12,7 @@ use super::event::{Tag, TargetQueueState};
 use super::options::DrainedRead;
 use super::phase::{AfterPass, EnginePhase};
 use crate::replay::message_groups::GroupKey;
-use crate::replay::replay_guard::DepthCheck;
+use crate::replay::replay_guard::{DepthCheck, are_too_many};
 use crate::replay::run::{from_epoch_millis, millis};
 
 impl Engine {
@@ -47,7 +47,7 @@ impl Engine {
     }
 
     pub(super) fn describe_wait_for_consumer(&self) -> String {
-        if self.guard.tests_groups() {
+        if self.guard.moves_groups() {
             return format!(
                 "the target is deeper than before the test messages: their groups are slow, fail batch after batch, or have no consumer. Check the consumers, or use {}",
                 self.options.names.without_consumers()
@@ -82,7 +82,37 @@ impl Engine {
         } else if self.phase == EnginePhase::Moving
             && self.guard.trips_on_leases(check, &self.pass, guard, now)
         {
-            self.begin_settling(AfterPass::Idle, now);
+            if self.guard.moves_groups() {
+                self.hold_unbegun_groups();
+            } else {
+                self.begin_settling(AfterPass::Idle, now);
+            }
+        }
+    }
+
+    /// Whether enough messages can come back to pause the run before its waiting messages have moved.
+    pub(super) fn can_pause_for_returns(&self) -> bool {
+        let waiting = self.flow.waiting.len() as u64;
+        self.options.extent.leased().is_some_and(|run| run.failure_time.is_some())
+            && !self.guard.is_testing()
+            && waiting > 0
+            && are_too_many(self.progress.moved() + self.flow.unsettled + waiting, &self.controls.guard)
+    }
+
+    /// Records the group of the message that is published next.
+    pub(super) fn begin_next_group(&mut self) {
+        if let Some(group) = self.flow.waiting.front().and_then(|tag| self.pass.groups.remove(tag)) {
+            self.guard.begin_group(group);
+        }
+    }
+
+    fn hold_unbegun_groups(&mut self) {
+        for tag in std::mem::take(&mut self.flow.waiting) {
+            if self.pass.groups.get(&tag).is_none_or(|group| self.guard.admit(*group, &self.controls.guard)) {
+                self.flow.waiting.push_back(tag);
+            } else {
+                self.pass.hold(tag, &mut self.outbox);
+            }
         }
     }
 

@@ -261,6 +261,7 @@ impl Engine {
                     is_moving && group.is_none_or(|group| self.guard.admit(group, &self.controls.guard));
                 if pass.on_delivery((tag, bytes, decision), may_move, progress, outbox) {
                     flow.waiting.push_back(tag);
+                    pass.groups.extend(group.map(|group| (tag, group)));
                 }
             }
             EngineEvent::Cancelled => pass.on_cancelled(),
@@ -531,6 +532,7 @@ impl Engine {
         self.check_queues(now);
         self.advance_flow(now);
         while self.may_publish(now) {
+            self.begin_next_group();
             self.flow.publish_next(&mut self.pass, &mut self.outbox, now);
             self.checkpoints.on_publish();
             self.guard.on_publish();
@@ -538,6 +540,7 @@ impl Engine {
         }
         // No confirm follows a discard.
         self.flow.record(self.controls.pace.window, &mut self.outbox, now);
+        self.pass.awaits_returns = self.can_pause_for_returns();
         if self.pass.is_drained(self.flow.waiting.is_empty() && self.flow.is_settled()) {
             self.pass.cancel(&mut self.outbox);
         }
@@ -644,7 +647,7 @@ impl Engine {
             Some(AfterPass::Finish)
         } else if is_read && self.pass.is_out_of_memory {
             Some(self.renew_pass())
-        } else if is_read && self.guard.complete_test_groups() {
+        } else if is_read && self.guard.complete_groups() {
             Some(AfterPass::Idle)
         } else {
             is_read.then_some(AfterPass::Finish)

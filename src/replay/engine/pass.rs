@@ -76,8 +76,10 @@ pub(super) struct Pass {
     pub(super) consumer: PassConsumer,
     pub(super) ledger: Ledger,
     pub(super) memory: MessageMemory,
-    /// The groups of the selected messages whose deliveries are about to follow.
+    /// The groups of the selected messages that are not published yet.
     pub(super) groups: HashMap<Tag, GroupKey>,
+    /// Whether the consumer outlasts the selected messages, to receive those that fail again.
+    pub(super) awaits_returns: bool,
     leased: Option<LeasedPass>,
 }
 
@@ -228,8 +230,8 @@ impl Pass {
         }
         let channel = self.consumer.channel;
         let prefetch = u64::from(self.consumer.prefetch);
-        if (is_settled || self.is_read()) && (self.is_leased() || self.can_cancel_in_order(progress.requeued))
-        {
+        let is_done = if self.awaits_returns { self.counts.read >= self.limit } else { self.is_read() };
+        if (is_settled || is_done) && (self.is_leased() || self.can_cancel_in_order(progress.requeued)) {
             self.cancel(outbox);
         } else if self.consumer.held >= prefetch && self.ledger.held_on(channel) >= prefetch {
             self.ledger.seal(channel);

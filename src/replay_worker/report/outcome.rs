@@ -12,6 +12,10 @@ use crate::replay_worker::store::RequestedEnd;
 /// What is known about planned messages that a leased queue has not delivered.
 const NOT_FOUND: &str = "were not found (hidden or taken by another reader, or expired)";
 
+/// No read shows where a group ends, so a run that ends early can't tell whether it has split one.
+const MAY_BE_SPLIT: &str =
+    "a group may be split: its rest is then still in the queue, ahead of any messages that fail again";
+
 pub(in crate::replay_worker) fn outcome(reason: ReplayReason, message: &str) -> ProgressOutcome {
     ProgressOutcome { result: reason, message: shortened(message), finished: now() }
 }
@@ -100,7 +104,12 @@ pub(in crate::replay_worker) fn with_counts(
         .returned
         .map(|count| format!("; {bound}{count} had failed again by then"))
         .unwrap_or_default();
-    if progress.fence.is_none() { ended } else { with(ended, &(counts(plan, progress) + &returned)) }
+    if progress.fence.is_none() {
+        return ended;
+    }
+    let ended = with(ended, &(counts(plan, progress) + &returned));
+    let has_moved = progress.moved() + progress.under_way > 0;
+    if plan.shown.moves_groups() && has_moved { with(ended, MAY_BE_SPLIT) } else { ended }
 }
 
 /// The outcome of a run that has reached its fence or its limit.
@@ -152,7 +161,7 @@ fn at_end_of_groups(ended: &ReplayOutcome, plan: &WorkerPlan, progress: &ReplayP
     } else if let Some(limit) = plan.limit().filter(|limit| possibly_moved >= *limit) {
         with(
             outcome(ReplayReason::Completed, &counts),
-            &format!("the groups have moved up to the limit of {limit}"),
+            &format!("the groups have moved up to the limit of {limit}; {MAY_BE_SPLIT}"),
         )
     } else {
         outcome(ReplayReason::Completed, &counts)

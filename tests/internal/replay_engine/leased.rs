@@ -239,3 +239,53 @@ fn other_dead_letters_cause_a_read_but_no_pause() {
     assert_eq!(replay.finish(), ReplayOutcome::Completed);
     assert_eq!(replay.scans, 2);
 }
+
+#[test]
+fn pass_that_holds_all_planned_messages_pauses_at_the_first_returns() {
+    let mut setup = setup();
+    setup.controls.pace.window = 1_000;
+    let queue = LeasedQueue { fails: Some(|_| true), ..queue(1_200, 0) };
+    let mut replay = LeasedReplay::new(queue, setup, untested(Some(1_200)));
+    run_until_paused(&mut replay);
+    // 900 messages move before the first one has failed.
+    assert!(replay.moved() < 950, "{}", replay.moved());
+    assert_eq!(replay.scans, 0);
+}
+
+fn guarded_groups(groups: usize, size: usize) -> LeasedReplay {
+    let visible = (0..groups).flat_map(|group| repeat_n(DeadLetter::InGroup(group), size)).collect();
+    let queue = LeasedQueue { visible, ..queue(0, 0) };
+    LeasedReplay::new(queue, setup(), LeasedRun { tests_first: true, ..untested(None) })
+}
+
+#[rstest]
+fn pause_splits_no_group(#[values(false, true)] delivers_returns_first: bool, #[values(7, 131)] size: usize) {
+    let mut replay = guarded_groups(3_000 / size, size);
+    replay.queue.delivers_returns_first = delivers_returns_first;
+    replay.queue.fails = Some(|publish| publish > 200);
+    let why = run_until_paused(&mut replay);
+    assert!(why.contains("of the last 50 messages came back"), "{why}");
+    assert_eq!(replay.moved() % size as u64, 0);
+
+    replay.queue.fails = None;
+    assert_eq!(replay.finish(), ReplayOutcome::Completed);
+}
+
+#[rstest]
+fn test_of_groups_waits_while_its_returns_grow(#[values(false, true)] keeps_failing: bool) {
+    let mut replay = guarded_groups(2, 100);
+    replay.run_until(|replay| replay.engine.test_end().is_some());
+    replay.queue.visible.extend((1..=5).map(DeadLetter::ReturnOf));
+    replay.run_until(|replay| replay.scans == 1);
+    replay.queue.visible.extend((6..=10).map(DeadLetter::ReturnOf));
+    let counted = replay.now + FAILURE_TIME + MINUTE + MARGIN;
+    replay.run_until(|replay| replay.now >= counted);
+    assert_eq!((replay.moved(), replay.engine.activity(replay.now)), (100, Activity::Canary));
+
+    if keeps_failing {
+        replay.queue.visible.extend((11..=20).map(DeadLetter::ReturnOf));
+        assert_eq!(run_until_paused(&mut replay), "up to 100 test messages have failed again");
+    } else {
+        assert_eq!(replay.finish(), ReplayOutcome::Completed);
+    }
+}

@@ -7,6 +7,7 @@ use crate::replay::engine::{
     DrainedRead, Engine, EngineCommand, EngineEvent, EngineOptions, LeasedRun, MessageAction, ReadExtent,
     ReturnCount, Setup, Tag, TargetQueueState,
 };
+use crate::replay::message_groups::GroupKey;
 use crate::replay::outcome::{ReplayOutcome, RunEnd};
 use crate::replay::run::KeptReason;
 
@@ -15,6 +16,8 @@ pub(super) const FAILURE_TIME: Duration = Duration::from_secs(90);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum DeadLetter {
     Selected,
+    /// A selected message of the group with this number.
+    InGroup(usize),
     Other,
     ReturnOf(u64),
 }
@@ -138,8 +141,11 @@ impl LeasedReplay {
         self.held.insert(tag, letter);
         self.deliveries += 1;
         self.engine.observe_returns(publish_of(letter));
+        if let DeadLetter::InGroup(group) = letter {
+            self.engine.observe_group(tag, Some(GroupKey::of_name(&group.to_string())));
+        }
         let decision = match letter {
-            DeadLetter::Selected => MessageAction::Publish { over_limit: false },
+            DeadLetter::Selected | DeadLetter::InGroup(_) => MessageAction::Publish { over_limit: false },
             _ => MessageAction::Leave { why: KeptReason::NotSelected, name: None },
         };
         Some(EngineEvent::Read { tag, bytes: 100, decision })
@@ -190,7 +196,7 @@ impl LeasedReplay {
                 for (_, letter) in
                     self.held.extract_if(.., |tag, _| tag.channel == channel && numbers.contains(&tag.number))
                 {
-                    assert_eq!(letter, DeadLetter::Selected);
+                    assert!(matches!(letter, DeadLetter::Selected | DeadLetter::InGroup(_)));
                     self.acks += 1;
                 }
             }

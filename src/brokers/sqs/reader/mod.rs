@@ -126,6 +126,11 @@ impl Reader {
         }
     }
 
+    /// Continues a drained read, for messages that arrive later.
+    pub(super) fn poll_again(&mut self) {
+        self.pace.poll_again();
+    }
+
     async fn check_queue(&mut self) -> Result<(), ScanError> {
         self.settings = check_readable(&self.leases.client, &self.leases.queue).await?;
         self.checked_at = Instant::now();

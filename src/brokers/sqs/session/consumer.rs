@@ -69,8 +69,11 @@ impl PassConsumer {
                 },
             };
             let _ = self.output.report_drained(drained).await;
-            let Some(acknowledged) = drained.after_acks else { return Ok(()) };
-            self.wait_for_acknowledgements(acknowledged + 1).await;
+            match drained.after_acks {
+                Some(acknowledged) => self.wait_for_acknowledgements(acknowledged + 1).await,
+                // Moved messages can come back until the engine cancels the consumer.
+                None => reader.poll_again(),
+            }
         }
     }
 

@@ -127,11 +127,19 @@ impl SqsSession {
     }
 
     /// The count is only a hint for the replay guard. It includes hidden messages, so that leases don't change it.
-    fn record_count(&self, queue: &QueueSettings) -> u64 {
-        let count = queue.counts.map_or(0, QueueCounts::total);
+    fn record_count(&self, queue: &QueueSettings) -> Result<u64, BrokerError> {
+        let count = require_count(&queue.name, queue.counts)?;
         *lock(&self.last_count) = Some((Instant::now(), count));
-        count
+        Ok(count)
     }
+}
+
+/// Without a count, failed test messages could pass unnoticed. The error is transient, so the run pauses and asks again.
+fn require_count(queue: &str, counts: Option<QueueCounts>) -> Result<u64, BrokerError> {
+    counts.map(QueueCounts::total).ok_or_else(|| BrokerError::ServerError {
+        action: format!("count the messages of queue {queue:?} (SQS reports no count)"),
+        status: 200,
+    })
 }
 
 /// A run does not wait for a missing permission: only a new attempt would show it, and without the permission to
@@ -156,7 +164,7 @@ impl TransferSession for SqsSession {
         Box::pin(async move {
             self.end_pass().await;
             let queue = self.setup.client.describe(&self.setup.queue).await?;
-            self.record_count(&queue);
+            self.record_count(&queue)?;
             read_refusal(&queue).map_or(Ok(()), |why| Err(ScanError::Failed(why)))
         })
     }
@@ -170,7 +178,7 @@ impl TransferSession for SqsSession {
             let last = *lock(&self.last_count);
             match last {
                 Some((read_at, count)) if read_at.elapsed() < COUNT_INTERVAL => Ok(count),
-                _ => Ok(self.record_count(&self.setup.client.describe(&self.setup.queue).await?)),
+                _ => self.record_count(&self.setup.client.describe(&self.setup.queue).await?),
             }
         })
     }
@@ -250,5 +258,15 @@ impl TransferSession for SqsSession {
     fn close(&self) -> BoxFuture<'_, ()> {
         self.closed.cancel();
         self.unlock()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_count_is_a_transient_error_and_not_zero() {
+        assert!(require_count("dlq", None).unwrap_err().is_transient());
     }
 }

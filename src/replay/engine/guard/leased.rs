@@ -188,7 +188,7 @@ impl GuardStateMachine {
     /// test lasts while its returns grow.
     fn next_batch_counted(&self, now: Duration) -> Option<Duration> {
         let failure_time = self.leased.as_ref()?.failure_time.unwrap_or_default();
-        self.tests_groups().then(|| now + failure_time + COUNT_DELAY)
+        self.moves_groups().then(|| now + failure_time + COUNT_DELAY)
     }
 
     pub(in crate::replay::engine) fn judge_test_by_depth(
@@ -215,7 +215,7 @@ impl GuardStateMachine {
         None
     }
 
-    /// As [`Self::trips`]. If the pass has received too many returns, the run pauses without another read.
+    /// As [`Self::trips`]. If the pass has received too many returns, a run without groups needs no other read.
     pub(in crate::replay::engine) fn trips_on_leases(
         &mut self,
         check: DepthCheck,
@@ -226,7 +226,11 @@ impl GuardStateMachine {
         let Some(leased) = &mut self.leased else { return false };
         let check = leased.allow_for_delay(check, pass, now);
         if self.state == GuardState::Open && are_too_many(self.most_returns_in(guard.sample), guard) {
-            self.judge_sample_by_read(0, check.moved, guard, Duration::ZERO, now);
+            if self.moves_groups() {
+                self.state = GuardState::CompletingGroups(0);
+            } else {
+                self.judge_sample_by_read(0, check.moved, guard, Duration::ZERO, now);
+            }
             return true;
         }
         self.trips(check, guard, now)

@@ -37,6 +37,7 @@ impl Pass {
     /// Whether no delivery can follow. Unless the run `is_idle`, it will acknowledge more messages.
     pub(in crate::replay::engine) fn is_drained(&self, is_idle: bool) -> bool {
         self.drained()
+            .filter(|_| !self.awaits_returns)
             .is_some_and(|read| read.after_acks.is_none_or(|acks| is_idle && acks >= self.counts.acked))
     }
 

@@ -243,7 +243,7 @@ const PIPELINE: [(&str, &str); 17] = [
             unset!("deadLetter", "name"),
             " || self.deadLetter.name != '{queue}' && self.deadLetter.name != self.source.queue.name"
         ),
-        "the dead-letter queue has the work queue's name: give deadLetter.name another one, such as {queue}.dlq",
+        "the dead-letter queue has the work queue's name: give deadLetter.name another one",
     ),
     (
         "!has(self.deleteAdopted) || !self.deleteAdopted || (has(self.adopt) && self.adopt)",

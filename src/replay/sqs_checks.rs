@@ -48,6 +48,22 @@ pub(crate) fn check_queues(queues: &BTreeMap<String, QueueLookup>) -> Vec<(Strin
     findings
 }
 
+/// The findings of a pipeline's work queue.
+pub(crate) fn check_source(source: &QueueSettings, dlq: &QueueSettings) -> Vec<PreflightFinding> {
+    if let Some(other) = source.dead_letter_queue().filter(|name| *name != dlq.name) {
+        let message = format!(
+            "the redrive policy of {:?} leads to {other:?}: correct deadLetter.name, unless SNS, EventBridge or the \
+             consumer writes to {:?}",
+            source.name, dlq.name
+        );
+        return vec![PreflightFinding::warning("OtherDeadLetterQueue", message)];
+    }
+    let queues = [source, dlq].map(|queue| (queue.name.clone(), QueueLookup::Found(queue.clone())));
+    let findings = check_queues(&queues.into()).into_iter().filter(|(queue, _)| *queue == source.name);
+    // A setting that could not be checked must not count as healthy.
+    findings.map(|(_, finding)| PreflightFinding::warning(finding.check, finding.message)).collect()
+}
+
 pub(crate) fn unchecked_finding(queue: &str, why: &str) -> PreflightFinding {
     PreflightFinding::info("QueueUnchecked", format!("not all settings of {queue:?} were checked: {why}"))
 }

@@ -123,7 +123,7 @@ case: a dead-letter queue with the work queue's name
 base: pipeline
 manifest: {spec: {deadLetter: {name: "{queue}"}}}
 refused:
-  - 'spec: the dead-letter queue has the work queue''s name: give deadLetter.name another one, such as {queue}.dlq'
+  - 'spec: the dead-letter queue has the work queue''s name: give deadLetter.name another one'
 ---
 case: a binding exchange without a name
 base: pipeline

@@ -102,7 +102,21 @@ async fn missing_permission_ends_the_replay_and_loses_nothing(
 ) {
     let (mut orders, bodies) = orders_with(1).await;
     orders.log_in(&[("sqs:Get*", "*"), ("sqs:Receive*", "*"), ("sqs:Change*", "*"), (allowed, "*")]).await;
-    orders.replay(&[]).fails().has(missing);
+    let printed = orders.replay(&[]);
+    let result = printed.fails().has(missing).has("1 stayed").lacks("interrupted").lacks("was lost");
+    if sent > 0 {
+        result.has("at least 1 had already been copied");
+    }
     assert_eq!(orders.take_replayed().await.len(), sent);
     assert_eq!(orders.take_left().await, bodies);
+}
+
+#[tokio::test]
+async fn plan_offers_no_reason_and_no_count_of_consumers() {
+    let (orders, _) = orders_with(6).await;
+    orders
+        .run("replay", &["--dry-run", "--details"])
+        .has("waits for test messages")
+        .lacks("waits for a consumer")
+        .lacks("By reason");
 }

@@ -7,6 +7,11 @@ use crate::replay::selection::Expression;
 impl DlqReplaySpec {
     pub(crate) fn policy_needs(&self, pipeline: &RetryPipeline) -> Vec<PolicyNeed> {
         let mut needs = vec![PolicyNeed::Target(self.to().kind())];
+        if let ReplayTo::Queue(queue) = self.to()
+            && pipeline.spec.why_unlisted_target(&self.to()).is_some()
+        {
+            needs.push(PolicyNeed::ListedTarget(queue.name));
+        }
         let rate = self.pace.as_ref().and_then(|pace| pace.messages_per_second);
         needs.extend(rate.filter(|rate| *rate <= 100_000).map(PolicyNeed::Rate));
         needs.extend(self.select.as_ref().is_some_and(Selection::reads_bodies).then_some(PolicyNeed::Bodies));

@@ -86,7 +86,11 @@ fn joined(problems: &[Problem]) -> String {
 impl DlqReplay {
     pub(crate) fn to_settings(&self, pipeline: &RetryPipeline) -> Result<RunSettings, InvalidRun> {
         let checked = pipeline.to_pipeline().map_err(InvalidRun::Pipeline)?;
-        pipeline.spec.refuse_inapplicable_fields(&self.spec).map_err(InvalidRun::Replay)?;
+        let with_patch = |problems| match pipeline.missing_settings(&self.spec.policy_needs(pipeline)) {
+            Some(missing) => InvalidRun::Forbidden { problems, missing: Box::new(missing) },
+            None => InvalidRun::Replay(problems),
+        };
+        pipeline.spec.refuse_inapplicable_fields(&self.spec).map_err(with_patch)?;
         let mut policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
         let targets = policy.resolved().allowed_targets.into_iter();
         policy.allowed_targets =
@@ -97,12 +101,7 @@ impl DlqReplay {
         let settings =
             self.spec.to_pipeline_settings(name, &checked, &pipeline.dead_letter_queues(), &policy);
         let settings = settings.and_then(|settings| settings.with_frameworks(pipeline.spec.frameworks()));
-        let mut settings = settings.map_err(|problems| {
-            match pipeline.missing_settings(&self.spec.policy_needs(pipeline)) {
-                Some(missing) => InvalidRun::Forbidden { problems, missing: Box::new(missing) },
-                None => InvalidRun::Replay(problems),
-            }
-        })?;
+        let mut settings = settings.map_err(with_patch)?;
         pipeline.spec.vhost().clone_into(&mut settings.vhost);
         settings.reader.allows_unknown = pipeline.spec.reader_options().allows_unknown;
         pipeline.spec.adapt_to_topics(&self.spec, &checked, &mut settings);

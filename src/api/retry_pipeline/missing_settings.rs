@@ -5,6 +5,7 @@ use std::fmt;
 use kube::ResourceExt;
 use serde_json::{Value, json};
 
+use super::sqs_rules::is_target_name;
 use super::{ALL_HEADERS, ReplayPolicy, ReplayPreset, RetryPipeline, RetryPipelineSpec, TargetKind};
 use crate::api::conditions::PipelineCondition;
 use crate::replay::key::KeyLocation;
@@ -22,6 +23,8 @@ pub(crate) enum PolicyNeed {
     /// A queue for originals other than the parking lot, because the edit reads the parking lot.
     OriginalsQueue,
     Target(TargetKind),
+    /// A name that `broker.sqs.replayTargets` lacks.
+    ListedTarget(String),
     Rate(i32),
     /// A message key, with its probable JSON Pointer.
     Key(String),
@@ -147,6 +150,11 @@ fn spec_patch(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Value {
         {
             patch["messageKey"]["body"] = json!(pointer);
         }
+        if let PolicyNeed::ListedTarget(name) = need
+            && let Some(targets) = extended_targets(spec, name)
+        {
+            patch["broker"]["sqs"]["replayTargets"] = json!(targets);
+        }
     }
     let needs_parking_lot = needs.contains(&PolicyNeed::Target(TargetKind::ParkingLot))
         || (needs.contains(&PolicyNeed::Edit) && policy.originals_queue.is_none());
@@ -157,6 +165,13 @@ fn spec_patch(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Value {
         patch["deadLetter"]["parkingLot"] = json!(true);
     }
     patch
+}
+
+/// The new value of `replayTargets`, or `None` if admission would refuse it.
+fn extended_targets(spec: &RetryPipelineSpec, name: &str) -> Option<Vec<String>> {
+    let mut targets = spec.broker.sqs()?.replay_targets.clone();
+    targets.push(name.to_owned());
+    (targets.len() <= 16 && is_target_name(name)).then_some(targets)
 }
 
 /// On SQS, a name has at most 80 characters and no dot, and the work queue can be a function.

@@ -132,3 +132,7 @@ impl RetryPipelineSpec {
         problems.into_iter().flatten().collect()
     }
 }
+
+pub(super) fn is_target_name(name: &str) -> bool {
+    NameFormat::Target.check("broker.sqs.replayTargets", name).is_none()
+}

@@ -63,7 +63,7 @@ pub enum BrokerError {
     },
     /// The user is authenticated but lacks a permission or a tag, or the name is reserved (NAM-08). A new Secret does
     /// not help.
-    #[error("the user {username:?} has no permission to {action}: {reason}")]
+    #[error("{} {action}: {reason}", forbidden_user(username))]
     Forbidden {
         /// The user.
         username: String,
@@ -216,6 +216,13 @@ fn refused_credentials(username: &str) -> String {
                 .to_owned()
         }
         _ => format!("the user {username:?}: check username and password"),
+    }
+}
+
+fn forbidden_user(username: &str) -> String {
+    match username {
+        AWS_USER => "can't".to_owned(),
+        _ => format!("the user {username:?} has no permission to"),
     }
 }
 

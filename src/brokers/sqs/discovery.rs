@@ -70,7 +70,6 @@ pub(super) async fn check_queues(
     }
     let mut others = if names.is_empty() { client.list_queues().await? } else { Vec::new() };
     let mut unchecked = Vec::new();
-    // A dead-letter queue that is named with its work queue can have other sources, which concern other teams.
     if let [name] = names {
         match client.list_sources(name).await {
             Err(BrokerError::Forbidden { .. }) => {

@@ -8,6 +8,8 @@ use crate::cli::CommandError;
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
 use crate::replay::sqs::function_name;
+use crate::replay::sqs::queue_settings::QueueSettings;
+use crate::replay::sqs_checks::check_source;
 
 /// Checks one queue, or all, without a cluster.
 pub(super) async fn check_broker(
@@ -32,9 +34,35 @@ pub(super) async fn check_pipeline(
     pipeline: &RetryPipeline,
     cluster: &Cluster,
 ) -> Result<PipelineCheckReport, BrokerError> {
-    let mut names = vec![pipeline.spec.source.queue.name.clone(), pipeline.spec.dead_letter_name()];
-    names.retain(|name| function_name(name).is_none());
-    Ok(PipelineCheckReport::new(pipeline, check(broker, &names).await?, cluster))
+    let name = &pipeline.spec.source.queue.name;
+    let source = if function_name(name).is_some() { None } else { Some(read_settings(broker, name).await?) };
+    let dlq = read_settings(broker, &pipeline.spec.dead_letter_name()).await?;
+    Ok(PipelineCheckReport::new(pipeline, check_pipeline_queues(source.as_ref(), &dlq), cluster))
+}
+
+async fn read_settings(broker: &dyn Broker, name: &str) -> Result<QueueSettings, BrokerError> {
+    broker.queue_settings(name).await?.ok_or_else(|| BrokerError::NotFound {
+        action: format!("check queue {name:?}"),
+        reason: "it is not found: check its name, your account, and sqs:GetQueueUrl on it".to_owned(),
+    })
+}
+
+/// `source` is `None` for a function.
+fn check_pipeline_queues(source: Option<&QueueSettings>, dlq: &QueueSettings) -> Vec<CheckedPart> {
+    let mut parts = Vec::new();
+    if let Some(source) = source {
+        let findings = check_source(source, dlq);
+        parts.extend(findings.iter().map(|finding| CheckedPart::of_finding(&source.name, finding)));
+    }
+    if dlq.redrive_policy.is_some() {
+        let why = "reads would move its messages to another queue: remove its RedrivePolicy";
+        parts.push(CheckedPart::new(&dlq.name, PartState::Problem, why));
+    }
+    if parts.is_empty() {
+        let names = Vec::from_iter(source.into_iter().chain([dlq]).map(|queue| queue.name.as_str()));
+        parts.push(CheckedPart::new(&names.join(", "), PartState::Works, "no problem was found"));
+    }
+    parts
 }
 
 /// Without names, it checks all queues.
@@ -45,4 +73,33 @@ async fn check(broker: &dyn Broker, names: &[String]) -> Result<Vec<CheckedPart>
         return Ok(vec![CheckedPart::new(&part, PartState::Works, "no problem was found")]);
     }
     Ok(findings.iter().map(|(queue, finding)| CheckedPart::of_finding(queue, finding)).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replay::sqs::queue_settings::RedrivePolicy;
+
+    fn queue(name: &str, target: Option<&str>) -> QueueSettings {
+        let redrive_policy = target.map(|name| RedrivePolicy {
+            dead_letter_queue: Some(name.to_owned()),
+            max_receive_count: Some(5),
+        });
+        QueueSettings { name: name.to_owned(), redrive_policy, ..QueueSettings::default() }
+    }
+
+    #[rstest::rstest]
+    #[case(Some(queue("orders", None)), None, "set a RedrivePolicy")]
+    #[case(Some(queue("orders", Some("other"))), None, "correct deadLetter.name")]
+    #[case(None, Some("other"), "remove its RedrivePolicy")]
+    #[case(None, None, "no problem")]
+    fn queues_are_checked_in_the_roles_of_their_pipeline(
+        #[case] source: Option<QueueSettings>,
+        #[case] target_of_dlq: Option<&str>,
+        #[case] wanted: &str,
+    ) {
+        let parts = check_pipeline_queues(source.as_ref(), &queue("bin", target_of_dlq));
+        let text = serde_json::to_string(&parts).unwrap();
+        assert!(parts.len() == 1 && text.contains(wanted), "{text}");
+    }
 }

@@ -113,11 +113,14 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
         max_unroutable,
         wait_for_returns,
     } = guard;
-    let consumers =
-        if *require_consumers { "waits for a consumer" } else { "moves messages even without a consumer" };
+    let is_leased = capabilities().has_leased_reads;
+    let consumers = match require_consumers {
+        true if is_leased => "waits for test messages to leave the target",
+        true => "waits for a consumer",
+        false => "moves messages even without a consumer",
+    };
     let unroutable =
         capabilities().has_exchanges.then(|| format!(", and stops after {max_unroutable} unroutable"));
-    let is_leased = capabilities().has_leased_reads;
     // With leased reads, only the first test shows whether there is a consumer.
     let has_effect = !is_leased || !wait_for_returns.is_zero();
     let mut target =

@@ -307,7 +307,9 @@ pub(super) fn routes(plan: &ReplayPlan) -> String {
 
 /// Counts of the selected messages by several properties, each with its most frequent values.
 fn histogram(out: &mut String, found: &Histogram) {
-    buckets(out, "reason", &found.reasons);
+    if !capabilities().has_leased_reads {
+        buckets(out, "reason", &found.reasons);
+    }
     buckets(out, "error type", &found.error_types);
     buckets(out, "origin", &found.origins);
     buckets(out, "age", &found.ages);

@@ -202,6 +202,11 @@ impl Flow {
         self.unsettled -= acked.total();
         Some(acked)
     }
+
+    /// The messages stay unsettled, because the target has their copies.
+    pub(super) fn on_flush_refused(&mut self) {
+        self.flushing = None;
+    }
 }
 
 /// Sets the state of a message that is in flight in this pass. Returns false for any other message.

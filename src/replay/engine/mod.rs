@@ -290,6 +290,7 @@ impl Engine {
             EngineEvent::Lost => self.on_connection_lost(now),
             EngineEvent::Failed(why) => {
                 self.on_connection_lost(now);
+                self.flags.connection_problem = None;
                 if matches!(self.phase, EnginePhase::Idle | EnginePhase::Opening) {
                     self.end(AfterPass::End(ReplayOutcome::Failed(why)));
                 }
@@ -419,6 +420,11 @@ impl Engine {
     /// Renews later passes before this timeout, which was not visible at the start.
     pub(crate) fn set_consumer_timeout(&mut self, timeout: Duration) {
         self.progress.limits.consumer_timeout = Some(timeout);
+    }
+
+    /// The messages of the pending flush are still in the queue. [`EngineEvent::Failed`] must follow.
+    pub(crate) fn on_flush_refused(&mut self) {
+        self.flow.on_flush_refused();
     }
 
     /// The broker has requeued all unacknowledged messages. Unsettled ones may be in the target as well.

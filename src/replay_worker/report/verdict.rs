@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::outcome::{outcome, with};
-use crate::api::conditions::ReplayReason;
+use crate::api::conditions::{ReplayReason, now};
 use crate::api::{self, ProgressOutcome};
 use crate::replay::count::Count;
 use crate::replay::exits::UnverifiedExits;
@@ -32,7 +32,7 @@ impl FinalCheck {
             (0, None) if exits.is_some() => with(reached, &format!("no failure was seen within {waited}")),
             (0, None) => with(reached, &format!("none came back within {waited}")),
         };
-        with_exits(ended, &self.exits)
+        with_exits(ProgressOutcome { finished: now(), ..ended }, &self.exits)
     }
 
     fn add_returned(&self, reached: ProgressOutcome, has_unseen_exits: bool) -> ProgressOutcome {
@@ -107,7 +107,11 @@ mod tests {
     ) {
         let waited = Duration::from_secs(10);
         let check = FinalCheck { moved: 5, returned, has_failed: false, waited, exits, is_automatic: false };
-        let ended = check.add_to(outcome(ReplayReason::Completed, "moved"));
+        let mut reached = outcome(ReplayReason::Completed, "moved");
+        let end_of_wait = reached.finished.0;
+        reached.finished.0 -= waited;
+        let ended = check.add_to(reached);
+        assert!(ended.finished.0 >= end_of_wait, "the wait is part of the replay");
         let text = format!("{}: {}", ended.result, ended.message);
         assert!(text.starts_with(wanted), "{text}");
     }

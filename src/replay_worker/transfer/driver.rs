@@ -252,6 +252,10 @@ impl Driver {
                 self.send_events([EngineEvent::Lost, EngineEvent::OpenFailed(why)]);
             }
             SessionSignal::Failed(why) => self.send_event(EngineEvent::Failed(why)),
+            SessionSignal::FlushRefused(why) => {
+                self.parts.engine.on_flush_refused();
+                self.send_event(EngineEvent::Failed(why));
+            }
             SessionSignal::Refused(error) => self.give_up(error),
             SessionSignal::Published(answers) => {
                 let events: Vec<_> = answers.into_iter().map(|answer| self.on_published(answer)).collect();

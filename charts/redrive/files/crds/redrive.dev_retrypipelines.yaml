@@ -1320,7 +1320,7 @@ spec:
               rule: '!has(self.retry) || !has(self.retry.mode) || self.retry.mode != ''Native'' || !(has(self.source.queue.type) && self.source.queue.type == ''classic'')'
             - message: 'in mode Native retry.native.attempts sets the delivery limit: leave out source.deliveryLimit'
               rule: '!has(self.retry) || !has(self.retry.mode) || self.retry.mode != ''Native'' || !has(self.source.deliveryLimit)'
-            - message: 'the dead-letter queue has the work queue''s name: give deadLetter.name another one, such as {queue}.dlq'
+            - message: 'the dead-letter queue has the work queue''s name: give deadLetter.name another one'
               rule: (!has(self.deadLetter) || !has(self.deadLetter.name)) || self.deadLetter.name != '{queue}' && self.deadLetter.name != self.source.queue.name
             - message: 'deleteAdopted has no effect without adopt: set adopt as well, or leave it out'
               rule: '!has(self.deleteAdopted) || !self.deleteAdopted || (has(self.adopt) && self.adopt)'

@@ -45,6 +45,19 @@ fn refused_replay_is_valid_after_one_patch(#[case] request: Value) {
 }
 
 #[test]
+fn replay_to_an_unlisted_queue_is_valid_after_one_patch() {
+    let spec = json!({
+        "broker": {"secretRef": null, "sqs": {"region": "eu-west-1", "secretRef": {"name": "aws"}}},
+        "source": {"ownership": "External"},
+        "deadLetter": {"ownership": "External", "name": "orders-dlq"},
+    });
+    let replay = replay(json!({"to": {"queue": {"name": "repairs"}}}));
+    let error = replay.to_settings(&pipeline(&spec, &json!({}))).unwrap_err();
+    let InvalidRun::Forbidden { missing, .. } = error else { panic!("{error}") };
+    replay.to_settings(&pipeline(&spec, &missing.patch)).unwrap();
+}
+
+#[test]
 fn on_call_patch_allows_every_job() {
     for spec in restrictive_specs() {
         let missing = pipeline(&spec, &json!({})).missing_on_call_settings().unwrap();

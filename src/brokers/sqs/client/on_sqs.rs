@@ -57,7 +57,7 @@ async fn role_is_assumed_once_and_has_only_its_own_rights() {
 async fn role_must_require_the_id_of_its_namespace(#[case] trusted_id: Option<&str>, #[case] why: &str) {
     let (sqs, client) = with_role(trusted_id).await;
     let error = client.describe("orders").await.unwrap_err().to_string();
-    assert!(error.contains(why), "{error}");
+    assert!(error.starts_with("can't use role") && error.contains(why), "{error}");
     assert_eq!(Vec::from_iter(sqs.used_permissions().await), ["sts:AssumeRole"]);
 }
 

@@ -7,7 +7,7 @@ use aws_credential_types::Credentials;
 use super::call::AwsCall;
 use super::errors::CallFailure;
 use super::retry::call_with_retries;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{AWS_USER, BrokerError};
 use crate::brokers::sqs::credentials::PipelineRole;
 
 const SESSION_NAME: &str = "redrive";
@@ -18,8 +18,8 @@ pub(super) async fn assume_role(
 ) -> Result<Credentials, BrokerError> {
     let id = &role.external_id;
     let refuse = |why: &str| BrokerError::Forbidden {
-        username: SESSION_NAME.to_owned(),
-        action: AwsCall::AssumeRole(&role.arn).action(),
+        username: AWS_USER.to_owned(),
+        action: format!("use role {:?}", role.arn),
         reason: format!(
             "{why}: its trust policy must have the condition StringEquals with sts:ExternalId {id:?}"
         ),
@@ -28,15 +28,13 @@ pub(super) async fn assume_role(
         return Err(refuse("Redrive's identity needs sts:AssumeRole, and the role must exist and trust it"));
     };
     if try_assume(&sts, &role.arn, None).await?.is_some() {
-        return Err(refuse("it can be assumed without an external id, so every namespace could use it"));
+        return Err(refuse("it is unsafe, as any namespace could assume it without an external id"));
     }
     // These match patterns such as `CLUSTER/*` and `CLUSTER/*-prod`, but no namespace, whose names have no dot.
     let (cluster, namespace) = id.rsplit_once('/').unwrap_or_default();
     for wrong in [format!("{id}.wrong"), format!("{cluster}/wrong.{namespace}")] {
         if try_assume(&sts, &role.arn, Some(&wrong)).await?.is_some() {
-            return Err(refuse(
-                "it can be assumed with a wrong external id, so other namespaces could use it",
-            ));
+            return Err(refuse("it is unsafe, as other namespaces could assume it with a wrong external id"));
         }
     }
     Ok(credentials)
@@ -50,7 +48,7 @@ async fn try_assume(
 ) -> Result<Option<Credentials>, BrokerError> {
     let region = sts.config().region().map(ToString::to_string).unwrap_or_default();
     let explain = |failure: CallFailure| {
-        failure.into_broker_error(AwsCall::AssumeRole(arn), &region, SESSION_NAME.to_owned())
+        failure.into_broker_error(AwsCall::AssumeRole(arn), &region, AWS_USER.to_owned())
     };
     let request = sts
         .assume_role()

@@ -7,6 +7,7 @@ mod spool;
 mod table;
 
 use std::collections::HashSet;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, SystemTime};
 
@@ -53,6 +54,7 @@ pub(super) struct Leases {
     receives: RwLock<()>,
     /// The number of messages for which [`Self::acknowledge`] has succeeded.
     acknowledged: watch::Sender<u64>,
+    may_have_deleted: AtomicBool,
     renewal_refusal: OnceLock<BrokerError>,
     end: CancellationToken,
     /// Set when the release is over.
@@ -76,6 +78,7 @@ impl Leases {
             started: (Instant::now(), SystemTime::now()),
             receives: RwLock::default(),
             acknowledged: watch::Sender::default(),
+            may_have_deleted: AtomicBool::new(false),
             renewal_refusal: OnceLock::new(),
             end: end.clone(),
             unreleased: watch::Sender::default(),
@@ -184,17 +187,28 @@ impl Leases {
         let explain =
             |error: EntryError| error.into_broker_error(&format!("delete a message of {:?}", self.queue));
         let concurrent = lock(&self.table).concurrent_receipts(&ids);
-        let results = self.client.delete(&self.queue, &concurrent).await;
+        let results = self.delete(&concurrent).await;
         if let Some(error) =
             results.into_iter().filter_map(Result::err).find(|error| !error.is_outdated_receipt())
         {
             return Err(explain(error));
         }
-        let results = self.client.delete(&self.queue, &receipts).await;
+        let results = self.delete(&receipts).await;
         self.record_results(&ids, &receipts, results, |table, id, receipt| {
             table.on_deleted(id, receipt, self.now());
         })
         .map_err(explain)
+    }
+
+    async fn delete(&self, receipts: &[Receipt]) -> Vec<Result<(), EntryError>> {
+        let results = self.client.delete(&self.queue, receipts).await;
+        let has_no_effect = results.iter().all(|result| matches!(result, Err(EntryError::Failed(_))));
+        self.may_have_deleted.fetch_or(!has_no_effect, Ordering::Relaxed);
+        results
+    }
+
+    pub(super) fn may_have_deleted(&self) -> bool {
+        self.may_have_deleted.load(Ordering::Relaxed)
     }
 
     /// Ends all leases. Returns the number of messages that stay hidden nevertheless.

@@ -232,8 +232,17 @@ impl TransferSession for SqsSession {
             let Some(pass) = lock(&self.pass).clone() else { return Ok(()) };
             let ids = std::mem::take(&mut *lock(&pass.acknowledged));
             if let Err(error) = pass.leases.acknowledge(&ids).await {
+                let signal = match to_signal(error.clone().into()) {
+                    SessionSignal::Failed(mut why) if !pass.leases.may_have_deleted() => {
+                        if self.setup.watch.is_some() {
+                            why = format!("{why}; at least {} had already been copied", ids.len());
+                        }
+                        SessionSignal::FlushRefused(why)
+                    }
+                    signal => signal,
+                };
                 // The driver takes every error of a call for a lost connection, so it gets the reason as a signal first.
-                if self.output.signal(to_signal(error.clone().into())).await.is_ok() {
+                if self.output.signal(signal).await.is_ok() {
                     let _ = timeout(CLOSE_TIMEOUT, self.closed.cancelled()).await;
                 }
                 return Err(error);

@@ -6,10 +6,9 @@ use crate::api::RetryPipelineSpec;
 use crate::api::conditions::PipelineReason;
 use crate::brokers::interface::{Broker, BrokerError};
 use crate::controller::queue_metrics::QueueNumbers;
-use crate::replay::plan::preflight::PreflightFinding;
 use crate::replay::sqs::function_name;
 use crate::replay::sqs::queue_settings::{QueueCounts, QueueSettings};
-use crate::replay::sqs_checks::{QueueLookup, check_queues};
+use crate::replay::sqs_checks::check_source;
 use crate::topology::desired::QueuePurpose;
 use crate::topology::rights::UsedName;
 
@@ -63,21 +62,6 @@ fn check_health(
 ) -> ConditionUpdate {
     let findings = source.map(|source| check_source(source, dlq)).unwrap_or_default();
     to_health(&spec.broker, &QUEUE_PROBLEMS, &findings)
-}
-
-fn check_source(source: &QueueSettings, dlq: &QueueSettings) -> Vec<PreflightFinding> {
-    if let Some(other) = source.dead_letter_queue().filter(|name| *name != dlq.name) {
-        let message = format!(
-            "the redrive policy of {:?} leads to {other:?}: correct deadLetter.name, unless SNS, EventBridge or the \
-             consumer writes to {:?}",
-            source.name, dlq.name
-        );
-        return vec![PreflightFinding::warning("OtherDeadLetterQueue", message)];
-    }
-    let queues = [source, dlq].map(|queue| (queue.name.clone(), QueueLookup::Found(queue.clone())));
-    let findings = check_queues(&queues.into()).into_iter().filter(|(queue, _)| *queue == source.name);
-    // A setting that could not be checked must not count as healthy.
-    findings.map(|(_, finding)| PreflightFinding::warning(finding.check, finding.message)).collect()
 }
 
 fn count(role: QueuePurpose, queue: &QueueSettings) -> QueueNumbers {

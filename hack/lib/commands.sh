@@ -13,12 +13,12 @@ cmd_up() {
                 ;;
             broker-43 | broker-40) parts+=("${what/-/_}") ;;
             brokers) parts+=(broker_43 broker_40) ;;
-            kafka | sqs) parts+=("$what") ;;
+            kafka | sqs | nats) parts+=("$what") ;;
             all)
                 if is_rootless; then parts+=(kubernetes); else parts+=(node); fi
                 parts+=(broker_43 broker_40)
                 ;;
-            *) die "usage: hack/dev up [control-plane|kube|node] [broker-43|broker-40|brokers] [kafka] [sqs], or hack/dev up all" ;;
+            *) die "usage: hack/dev up [control-plane|kube|node] [broker-43|broker-40|brokers] [kafka] [sqs] [nats], or hack/dev up all" ;;
         esac
     done
     start=$(now_ms)
@@ -34,7 +34,7 @@ cmd_up() {
         say "nothing is left to start"
         return 0
     fi
-    [[ ${ours[*]} =~ ^(kafka|sqs|\ )+$ ]] || machine_require
+    [[ ${ours[*]} =~ ^(kafka|sqs|nats|\ )+$ ]] || machine_require
     [[ ! ${ours[*]} =~ kafka|sqs ]] || "$HACK/check-machine" java
     lock_name
     settings_claim_slot
@@ -78,6 +78,7 @@ up_broker_43() { broker_up 43; }
 up_broker_40() { broker_up 40; }
 up_kafka() { kafka_up; }
 up_sqs() { sqs_up; }
+up_nats() { nats_up; }
 
 up_together() {
     local pipeline pids=() pid failed=0
@@ -141,6 +142,8 @@ cmd_down() {
     kafka_down &
     pids+=("$!")
     sqs_down &
+    pids+=("$!")
+    daemon_stop nats &
     pids+=("$!")
     trio_down &
     pids+=("$!")
@@ -226,6 +229,7 @@ cmd_status() {
     fi
     kafka_status
     sqs_status
+    nats_status
     [ "$STATUS_ALL_RUN" = 1 ]
 }
 
@@ -262,6 +266,10 @@ cmd_env() {
     fi
     if daemon_runs sqs-proxy; then
         sqs_env
+        any=1
+    fi
+    if daemon_runs nats; then
+        export_line REDRIVE_NATS "nats://$NATS_HOST:$NATS_PORT"
         any=1
     fi
     export_line REDRIVE_DEV_OURS "${ours[*]:-}"

@@ -55,6 +55,9 @@ settings_addresses() {
     SCHEMA_REGISTRY_PORT=$(port 7)
     SQS_PORT=$(port 8)
     ELASTICMQ_PORT=$(port 9)
+    # Every port of the slot is taken on 127.0.0.1.
+    NATS_HOST=127.0.0.2
+    NATS_PORT=$(port 8)
     NODE_NAME=redrive-$NAME
     KUBECONFIG_ADMIN=$STATE/kube/admin.kubeconfig
 }
@@ -179,11 +182,11 @@ external_broker() {
     [ -n "${!uri:-}" ] && [[ " ${REDRIVE_DEV_OURS:-} " != *" ${!uri} "* ]]
 }
 
-# part_is_external control_plane|kubernetes|node|broker_VERSION|kafka|sqs
+# part_is_external control_plane|kubernetes|node|broker_VERSION|kafka|sqs|nats
 part_is_external() {
     case $1 in
         broker_*) external_broker "${1#broker_}" ;;
-        kafka | sqs) return 1 ;;
+        kafka | sqs | nats) return 1 ;;
         *) external_kube ;;
     esac
 }

@@ -2,30 +2,18 @@
 
 use std::sync::Arc;
 
-use futures::future::{BoxFuture, ready};
-
 use super::cluster_view::ClusterView;
-use super::target_watch::TopicWatch;
-use crate::brokers::interface::{BrokerError, ExitWatch, PlanCheck, PlanFacts, PlanFindings};
-use crate::replay::exits::{OutgoingMessages, OutgoingRecords};
-use crate::replay::plan::counts::SelectionCounts;
-use crate::replay::plan::exit_findings::exit_findings;
-use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
-use crate::replay::run::ReplayTarget;
+use super::target_watch::{KafkaTargetReader, TopicWatch};
+use crate::brokers::interface::BrokerError;
+use crate::brokers::polled_target::{PolledCheck, check_target_name};
+use crate::replay::plan::preflight::PreflightFinding;
 use crate::replay::setting_names::NamedSetting;
 use crate::replay::settings::RunSettings;
 use crate::replay::topic::{
-    TargetRequest, TopicLookup, TopicTarget, missing_topic_finding, to_permit, unreadable_topic_finding,
+    TargetRequest, TopicLookup, TopicTarget, missing_topic_finding, unreadable_topic_finding,
 };
 
-pub(super) struct KafkaPlanCheck {
-    pub(super) facts: PlanFacts,
-    /// `None` for a discard that keeps no originals.
-    pub(super) watch: Option<TopicWatch>,
-    /// The findings that don't depend on the target's readers.
-    general: Vec<PreflightFinding>,
-    target: Option<TopicTarget>,
-}
+pub(super) type KafkaPlanCheck = PolledCheck<KafkaTargetReader>;
 
 impl KafkaPlanCheck {
     pub(super) async fn read(
@@ -35,59 +23,25 @@ impl KafkaPlanCheck {
     ) -> Result<Self, BrokerError> {
         let unreadable = check_replayed_topic(cluster, &settings.from).await?;
         // A read does no harm, so a plan with another error still shows its records.
-        let facts = PlanFacts { ready, is_refused: unreadable.is_some(), ..PlanFacts::default() };
-        let mut check = Self { facts, watch: None, general: Vec::from_iter(unreadable), target: None };
+        let mut check = Self::new(ready, unreadable);
         if !check.facts.is_refused {
             let ledger = cluster.dead_letter_topic(&settings.from).ledger_status().await?;
             check.general.extend(ledger.refusal().map(|why| PreflightFinding::error("LedgerUnusable", why)));
         }
-        check.general.extend(check_target_name(cluster, settings));
+        let name = check_target_name(settings, "Kafka", "a topic");
+        check.general.extend(name.or_else(|| check_ledger_target(cluster, settings)));
         let Some(query) = settings.exit_query() else { return Ok(check) };
         let watch = TopicWatch::open(cluster.clone(), query).await?;
-        let exits = watch.current();
-        check.general.extend(exit_findings(&exits, &to_permit(&exits)));
+        check.general.extend(watch.findings());
         if let Some(TopicLookup::Found(topic)) = watch.target() {
             check.facts.routes.push(topic.name.clone());
             let readers = cluster.search_groups(&topic.name).await?;
             let request = TargetRequest::new(settings, cluster.options.consumer_group.clone());
-            check.target = Some(TopicTarget { topic, readers, request });
+            let target = TopicTarget { topic, readers, request };
+            check.check_messages = Box::new(move |outgoing| target.findings(&outgoing.records));
         }
         check.watch = Some(watch);
         Ok(check)
-    }
-
-    /// Why the run must not start.
-    pub(super) fn refusal(&self) -> Option<String> {
-        let findings = self.list_findings(&OutgoingRecords::default()).into_iter();
-        let errors = findings.filter(|finding| finding.severity == PreflightSeverity::Error);
-        errors.map(|finding| finding.message).reduce(|all, next| format!("{all}; {next}"))
-    }
-
-    pub(super) fn originals_problem(&self) -> Option<&'static str> {
-        self.watch.as_ref()?.originals_problem()
-    }
-
-    fn list_findings(&self, records: &OutgoingRecords) -> Vec<PreflightFinding> {
-        let of_target = self.target.iter().flat_map(|target| target.findings(records));
-        self.general.iter().cloned().chain(of_target).collect()
-    }
-}
-
-impl PlanCheck for KafkaPlanCheck {
-    fn facts(&self) -> &PlanFacts {
-        &self.facts
-    }
-
-    fn findings<'a>(
-        &'a self,
-        _: Option<&'a SelectionCounts>,
-        outgoing: &'a OutgoingMessages,
-    ) -> BoxFuture<'a, Result<PlanFindings, BrokerError>> {
-        Box::pin(ready(Ok(PlanFindings {
-            hashed: self.list_findings(&outgoing.records),
-            originals_problem: self.originals_problem(),
-            routing_key_problem: None,
-        })))
     }
 }
 
@@ -102,21 +56,9 @@ async fn check_replayed_topic(
     })
 }
 
-fn check_target_name(cluster: &ClusterView, settings: &RunSettings) -> Option<PreflightFinding> {
+fn check_ledger_target(cluster: &ClusterView, settings: &RunSettings) -> Option<PreflightFinding> {
+    let topic = settings.target.only_queue(&[]).filter(|topic| cluster.is_ledger(topic))?;
     let to = settings.names.full_name(NamedSetting::TO);
-    match &settings.target {
-        ReplayTarget::Queue(topic) if *topic == settings.from => {
-            let message = format!("the target is {topic:?}, from which the replay reads: correct {to}");
-            Some(PreflightFinding::error("TargetIsOrigin", message))
-        }
-        ReplayTarget::Queue(topic) if cluster.is_ledger(topic) => {
-            let message = format!("Redrive keeps its own records in {topic:?}: correct {to}");
-            Some(PreflightFinding::error("TargetInternal", message))
-        }
-        ReplayTarget::Queue(_) | ReplayTarget::Discard => None,
-        ReplayTarget::Exchange { .. } | ReplayTarget::Origin { .. } => Some(PreflightFinding::error(
-            "TargetMissing",
-            format!("Kafka has no exchanges: name a topic in {to}"),
-        )),
-    }
+    let message = format!("Redrive keeps its own records in {topic:?}: correct {to}");
+    Some(PreflightFinding::error("TargetInternal", message))
 }

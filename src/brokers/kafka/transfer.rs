@@ -59,21 +59,13 @@ impl KafkaTransfer {
         settings: &RunSettings,
     ) -> Result<Self, BrokerError> {
         let check = KafkaPlanCheck::read(&cluster, settings, None).await?;
-        let mut refusal = check.refusal();
+        let mut facts = check.to_transfer_facts(settings);
         // A ledger that was deleted since the plan must stay missing, so that the next replay asks for a start time.
         let had_ledger = settings.end_offsets.as_ref().is_some_and(|planned| planned.ledger_id.is_some());
-        if refusal.is_none() && !had_ledger {
+        if facts.refusal.is_none() && !had_ledger {
             // The broker reports the user's ACLs on the ledger only once it exists.
-            refusal = cluster.dead_letter_topic(&settings.from).create_ledger().await?.refusal();
+            facts.refusal = cluster.dead_letter_topic(&settings.from).create_ledger().await?.refusal();
         }
-        let facts = TransferFacts {
-            refusal,
-            originals_problem: check.originals_problem(),
-            routes: check.facts.routes,
-            queues: settings.criteria.queues.clone(),
-            channels: u16::MAX,
-            ..TransferFacts::default()
-        };
         Ok(Self {
             cluster,
             replay: settings.rewriting.request.clone(),
@@ -126,7 +118,7 @@ impl TargetCheck for KafkaTransfer {
                 target.ready = target.ready.saturating_add(run.moved.saturating_sub(moved));
             }
             let permit = watch.current_permit().await?;
-            Ok(TargetReport { target, observation: Some(TargetObservation { permit, delayed }) })
+            Ok(TargetReport { target, observation: Some(TargetObservation::new(permit, delayed)) })
         })
     }
 }

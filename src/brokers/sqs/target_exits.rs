@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use crate::replay::exits::{
-    ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, TargetExit, TargetUse, describe_time,
-};
+use crate::replay::exits::{ExitBuilder, ExitQuery, MIN_RETENTION, TargetExit, TargetUse};
 use crate::replay::plan::preflight::SETTINGS_UNKNOWN_CHECK;
 use crate::replay::setting_names::NamedSetting;
 use crate::replay::sqs::queue_settings::QueueSettings;
@@ -78,11 +76,17 @@ fn lacks_groups(target: &QueueSettings, query: &ExitQuery) -> bool {
 }
 
 pub(super) fn list_target_exits(name: &str, target: &TargetLookup, query: &ExitQuery) -> Vec<TargetExit> {
-    let builder = ExitBuilder { name, query };
+    let builder = match function_name(name) {
+        Some(function) => ExitBuilder::new("function", function, query),
+        None => ExitBuilder::new("queue", name, query),
+    };
     let exit = match target {
         TargetLookup::Queue(queue) => {
-            let exits =
-                [builder.check_type(queue), builder.check_retention(queue), builder.check_failures(queue)];
+            let exits = [
+                check_type(&builder, queue),
+                check_retention(&builder, queue),
+                check_failures(&builder, queue),
+            ];
             return exits.into_iter().flatten().collect();
         }
         TargetLookup::Function => builder.warn(
@@ -109,75 +113,37 @@ pub(super) fn list_target_exits(name: &str, target: &TargetLookup, query: &ExitQ
     vec![exit]
 }
 
-struct ExitBuilder<'a> {
-    name: &'a str,
-    query: &'a ExitQuery,
+fn check_type(builder: &ExitBuilder<'_>, queue: &QueueSettings) -> Option<TargetExit> {
+    let cause = "is a FIFO queue, but the messages come from a standard queue, in no order";
+    lacks_groups(queue, builder.query).then(|| builder.refuse("TargetIsFifo", cause, "name a standard queue"))
 }
 
-impl ExitBuilder<'_> {
-    fn check_type(&self, queue: &QueueSettings) -> Option<TargetExit> {
-        let cause = "is a FIFO queue, but the messages come from a standard queue, in no order";
-        lacks_groups(queue, self.query).then(|| self.refuse("TargetIsFifo", cause, "name a standard queue"))
-    }
+fn check_retention(builder: &ExitBuilder<'_>, queue: &QueueSettings) -> Option<TargetExit> {
+    let Some(retention) = queue.retention else {
+        return Some(builder.warn(SETTINGS_UNKNOWN_CHECK, "does not report how long it keeps messages", ""));
+    };
+    let failure_time = queue.failure_time().filter(|_| builder.query.target_use == TargetUse::Consumption);
+    builder.check_retention(retention, failure_time, "messages", "MessageRetentionPeriod")
+}
 
-    fn check_retention(&self, queue: &QueueSettings) -> Option<TargetExit> {
-        let Some(retention) = queue.retention else {
-            return Some(self.warn(SETTINGS_UNKNOWN_CHECK, "does not report how long it keeps messages", ""));
-        };
-        let failure_time = queue.failure_time().filter(|_| self.query.target_use == TargetUse::Consumption);
-        let (detail, needed) = match failure_time.filter(|time| *time >= retention.max(MIN_RETENTION)) {
-            Some(time) => ("before a failing one is a dead letter", format!("above {}", describe_time(time))),
-            None if retention < MIN_RETENTION => ("even unread ones", "to at least an hour".to_owned()),
-            None => return None,
-        };
-        let cause = format!("deletes messages after {}, {detail}", describe_time(retention));
-        let exit =
-            self.refuse("TargetExpires", &cause, &format!("raise its MessageRetentionPeriod {needed}"));
-        let effect =
-            if self.query.accepted.contains(&ExitKind::Expiry) { ExitEffect::Accepted } else { exit.effect };
-        Some(TargetExit { kind: ExitKind::Expiry, effect, ..exit })
+fn check_failures(builder: &ExitBuilder<'_>, queue: &QueueSettings) -> Option<TargetExit> {
+    if builder.query.target_use == TargetUse::Storage {
+        return None;
     }
-
-    fn check_failures(&self, queue: &QueueSettings) -> Option<TargetExit> {
-        if self.query.target_use == TargetUse::Storage {
-            return None;
-        }
-        let test_first = format!("test it with {} 1 first", self.query.names.name(NamedSetting::LIMIT));
-        match queue.dead_letter_queue() {
-            None if queue.redrive_policy.is_none() => Some(self.warn(
-                "NoDeadLetterQueue",
-                "has no RedrivePolicy, so a message that fails again is delivered until it expires",
-                "give it one, unless its consumer stores failures itself",
-            )),
-            Some(other) if Some(other) != self.query.replayed_queue.as_deref() => Some(self.warn(
-                "FailuresElsewhere",
-                &format!("moves a message that fails again to {other:?}"),
-                &test_first,
-            )),
-            Some(_) if queue.failure_time().is_some() => None,
-            _ => Some(self.warn("FailuresUnknown", "has a RedrivePolicy in an unknown format", &test_first)),
-        }
-    }
-
-    fn warn(&self, check: &'static str, cause: &str, repair: &str) -> TargetExit {
-        TargetExit { effect: ExitEffect::Unverified, ..self.refuse(check, cause, repair) }
-    }
-
-    /// An exit that no setting of the run can accept. `cause` continues the target's name.
-    fn refuse(&self, check: &'static str, cause: &str, repair: &str) -> TargetExit {
-        let cause = match function_name(self.name) {
-            Some(function) => format!("the function {function:?} {cause}"),
-            None => format!("the queue {:?} {cause}", self.name),
-        };
-        TargetExit {
-            kind: ExitKind::OtherRoute,
-            queue: self.name.to_owned(),
-            effect: ExitEffect::Drops,
-            check,
-            cause,
-            repair: repair.to_owned(),
-            names: self.query.names,
-        }
+    let test_first = format!("test it with {} 1 first", builder.query.names.name(NamedSetting::LIMIT));
+    match queue.dead_letter_queue() {
+        None if queue.redrive_policy.is_none() => Some(builder.warn(
+            "NoDeadLetterQueue",
+            "has no RedrivePolicy, so a message that fails again is delivered until it expires",
+            "give it one, unless its consumer stores failures itself",
+        )),
+        Some(other) if Some(other) != builder.query.replayed_queue.as_deref() => Some(builder.warn(
+            "FailuresElsewhere",
+            &format!("moves a message that fails again to {other:?}"),
+            &test_first,
+        )),
+        Some(_) if queue.failure_time().is_some() => None,
+        _ => Some(builder.warn("FailuresUnknown", "has a RedrivePolicy in an unknown format", &test_first)),
     }
 }
 
@@ -185,8 +151,9 @@ impl ExitBuilder<'_> {
 mod tests {
     use rstest::rstest;
 
-    use super::ExitEffect::{Accepted, Drops, Unverified};
     use super::*;
+    use crate::replay::exits::ExitEffect::{self, Accepted, Drops, Unverified};
+    use crate::replay::exits::ExitKind;
     use crate::replay::sqs::queue_settings::RedrivePolicy;
 
     fn query() -> ExitQuery {

@@ -36,15 +36,8 @@ impl SqsTransfer {
     ) -> Result<Self, ScanError> {
         let check = SqsPlanCheck::read(&client, settings).await?;
         let queues = add_sources(&client, &settings.from, &settings.criteria.queues).await?;
-        let facts = TransferFacts {
-            refusal: check.refusal(),
-            originals_problem: check.originals_problem(),
-            routes: check.facts.routes,
-            queues,
-            consumer_timeout: Some(MAX_HOLD),
-            channels: u16::MAX,
-            ..TransferFacts::default()
-        };
+        let facts =
+            TransferFacts { queues, consumer_timeout: Some(MAX_HOLD), ..check.to_transfer_facts(settings) };
         let watch = check.watch.map(Arc::new);
         let moved = kept.prepare_run(&settings.pace).await;
         let setup = SessionSetup { client, queue: settings.from.clone(), watch, moved, kept };
@@ -71,7 +64,7 @@ impl TargetCheck for SqsTransfer {
                 ready: counts.visible.saturating_add(uncounted),
                 consumers: 1,
             });
-            Ok(TargetReport { target, observation: Some(TargetObservation { permit, delayed: Some(0) }) })
+            Ok(TargetReport { target, observation: Some(TargetObservation::new(permit, Some(0))) })
         })
     }
 }

@@ -4,12 +4,14 @@
 //! to its end, for plans, running replays, restores and the queue of originals. [`TargetMonitor`] turns the exits and
 //! the current depths into the number of messages that may move.
 
+mod builder;
 mod dead_letters;
 mod delay_queues;
 mod duplicates;
 mod monitor;
 mod outgoing;
 mod outgoing_records;
+mod outgoing_subjects;
 mod pace;
 mod queue_exits;
 mod remedy;
@@ -21,13 +23,17 @@ mod vhost;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+pub(crate) use self::builder::ExitBuilder;
 pub(crate) use self::delay_queues::DelayQueueCounts;
 pub(crate) use self::monitor::{RunDepth, TargetMonitor, TargetPermit, UnverifiedExits};
 pub(crate) use self::outgoing::{MessageSize, OutgoingMessages};
 pub(crate) use self::outgoing_records::OutgoingRecords;
-pub(crate) use self::pace::{PaceRule, QueueDepth, QueueDepths, describe_time};
+pub(crate) use self::outgoing_subjects::OutgoingSubjects;
+#[cfg(feature = "nats")]
+pub(crate) use self::outgoing_subjects::subject_and_size;
+pub(crate) use self::pace::{PaceRule, QueueDepth, QueueDepths, describe_time, without_reserve};
 use self::queue_exits::QueueExits;
-pub(crate) use self::vhost::{QueueStatistics, VhostState};
+pub(crate) use self::vhost::{LengthLimits, QueueStatistics, VhostState};
 use super::run::ReplayTarget;
 use super::setting_names::SettingNames;
 use crate::topology::routes::trace::RouteTracer;
@@ -158,6 +164,11 @@ impl TargetExits {
     /// The first exit that is known to drop messages.
     pub(crate) fn dropping(&self) -> Option<&TargetExit> {
         self.exits.iter().find(|exit| exit.effect == ExitEffect::Drops)
+    }
+
+    /// What the exits permit, apart from their pace.
+    pub(crate) fn to_permit(&self) -> TargetPermit {
+        self.dropping().map_or(TargetPermit::Allows(u64::MAX), |exit| TargetPermit::Unsafe(exit.refusal()))
     }
 
     /// The first exit that limits the pace.

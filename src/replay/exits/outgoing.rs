@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::outgoing_records::OutgoingRecords;
+use super::outgoing_subjects::{OutgoingSubjects, subject_and_size};
 use crate::replay::message::Outgoing;
 use crate::replay::size;
 use crate::replay::sqs::{NewMessage, SendRefusal, SendTarget, is_sqs_message};
@@ -24,12 +25,13 @@ pub(crate) struct OutgoingMessages {
     keys_by_exchange: BTreeMap<String, BTreeSet<String>>,
     key_count: usize,
     has_more_keys: bool,
-    pub(super) largest: MessageSize,
+    pub(crate) largest: MessageSize,
     /// Whether some were replayed too often, and go to another queue.
     pub(crate) has_over_limit: bool,
     /// The shortest per-message TTL.
     pub(super) expiration: Option<Duration>,
     pub(crate) records: OutgoingRecords,
+    pub(crate) subjects: OutgoingSubjects,
     /// As SQS counts it, without the attribute that Redrive can omit.
     pub(crate) largest_sqs_message: usize,
 }
@@ -55,6 +57,9 @@ impl OutgoingMessages {
         let before = (self.key_count, self.has_more_keys, self.largest, self.expiration);
         self.add_key(&message.exchange, &message.routing_key);
         self.records.add(message);
+        if let Some((subject, bytes)) = subject_and_size(message) {
+            self.subjects.add(subject, bytes);
+        }
         self.largest_sqs_message = self.largest_sqs_message.max(sqs_size(message).unwrap_or_default());
         let body = message.body.len() as u64;
         let with_headers = body + size::header_frame(&message.properties) as u64;

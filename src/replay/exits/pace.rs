@@ -20,6 +20,11 @@ const MIN_HANDLED_SHARE: f64 = 0.95;
 /// A run leaves the limit divided by this number to other publishers.
 const RESERVE_DIVISOR: u64 = 5;
 
+/// The part of a limit that a run may fill.
+pub(crate) fn without_reserve(limit: u64) -> u64 {
+    limit - limit / RESERVE_DIVISOR
+}
+
 impl LengthLimits {
     fn size_of(self, message: MessageSize) -> u64 {
         if self.counts_header_bytes { message.with_headers } else { message.body }
@@ -203,7 +208,7 @@ impl PaceMeasurements<'_> {
     fn room(&self, queue: &str, limits: LengthLimits, leaves_reserve: bool) -> Result<u64, PaceHold> {
         let size = limits.size_of(self.largest);
         let contents = self.target_contents(queue, size)?;
-        let usable = |limit: u64| if leaves_reserve { limit - limit / RESERVE_DIVISOR } else { limit };
+        let usable = |limit: u64| if leaves_reserve { without_reserve(limit) } else { limit };
         let mut room =
             limits.messages.map_or(u64::MAX, |limit| usable(limit).saturating_sub(contents.messages));
         if let Some(limit) = limits.bytes {

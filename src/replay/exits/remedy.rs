@@ -24,7 +24,7 @@ impl ExitKind {
 
 impl TargetExit {
     /// The repair, and how to accept the loss instead.
-    pub(super) fn remedies(&self) -> String {
+    pub(crate) fn remedies(&self) -> String {
         self.with_acceptance(&self.repair)
     }
 

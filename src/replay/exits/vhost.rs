@@ -64,10 +64,10 @@ impl VhostState {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LengthLimits {
-    pub(super) messages: Option<u64>,
-    pub(super) bytes: Option<u64>,
-    pub(super) counts_header_bytes: bool,
-    pub(super) drops_head: bool,
+    pub(crate) messages: Option<u64>,
+    pub(crate) bytes: Option<u64>,
+    pub(crate) counts_header_bytes: bool,
+    pub(crate) drops_head: bool,
 }
 
 /// A queue with its effective settings.

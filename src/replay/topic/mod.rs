@@ -18,7 +18,7 @@ pub(crate) use self::dead_letters::{
     FAILURE_HEADERS_ROOM, check_dead_letter_topic, check_own_group, missing_topic_finding,
     unknown_expiry_finding, unreadable_topic_finding,
 };
-pub(crate) use self::exits::{list_topic_exits, originals_problem, to_permit};
+pub(crate) use self::exits::{list_topic_exits, originals_problem};
 pub(crate) use self::facts::{TopicFacts, TopicLookup, TopicSettings};
 pub(crate) use self::groups::{GroupPosition, ReadingGroup, ReadingGroups};
 pub(crate) use self::names::{is_dead_letter_name, retry_delay, topic_routes};

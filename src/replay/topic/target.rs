@@ -5,13 +5,11 @@ use super::groups::ReadingGroups;
 use super::names::retry_delay;
 use crate::replay::exits::OutgoingRecords;
 use crate::replay::plan::preflight::{
-    GROUPS_UNKNOWN_CHECK, NO_CONSUMER_CHECK, PARTITION_UNKNOWN_CHECK, PreflightFinding,
+    FANOUT_CHECK, GROUPS_UNKNOWN_CHECK, NO_CONSUMER_CHECK, PARTITION_UNKNOWN_CHECK, PreflightFinding,
 };
 use crate::replay::setting_names::{NamedSetting, SettingNames};
 use crate::replay::settings::RunSettings;
 use crate::topology::routes::notes::list_names;
-
-const FANOUT_CHECK: &str = "TargetFanout";
 
 /// The settings of a run that affect these findings.
 #[derive(Clone, Debug, Default)]

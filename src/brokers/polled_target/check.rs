@@ -1,0 +1,112 @@
+//! The result of the checks for a plan, which a run repeats before its start.
+
+use std::time::Duration;
+
+use futures::future::{BoxFuture, ready};
+
+use super::watch::{PolledWatch, TargetReader};
+use crate::brokers::interface::{BrokerError, PlanCheck, PlanFacts, PlanFindings, TransferFacts};
+use crate::replay::exits::OutgoingMessages;
+use crate::replay::plan::counts::SelectionCounts;
+use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
+use crate::replay::run::ReplayTarget;
+use crate::replay::setting_names::NamedSetting;
+use crate::replay::settings::RunSettings;
+
+type OutgoingCheck = Box<dyn Fn(&OutgoingMessages) -> Vec<PreflightFinding> + Send + Sync>;
+
+pub(in crate::brokers) struct PolledCheck<R: TargetReader> {
+    pub(in crate::brokers) facts: PlanFacts,
+    /// `None` for a discard that keeps no originals.
+    pub(in crate::brokers) watch: Option<PolledWatch<R>>,
+    /// The findings that don't depend on the messages.
+    pub(in crate::brokers) general: Vec<PreflightFinding>,
+    /// Makes the other findings. It gets no messages before the queue is read.
+    pub(in crate::brokers) check_messages: OutgoingCheck,
+    pub(in crate::brokers) leased_failure_time: Option<Duration>,
+}
+
+impl<R: TargetReader> PolledCheck<R> {
+    /// `origin` is a finding about the replayed queue. An error forbids its read.
+    pub(in crate::brokers) fn new(ready: Option<u64>, origin: Option<PreflightFinding>) -> Self {
+        let is_refused = origin.as_ref().is_some_and(is_error);
+        Self {
+            facts: PlanFacts { ready, is_refused, ..PlanFacts::default() },
+            watch: None,
+            general: Vec::from_iter(origin),
+            check_messages: Box::new(|_| Vec::new()),
+            leased_failure_time: None,
+        }
+    }
+
+    /// Why the run must not start.
+    pub(in crate::brokers) fn refusal(&self) -> Option<String> {
+        let errors = self.list_findings(&OutgoingMessages::default()).into_iter().filter(is_error);
+        errors.map(|finding| finding.message).reduce(|all, next| format!("{all}; {next}"))
+    }
+
+    pub(in crate::brokers) fn to_transfer_facts(&self, settings: &RunSettings) -> TransferFacts {
+        TransferFacts {
+            refusal: self.refusal(),
+            originals_problem: self.originals_problem(),
+            routes: self.facts.routes.clone(),
+            queues: settings.criteria.queues.clone(),
+            channels: u16::MAX,
+            ..TransferFacts::default()
+        }
+    }
+
+    fn originals_problem(&self) -> Option<&'static str> {
+        self.watch.as_ref()?.originals_problem()
+    }
+
+    fn list_findings(&self, outgoing: &OutgoingMessages) -> Vec<PreflightFinding> {
+        self.general.iter().cloned().chain((self.check_messages)(outgoing)).collect()
+    }
+}
+
+impl<R: TargetReader> PlanCheck for PolledCheck<R> {
+    fn facts(&self) -> &PlanFacts {
+        &self.facts
+    }
+
+    fn failure_time(&self) -> Option<Duration> {
+        self.leased_failure_time
+    }
+
+    fn findings<'a>(
+        &'a self,
+        _: Option<&'a SelectionCounts>,
+        outgoing: &'a OutgoingMessages,
+    ) -> BoxFuture<'a, Result<PlanFindings, BrokerError>> {
+        Box::pin(ready(Ok(PlanFindings {
+            hashed: self.list_findings(outgoing),
+            originals_problem: self.originals_problem(),
+            routing_key_problem: None,
+        })))
+    }
+}
+
+fn is_error(finding: &PreflightFinding) -> bool {
+    finding.severity == PreflightSeverity::Error
+}
+
+/// `targets` names the objects that the `product` has instead of exchanges.
+pub(in crate::brokers) fn check_target_name(
+    settings: &RunSettings,
+    product: &str,
+    targets: &str,
+) -> Option<PreflightFinding> {
+    let to = settings.names.full_name(NamedSetting::TO);
+    match &settings.target {
+        ReplayTarget::Queue(queue) if *queue == settings.from => {
+            let message = format!("the target is {queue:?}, from which the replay reads: correct {to}");
+            Some(PreflightFinding::error("TargetIsOrigin", message))
+        }
+        ReplayTarget::Queue(_) | ReplayTarget::Discard => None,
+        ReplayTarget::Exchange { .. } | ReplayTarget::Origin { .. } => {
+            let message = format!("{product} has no exchanges: name {targets} in {to}");
+            Some(PreflightFinding::error("TargetMissing", message))
+        }
+    }
+}

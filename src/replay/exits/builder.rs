@@ -1,0 +1,59 @@
+//! The exits of a target that is one object, without routes to follow.
+
+use std::time::Duration;
+
+use super::{ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, TargetExit, describe_time};
+
+/// Each `cause` continues the `label`.
+pub(crate) struct ExitBuilder<'a> {
+    pub(crate) query: &'a ExitQuery,
+    name: &'a str,
+    label: String,
+}
+
+impl<'a> ExitBuilder<'a> {
+    /// `noun` is the broker's word for the object.
+    pub(crate) fn new(noun: &str, name: &'a str, query: &'a ExitQuery) -> Self {
+        Self { query, name, label: format!("the {noun} {name:?}") }
+    }
+
+    /// An exit that no accepted loss permits.
+    pub(crate) fn refuse(&self, check: &'static str, cause: &str, repair: &str) -> TargetExit {
+        TargetExit {
+            kind: ExitKind::OtherRoute,
+            queue: self.name.to_owned(),
+            effect: ExitEffect::Drops,
+            check,
+            cause: format!("{} {cause}", self.label),
+            repair: repair.to_owned(),
+            names: self.query.names,
+        }
+    }
+
+    pub(crate) fn warn(&self, check: &'static str, cause: &str, repair: &str) -> TargetExit {
+        TargetExit { effect: ExitEffect::Unverified, ..self.refuse(check, cause, repair) }
+    }
+
+    pub(crate) fn unless_accepted(&self, exit: TargetExit, kind: ExitKind) -> TargetExit {
+        let effect = if self.query.accepted.contains(&kind) { ExitEffect::Accepted } else { exit.effect };
+        TargetExit { kind, effect, ..exit }
+    }
+
+    /// `messages` and `setting` are the broker's words.
+    pub(crate) fn check_retention(
+        &self,
+        retention: Duration,
+        failure_time: Option<Duration>,
+        messages: &str,
+        setting: &str,
+    ) -> Option<TargetExit> {
+        let (detail, needed) = match failure_time.filter(|time| *time >= retention.max(MIN_RETENTION)) {
+            Some(time) => ("before a failing one is a dead letter", format!("above {}", describe_time(time))),
+            None if retention < MIN_RETENTION => ("even unread ones", "to at least an hour".to_owned()),
+            None => return None,
+        };
+        let cause = format!("deletes {messages} after {}, {detail}", describe_time(retention));
+        let exit = self.refuse("TargetExpires", &cause, &format!("raise its {setting} {needed}"));
+        Some(self.unless_accepted(exit, ExitKind::Expiry))
+    }
+}

@@ -21,8 +21,11 @@ use super::pass::Pass;
 use crate::replay::replay_guard::{DepthCheck, ReplayGuard, are_too_many, exceeds, returned};
 use crate::replay::run::{RunFence, RunGuard};
 
-/// The maximum time to wait for test messages to return.
+/// The maximum time to wait for test messages to return, unless the target reports that they can still fail.
 const MAX_WATCH: Duration = Duration::from_secs(30);
+
+/// Two periodic checks: the first finds that the target has finished its messages, and the second sees their returns.
+const WATCH_EXTENSION: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum GuardState {
@@ -52,6 +55,7 @@ enum GuardState {
 /// A test whose messages have moved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct WatchedTest {
+    sent: Duration,
     until: Duration,
     /// When the last answered check was requested. Only one from `until` on has seen all returns.
     checked: Duration,
@@ -228,7 +232,8 @@ impl GuardStateMachine {
             self.state = GuardState::AwaitingReturns(SentTest::new(now));
         } else if self.is_test_sent() {
             let until = now + guard.canary.after.min(MAX_WATCH);
-            self.state = GuardState::Watching(WatchedTest { until, checked: now, others: 0, returned: 0 });
+            self.state =
+                GuardState::Watching(WatchedTest { sent: now, until, checked: now, others: 0, returned: 0 });
         }
     }
 
@@ -284,6 +289,15 @@ impl GuardStateMachine {
             }
         }
         GuardDemand::Move
+    }
+
+    /// A test must not pass while its messages can still fail.
+    pub(super) fn prolong_watch(&mut self, failure_time: Option<Duration>, now: Duration) {
+        if let GuardState::Watching(test) = &mut self.state
+            && failure_time.is_some_and(|time| now.saturating_sub(test.sent) <= time)
+        {
+            test.until = test.until.max(now + WATCH_EXTENSION);
+        }
     }
 
     /// Evaluates a check while a test is watched, by the arrivals since its pass began.

@@ -373,7 +373,10 @@ impl Engine {
     ) {
         let observation = self.flags.observation.take();
         let Some(mut check) = self.checks.on_answer(number, ready) else { return };
-        observation.iter().for_each(|observation| self.checks.record_delayed(observation));
+        if let Some(observation) = &observation {
+            self.checks.record_delayed(observation);
+            self.guard.prolong_watch(observation.pending_failure_time, now);
+        }
         let permit = observation.map_or(TargetPermit::Allows(u64::MAX), |observation| observation.permit);
         if let TargetPermit::End(why) = &permit {
             self.flags.target_end = Some(why.clone());

@@ -23,6 +23,8 @@ pub(crate) struct EngineOptions {
     pub(crate) pending_test: Option<PendingTest>,
     /// The queue that must confirm a copy of each message before it is published.
     pub(crate) originals_queue: Option<String>,
+    /// Whether the broker calls the target a consumer, and its consumers clients.
+    pub(crate) targets_consumer: bool,
     /// How the reason for a pause names a setting.
     pub(crate) names: SettingNames,
 }
@@ -44,6 +46,14 @@ pub(crate) struct TargetObservation {
     pub(crate) permit: TargetPermit,
     /// The messages in the application's delay queues, if they were counted.
     pub(crate) delayed: Option<u64>,
+    /// While the target has unfinished messages: how long one takes to fail, if its settings say so.
+    pub(crate) pending_failure_time: Option<Duration>,
+}
+
+impl TargetObservation {
+    pub(crate) fn new(permit: TargetPermit, delayed: Option<u64>) -> Self {
+        Self { permit, delayed, pending_failure_time: None }
+    }
 }
 
 /// A session's report that a leased queue delivers no more messages.

@@ -8,7 +8,6 @@ use super::outbox::Outbox;
 use crate::replay::exits::TargetPermit;
 use crate::replay::replay_guard::DepthCheck;
 use crate::replay::run::RunGuard;
-use crate::replay::setting_names::SettingNames;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
@@ -128,7 +127,7 @@ impl QueueChecks {
         // A leased queue does not count its consumers.
         let require_consumers = guard.require_consumers && options.extent.leased().is_none();
         let guard = &RunGuard { require_consumers, ..guard.clone() };
-        let problem = target.and_then(|target| target_problem(target, guard, unconsumed, options.names));
+        let problem = target.and_then(|target| target_problem(target, guard, unconsumed, options));
         let waiting_since = self.waiting_since.take().unwrap_or(now);
         self.permitted = 0;
         let problem = match permit {
@@ -165,7 +164,7 @@ impl QueueChecks {
 impl TargetQueueState {
     /// Whether a run that a user has requested may publish to this target.
     pub(crate) fn takes_messages(self, guard: &RunGuard) -> bool {
-        target_problem(self, guard, None, SettingNames::default()).is_none()
+        target_problem(self, guard, None, &EngineOptions::default()).is_none()
     }
 }
 
@@ -173,7 +172,7 @@ fn target_problem(
     target: TargetQueueState,
     guard: &RunGuard,
     unconsumed: Option<u64>,
-    names: SettingNames,
+    options: &EngineOptions,
 ) -> Option<String> {
     if target == TargetQueueState::MISSING {
         return Some("the target queue was deleted: declare it again, or cancel the replay".to_owned());
@@ -184,10 +183,11 @@ fn target_problem(
         return (target.ready >= limit).then(|| why.to_owned());
     }
     if guard.require_consumers && target.consumers == 0 {
-        return Some(format!(
-            "the target has no consumer (one that polls is not counted): start one, or use {}",
-            names.without_consumers()
-        ));
+        let problem = match options.targets_consumer {
+            true => "no client of the consumer asks for messages",
+            false => "the target has no consumer (one that polls is not counted)",
+        };
+        return Some(format!("{problem}: start one, or use {}", options.names.without_consumers()));
     }
     let limit = guard.pause_above_target_depth.filter(|limit| target.ready > *limit)?;
     Some(format!("the target has more than {limit} messages"))

@@ -55,6 +55,9 @@ impl Worker {
                     return Some(());
                 }
                 DrainState::Draining if !self.is_past_deadline() => {}
+                // The depth stands still while messages use up their deliveries.
+                DrainState::Stalled
+                    if self.task.failure_time() > Some(check.waited) && !self.is_past_deadline() => {}
                 DrainState::Draining | DrainState::Stalled => {
                     // The application may delay other messages there too.
                     let own = self.task.depth_of(self.task.delay_queues()).await.unwrap_or_default();

@@ -32,7 +32,10 @@ pub(super) fn to_leased_run(
 /// Why the first message must not move.
 pub(super) fn refuse_leased_run(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
     let run = &plan.run;
-    if run.is_adaptive && plan.broker.capabilities().has_leased_reads {
+    if !plan.broker.capabilities().has_leased_reads {
+        return None;
+    }
+    if run.is_adaptive {
         return Some(
             "an adaptive pace would read and hide the whole queue in each round: use a fixed pace".to_owned(),
         );

@@ -91,11 +91,12 @@ impl Worker {
         let mut first_limit = self.pace_limit();
         first_limit.per_second =
             first_limit.per_second.min(self.task.plan.run.recovery.default_limit.unwrap_or(u32::MAX));
+        let broker = self.task.plan.broker.capabilities();
         AdaptivePace::new(settings, &first_limit)
             .testing_every_cause(criteria.recovery.is_none())
             .after_overload(self.task.plan.run.recovery.follows_overload)
             .with_failure_time(self.task.plan.run.failure_time)
-            .with_lag(self.task.plan.broker.capabilities().has_consumer_groups)
+            .with_lag(broker.has_consumer_groups && !broker.has_collector)
             .below(self.progress.update(|progress| progress.harmful_rate).map(i32::unsigned_abs))
     }
 

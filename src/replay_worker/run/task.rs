@@ -240,6 +240,9 @@ impl ReplayTask {
             let delay = self.exits().map(|exits| exits.current().delay).unwrap_or_default();
             self.plan.run.failure_time = self.plan.run.failure_time.with_delay(delay);
         }
+        if let Some(time) = transfer.failure_time() {
+            self.plan.run.failure_time = self.plan.run.failure_time.with_delay(time);
+        }
         Ok(transfer)
     }
 
@@ -314,6 +317,7 @@ impl ReplayTask {
                 requeued: if keeps_order { requeued } else { 0 },
                 pending_test,
                 originals_queue: run.originals_queue().cloned(),
+                targets_consumer: self.plan.broker.capabilities().has_collector,
                 names: run.names,
                 ..EngineOptions::default()
             },

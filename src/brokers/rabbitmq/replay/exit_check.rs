@@ -42,13 +42,13 @@ impl ExitCheck {
             Err(error) => {
                 let permit =
                     TargetPermit::Unsafe(format!("the settings of the target can't be read: {error}"));
-                return Ok(TargetObservation { permit, delayed: None });
+                return Ok(TargetObservation::new(permit, None));
             }
         };
         let depths = count_queues(session, &exits.counted_queues()).await?;
         let permit = self.watch.permit(&depths, run);
         let delayed = self.count_delayed(session, &exits.delay_queues).await?;
-        Ok(TargetObservation { permit, delayed })
+        Ok(TargetObservation::new(permit, delayed))
     }
 
     async fn count_delayed(

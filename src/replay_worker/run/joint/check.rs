@@ -140,7 +140,7 @@ impl TargetCheck for JointCheck {
                 true => TargetPermit::End("the replay checks each work queue".to_owned()),
                 false => UNLIMITED,
             };
-            Ok(TargetReport { target: None, observation: Some(TargetObservation { permit, delayed: None }) })
+            Ok(TargetReport { target: None, observation: Some(TargetObservation::new(permit, None)) })
         })
     }
 }

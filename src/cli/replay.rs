@@ -140,7 +140,7 @@ pub(super) struct ReplayArguments {
 
     /// The target: work-queue, origin, quarantine:CATEGORY, parking-lot, queue:NAME, exchange:NAME
     /// or discard. On Kafka, topic:NAME means queue:NAME. On SQS also function:NAME, and without a pipeline a URL or
-    /// an ARN. Default: work-queue.
+    /// an ARN. On NATS only work-queue, which is the consumer, or discard. Default: work-queue.
     #[arg(long, value_name = "PLACE", help_heading = "Source and target")]
     to: Option<QueueOrExchange>,
 
@@ -148,7 +148,7 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "KEY", help_heading = "Source and target")]
     to_key: Option<String>,
 
-    /// Allow a target that routes a message to several queues, or that several consumer groups read.
+    /// Allow a target that routes a message to several queues, or that several consumer groups or NATS consumers read.
     #[arg(long, help_heading = "Source and target")]
     allow_fanout: bool,
 

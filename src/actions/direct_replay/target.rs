@@ -12,7 +12,7 @@ pub(super) async fn resolve(
     broker: &dyn Broker,
     names: SettingNames,
 ) -> Result<DlqReplaySpec, DirectReplayError> {
-    let mut problems = spec.problems_with_leased_reads(broker.capabilities());
+    let mut problems = spec.problems_with_broker(broker.capabilities());
     if let Some(text) = target_name(&mut spec).filter(|_| broker.capabilities().has_resource_names) {
         let target = match NamedTarget::parse(text) {
             Ok(NamedTarget { name, broker_id: Some(id) }) => {

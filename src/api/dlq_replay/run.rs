@@ -1,6 +1,6 @@
 //! Converts a replay's spec to a run: checked against its pipeline, with every documented default filled in.
 
-mod leased;
+mod inapplicable;
 pub(super) mod numbers;
 pub(super) mod originals;
 mod places;

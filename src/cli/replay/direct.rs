@@ -65,6 +65,7 @@ const CLUSTER_ARGUMENTS: [&str; 16] = [
 #[command(next_help_heading = "Without a cluster")]
 #[command(group(clap::ArgGroup::new("direct").multiple(true).conflicts_with_all(CLUSTER_ARGUMENTS)
     .args(["broker", "amqp", "username", "password_file", "token_file", "ca"])
+    .args(["creds", "nkey", "tls_first", "inbox_prefix"])
     .args(["client_config", "schema_registry", "consumer_group", "ledger_topic", "ledger"])))]
 pub(super) struct DirectArguments {
     /// Replay this queue of --broker. Each message returns to the queue in which it failed, unless --to is queue:NAME
@@ -143,6 +144,11 @@ fn check_flags(arguments: &DirectArguments, spec: &DlqReplaySpec) -> Result<(), 
 fn check_broker_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Result<(), CommandError> {
     let broker = arguments.broker.capabilities_for(arguments.direct.queue.as_deref());
     match (&arguments.to, broker.has_resource_names) {
+        _ if broker.has_collector
+            && !matches!(spec.to().kind(), TargetKind::WorkQueue | TargetKind::Discard) =>
+        {
+            Err(ReplayFlagError::TargetNotConsumer(broker.words.product))
+        }
         (Some(QueueOrExchange::Topic(_)), true) => Err(ReplayFlagError::TargetName(TargetNameError::Topic)),
         (Some(QueueOrExchange::Resource(_)), false) => {
             Err(ReplayFlagError::ResourceWithoutSupport(broker.words.product))
@@ -158,7 +164,10 @@ fn check_broker_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Resu
                 ("--allow-fanout", arguments.allow_fanout && !broker.has_consumer_groups),
                 ("--to origin", spec.to().kind() == TargetKind::Origin),
                 ("--discard-retries", arguments.direct.discard_retries),
-                ("--accept-loss rejection", spec.accept_loss.contains(&AcceptedLoss::Rejection)),
+                (
+                    "--accept-loss rejection",
+                    spec.accept_loss.contains(&AcceptedLoss::Rejection) && !broker.has_collector,
+                ),
                 ("--accept-loss queue-deletion", spec.accept_loss.contains(&AcceptedLoss::QueueDeletion)),
                 ("--accept-loss dlq-overflow", spec.accept_loss.contains(&AcceptedLoss::DlqOverflow)),
                 ("--keep-expiration", arguments.keep_expiration),
@@ -183,8 +192,8 @@ pub(super) async fn run(
     arguments: &ReplayArguments,
     mut spec: DlqReplaySpec,
 ) -> Result<Ending, CommandError> {
-    check_flags(&arguments.direct, &spec)?;
     check_broker_flags(arguments, &spec)?;
+    check_flags(&arguments.direct, &spec)?;
     if let Some(path) = arguments.direct.archive.as_ref().filter(|path| path.symlink_metadata().is_ok()) {
         return Ok(refused(&format!("--archive: {path:?} exists already: name a new file")));
     }
@@ -395,7 +404,7 @@ fn describe_unplanned(DirectReplay { unplanned, routes, .. }: &DirectReplay) -> 
             worded("messages")
         );
     }
-    if unplanned.without_queue > 0 && !capabilities().has_exchanges {
+    if unplanned.without_queue > 0 && !capabilities().has_exchanges && !capabilities().has_collector {
         out += &format!(
             "To name the target of all selected {}, add --to {}:NAME\n",
             worded("messages"),

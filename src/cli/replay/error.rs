@@ -27,6 +27,10 @@ pub(in crate::cli) enum ReplayFlagError {
     AddressWithPipeline,
     #[error("--to: {0} has no functions, URLs or ARNs: write queue:NAME")]
     ResourceWithoutSupport(&'static str),
+    #[error(
+        "--to: on {0}, a message can move only to the consumer in which it has failed: leave out --to, or write --to discard"
+    )]
+    TargetNotConsumer(&'static str),
     #[error("--to-key needs --to exchange:NAME")]
     KeyWithoutExchange,
     #[error("--adaptive needs a target with consumers: leave it out to set aside or discard")]

@@ -137,7 +137,10 @@ impl SelectionArguments {
             broker,
             [
                 ("--reason", !self.reasons.is_empty()),
-                ("--routing-key", !self.routing_keys.is_empty() && !broker.has_message_groups),
+                (
+                    "--routing-key",
+                    !self.routing_keys.is_empty() && !broker.has_message_groups && !broker.has_routing_keys,
+                ),
             ],
         )
     }

@@ -116,6 +116,8 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
     let is_leased = capabilities().has_leased_reads;
     let consumers = match require_consumers {
         true if is_leased => "waits for test messages to leave the target",
+        true if capabilities().has_collector => "waits for a client of the consumer",
+        false if capabilities().has_collector => "moves messages even if the consumer has no client",
         true => "waits for a consumer",
         false => "moves messages even without a consumer",
     };
@@ -159,7 +161,9 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
 
 /// The settings for moved messages that differ from the defaults.
 fn messages(spec: &DlqReplaySpec) -> Vec<String> {
-    let fanout = if capabilities().has_consumer_groups {
+    let fanout = if capabilities().has_collector {
+        "may reach other consumers"
+    } else if capabilities().has_consumer_groups {
         "may reach several consumer groups"
     } else {
         "may be copied to several queues"
@@ -175,6 +179,7 @@ fn messages(spec: &DlqReplaySpec) -> Vec<String> {
         flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, text)| text.to_owned()).collect();
     parts.extend(spec.accept_loss.iter().map(|loss| {
         let exit = match loss {
+            AcceptedLoss::Rejection if capabilities().has_collector => "they are terminated",
             AcceptedLoss::Rejection => "they are rejected",
             AcceptedLoss::Expiry => "they expire",
             AcceptedLoss::Overflow => "the target overflows",

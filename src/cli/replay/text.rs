@@ -320,7 +320,8 @@ fn histogram(out: &mut String, found: &Histogram) {
 
 /// Appends a histogram section with the most frequent values and their counts.
 pub(in crate::cli) fn buckets(out: &mut String, name: &str, values: &[Bucket]) {
-    // An origin is an exchange with a routing key.
+    // An origin is an exchange with a routing key, or a subject.
+    let name = if name == "origin" && capabilities().has_collector { capabilities().words.key } else { name };
     if values.is_empty() || name == "origin" && !capabilities().has_exchanges {
         return;
     }

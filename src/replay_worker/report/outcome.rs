@@ -58,7 +58,7 @@ pub(in crate::replay_worker) fn outcome_of(
             |end| outcome(end.reason, &end.why),
         ),
         ReplayOutcome::Stopped(why) => outcome(ReplayReason::Stopped, &why),
-        ReplayOutcome::Unroutable if is_leased(plan) => outcome(
+        ReplayOutcome::Unroutable if is_leased(plan) || plan.broker.capabilities().has_collector => outcome(
             ReplayReason::Stopped,
             "the target has rejected a message as too large or invalid, so it stayed: check the target's settings, or leave that message out of a new replay",
         ),

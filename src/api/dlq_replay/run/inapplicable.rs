@@ -1,24 +1,35 @@
-//! The fields that a broker with leased reads can't honour, with and without a pipeline.
+//! The fields that a broker with leased reads or a collector can't honour, with and without a pipeline.
 
 use super::super::{AcceptedLoss, DlqReplaySpec, OnFailure};
 use crate::replay::capabilities::Capabilities;
 use crate::topology::validate::Problem;
 
 impl DlqReplaySpec {
-    pub(crate) fn problems_with_leased_reads(&self, broker: Capabilities) -> Vec<Problem> {
-        if !broker.has_leased_reads {
+    pub(crate) fn problems_with_broker(&self, broker: Capabilities) -> Vec<Problem> {
+        let is_leased = broker.has_leased_reads;
+        if !is_leased && !broker.has_collector {
             return Vec::new();
         }
         let guard = self.guard.clone().unwrap_or_default();
+        let has_no_exit = |loss: &_| matches!(loss, AcceptedLoss::QueueDeletion | AcceptedLoss::DlqOverflow);
         let fields = [
-            ("adaptivePace", self.adaptive_pace, "each round would read and hide the whole queue"),
+            (
+                "adaptivePace",
+                is_leased && self.adaptive_pace,
+                "each round would read and hide the whole queue",
+            ),
             ("guard.maxUnroutable", guard.max_unroutable.is_some(), "it has no exchanges"),
             (
                 "acceptLoss",
-                self.accept_loss.iter().any(|loss| *loss != AcceptedLoss::Expiry),
+                is_leased && self.accept_loss.iter().any(|loss| *loss != AcceptedLoss::Expiry),
                 "a target loses messages only by expiry",
             ),
-            ("allowFanout", self.allow_fanout, "each message has one target"),
+            (
+                "acceptLoss",
+                broker.has_collector && self.accept_loss.iter().any(has_no_exit),
+                "only a rejection, an expiry or an overflow can be accepted",
+            ),
+            ("allowFanout", is_leased && self.allow_fanout, "each message has one target"),
             (
                 "onFailure",
                 self.on_failure == Some(OnFailure::DeadLetter),

@@ -1,0 +1,199 @@
+//! Reads the consumer to which a run replays, with its stream and the other receivers of its subjects.
+
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+use futures::future::BoxFuture;
+use tokio::time::Instant;
+
+use super::client::NatsClient;
+use super::collector::NatsCollector;
+use crate::brokers::interface::{BrokerError, DeadLetterCollector};
+use crate::brokers::polled_target::{REFRESH_INTERVAL, TargetReader};
+use crate::replay::exits::{ExitBuilder, ExitQuery, OutgoingSubjects, TargetExit, subject_and_size};
+use crate::replay::message::Outgoing;
+use crate::replay::nats::desired::{REPLAY_SUBJECT_KEY, can_follow};
+use crate::replay::nats::{ConsumerName, StreamInfo};
+use crate::replay::nats_target::{ConsumerTarget, OtherReceiver, StreamContext, list_other_receivers};
+
+#[derive(Clone)]
+pub(super) enum ConsumerLookup {
+    Found(Arc<ConsumerTarget>),
+    Missing,
+    /// With the missing permission.
+    Forbidden(String),
+}
+
+impl ConsumerLookup {
+    pub(super) fn found(self) -> Option<Arc<ConsumerTarget>> {
+        if let Self::Found(target) = self { Some(target) } else { None }
+    }
+}
+
+pub(super) struct NatsTargetReader {
+    client: NatsClient,
+    name: ConsumerName,
+    allows_fanout: bool,
+    /// The read that decides which messages can move, and their subject.
+    first: OnceLock<Arc<ConsumerTarget>>,
+    subjects: Mutex<OutgoingSubjects>,
+    context: tokio::sync::Mutex<Option<CachedStreamContext>>,
+}
+
+struct CachedStreamContext {
+    context: Arc<StreamContext>,
+    read_at: Instant,
+    consumer_count: u64,
+}
+
+impl NatsTargetReader {
+    pub(super) fn new(client: NatsClient, name: ConsumerName, allows_fanout: bool) -> Self {
+        Self {
+            client,
+            name,
+            allows_fanout,
+            first: OnceLock::new(),
+            subjects: Mutex::default(),
+            context: tokio::sync::Mutex::default(),
+        }
+    }
+
+    pub(super) fn first(&self) -> Option<&Arc<ConsumerTarget>> {
+        self.first.get()
+    }
+
+    /// Of the messages that the run has selected so far.
+    pub(super) fn subjects(&self) -> MutexGuard<'_, OutgoingSubjects> {
+        self.subjects.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The subject and size of a message, if the consumer would get it.
+    pub(super) fn admit<'a>(&self, message: &'a Outgoing) -> Option<(&'a str, u64)> {
+        let first = self.first()?;
+        subject_and_size(message).filter(|(subject, bytes)| first.accepts(subject, *bytes))
+    }
+
+    async fn read_target(&self) -> Result<ConsumerLookup, BrokerError> {
+        let Self { client, name, .. } = self;
+        let (stream, consumer) = tokio::try_join!(
+            client.stream_info(name.stream()),
+            client.consumer_info(name.stream(), name.consumer())
+        )?;
+        let Some((stream, consumer)) = stream.zip(consumer) else { return Ok(ConsumerLookup::Missing) };
+        let context = self.current_context(&stream).await?;
+        let target = Arc::new(ConsumerTarget { name: name.clone(), stream, consumer, context });
+        self.first.get_or_init(|| target.clone());
+        Ok(ConsumerLookup::Found(target))
+    }
+
+    async fn current_context(&self, stream: &StreamInfo) -> Result<Arc<StreamContext>, BrokerError> {
+        let consumer_count = stream.state.consumer_count;
+        let mut cached = self.context.lock().await;
+        if let Some(last) = &*cached
+            && last.consumer_count == consumer_count
+            && last.read_at.elapsed() < REFRESH_INTERVAL
+        {
+            return Ok(last.context.clone());
+        }
+        let context = Arc::new(self.read_context(stream).await?);
+        *cached =
+            Some(CachedStreamContext { context: context.clone(), read_at: Instant::now(), consumer_count });
+        Ok(context)
+    }
+
+    async fn read_context(&self, stream: &StreamInfo) -> Result<StreamContext, BrokerError> {
+        let dead_letters = self.client.stream_info(&self.name.dead_letter_stream()).await?;
+        let others = match self.list_others().await {
+            Err(error @ BrokerError::Forbidden { .. }) => Err(error.to_string()),
+            listed => Ok(listed?),
+        };
+        let uncollected = match self.count_uncollected().await {
+            Err(BrokerError::Forbidden { .. } | BrokerError::NotFound { .. }) => None,
+            counted => counted?,
+        };
+        Ok(StreamContext {
+            replay_subject: dead_letters
+                .and_then(|mut found| found.config.metadata.remove(REPLAY_SUBJECT_KEY)),
+            max_payload: self.client.max_payload().await? as u64,
+            others,
+            has_recent_stream: self.has_recent_stream(stream).await?,
+            uncollected,
+        })
+    }
+
+    async fn has_recent_stream(&self, stream: &StreamInfo) -> Result<bool, BrokerError> {
+        let name = self.name.recent_stream();
+        let recent = self.client.stream_info(&name).await?;
+        let Some(recent) = recent.filter(|recent| can_follow(recent, stream)) else { return Ok(false) };
+        // A mirror reads through a consumer with its own name.
+        Ok(recent.config.mirror.is_none()
+            || self.client.consumer_info(self.name.stream(), &name).await?.is_some())
+    }
+
+    async fn list_others(&self) -> Result<Vec<OtherReceiver>, BrokerError> {
+        let consumers = self.client.list_consumers(self.name.stream()).await?;
+        // The list of consumers leaves out most of those that feed a mirror or a source.
+        let streams = self.client.list_streams(None).await?;
+        Ok(list_other_receivers(&self.name, &consumers, &streams))
+    }
+
+    async fn count_uncollected(&self) -> Result<Option<u64>, BrokerError> {
+        let collector = NatsCollector::new(self.client.clone());
+        let queue = self.name.queue();
+        collector.collect(&queue).await?;
+        let counts = collector.counts(&queue).await?;
+        Ok((counts.gone + counts.uncopyable).complete())
+    }
+}
+
+impl TargetReader for NatsTargetReader {
+    type Lookup = ConsumerLookup;
+
+    const NOUN: &str = "consumer";
+
+    fn look_up<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<ConsumerLookup, BrokerError>> {
+        Box::pin(async move {
+            match self.read_target().await {
+                Err(error @ BrokerError::Forbidden { .. }) => {
+                    Ok(ConsumerLookup::Forbidden(error.to_string()))
+                }
+                found => found,
+            }
+        })
+    }
+
+    fn list_exits(&self, _: &str, target: &ConsumerLookup, query: &ExitQuery) -> Vec<TargetExit> {
+        let builder = ExitBuilder::new(Self::NOUN, self.name.consumer(), query);
+        match target {
+            ConsumerLookup::Found(target) => {
+                let mut exits = target.list_exits(query, &self.subjects(), self.allows_fanout);
+                exits.extend(target.list_changes(self.first().unwrap_or(target), query));
+                exits
+            }
+            ConsumerLookup::Missing => {
+                let cause = format!("of the stream {:?} does not exist", self.name.stream());
+                vec![builder.refuse("TargetMissing", &cause, "create it")]
+            }
+            ConsumerLookup::Forbidden(why) => {
+                vec![builder.refuse("TargetForbidden", "can't be checked", why)]
+            }
+        }
+    }
+
+    /// A stream confirms messages even after its consumer was deleted.
+    fn takes_messages(target: &ConsumerLookup) -> bool {
+        !matches!(target, ConsumerLookup::Forbidden(_))
+    }
+
+    fn was_deleted(before: &ConsumerLookup, now: &ConsumerLookup) -> bool {
+        let (ConsumerLookup::Found(before), ConsumerLookup::Found(now)) = (before, now) else { return false };
+        before.consumer.created != now.consumer.created
+    }
+
+    fn storage_problem(_: &ConsumerLookup, _: &ExitQuery) -> Option<&'static str> {
+        Some("can't be used on NATS: export the messages instead")
+    }
+
+    fn add(&self, message: &Outgoing) -> bool {
+        self.admit(message).is_some_and(|(subject, bytes)| self.subjects().add(subject, bytes))
+    }
+}

@@ -1,0 +1,130 @@
+//! The checks right before and during a run, and its sessions.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use tokio::time::Instant;
+
+use super::client::NatsClient;
+use super::plan_check::NatsPlanCheck;
+use super::session::NatsSessionSetup;
+use super::target_watch::{ConsumerLookup, NatsTargetReader};
+use crate::brokers::interface::{
+    BrokerError, ExitWatch, SessionOutput, TargetCheck, TargetReport, Transfer, TransferFacts,
+    TransferSession,
+};
+use crate::brokers::polled_target::{PolledWatch, REFRESH_INTERVAL};
+use crate::replay::engine::{TargetObservation, TargetQueueState};
+use crate::replay::exits::{RunDepth, TargetPermit};
+use crate::replay::message::Outgoing;
+use crate::replay::nats_target::ConsumerTarget;
+use crate::replay::settings::RunSettings;
+
+pub(super) struct NatsTransfer {
+    setup: NatsSessionSetup,
+    facts: TransferFacts,
+    /// `None` for a discard.
+    watch: Option<PolledWatch<NatsTargetReader>>,
+    /// False if the consumer was unknown at the start, so that `setup` may lack its replay subject.
+    has_target: bool,
+    /// A client is invisible between two pulls.
+    client_seen_at: Mutex<Option<Instant>>,
+}
+
+impl NatsTransfer {
+    pub(super) async fn prepare(client: NatsClient, settings: &RunSettings) -> Result<Self, BrokerError> {
+        let check = NatsPlanCheck::read(&client, settings, None).await?;
+        let target = check.watch.as_ref().and_then(|watch| watch.reader.first());
+        let replay_subject = target.and_then(|target| target.context.replay_subject.clone());
+        Ok(Self {
+            setup: NatsSessionSetup::new(&client, settings, replay_subject)?,
+            facts: check.to_transfer_facts(settings),
+            has_target: target.is_some(),
+            watch: check.watch,
+            client_seen_at: Mutex::default(),
+        })
+    }
+
+    fn to_target_state(&self, target: &ConsumerTarget, earlier: Option<&ConsumerTarget>) -> TargetQueueState {
+        let mut seen_at = self.client_seen_at.lock().unwrap_or_else(PoisonError::into_inner);
+        if target.has_client(earlier.unwrap_or(target)) {
+            *seen_at = Some(Instant::now());
+        }
+        let has_client = seen_at.is_some_and(|time| time.elapsed() < REFRESH_INTERVAL);
+        TargetQueueState { ready: target.consumer.num_pending, consumers: has_client.into() }
+    }
+}
+
+fn observe_consumer(watch: &PolledWatch<NatsTargetReader>, target: &ConsumerTarget) -> TargetObservation {
+    let permit = match (watch.current().to_permit(), target.describe_pause()) {
+        (TargetPermit::Allows(_), None) => target.room_permit(&watch.query, &watch.reader.subjects()),
+        (TargetPermit::Allows(_), Some(why)) => TargetPermit::Unsafe(why),
+        (refusal, _) => refusal,
+    };
+    let consumer = &target.consumer;
+    TargetObservation {
+        permit,
+        // These messages have failed, but are not among the dead letters.
+        delayed: Some(consumer.num_redelivered + target.context.uncollected.unwrap_or_default()),
+        pending_failure_time: target
+            .failure_time()
+            .filter(|_| consumer.num_pending + consumer.num_ack_pending > 0),
+    }
+}
+
+impl TargetCheck for NatsTransfer {
+    fn check_target<'a>(
+        &'a self,
+        _: &'a dyn TransferSession,
+        run: RunDepth,
+    ) -> BoxFuture<'a, Result<TargetReport, BrokerError>> {
+        Box::pin(async move {
+            let Some(watch) = &self.watch else { return Ok(TargetReport::default()) };
+            let earlier = watch.target().and_then(ConsumerLookup::found);
+            // The room of a stream must be counted after the moves of `run`.
+            watch.refresh().await?;
+            let Some(target) = watch.target().and_then(ConsumerLookup::found).filter(|_| self.has_target)
+            else {
+                let permit = match self.has_target {
+                    true => watch.current().to_permit(),
+                    false => TargetPermit::End(self.facts.refusal.clone().unwrap_or_default()),
+                };
+                return Ok(TargetReport {
+                    target: None,
+                    observation: Some(TargetObservation::new(permit, None)),
+                });
+            };
+            let overflow = target.describe_overflow(&watch.reader.subjects());
+            if let Some(cause) = overflow.filter(|_| run.moved > 0) {
+                watch.add_unverified(cause);
+            }
+            Ok(TargetReport {
+                target: Some(self.to_target_state(&target, earlier.as_deref())),
+                observation: Some(observe_consumer(watch, &target)),
+            })
+        })
+    }
+}
+
+impl Transfer for NatsTransfer {
+    fn facts(&self) -> &TransferFacts {
+        &self.facts
+    }
+
+    fn exits(&self) -> Option<&dyn ExitWatch> {
+        Some(self.watch.as_ref()?)
+    }
+
+    fn failure_time(&self) -> Option<Duration> {
+        self.watch.as_ref()?.target()?.found()?.failure_time()
+    }
+
+    fn can_publish(&self, message: &Outgoing) -> bool {
+        self.watch.as_ref().is_some_and(|watch| watch.reader.admit(message).is_some())
+    }
+
+    fn connect(&self, output: SessionOutput) -> BoxFuture<'_, Result<Arc<dyn TransferSession>, BrokerError>> {
+        Box::pin(async move { Ok(self.setup.connect(output)) })
+    }
+}

@@ -1,0 +1,92 @@
+//! Whether a replay reaches its JetStream consumer, reaches no other, and displaces no message.
+//!
+//! NATS can't address one consumer, so a replay publishes to the consumer's stream. Only settings that are known to be
+//! safe permit that.
+
+#![cfg_attr(not(feature = "nats"), allow(dead_code, unused_imports))]
+
+mod exits;
+mod findings;
+mod receivers;
+mod room;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+pub(crate) use self::findings::ConsumerRequest;
+pub(crate) use self::receivers::{OtherReceiver, list_other_receivers};
+use super::exits::{ExitBuilder, ExitQuery};
+use super::nats::{ConsumerInfo, ConsumerName, StreamInfo};
+
+/// One read of a consumer and its stream.
+#[derive(Clone, Debug)]
+pub(crate) struct ConsumerTarget {
+    pub(crate) name: ConsumerName,
+    pub(crate) stream: StreamInfo,
+    pub(crate) consumer: ConsumerInfo,
+    pub(crate) context: Arc<StreamContext>,
+}
+
+/// The facts that take many requests to read.
+#[derive(Clone, Debug)]
+pub(crate) struct StreamContext {
+    pub(crate) replay_subject: Option<String>,
+    pub(crate) max_payload: u64,
+    /// The error names the missing permission.
+    pub(crate) others: Result<Vec<OtherReceiver>, String>,
+    /// Whether the stream of `keepTerminated` exists, and can follow this stream.
+    pub(crate) has_recent_stream: bool,
+    /// The total of the failed messages that could not be collected, if it is known.
+    pub(crate) uncollected: Option<u64>,
+}
+
+impl ConsumerTarget {
+    /// The subject to which a message is replayed.
+    fn subject_for<'a>(&'a self, original: &'a str) -> &'a str {
+        self.context.replay_subject.as_deref().unwrap_or(original)
+    }
+
+    /// Otherwise another stream gets the message, or this one confirms it and never delivers it.
+    fn reaches_consumer(&self, subject: &str) -> bool {
+        self.stream.config.captures(subject) && self.consumer.config.receives(subject)
+    }
+
+    /// Whether the consumer would get a message with this original subject and size.
+    pub(crate) fn accepts(&self, subject: &str, bytes: u64) -> bool {
+        self.reaches_consumer(self.subject_for(subject)) && bytes <= self.size_limit(subject.len()).0
+    }
+
+    /// How long an unanswered message takes to use up its deliveries. A `nak` can take less, or more with a delay.
+    pub(crate) fn failure_time(&self) -> Option<Duration> {
+        let config = &self.consumer.config;
+        let deliveries = usize::try_from(to_limit(config.max_deliver)?).ok()?;
+        let listed = config.backoff.iter().take(deliveries).copied().fold(0, i64::saturating_add);
+        let repeats = i64::try_from(deliveries.saturating_sub(config.backoff.len())).ok()?;
+        let repeated = config.backoff.last().unwrap_or(&config.ack_wait).saturating_mul(repeats);
+        to_limit(listed.saturating_add(repeated)).map(Duration::from_nanos)
+    }
+
+    /// The server counts only waiting clients. A busy one shows by its progress since an `earlier` read.
+    pub(crate) fn has_client(&self, earlier: &Self) -> bool {
+        let now = &self.consumer;
+        now.num_waiting > 0
+            || now.push_bound
+            || now.delivered.consumer_seq > earlier.consumer.delivered.consumer_seq
+            || now.num_ack_pending < earlier.consumer.num_ack_pending
+    }
+
+    /// Why no message should move for now.
+    pub(crate) fn describe_pause(&self) -> Option<String> {
+        self.consumer.paused.then(|| format!("the consumer {:?} is paused: resume it", self.name.consumer()))
+    }
+
+    fn stream_exits<'a>(&'a self, query: &'a ExitQuery) -> ExitBuilder<'a> {
+        ExitBuilder::new("stream", self.name.stream(), query)
+    }
+}
+
+fn to_limit(setting: i64) -> Option<u64> {
+    (setting > 0).then_some(setting.unsigned_abs())
+}

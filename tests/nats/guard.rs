@@ -1,0 +1,88 @@
+//! The replay guard, the adaptive pace, and the count of the messages that come back.
+
+use rstest::rstest;
+use serde_json::{Value, json};
+
+use crate::nats::Answer;
+use crate::orders::{Orders, STREAM, UNATTENDED};
+use crate::running_replay::{RunningReplay, add_dead_letters};
+
+const GUARDED: [&str; 6] =
+    ["--yes", "--no-archive", "--wait-for-returns=1s", "--canary-tries=1", "--canary-after=1s", "--rate=20"];
+
+#[tokio::test(flavor = "multi_thread")]
+async fn working_consumer_gets_all_messages_and_none_comes_back() {
+    let orders = Orders::create().await;
+    let bodies = add_dead_letters(&orders, 20).await;
+    let ledger = orders.consume(|_| Answer::Ack).await;
+    orders.run("replay", &GUARDED).succeeds().has("none came back").lacks("work queue");
+    assert_eq!(ledger.handled(), bodies);
+}
+
+#[rstest]
+#[case::terminated(Answer::term("broken"), json!({}))]
+#[case::endless_redeliveries(Answer::Hold, json!({"max_deliver": -1, "ack_wait": 500_000_000}))]
+#[tokio::test(flavor = "multi_thread")]
+async fn broken_consumer_stops_the_replay(#[case] answer: Answer, #[case] consumer: Value) {
+    let orders = Orders::create().await;
+    add_dead_letters(&orders, 300).await;
+    orders.nats.create_consumer(STREAM, "billing", consumer).await;
+    let _ledger = orders.consume(move |_| answer.clone()).await;
+    orders.run("replay", &GUARDED).fails().has("after 1 test");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn test_does_not_pass_while_its_messages_can_still_time_out() {
+    let orders = Orders::create_with(json!({}), json!({"ack_wait": 5_000_000_000_u64}), json!({})).await;
+    add_dead_letters(&orders, 300).await;
+    let first = orders.consume(|_| Answer::term("broken")).await;
+    let flags = ["--canary-tries=1", "--canary-after=2s", "--rate=20"];
+    let replay = RunningReplay::start(&orders, &UNATTENDED, &flags);
+    replay.wait_for("came back, the limit is").await;
+    drop(first);
+    let hanging = orders.consume(|_| Answer::Hold).await;
+    replay.finish().await.fails().has("after 1 test");
+    assert!(hanging.deliveries().len() <= 5);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn accepted_loss_of_terminated_messages_still_stops_the_replay_and_is_reported() {
+    let orders = Orders::create_with(json!({"retention": "workqueue"}), json!({}), json!({})).await;
+    add_dead_letters(&orders, 300).await;
+    let _ledger = orders.consume(|_| Answer::term("broken")).await;
+    let replay = RunningReplay::start(&orders, &GUARDED, &["--accept-loss=rejection"]);
+    replay.finish().await.fails().has("after 1 test").has("were not collected");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn paused_consumer_gets_messages_only_after_it_resumes() {
+    let orders = Orders::create().await;
+    let bodies = add_dead_letters(&orders, 2).await;
+    let pause = "CONSUMER.PAUSE.ORDERS.billing";
+    orders.nats.api(pause, json!({"pause_until": "2200-01-01T00:00:00Z"})).await;
+    let replay = RunningReplay::start(&orders, &UNATTENDED, &[]);
+    replay.wait_for(": the consumer \"billing\" is paused").await;
+    assert_eq!(orders.nats.count(STREAM).await, 2);
+    orders.nats.api(pause, json!({})).await;
+    replay.finish().await.succeeds();
+    assert_eq!(orders.take_replayed().await, bodies);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn adaptive_pace_moves_the_repaired_cause_and_only_tests_the_other() {
+    let orders = Orders::create().await;
+    orders.terminate(&["good"; 12], "database is down").await;
+    orders.terminate(&["bad"; 200], "invalid currency").await;
+    let ledger = orders
+        .consume(
+            |message| if message.text() == "good" { Answer::Ack } else { Answer::term("invalid currency") },
+        )
+        .await;
+    orders
+        .run("replay", &["--yes", "--no-archive", "--adaptive", "--wait-for-returns=1s"])
+        .fails()
+        .has("causes that still fail");
+    assert_eq!(ledger.handled().len(), 12);
+    assert!(ledger.failed().len() < 200);
+    assert_eq!(orders.count_left(), 200);
+}

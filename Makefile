@@ -19,7 +19,7 @@ screenshots: demo ## make the pictures of the console in docs/images
 demo-down: ## delete what the demo has created, and stop what it has started
 	@hack/demo down
 
-test: ## run lint, the tests without services, and the main tests on RabbitMQ, Kafka, SQS and Kubernetes
+test: ## run lint, the tests without services, and the main tests on RabbitMQ, Kafka, SQS, NATS and Kubernetes
 	@hack/test main
 
 test-fast: ## run lint and the tests that need neither cluster nor broker

@@ -12,12 +12,13 @@ const PAGES: [&str; 4] =
 const LIST: &str = "tests/real-services.tsv";
 
 /// The folders whose tests all need services.
-const SERVICE_FOLDERS: [&str; 6] = [
+const SERVICE_FOLDERS: [&str; 7] = [
     "tests/alone/",
     "tests/broker/",
     "tests/cluster/",
     "tests/internal/rabbitmq/",
     "tests/kafka/",
+    "tests/nats/",
     "tests/sqs/",
 ];
 
@@ -109,7 +110,7 @@ fn listed_tests() -> Vec<ListedTest> {
 /// Whether CI runs a test: it needs no service, belongs to the contract suite, or is listed.
 fn runs_in_ci(listed: &[ListedTest], file: &str, function: &str) -> bool {
     let needs_entry = SERVICE_FOLDERS.iter().any(|folder| file.starts_with(folder))
-        || ["/on_broker", "/on_kafka", "/on_sqs"].iter().any(|module| file.contains(module));
+        || ["/on_broker", "/on_kafka", "/on_nats", "/on_sqs"].iter().any(|module| file.contains(module));
     !needs_entry
         || listed.iter().any(|test| test.function() == function && test.is_defined_in(file, &read(file)))
 }

@@ -10,15 +10,20 @@ mod drift;
 mod framework_messages;
 #[path = "../support/full.rs"]
 pub(crate) mod full;
-mod harness;
+pub(crate) mod harness;
 #[path = "../support/kafka.rs"]
 pub(crate) mod kafka;
 #[path = "../support/lab.rs"]
 mod lab;
 #[cfg(feature = "kafka")]
 mod ledger;
+#[cfg(feature = "nats")]
+#[path = "../support/nats.rs"]
+pub(crate) mod nats;
 #[cfg(feature = "kafka")]
 mod on_kafka;
+#[cfg(feature = "nats")]
+mod on_nats;
 #[path = "../support/patience.rs"]
 pub(crate) mod patience;
 mod plans;

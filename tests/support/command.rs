@@ -23,11 +23,13 @@ impl From<Output> for Ended {
     }
 }
 
-/// A `redrive` command in the project's directory, without any `REDRIVE_*` environment variables, and without
-/// access to AWS.
+/// A `redrive` command in the project's directory, without any `REDRIVE_*` and `NATS_*` environment variables, and
+/// without access to AWS.
 pub fn redrive(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
-    for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("REDRIVE_")) {
+    for (name, _) in
+        std::env::vars().filter(|(name, _)| name.starts_with("REDRIVE_") || name.starts_with("NATS_"))
+    {
         command.env_remove(name);
     }
     aws::isolate(&mut command).args(arguments).current_dir(env!("CARGO_MANIFEST_DIR"));

@@ -95,7 +95,8 @@ pub(super) async fn replay_that_selects_by_decoded_bodies_publishes_the_original
 /// Exports the only dead letter, takes it, and restores it.
 pub(super) async fn export_and_restore(fixture: &impl BrokerFixture) {
     let broker = fixture.client();
-    let mut queue = ReadableQueue::without_pipeline(fixture.vhost().to_owned(), DLQ.to_owned());
+    let mut queue =
+        ReadableQueue::without_pipeline(fixture.vhost().to_owned(), fixture.dlq_name().to_owned());
     queue.is_requested = true;
     let (file, lines) = mpsc::channel();
     let write = move |message: &ExportedMessage| {
@@ -106,8 +107,8 @@ pub(super) async fn export_and_restore(fixture: &impl BrokerFixture) {
     assert_eq!(fixture.take_ready(DLQ).await.len(), 1);
 
     let message = ExportReader::new(1, false).read_line(&lines.try_recv().unwrap()).unwrap().message;
-    let mut writer = broker.open_writer(fixture.vhost(), DLQ, "a test").await.unwrap();
-    let properties = relocate::restore(&message, DLQ, writer.user());
+    let mut writer = broker.open_writer(fixture.vhost(), fixture.dlq_name(), "a test").await.unwrap();
+    let properties = relocate::restore(&message, fixture.dlq_name(), writer.user());
     writer.check(&properties).unwrap();
     let receipt = writer.append(&[AppendedMessage { properties, body: message.body }]).await;
     writer.close().await;

@@ -1,4 +1,4 @@
-//! The contract of `brokers::interface`, on the in-memory broker, RabbitMQ, Kafka and SQS.
+//! The contract of `brokers::interface`, on the in-memory broker, RabbitMQ, Kafka, SQS and NATS.
 //!
 //! A new broker implements `BrokerFixture`, and gets a module in [`contract!`].
 
@@ -10,6 +10,8 @@ mod logs;
 mod moves;
 mod reads;
 mod results;
+#[cfg(feature = "nats")]
+mod streams;
 
 macro_rules! on_queues {
     ($($module:ident::$test:ident,)*) => {
@@ -76,11 +78,34 @@ macro_rules! on_leases {
     };
 }
 
+macro_rules! on_streams {
+    ($($module:ident::$test:ident,)*) => {
+        #[cfg(feature = "nats")]
+        mod on_nats {
+            use crate::internal_tests::harness::NatsFixture;
+
+            $(
+                #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+                async fn $test() {
+                    Box::pin(super::$module::$test(&NatsFixture::new().await)).await;
+                }
+            )*
+        }
+    };
+}
+
 macro_rules! contract {
-    (all { $($all:tt)* } queues { $($queues:tt)* } logs { $($logs:tt)* } leases { $($leases:tt)* }) => {
+    (
+        all { $($all:tt)* }
+        queues { $($queues:tt)* }
+        logs { $($logs:tt)* }
+        leases { $($leases:tt)* }
+        streams { $($streams:tt)* }
+    ) => {
         on_queues! { $($all)* $($queues)* }
         on_logs! { $($all)* $($logs)* }
         on_leases! { $($all)* $($leases)* }
+        on_streams! { $($all)* $($streams)* }
     };
 }
 
@@ -118,5 +143,11 @@ contract! {
         leases::restored_export_keeps_body_group_trace_and_typed_attributes,
         leases::counts_include_held_messages_and_need_no_read,
         leases::replay_that_meets_every_fault_moves_each_message_once,
+    }
+    // A reader of a stream holds no messages and needs no lock. Headers are strings.
+    streams {
+        streams::replay_keeps_body_subject_and_repeated_headers,
+        streams::restored_export_keeps_body_subject_and_repeated_headers,
+        streams::counts_include_held_messages_and_uncollected_failures,
     }
 }

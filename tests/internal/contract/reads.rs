@@ -11,7 +11,7 @@ use crate::brokers::interface::{
     ScanSink,
 };
 use crate::internal_tests::harness::{
-    BrokerFixture, DLQ, HoldingFixture, QueueFixture, TestReplay, WORK_QUEUE, number_of, orders, wait_until,
+    BrokerFixture, DLQ, HoldingFixture, QueueFixture, TestReplay, number_of, orders, wait_until,
 };
 use crate::replay::message::Message;
 use crate::topology::read_safety::ReaderOptions;
@@ -37,14 +37,21 @@ impl ScanSink for StuckSink {
     }
 }
 
-async fn open(broker: &dyn Broker, vhost: &str) -> Result<Box<dyn DeadLetterQueue>, ScanError> {
-    let mut queue = ReadableQueue::without_pipeline(vhost.to_owned(), DLQ.to_owned());
+async fn open(
+    broker: &dyn Broker,
+    fixture: &impl BrokerFixture,
+) -> Result<Box<dyn DeadLetterQueue>, ScanError> {
+    let mut queue =
+        ReadableQueue::without_pipeline(fixture.vhost().to_owned(), fixture.dlq_name().to_owned());
     queue.is_requested = true;
     queue.open(broker, "a test", &CancellationToken::new()).await
 }
 
-async fn scan(broker: &dyn Broker, vhost: &str) -> Result<CoveredScan<SeenNumbers>, ScanError> {
-    let queue = open(broker, vhost).await?;
+async fn scan(
+    broker: &dyn Broker,
+    fixture: &impl BrokerFixture,
+) -> Result<CoveredScan<SeenNumbers>, ScanError> {
+    let queue = open(broker, fixture).await?;
     let scan = queue.scan(1000, &CancellationToken::new(), SeenNumbers::default()).await;
     queue.close().await;
     scan
@@ -54,12 +61,12 @@ pub(super) async fn scan_changes_nothing_even_if_it_is_dropped(fixture: &impl Br
     fixture.dead_letter(orders(0..30)).await;
     let all = Vec::from_iter(0..30);
     for _ in 0..2 {
-        let scan = scan(&*fixture.client(), fixture.vhost()).await.unwrap();
+        let scan = scan(&*fixture.client(), fixture).await.unwrap();
         assert_eq!(fixture.comparable(scan.visitor.0), all);
         assert!(scan.coverage.is_complete(), "{:?}", scan.coverage);
     }
 
-    let queue = open(&*fixture.client(), fixture.vhost()).await.unwrap();
+    let queue = open(&*fixture.client(), fixture).await.unwrap();
     let stuck = CancellationToken::new();
     let mut sink = StuckSink(stuck.clone());
     assert!(
@@ -82,7 +89,7 @@ pub(super) async fn scan_is_partial_while_another_reader_holds_a_message(fixture
     let is_counted = async || broker.read_activity(fixture.vhost(), DLQ).await.is_ok_and(|now| now.held == 1);
     wait_until("the broker counts the held message", is_counted).await;
 
-    let scan = scan(&*broker, fixture.vhost()).await.unwrap();
+    let scan = scan(&*broker, fixture).await.unwrap();
 
     assert_eq!(fixture.comparable(scan.visitor.0), [1, 2, 3, 4]);
     assert!(!scan.coverage.is_complete());
@@ -94,10 +101,10 @@ pub(super) async fn missing_permission_is_named_and_never_gives_an_empty_result(
     fixture.dead_letter(orders(0..5)).await;
     let broker = fixture.client_without_read_permission().await;
 
-    let Err(error) = scan(&*broker, fixture.vhost()).await else { panic!("the scan has a result") };
+    let Err(error) = scan(&*broker, fixture).await else { panic!("the scan has a result") };
     assert!(error.to_string().contains("no permission to"), "{error}");
 
-    match TestReplay::plan_with(broker, fixture.vhost(), json!({})).await {
+    match TestReplay::plan_with(broker, fixture, json!({})).await {
         Err(error) => assert!(error.to_string().contains("no permission to"), "{error}"),
         Ok(replay) => {
             let findings = &replay.plan.shown.findings;
@@ -112,8 +119,8 @@ pub(super) async fn discovery_finds_the_dlq_and_its_work_queue(fixture: &impl Br
     let mut queues = fixture.client().discover(fixture.vhost()).await.unwrap();
 
     queues.retain(|queue| queue.is_dead_letter_queue);
-    assert_eq!(Vec::from_iter(queues.iter().map(|queue| queue.name.as_str())), [DLQ]);
-    assert_eq!(queues[0].routes.work_queues, [WORK_QUEUE]);
+    assert_eq!(Vec::from_iter(queues.iter().map(|queue| queue.name.as_str())), [fixture.dlq_name()]);
+    assert_eq!(queues[0].routes.work_queues, [fixture.work_queue_name()]);
 }
 
 pub(super) async fn lock_of_a_writer_keeps_readers_out_until_it_is_released(fixture: &impl QueueFixture) {
@@ -130,5 +137,5 @@ pub(super) async fn lock_of_a_writer_keeps_readers_out_until_it_is_released(fixt
     assert!(matches!(refusal, Some(BrokerError::InUse { .. })), "{refusal:?}");
 
     lock.release().await;
-    assert_eq!(scan(&*broker, fixture.vhost()).await.unwrap().visitor.0, [0, 1]);
+    assert_eq!(scan(&*broker, fixture).await.unwrap().visitor.0, [0, 1]);
 }

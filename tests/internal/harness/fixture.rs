@@ -24,6 +24,16 @@ pub(crate) trait BrokerFixture {
 
     fn vhost(&self) -> &str;
 
+    /// The name of [`DLQ`] in the interface. The fixture's own methods take the constant.
+    fn dlq_name(&self) -> &'static str {
+        DLQ
+    }
+
+    /// The name of [`WORK_QUEUE`] in the interface.
+    fn work_queue_name(&self) -> &'static str {
+        WORK_QUEUE
+    }
+
     fn keeps_order(&self) -> bool {
         true
     }

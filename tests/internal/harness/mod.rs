@@ -5,6 +5,8 @@ mod fixture;
 #[cfg(feature = "kafka")]
 mod kafka_fixture;
 mod memory_fixture;
+#[cfg(feature = "nats")]
+mod nats_fixture;
 mod rabbitmq_fixture;
 mod replay;
 #[cfg(feature = "sqs")]
@@ -14,13 +16,15 @@ mod storage;
 use std::time::Duration;
 
 pub(super) use self::direct::{EndedPart, TestDirectReplay};
-pub(super) use self::fixture::{
+pub(crate) use self::fixture::{
     BrokerFixture, DLQ, HoldingFixture, QueueFixture, ROUTING_KEY, WORK_QUEUE, number_of, numbers_of, order,
     orders,
 };
 #[cfg(feature = "kafka")]
 pub(super) use self::kafka_fixture::KafkaFixture;
 pub(super) use self::memory_fixture::MemoryFixture;
+#[cfg(feature = "nats")]
+pub(crate) use self::nats_fixture::NatsFixture;
 pub(super) use self::rabbitmq_fixture::RabbitMqFixture;
 pub(super) use self::replay::{TestReplay, to_spec};
 #[cfg(feature = "sqs")]

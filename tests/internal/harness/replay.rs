@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::fixture::{BrokerFixture, DLQ, WORK_QUEUE};
+use super::fixture::{BrokerFixture, WORK_QUEUE};
 use super::storage::{ReplayStorage, WorkerStorage};
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplaySpec, ProgressOutcome, ProgressState, ReplayProgress, RunName};
@@ -46,20 +46,21 @@ pub(crate) struct TestReplay {
 impl TestReplay {
     /// Plans a replay from the DLQ to the work queue. [`to_spec`] explains `changes`.
     pub(crate) async fn plan(fixture: &impl BrokerFixture, changes: Value) -> Self {
-        Self::plan_with(fixture.client(), fixture.vhost(), changes).await.unwrap()
+        Self::plan_with(fixture.client(), fixture, changes).await.unwrap()
     }
 
     pub(crate) async fn plan_with(
         broker: Arc<dyn Broker>,
-        vhost: &str,
+        fixture: &impl BrokerFixture,
         changes: Value,
     ) -> Result<Self, ScanError> {
         let uid = format!("{:016x}", getrandom::u64().unwrap());
         let name = RunName { namespace: "shop", name: &uid, uid: &uid };
-        let mut settings =
-            to_spec(&changes).to_direct_settings(name, DLQ, WORK_QUEUE, SettingNames::Fields).unwrap();
+        let mut settings = to_spec(&changes)
+            .to_direct_settings(name, fixture.dlq_name(), fixture.work_queue_name(), SettingNames::Fields)
+            .unwrap();
         settings.replay_exchange.take_if(|_| !broker.capabilities().has_exchanges);
-        Self::plan_run(broker, RunSettings { vhost: vhost.to_owned(), ..settings }).await
+        Self::plan_run(broker, RunSettings { vhost: fixture.vhost().to_owned(), ..settings }).await
     }
 
     pub(crate) async fn plan_run(broker: Arc<dyn Broker>, run: RunSettings) -> Result<Self, ScanError> {

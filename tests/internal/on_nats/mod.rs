@@ -1,0 +1,3 @@
+//! Tests of the NATS adapter that need private items and a real server.
+
+mod killed_leader;

@@ -1,4 +1,4 @@
-"""What the comparisons on Kafka and SQS share: the bodies, the measurement of a command, and the table."""
+"""What the comparisons on Kafka, SQS and NATS share: the bodies, the measurement of a command, and the table."""
 
 import json
 import os
@@ -36,6 +36,13 @@ def measure(command: list[str], output: int = subprocess.DEVNULL) -> Measurement
     return Measurement(seconds, user + system, peak_kib / 1024)
 
 
+def measure_running(pid: int, seconds: float) -> Measurement:
+    """The CPU time and the peak memory of a process since its start."""
+    user, system = Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2].split()[11:13]
+    peak_kib = Path(f"/proc/{pid}/status").read_text().partition("VmHWM:")[2].split()[0]
+    return Measurement(seconds, (int(user) + int(system)) / os.sysconf("SC_CLK_TCK"), int(peak_kib) / 1024)
+
+
 def measure_inspect(command: list[str], count: int) -> Measurement:
     with tempfile.TemporaryFile() as report:
         measurement = measure([*command, "--output=json"], report.fileno())
@@ -61,3 +68,12 @@ def print_header(unit: str) -> None:
 def print_row(count: int, program: str, result: Measurement) -> None:
     figures = f"{result.seconds:.1f} | {result.cpu_seconds:.1f} | {result.peak_mib:.0f}"
     print(f"| {count:,} | {program} | {figures} |", flush=True)
+
+
+def report_target(name: str, figure: float, unit: str, limit: float, peak_mib: float, max_mib: int) -> bool:
+    is_met = figure <= limit and peak_mib < max_mib
+    print(
+        f"\n{name} {'meets' if is_met else 'MISSES'} its targets: {figure:.3f} {unit} (at most {limit}), "
+        f"{peak_mib:.0f} MiB (under {max_mib})."
+    )
+    return is_met

@@ -15,7 +15,16 @@ from pathlib import Path
 from confluent_kafka import Producer, TopicPartition  # type: ignore[import-not-found]
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec  # type: ignore[import-not-found]
 
-from benches.measurement import Measurement, body, measure, measure_inspect, print_header, print_row, summarize
+from benches.measurement import (
+    Measurement,
+    body,
+    measure,
+    measure_inspect,
+    print_header,
+    print_row,
+    report_target,
+    summarize,
+)
 
 ADDRESS = os.environ["REDRIVE_KAFKA"]
 WORK_TOPIC = f"bench-{os.getpid()}"
@@ -101,11 +110,8 @@ def report_targets(results: dict[int, dict[str, Measurement]]) -> bool:
     are_met = True
     for name, anchor in ANCHORS.items():
         ratio = largest[name].seconds / largest[anchor].seconds
-        is_met = ratio <= MAX_RATIO and largest[name].peak_mib < MAX_MIB
-        are_met &= is_met
+        are_met &= report_target(name, ratio, f"times the time of {anchor}", MAX_RATIO, largest[name].peak_mib, MAX_MIB)
         print(
-            f"\n{name} {'meets' if is_met else 'MISSES'} its targets: {ratio:.1f} times the time of {anchor} "
-            f"(at most {MAX_RATIO}), {largest[name].peak_mib:.0f} MiB (under {MAX_MIB}).\n"
             f"From {min(results):,} to {max(results):,} records: "
             f"{largest[name].seconds / smallest[name].seconds:.1f} times the time, "
             f"{largest[name].peak_mib / smallest[name].peak_mib:.1f} times the memory."

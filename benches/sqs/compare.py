@@ -15,7 +15,16 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
-from benches.measurement import Measurement, body, measure, measure_inspect, print_header, print_row, summarize
+from benches.measurement import (
+    Measurement,
+    body,
+    measure,
+    measure_inspect,
+    print_header,
+    print_row,
+    report_target,
+    summarize,
+)
 from hack.sqs_proxy.elasticmq import ElasticMq
 from hack.sqs_proxy.protocol import REGION, Json
 
@@ -100,15 +109,6 @@ def measure_replay(command: list[str], count: int) -> Measurement:
     return measurement
 
 
-def report_target(name: str, figure: float, unit: str, limit: float, peak_mib: float) -> bool:
-    is_met = figure <= limit and peak_mib < MAX_MIB
-    print(
-        f"\n{name} {'meets' if is_met else 'MISSES'} its targets: {figure:.3f} {unit} (at most {limit}), "
-        f"{peak_mib:.0f} MiB (under {MAX_MIB})."
-    )
-    return is_met
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, epilog="Other flags are passed to redrive replay.")
     parser.add_argument("binary", type=os.path.abspath)
@@ -135,8 +135,12 @@ def main() -> None:
     print_row(count, "replay", replay)
 
     are_met = [
-        report_target("inspect", requests / count, "requests a message", MAX_REQUESTS_PER_MESSAGE, inspect.peak_mib),
-        report_target("replay", replay.seconds / script.seconds, "times the script's time", MAX_RATIO, replay.peak_mib),
+        report_target(
+            "inspect", requests / count, "requests a message", MAX_REQUESTS_PER_MESSAGE, inspect.peak_mib, MAX_MIB
+        ),
+        report_target(
+            "replay", replay.seconds / script.seconds, "times the script's time", MAX_RATIO, replay.peak_mib, MAX_MIB
+        ),
     ]
     sys.exit(0 if all(are_met) else 1)
 

@@ -52,6 +52,7 @@ pub fn findings(
     let read = PlannedRead {
         has_records: false,
         has_attributes: false,
+        has_subjects: false,
         ready: queue.and_then(|queue| queue.ready),
         max_header_size: facts.frame_max,
         is_discard: facts.target == TargetFacts::Discard,

@@ -4,6 +4,11 @@ use std::sync::LazyLock;
 
 use regex::{Captures, Regex};
 
+use super::message::Properties;
+use super::nats::is_nats_message;
+use super::record_view::is_record;
+use super::sqs_view::is_sqs_message;
+
 /// Code above the interface of the brokers asks for these, never for a product.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Capabilities {
@@ -12,6 +17,10 @@ pub(crate) struct Capabilities {
     pub(crate) has_vhosts: bool,
     /// Whether the broker routes, dead-letters and expires single messages itself.
     pub(crate) has_exchanges: bool,
+    /// Whether each message has a routing key or a subject, which a selection matches with wildcards.
+    pub(crate) has_routing_keys: bool,
+    /// Whether the broker only reports failures, so that Redrive declares and fills each consumer's dead-letter queue.
+    pub(crate) has_collector: bool,
     /// Whether a read changes nothing and delays no other reader, so that it needs no request by a user.
     pub(crate) has_free_reads: bool,
     /// Whether a read hides messages for a time, counts as a delivery and costs money. Such a queue has no order, its
@@ -31,9 +40,17 @@ pub(crate) struct Capabilities {
 
 impl Capabilities {
     pub(crate) const RABBITMQ: Self = Self {
-        words: BrokerWords { product: "RabbitMQ", queue: "queue", message: "message", key: "routing key" },
+        words: BrokerWords {
+            product: "RabbitMQ",
+            queue: "queue",
+            work_queue: "work queue",
+            message: "message",
+            key: "routing key",
+        },
         has_vhosts: true,
         has_exchanges: true,
+        has_routing_keys: true,
+        has_collector: false,
         has_free_reads: false,
         has_leased_reads: false,
         has_message_groups: false,
@@ -44,9 +61,17 @@ impl Capabilities {
     };
 
     pub(crate) const KAFKA: Self = Self {
-        words: BrokerWords { product: "Kafka", queue: "topic", message: "record", key: "key" },
+        words: BrokerWords {
+            product: "Kafka",
+            queue: "topic",
+            work_queue: "work topic",
+            message: "record",
+            key: "key",
+        },
         has_vhosts: false,
         has_exchanges: false,
+        has_routing_keys: false,
+        has_collector: false,
         has_free_reads: true,
         has_leased_reads: false,
         has_message_groups: false,
@@ -57,9 +82,17 @@ impl Capabilities {
     };
 
     pub(crate) const SQS: Self = Self {
-        words: BrokerWords { product: "SQS", queue: "queue", message: "message", key: "message group" },
+        words: BrokerWords {
+            product: "SQS",
+            queue: "queue",
+            work_queue: "work queue",
+            message: "message",
+            key: "message group",
+        },
         has_vhosts: false,
         has_exchanges: false,
+        has_routing_keys: false,
+        has_collector: false,
         has_free_reads: false,
         has_leased_reads: true,
         has_message_groups: true,
@@ -68,6 +101,40 @@ impl Capabilities {
         has_consumer_groups: false,
         advertises_addresses: false,
     };
+
+    pub(crate) const NATS: Self = Self {
+        words: BrokerWords {
+            product: "NATS",
+            queue: "queue",
+            work_queue: "consumer",
+            message: "message",
+            key: "subject",
+        },
+        has_vhosts: false,
+        has_exchanges: false,
+        has_routing_keys: true,
+        has_collector: true,
+        has_free_reads: true,
+        has_leased_reads: false,
+        has_message_groups: false,
+        has_resource_names: false,
+        has_ledger: false,
+        has_consumer_groups: true,
+        advertises_addresses: false,
+    };
+
+    /// Those of the broker from which a message was read.
+    pub(crate) fn of_message(properties: &Properties) -> Self {
+        if is_record(properties) {
+            Self::KAFKA
+        } else if is_sqs_message(properties) {
+            Self::SQS
+        } else if is_nats_message(properties) {
+            Self::NATS
+        } else {
+            Self::RABBITMQ
+        }
+    }
 
     /// As [`BrokerWords::translate`], for a text about the effect of a replay or a discard. With a ledger, it then
     /// claims no deletion.
@@ -96,6 +163,7 @@ impl Default for Capabilities {
 pub(crate) struct BrokerWords {
     pub(crate) product: &'static str,
     pub(crate) queue: &'static str,
+    pub(crate) work_queue: &'static str,
     pub(crate) message: &'static str,
     pub(crate) key: &'static str,
 }
@@ -116,6 +184,7 @@ impl BrokerWords {
             let singular = word.strip_suffix('s').unwrap_or(word);
             let noun = match singular {
                 "queue" => self.queue,
+                "work queue" => self.work_queue,
                 "message" => self.message,
                 "routing key" => self.key,
                 _ => return None,
@@ -128,7 +197,7 @@ impl BrokerWords {
 /// `replace` gets each word in lower case. Its result takes the case of that word.
 fn replace_words(text: &str, replace: impl Fn(&str) -> Option<String>) -> String {
     static WORDS: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r#""(?:[^"\\]|\\.)*"|`[^`]*`|[Rr]outing keys?|[-./:=0-9A-Z_a-z]*[0-9A-Z_a-z]"#)
+        Regex::new(r#""(?:[^"\\]|\\.)*"|`[^`]*`|[Rr]outing keys?|[Ww]ork queues?|WORK QUEUES?|[-./:=0-9A-Z_a-z]*[0-9A-Z_a-z]"#)
             .expect("a valid pattern")
     });
     let replaced = WORDS.replace_all(text, |found: &Captures<'_>| {
@@ -148,6 +217,13 @@ mod tests {
     use rstest::rstest;
 
     use super::*;
+
+    #[test]
+    fn work_queue_is_translated_as_one_term() {
+        let text = "Work queues, WORK QUEUE, a work-queue stream";
+        assert_eq!(Capabilities::NATS.words.translate(text), "Consumers, CONSUMER, a work-queue stream");
+        assert_eq!(Capabilities::KAFKA.words.translate(text), "Work topics, WORK TOPIC, a work-queue stream");
+    }
 
     #[rstest]
     #[case("Messages stay in the queue.", "Records stay in the topic.")]

@@ -12,6 +12,7 @@ use super::fingerprint::Fingerprint;
 use super::header_types::{HeaderTypes, read_integer};
 use super::message::{HeaderValue, Message, Outgoing};
 use super::message_groups::{GroupKey, GroupScope, has_arrived_by};
+use super::nats::NatsView;
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
 use super::rewrite::{
@@ -65,7 +66,8 @@ fn arrived_between(
     start: Timestamp,
 ) -> bool {
     let set_aside = message.properties.header(header::SET_ASIDE_AT).and_then(HeaderValue::as_time);
-    let mut times = [death::last_time(message), context.frameworks.failure_time(message), set_aside]
+    let stored = NatsView::of(&message.properties).map(|view| view.stored_at.seconds());
+    let mut times = [death::last_time(message), context.frameworks.failure_time(message), set_aside, stored]
         .into_iter()
         .flatten();
     times.any(|second| (made.as_second() + 1..=start.as_second()).contains(&second.cast_signed()))

@@ -6,6 +6,7 @@ use super::framework::{
     self, FieldLocation, FrameworkColumn, FrameworkFormat, FrameworkHazard, SNEAKERS_INFO, json,
 };
 use super::message::{HeaderValue, Message, Properties};
+use super::nats::{self, is_nats_message};
 use super::pipeline_queues::{DeadLetterQueueUse, OWN_HEADERS};
 use super::record::{is_record, record_custom_partition};
 use super::record_view::has_reserved_header;
@@ -128,6 +129,9 @@ impl ConsumerPreparation<'_> {
         }
         if is_sqs_message(&message.properties) {
             sqs::prepare_replay(message);
+        }
+        if is_nats_message(&message.properties) {
+            nats::prepare_replay(&mut message.properties);
         }
         if let Some(counter) = self.context.frameworks.custom_header(FrameworkColumn::RetryCount)
             && let Some(headers) = &mut message.properties.headers

@@ -16,7 +16,9 @@ pub enum EditFailure {
         "a header has a signature or checksum of the body, so the edit must also set or remove that header"
     )]
     Signed,
-    #[error("a header is not a string, and the new value does not fit its type")]
+    #[error(
+        "a header is not a string, and the new value does not fit its type, or the broker reserves or refuses the new header"
+    )]
     HeaderType,
     #[error("the body lacks the path of operation {0}")]
     MissingPath(u8),

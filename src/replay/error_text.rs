@@ -5,6 +5,7 @@ use super::error_type::is_single_word;
 use super::framework::{self, FRAMEWORKS, FieldLocation, FrameworkColumn, FrameworkTable};
 use super::header_types::read_list;
 use super::message::{HeaderValue, Message, truncate};
+use super::nats::{TERM_REASON, is_nats_message};
 use super::sqs_view::is_sqs_message;
 use super::stack_trace::{reported_exception, without_frames};
 
@@ -17,7 +18,7 @@ const MAX_CHARACTERS: usize = 1_000;
 impl FrameworkTable {
     /// Whether a header is known to contain an error message or a stack trace.
     pub(crate) fn is_error_text(&self, header: &str) -> bool {
-        self.is_amqp_error_text(header) || framework::is_record_error_text(header)
+        self.is_amqp_error_text(header) || framework::is_record_error_text(header) || header == TERM_REASON
     }
 
     /// As [`Self::is_error_text`], without the rows for records.
@@ -71,6 +72,12 @@ impl FrameworkTable {
             let frames = read_list(&trace)?;
             let lines: Vec<&str> = frames.iter().map(|frame| frame.trim_end()).collect();
             return Some(lines.join("\n").as_str().into());
+        }
+        // A header of NATS has one line, so a consumer writes its trace as a JSON string.
+        if is_nats_message(&message.properties)
+            && let Some(Ok(lines)) = trace.as_text().map(serde_json::from_str::<String>)
+        {
+            return Some(lines.as_str().into());
         }
         Some(trace)
     }

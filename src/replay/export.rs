@@ -2,6 +2,7 @@
 
 mod header_types;
 mod integrity;
+mod nats;
 mod read;
 mod record;
 mod sqs;
@@ -22,7 +23,7 @@ pub(crate) use self::write::MessageLine;
 use super::cause::CauseVariant;
 use super::fingerprint::Fingerprint;
 use super::framework::{
-    FRAMEWORKS, FrameworkTable, SNEAKERS_INFO, is_record_error_text, record_rows, sqs_row_of,
+    FRAMEWORKS, FrameworkTable, SNEAKERS_INFO, is_record_error_text, record_rows, writer_row,
 };
 use super::message::{Message, Properties};
 use super::pipeline_queues::OWN_HEADERS;
@@ -42,11 +43,11 @@ impl FrameworkTable {
             || starts.any(|start| name.starts_with(start))
     }
 
-    /// Includes the headers of the writer of a record or an SQS message. Elsewhere, those names are the application's.
+    /// Includes the headers of its writer on Kafka, SQS or NATS. Elsewhere, those names are the application's.
     pub(crate) fn is_failure_header_in(&self, properties: &Properties, name: &str) -> bool {
         record_rows(properties).flat_map(|row| row.exported).any(|start| name.starts_with(start))
             || is_record(properties) && is_record_error_text(name)
-            || sqs_row_of(properties).is_some_and(|row| row.exported.contains(&name))
+            || writer_row(properties).is_some_and(|row| row.exported.contains(&name))
             || self.is_failure_header(name)
     }
 }

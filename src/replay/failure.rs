@@ -6,6 +6,7 @@ use std::cell::LazyCell;
 use super::death::{self, Death, Deaths};
 use super::framework::{self, FrameworkColumn, FrameworkTable};
 use super::message::{HeaderValue, Message, to_seconds};
+use super::nats::{NatsView, is_nats_message};
 use super::origin;
 use super::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use super::record::{self, is_record};
@@ -51,6 +52,11 @@ impl Failure {
             let queue = sqs::failed_in(message, frameworks);
             let is_moved = DeadLetterWriter::of(message) == DeadLetterWriter::RedrivePolicy;
             let reason = is_moved.then(|| sqs::RECEIVE_LIMIT.to_owned());
+            return Self { reason, first_queue: queue.clone(), queue, ..Self::default() };
+        }
+        if let Some(view) = NatsView::of(&message.properties) {
+            let queue = Some(view.work_queue.to_owned());
+            let reason = view.kind.map(|kind| kind.reason().to_owned());
             return Self { reason, first_queue: queue.clone(), queue, ..Self::default() };
         }
         // The last death explains most messages.
@@ -142,6 +148,10 @@ impl<'a> FailureContext<'a> {
     /// Whether the error in a message's headers is from before its last replay. No consumer reports an error if the message
     /// then expires or exceeds a limit.
     pub(crate) fn has_outdated_error(self, message: &Message) -> bool {
+        // The reason of `term` is never part of a replayed message.
+        if is_nats_message(&message.properties) {
+            return false;
+        }
         let time = |name: &str| message.properties.header(name)?.as_time();
         time(header::AT).is_some_and(|replayed| {
             Failure::read(message, self).reason.is_some_and(|reason| reason != "rejected")
@@ -151,6 +161,9 @@ impl<'a> FailureContext<'a> {
 
     /// How often consumers have attempted a message, if the broker or a library has counted that.
     pub(crate) fn attempts(self, message: &Message) -> Option<u64> {
+        if let Some(view) = NatsView::of(&message.properties).filter(|view| view.kind.is_some()) {
+            return view.deliveries;
+        }
         let retries = self.frameworks.custom_text(message, FrameworkColumn::RetryCount);
         let custom = retries.and_then(|count| count.parse::<u64>().ok()).map(|count| count.saturating_add(1));
         let by_library = custom.or_else(|| {
@@ -192,6 +205,9 @@ impl FrameworkTable {
         }
         if is_sqs_message(&message.properties) {
             return self.failure_times(message).max().or_else(|| sqs::failure_time(&message.properties));
+        }
+        if let Some(view) = NatsView::of(&message.properties) {
+            return self.failure_times(message).max().or(Some(view.failed_at.seconds()));
         }
         self.failure_times(message).chain(death::last_time(message)).max()
     }

@@ -46,6 +46,11 @@ pub(crate) mod json_difference;
 pub(crate) mod key;
 pub mod message;
 pub(crate) mod message_groups;
+#[cfg_attr(not(feature = "nats"), allow(dead_code, unused_imports))]
+pub(crate) mod nats;
+#[cfg(feature = "nats")]
+pub(crate) mod nats_losses;
+pub(crate) mod nats_target;
 pub mod origin;
 pub mod outcome;
 pub mod pipeline_queues;

@@ -8,6 +8,7 @@ pub use super::framework::OriginWitness;
 use super::framework::{self, FAILURE_STAMP};
 use super::header_types::read_list;
 use super::message::{HeaderValue, Message};
+use super::nats::is_nats_message;
 use crate::topology::names::MAX_NAME_BYTES;
 
 #[doc(hidden)]
@@ -56,6 +57,9 @@ impl Origin {
 /// key.
 #[must_use]
 pub fn origin(message: &Message) -> Option<Origin> {
+    if is_nats_message(&message.properties) {
+        return (!message.routing_key.is_empty()).then(|| by_arrival(message));
+    }
     by_redrive(message).or_else(|| by_broker(message)).or_else(|| by_framework(message))
 }
 
@@ -73,7 +77,9 @@ pub(crate) fn by_arrival(message: &Message) -> Origin {
 pub(crate) fn arrival(message: &Message) -> (&str, &str) {
     let text = |name| message.properties.header(name)?.as_text().filter(|text| text.len() <= MAX_NAME_BYTES);
     let recorded = text(header::ARRIVAL_EXCHANGE).zip(text(header::ARRIVAL_KEY));
-    recorded.filter(|_| message.exchange.is_empty()).unwrap_or((&message.exchange, &message.routing_key))
+    // On NATS, a restored message keeps its subject.
+    let may_have_moved = message.exchange.is_empty() && !is_nats_message(&message.properties);
+    recorded.filter(|_| may_have_moved).unwrap_or((&message.exchange, &message.routing_key))
 }
 
 fn text(message: &Message, name: &str) -> Option<String> {

@@ -1,7 +1,7 @@
 //! The parts of a Kafka record for which [`super::message::Message`] has no field.
 //!
 //! They are a list in one reserved header. It begins with a short string, which no broker delivers and no export can
-//! express, so a publisher can't forge it. It is never published or shown. [`super::sqs_view`] has its second shape.
+//! express, so a publisher can't forge it. It is never published or shown. SQS and NATS have their own shapes.
 
 use std::fmt;
 
@@ -13,10 +13,11 @@ pub(super) const RESERVED_HEADER: &str = "";
 const IDENTIFYING_ITEMS: usize = 7;
 const ROWS_ITEM: usize = IDENTIFYING_ITEMS;
 const SCHEMA_ITEM: usize = ROWS_ITEM + 1;
-/// The length of the list tells its two shapes apart.
+/// The length of the list tells its shapes apart.
 const RECORD_ITEMS: usize = SCHEMA_ITEM + 1;
 pub(super) const SQS_ITEMS: usize = 10;
-/// Both shapes end with this many derived items.
+pub(super) const NATS_ITEMS: usize = 4;
+/// The shapes of Kafka and SQS end with this many derived items.
 const DERIVED_ITEMS: usize = RECORD_ITEMS - IDENTIFYING_ITEMS;
 
 /// The lengths that stand for [`OrderedValue::Shown`] and for a null value in a [`HeaderOrder`].
@@ -103,8 +104,8 @@ impl<'a> RecordView<'a> {
 pub(super) fn reserved_items(headers: &HeaderTable) -> Option<&[HeaderValue]> {
     match headers.first_key_value()? {
         (name, HeaderValue::Array(items)) if name == RESERVED_HEADER => {
-            let is_reserved =
-                matches!(items.len(), RECORD_ITEMS | SQS_ITEMS) && matches!(items[0], HeaderValue::Short(_));
+            let is_reserved = matches!(items.len(), RECORD_ITEMS | SQS_ITEMS | NATS_ITEMS)
+                && matches!(items[0], HeaderValue::Short(_));
             is_reserved.then_some(items)
         }
         _ => None,
@@ -124,11 +125,11 @@ pub(super) fn has_reserved_header(properties: &Properties) -> bool {
 
 /// What a fingerprint covers of the reserved header. Empty for an AMQP message.
 pub(super) fn identifying_items(properties: &Properties) -> &[HeaderValue] {
-    properties
-        .headers
-        .as_ref()
-        .and_then(reserved_items)
-        .map_or(&[], |items| &items[..items.len() - DERIVED_ITEMS])
+    match properties.headers.as_ref().and_then(reserved_items) {
+        None => &[],
+        Some(items) if items.len() == NATS_ITEMS => items,
+        Some(items) => &items[..items.len() - DERIVED_ITEMS],
+    }
 }
 
 pub(super) fn set_schema(properties: &mut Properties, reference: Vec<u8>) {

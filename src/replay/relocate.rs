@@ -5,6 +5,7 @@
 //! set itself.
 
 use super::message::{HeaderValue, Message, Properties};
+use super::nats::is_nats_message;
 use super::origin::arrival;
 use super::origin::header::{ARRIVAL_EXCHANGE, ARRIVAL_KEY, USER_ID};
 use super::record::{is_record, record_arrival};
@@ -31,6 +32,9 @@ pub fn relocate(properties: Properties) -> Properties {
 /// The properties with which `user` publishes an exported message to `queue` through the default exchange.
 pub(crate) fn restore(message: &Message, queue: &str, user: &str) -> Properties {
     let mut properties = message.properties.clone();
+    if is_nats_message(&properties) {
+        return properties;
+    }
     let user_id = properties.user_id.take_if(|id| id == user);
     let (exchange, routing_key) = arrival(message);
     if (exchange, routing_key) != ("", queue) {

@@ -14,6 +14,7 @@ use super::end_offsets::EndOffsets;
 use super::failure::{Failure, FailureContext};
 use super::framework::{self, FrameworkTable, php};
 use super::message::{HeaderValue, Message};
+use super::nats::{NatsView, is_collected, is_nats_message};
 use super::pipeline_queues::PipelineQueues;
 use super::record::{RecordView, is_faithful_copy};
 use super::rewrite::header;
@@ -42,9 +43,10 @@ impl ReturnKey {
         let properties = content.as_ref().map_or(&message.properties, |content| &content.properties);
         let body = content.as_ref().and_then(|content| content.body.as_ref()).unwrap_or(&message.body);
         let by_framework = framework::values(message, |row| row.id).next();
-        // The id of a record is its position, which changes.
+        // The id of a record is its position, which changes. On NATS, a replay replaces the id.
         let record = RecordView::of(properties);
-        let own_id = properties.message_id.as_deref().filter(|_| record.is_none());
+        let own_id =
+            properties.message_id.as_deref().filter(|_| record.is_none() && !is_nats_message(properties));
         let id = by_framework.as_ref().and_then(HeaderValue::as_text).or(own_id);
         let id = id.filter(|id| !id.is_empty());
         let hash = match id {
@@ -263,6 +265,11 @@ impl ReturnCounter {
         let context = FailureContext { queues, frameworks };
         // Partitions have no common order, and a read leaves no mark on a record.
         let is_earlier_record = earlier_records.as_ref().and_then(|end| end.includes(message));
+        // NATS marks no message either, but records when it arrived.
+        let is_earlier_record = is_earlier_record.or_else(|| {
+            let stored_at = NatsView::of(&message.properties)?.stored_at;
+            Some(self.earlier.count > 0 && stored_at.millis() < self.fence.time)
+        });
         let is_new = match is_earlier_record {
             Some(is_earlier) => !is_earlier,
             None => self.earlier.count == 0 || (self.earlier.were_read && !message.redelivered),
@@ -272,6 +279,7 @@ impl ReturnCounter {
         let missing = self.missing.get_mut(&key).filter(|count| **count > 0);
         let is_other = || {
             has_replay_headers
+                || is_collected(&message.properties)
                 || is_earlier_record == Some(true)
                 || (!is_new && death::last_time(message).is_some_and(|time| time < self.fence.time / 1_000))
                 || Failure::read(message, context).is_foreign(queues)

@@ -10,6 +10,7 @@ use super::framework::{self, FieldLocation};
 use super::header_types::{HeaderTypes, TypedHeader, read_integer};
 use super::id::replay_id;
 use super::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties};
+use super::nats::{self, PublishRefusal, is_nats_message};
 use super::origin::{arrival, first_failure, header as origin};
 use super::record::{self, is_record};
 use super::run::{FailureHandling, Rewriting};
@@ -134,7 +135,7 @@ pub enum Purpose {
 /// Why a message can never be published.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unmovable {
-    /// Its properties exceed a frame, the name of a record's header is not UTF-8, or SQS refuses its attributes.
+    /// Its properties exceed a frame, or its broker would refuse or change its headers, attributes or subject.
     Headers {
         /// The size of its header frame, in bytes.
         bytes: usize,
@@ -229,6 +230,9 @@ pub(super) fn rewrite_edited(
     if is_sqs_message(&properties) {
         check_sqs_message(&properties, &message.body, to.routing_key, purpose, wire)?;
     }
+    if is_nats_message(&properties) && purpose == Purpose::Replay {
+        check_nats_message(&properties, message.body.len(), wire)?;
+    }
     let exchange = to.exchange.to_owned();
     Ok(Outgoing { exchange, routing_key: to.routing_key.to_owned(), properties, body: message.body })
 }
@@ -287,6 +291,16 @@ fn check_sqs_message(
     })
 }
 
+fn check_nats_message(properties: &Properties, body_bytes: usize, wire: Wire) -> Result<(), Unmovable> {
+    let max_bytes = wire.max_body.and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(usize::MAX);
+    nats::check_replay(properties, body_bytes, max_bytes).map_err(|refusal| match refusal {
+        PublishRefusal::TooLarge { bytes, .. } => Unmovable::Body { bytes },
+        PublishRefusal::Headers | PublishRefusal::Subject => {
+            Unmovable::Headers { bytes: size::header_frame(properties) }
+        }
+    })
+}
+
 fn is_expiration(text: &str) -> bool {
     let digits = text.bytes().all(|byte| byte.is_ascii_digit());
     digits && text.parse::<u64>().is_ok_and(|millis| millis <= MAX_EXPIRATION)
@@ -303,6 +317,12 @@ fn strip(
     }
     if is_sqs_message(&properties) {
         return strip_sqs_message(properties, purpose, counters);
+    }
+    if is_nats_message(&properties) {
+        return match purpose {
+            Purpose::Replay => without_replay_state(properties, counters),
+            Purpose::Quarantine => properties,
+        };
     }
     let kept = rewriting.idempotency.as_ref().map(|idempotency| idempotency.header.as_str());
     let headers = properties.headers.map(|mut headers| {

@@ -23,6 +23,7 @@ pub(super) fn findings_of(
     let read = PlannedRead {
         has_records: false,
         has_attributes: false,
+        has_subjects: false,
         ready: ready(facts),
         max_header_size: facts.frame_max,
         is_discard: facts.target == TargetFacts::Discard,

@@ -370,6 +370,7 @@ fn plan_with_flags_names_no_field() {
         let read = PlannedRead {
             has_records: false,
             has_attributes: false,
+            has_subjects: false,
             ready: Some(100),
             max_header_size: 0,
             is_discard: false,

@@ -26,6 +26,7 @@ pub use self::statistics::{
 pub use self::variant::CauseVariant;
 use super::failure::{Failure, FailureContext};
 use super::message::{Message, truncate};
+use super::nats::{AdvisoryKind, is_collected};
 use super::record_view::has_reserved_header;
 use super::{envelope, framework, origin, sqs};
 
@@ -89,7 +90,7 @@ impl Cause {
         let failure = Failure::read(message, context);
         let key = origin::origin(message)
             .map_or_else(|| origin::arrival(message).1.to_owned(), |origin| origin.routing_key);
-        let routing_key = if has_reserved_header(&message.properties) {
+        let routing_key = if has_reserved_header(&message.properties) && !is_collected(&message.properties) {
             // The source is all that a redrive policy records.
             let source = failure.queue.filter(|_| failure.reason.is_some());
             source.and_then(shorten).unwrap_or_else(|| NO_ROUTING_KEY.to_owned())
@@ -144,7 +145,9 @@ impl Cause {
         }
         match self {
             Self::Unreported { routing_key, .. } if routing_key != NO_ROUTING_KEY => {
-                format!("{}, routing key \"{routing_key}\"", self.summary())
+                let is_subject = AdvisoryKind::from_reason(self.summary()).is_some();
+                let noun = if is_subject { "subject" } else { "routing key" };
+                format!("{}, {noun} \"{routing_key}\"", self.summary())
             }
             _ => self.summary().to_owned(),
         }

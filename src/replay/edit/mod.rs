@@ -22,6 +22,7 @@ use super::fingerprint::Fingerprint;
 use super::framework::FRAMEWORKS;
 use super::header_types::HeaderTypes;
 use super::message::{HeaderValue, Message, Outgoing};
+use super::nats::{is_nats_message, is_settable_header};
 use super::pipeline_queues::PipelineQueues;
 use super::record_view::{RESERVED_HEADER, has_reserved_header, remove_earlier_values};
 
@@ -141,9 +142,14 @@ impl MessageEdit {
             }
         }
         remove_earlier_values(&mut message.properties, |name| self.headers.contains_key(name));
+        let is_from_nats = is_nats_message(&message.properties);
         for (name, text) in &self.headers {
+            if is_from_nats && text.as_ref().is_some_and(|text| !is_settable_header(name, text)) {
+                return Err(EditFailure::HeaderType);
+            }
             let headers = message.properties.headers.get_or_insert_default();
-            let old = headers.remove(name);
+            // NATS has no types: its lists are repeated headers.
+            let old = headers.remove(name).filter(|_| !is_from_nats);
             if let Some(text) = text {
                 headers.insert(name.clone(), parse_like(old.as_ref(), text).ok_or(EditFailure::HeaderType)?);
             }

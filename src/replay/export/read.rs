@@ -5,6 +5,7 @@ use serde_json::value::RawValue;
 
 use super::header_types::{RawFields, read_bytes, read_table};
 use super::integrity::LineIntegrity;
+use super::nats::ExportedNatsParts;
 use super::record::ExportedRecord;
 use super::sqs::ExportedSqsParts;
 use crate::replay::message::{HeaderTable, Message, Properties};
@@ -64,6 +65,7 @@ struct ExportLine<'a> {
     #[serde(borrow)]
     record: Option<ExportedRecord<String, &'a RawValue>>,
     sqs: Option<ExportedSqsParts<String>>,
+    nats: Option<ExportedNatsParts>,
     #[serde(with = "ExportedProperties")]
     properties: Properties,
     #[serde(borrow)]
@@ -194,6 +196,9 @@ fn parse_message(line: ExportLine<'_>) -> Result<ParsedExportLine, ExportLineErr
     }
     if let Some(sqs) = line.sqs {
         sqs.attach_to(&mut message).map_err(|error| ExportLineError::Invalid(error.to_string()))?;
+    }
+    if let Some(nats) = line.nats {
+        message = nats.attach_to(message).map_err(|error| ExportLineError::Invalid(error.to_string()))?;
     }
     let integrity = LineIntegrity::of(&message, line.fingerprint.as_deref());
     Ok(ParsedExportLine { message, has_types, has_sequence: line.sequence.is_some(), integrity })

@@ -5,6 +5,7 @@ use serde::{Serialize, Serializer};
 use serde_json::{Map, Value};
 
 use super::header_types;
+use super::nats::ExportedNatsParts;
 use super::record::ExportedRecord;
 use super::sqs::ExportedSqsParts;
 use crate::replay::cause::cause_of_id;
@@ -26,6 +27,8 @@ pub(crate) struct MessageLine<'a> {
     pub(super) record: Option<ExportedRecord<&'a str, ExportedText<'a>>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) sqs: Option<ExportedSqsParts<&'a str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    nats: Option<ExportedNatsParts>,
     #[serde(serialize_with = "write_properties")]
     properties: &'a Properties,
     #[serde(serialize_with = "write_headers")]
@@ -56,6 +59,7 @@ impl<'a> MessageLine<'a> {
             record: RecordView::of(&message.properties)
                 .map(|record| ExportedRecord::new(record, ExportedText)),
             sqs: ExportedSqsParts::of(&message.properties),
+            nats: ExportedNatsParts::of(&message.properties),
             properties: &message.properties,
             headers: &message.properties,
             header_types: headers.map(|_| header_types::of_table(message.properties.shown_headers())),

@@ -7,6 +7,7 @@ use serde::{Serialize, Serializer};
 use sha2::{Digest, Sha256};
 
 use crate::replay::message::{HeaderValue, Message};
+use crate::replay::nats::is_collected;
 use crate::replay::sqs_view::DeadLetterWriter;
 
 /// A column of the table for which users can name a header.
@@ -72,8 +73,7 @@ impl FrameworkTable {
         column: FrameworkColumn,
     ) -> Option<&'a HeaderValue> {
         let value = message.properties.header(self.custom_header(column)?);
-        // A redrive policy adds no attributes, so these are from an earlier failure.
-        value.filter(|_| DeadLetterWriter::of(message) != DeadLetterWriter::RedrivePolicy)
+        value.filter(|_| !has_only_producer_headers(message))
     }
 
     /// A value of the user's row as a string, unless it is empty. Some clients write strings as byte arrays.
@@ -95,4 +95,9 @@ impl FrameworkTable {
         }
         Some(format!("{:.16x}", digest.finalize()))
     }
+}
+
+/// A redrive policy and the collector move a message as it was published, so any error in it is from an earlier failure.
+pub(super) fn has_only_producer_headers(message: &Message) -> bool {
+    DeadLetterWriter::of(message) == DeadLetterWriter::RedrivePolicy || is_collected(&message.properties)
 }

@@ -1,9 +1,10 @@
 //! What client frameworks record in a message. [`FRAMEWORKS`] has all knowledge about them, and this module reads it.
-//! Kafka's records and SQS's messages have their own rows. A `FrameworkTable` adds the row that a user has described.
+//! Kafka, SQS and NATS have their own rows. A `FrameworkTable` adds the row that a user has described.
 
 mod custom;
 pub(super) mod json;
 mod location;
+mod nats_table;
 pub(crate) mod php;
 mod record_table;
 mod sqs_table;
@@ -15,7 +16,7 @@ pub use self::location::{FieldLocation, FrameworkMarker};
 use self::record_table::RECORD_FRAMEWORKS;
 pub(super) use self::record_table::{RecordColumns, binary_number_bytes, is_record_error_text};
 pub(crate) use self::sqs_table::is_sqs_error_text;
-pub(super) use self::sqs_table::{sqs_row, sqs_row_of};
+pub(super) use self::sqs_table::sqs_row;
 pub(crate) use self::suggestion::RowSuggestion;
 pub use self::table::FRAMEWORKS;
 pub(super) use self::table::{
@@ -142,8 +143,13 @@ pub(super) fn formats_with(
 ) -> impl Iterator<Item = &'static FrameworkFormat> {
     let amqp_rows = if has_reserved_header(&message.properties) { &[] } else { FRAMEWORKS };
     let amqp_rows = amqp_rows.iter().filter(move |row| has_column(row) && row.applies_to(message));
-    let matched_rows = record_rows(&message.properties).chain(sqs_row_of(&message.properties));
+    let matched_rows = record_rows(&message.properties).chain(writer_row(&message.properties));
     matched_rows.filter(move |row| has_column(row)).chain(amqp_rows)
+}
+
+/// The only row that applies to a message from SQS or NATS.
+pub(super) fn writer_row(properties: &Properties) -> Option<&'static FrameworkFormat> {
+    sqs_table::sqs_row_of(properties).or_else(|| nats_table::nats_row_of(properties))
 }
 
 /// One bit for each row that applies to a record.

@@ -5,7 +5,7 @@
 
 use super::FieldLocation::{Body, Header};
 use super::FrameworkFormat;
-use super::table::{EMPTY, OTHERS, REDRIVE};
+use super::table::{CONSUMER, EMPTY, OTHERS};
 use crate::replay::message::Properties;
 use crate::replay::sqs_view::{DeadLetterWriter, SqsView};
 
@@ -23,7 +23,7 @@ pub(crate) fn sqs_row(writer: DeadLetterWriter) -> &'static FrameworkFormat {
 }
 
 /// `None` for a message that is not from SQS.
-pub(crate) fn sqs_row_of(properties: &Properties) -> Option<&'static FrameworkFormat> {
+pub(super) fn sqs_row_of(properties: &Properties) -> Option<&'static FrameworkFormat> {
     SqsView::of(properties).map(|view| sqs_row(view.writer))
 }
 
@@ -32,13 +32,6 @@ pub(crate) fn is_sqs_error_text(attribute: &str) -> bool {
     let columns = [LAMBDA_DEAD_LETTER_QUEUE.error_message, EVENTBRIDGE.error_message];
     columns.into_iter().flatten().any(|location| location.is_in_header(attribute))
 }
-
-const CONSUMER: FrameworkFormat = FrameworkFormat {
-    name: "consumer",
-    message_type: OTHERS.message_type,
-    retry_state: OTHERS.retry_state,
-    ..REDRIVE
-};
 
 /// SQS records neither an error nor a time.
 const REDRIVE_POLICY: FrameworkFormat =

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use super::custom::has_only_producer_headers;
 use super::{CustomFrameworkRow, FieldLocation, FrameworkColumn, FrameworkFormat, FrameworkTable, formats};
 use crate::replay::message::Message;
 use crate::replay::record_view::is_record;
-use crate::replay::sqs_view::DeadLetterWriter;
 
 /// The maximum length of a name in `frameworkHeaders`.
 const MAX_NAME_BYTES: usize = 127;
@@ -31,7 +31,7 @@ impl RowSuggestion {
             return;
         }
         // No row applies to such a message.
-        if DeadLetterWriter::of(message) == DeadLetterWriter::RedrivePolicy {
+        if has_only_producer_headers(message) {
             return;
         }
         let of_record = || guess_record_column(header).filter(|_| is_record(&message.properties));

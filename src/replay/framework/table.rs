@@ -78,6 +78,14 @@ pub(super) const REDRIVE: FrameworkFormat = FrameworkFormat {
     ..EMPTY
 };
 
+/// A consumer's own copy on SQS and NATS.
+pub(super) const CONSUMER: FrameworkFormat = FrameworkFormat {
+    name: "consumer",
+    message_type: OTHERS.message_type,
+    retry_state: OTHERS.retry_state,
+    ..REDRIVE
+};
+
 /// `app/amqp.py`, `worker/request.py`.
 const CELERY: FrameworkFormat = FrameworkFormat {
     name: "Celery",

@@ -16,6 +16,7 @@ use crate::replay::fingerprint::Fingerprint;
 use crate::replay::framework;
 use crate::replay::message::Message;
 use crate::replay::message_groups::GroupKey;
+use crate::replay::nats::is_nats_message;
 use crate::replay::record::is_record;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
 use crate::replay::setting_names::SettingNames;
@@ -87,6 +88,8 @@ pub struct SelectionCounter {
     pub(crate) has_records: bool,
     /// Whether they are messages with attributes, from SQS.
     pub(crate) has_attributes: bool,
+    /// Whether they are messages with subjects, from NATS.
+    pub(crate) has_subjects: bool,
     /// Empty unless the run replays a FIFO queue.
     pub(crate) groups: SeenGroups,
     discarded_groups: DiscardedGroups,
@@ -117,6 +120,7 @@ impl SelectionCounter {
             ids: Default::default(),
             has_records: false,
             has_attributes: false,
+            has_subjects: false,
             groups: SeenGroups::default(),
             discarded_groups: DiscardedGroups::default(),
             overfull: 0,
@@ -182,6 +186,7 @@ impl SelectionCounter {
             || framework::values(&message, |row| row.deadline).any(|time| time.as_time().is_some());
         self.has_records = is_record(properties);
         self.has_attributes = is_sqs_message(properties);
+        self.has_subjects = is_nats_message(properties);
         let is_amqp10 = is_amqp10(properties);
         let is_stale =
             properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));

@@ -24,6 +24,7 @@ use super::failure::{Failure, FailureContext};
 use super::fingerprint::Fingerprint;
 use super::framework::FrameworkTable;
 use super::message::{HeaderValue, Message};
+use super::nats::{NatsView, subject_matches};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
 use super::rewrite::header::SUPERSEDED;
@@ -301,6 +302,9 @@ impl CompiledSelection {
         if let Some(view) = SqsView::of(&message.properties) {
             // The name of a group can have the wildcards of a pattern.
             return self.criteria.routing_keys.iter().any(|group| view.group == Some(group.as_str()));
+        }
+        if let Some(view) = NatsView::of(&message.properties) {
+            return self.criteria.routing_keys.iter().any(|filter| subject_matches(filter, view.subject));
         }
         let origin = origin::origin(message).map(|origin| origin.routing_key);
         let key = origin.as_deref().unwrap_or(origin::arrival(message).1);

@@ -144,6 +144,7 @@ pub(crate) async fn complete_plan(
     let read = PlannedRead {
         has_records,
         has_attributes,
+        has_subjects: counted.as_ref().is_some_and(|counted| counted.counter.has_subjects),
         ready: *ready,
         max_header_size: queue.max_header_size(),
         is_discard,

@@ -57,6 +57,8 @@ pub(super) fn check(
 fn explain_unmovable(read: PlannedRead) -> &'static str {
     if read.has_records {
         "can't be published again, as they exceed the target's max.message.bytes, a share group has written them without key and value, or a header's name is not UTF-8: they stay in the topic"
+    } else if read.has_subjects {
+        "can't be published again, as they exceed max_payload or max_msg_size with the headers of a replay, or their subject or headers are invalid: they stay in the queue"
     } else if read.has_attributes {
         "can't be sent to this target, as they only point to the records of a stream or a scheduled call, are too large, have more than ten attributes, lack the group that a FIFO queue needs, or are not the JSON of Lambda or EventBridge that a function needs: they stay in the queue"
     } else {

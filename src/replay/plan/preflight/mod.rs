@@ -30,6 +30,7 @@ pub const SCAN_LIMIT_CHECK: &str = "ScanLimit";
 pub const OTHER_QUEUES_CHECK: &str = "OtherQueues";
 
 pub(crate) const NO_CONSUMER_CHECK: &str = "TargetNoConsumers";
+pub(crate) const FANOUT_CHECK: &str = "TargetFanout";
 const INCOMPATIBLE_CHECK: &str = "Incompatible";
 const UNKNOWN_QUEUE_CHECK: &str = "UnknownQueue";
 pub(crate) const NO_SUCH_CAUSE_CHECK: &str = "NoSuchCause";
@@ -108,6 +109,8 @@ pub(crate) struct PlannedRead {
     pub(crate) has_records: bool,
     /// Whether they are messages with attributes, from SQS.
     pub(crate) has_attributes: bool,
+    /// Whether they are messages with subjects, from NATS.
+    pub(crate) has_subjects: bool,
 }
 
 /// A broker's findings and those about the selected messages, the most severe first.

@@ -15,19 +15,40 @@ use crate::{cli, replay};
 pub fn target(name: &str) -> Option<fn(&[u8])> {
     Some(match name {
         "addresses" => cli::fuzz::addresses,
+        "advisories" => replay::fuzz::advisories,
         "bodies" => rabbitmq::fuzz::bodies,
+        #[cfg(feature = "kafka")]
+        "client-config" => client_config,
         "duration" => duration,
+        "envelopes" => replay::fuzz::envelopes,
         "event" => rabbitmq::fuzz::event,
         "exports" => replay::fuzz::exports,
         "expression" => expression,
+        "frameworks" => cli::fuzz::frameworks,
         "headers" => rabbitmq::fuzz::headers,
         "management" => rabbitmq::fuzz::management,
         "manifests" => cli::fuzz::manifests,
+        "nats-headers" => replay::fuzz::nats_headers,
         "patches" => replay::fuzz::patches,
         "patterns" => replay::fuzz::patterns,
+        "record-headers" => replay::fuzz::record_headers,
         "traces" => replay::fuzz::traces,
         _ => return None,
     })
+}
+
+/// A replay worker reads from its Secret what the operator has read from Kafka's client configuration.
+#[cfg(feature = "kafka")]
+fn client_config(input: &[u8]) {
+    use crate::brokers::kafka::config::{KafkaEndpoint, SecretSource};
+
+    // In a Secret, no setting can make the parser open a file.
+    let data = [("client.properties".to_owned(), input.to_vec())].into();
+    if let Ok(endpoint) = KafkaEndpoint::from_secret(SecretSource::new(&data)) {
+        let again = KafkaEndpoint::from_secret(SecretSource::new(&endpoint.to_secret())).expect("a Secret");
+        assert_eq!(again.user(), endpoint.user());
+        assert_eq!(again, endpoint);
+    }
 }
 
 /// The parser accepts what the CRD's pattern accepts, and reads what it prints.
@@ -76,23 +97,25 @@ mod tests {
 
     /// Each seed, and the same mutations of them in every run.
     #[rstest::rstest]
-    fn seeds_and_their_mutations_pass(
-        #[values(
-            "addresses",
-            "bodies",
-            "duration",
-            "event",
-            "exports",
-            "expression",
-            "headers",
-            "management",
-            "manifests",
-            "patches",
-            "patterns",
-            "traces"
-        )]
-        name: &str,
-    ) {
+    #[case::addresses("addresses")]
+    #[case::advisories("advisories")]
+    #[case::bodies("bodies")]
+    #[cfg_attr(feature = "kafka", case::client_config("client-config"))]
+    #[case::duration("duration")]
+    #[case::envelopes("envelopes")]
+    #[case::event("event")]
+    #[case::exports("exports")]
+    #[case::expression("expression")]
+    #[case::frameworks("frameworks")]
+    #[case::headers("headers")]
+    #[case::management("management")]
+    #[case::manifests("manifests")]
+    #[case::nats_headers("nats-headers")]
+    #[case::patches("patches")]
+    #[case::patterns("patterns")]
+    #[case::record_headers("record-headers")]
+    #[case::traces("traces")]
+    fn seeds_and_their_mutations_pass(#[case] name: &str) {
         let target = super::target(name).unwrap();
         let files =
             std::fs::read_dir(format!("{}/tests/fuzz/seeds/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap();

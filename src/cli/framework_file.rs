@@ -43,7 +43,7 @@ impl FrameworkFile {
     }
 }
 
-fn parse(text: &str) -> Result<FrameworkHeaders, FrameworkFileError> {
+pub(super) fn parse(text: &str) -> Result<FrameworkHeaders, FrameworkFileError> {
     let Ok([document]) = <[YamlDocument; 1]>::try_from(yaml::documents(text)) else {
         return Err(FrameworkFileError::OtherContent);
     };

@@ -1,9 +1,10 @@
-//! The fuzz targets for manifests and broker addresses.
+//! The fuzz targets for manifests, framework descriptions and broker addresses.
 
 use percent_encoding::percent_decode_str;
 use reqwest::Url;
 
 use super::broker_access::address::GivenAddress;
+use super::framework_file;
 use super::manifest::Manifests;
 
 /// Checks that each problem's line is within the file, and that each accepted spec survives a JSON round trip.
@@ -19,6 +20,13 @@ pub(crate) fn manifests(input: &[u8]) {
         let again = serde_json::to_value(&manifest.spec).and_then(serde_json::from_value);
         assert_eq!(again.ok(), Some(manifest.spec));
     }
+}
+
+/// An accepted description names at least one header, and a pipeline can store it unchanged.
+pub(crate) fn frameworks(input: &[u8]) {
+    let Ok(headers) = framework_file::parse(&String::from_utf8_lossy(input)) else { return };
+    assert!(headers.to_table().custom_hash().is_some());
+    assert_eq!(serde_json::to_value(&headers).and_then(serde_json::from_value).ok(), Some(headers));
 }
 
 /// The printable form of an address has no password, and names the same user and host.

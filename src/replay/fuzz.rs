@@ -6,7 +6,9 @@ use super::edit::JsonPatch;
 use super::export::{ExportReader, ExportRules, ExportedMessage};
 use super::failure::FailureContext;
 use super::message::{Message, Properties};
+use super::nats::{Advisory, ConsumerName, NatsHeaders, NatsTime, NewStreamMessage, StoredMessage};
 use super::pipeline_queues::PipelineQueues;
+use super::record::{NewRecord, Record, RecordHeader, RecordSource};
 use super::search::{SearchableText, TextSearch};
 use super::sqs::{self, Arn, AttributeValue, MessageAttribute, NewMessage, ReceivedMessage, SendTarget};
 use super::stack_trace;
@@ -45,7 +47,6 @@ pub(crate) fn patterns(input: &[u8]) {
 
 /// A decoded body stays within the limit, and MessagePack becomes valid JSON.
 pub(crate) fn encoded_body(input: &[u8]) {
-    sqs_body_and_attributes(&String::from_utf8_lossy(input));
     let message = Message { body: input.to_vec(), ..Message::default() };
     let Ok(decoded) = DecodedBody::of(&message) else { return };
     assert!(decoded.bytes.len() <= MAX_DECODED_BYTES.max(input.len()));
@@ -54,12 +55,20 @@ pub(crate) fn encoded_body(input: &[u8]) {
     }
 }
 
-/// The text as the body of an SQS message, and as each attribute that is parsed.
-fn sqs_body_and_attributes(text: &str) {
+/// The text as the body of an SQS message, as lines of `ATTRIBUTE=VALUE`, and as each attribute that is parsed.
+pub(crate) fn envelopes(input: &[u8]) {
+    let text = &*String::from_utf8_lossy(input);
     assert!(Arn::parse(text).is_none_or(|arn| arn.to_string() == text));
     let queue = Arn::parse("arn:aws:sqs:eu-west-1:111111111111:orders-dlq").expect("an ARN");
+    let pairs = text.lines().filter_map(|line| line.split_once('=')).filter(|(name, _)| !name.is_empty());
+    let to_attribute = |value: &str| MessageAttribute {
+        data_type: "String".to_owned(),
+        value: AttributeValue::Text(value.to_owned()),
+    };
+    let attributes = pairs.map(|(name, value)| (name.to_owned(), to_attribute(value))).collect();
     check_sqs_message(
-        ReceivedMessage { body: text.to_owned(), ..ReceivedMessage::default() }.into_message(&queue),
+        ReceivedMessage { body: text.to_owned(), attributes, ..ReceivedMessage::default() }
+            .into_message(&queue),
     );
     for (name, data_type) in [("x-redrive", "String"), ("x-error-queue", "String"), ("amount", "Number")] {
         let attribute = MessageAttribute {
@@ -90,6 +99,65 @@ fn check_sqs_message(mut message: Message) {
             body.contains(&sent.body) && sent.size() <= target.max_bytes && !sent.attributes.contains_key("")
         );
     }
+}
+
+/// A record keeps its binary headers. Each line is `NAME=VALUE`, or `NAME` for a null value.
+pub(crate) fn record_headers(input: &[u8]) {
+    let to_header = |line: &[u8]| {
+        let mut parts = line.splitn(2, |byte| *byte == b'=');
+        let name = String::from_utf8_lossy(parts.next().unwrap_or_default()).into_owned();
+        RecordHeader { name, value: parts.next().map(Vec::from) }
+    };
+    let headers: Vec<_> = input.split(|byte| *byte == b'\n').map(to_header).collect();
+    let message = Record { headers: headers.clone(), ..Record::default() }.into_message("orders-dlt", "id");
+    RecordSource::of(&message.properties);
+    check_dead_letter(&message);
+    assert_eq!(NewRecord::from_parts(message.properties, message.body).headers, headers);
+}
+
+/// No advisory prevents the copy of its message, or makes it too large.
+pub(crate) fn advisories(input: &[u8]) {
+    const MAX_BYTES: usize = 400;
+    let Some(advisory) = Advisory::parse(input) else { return };
+    let Ok(name) = ConsumerName::new(&advisory.stream, &advisory.consumer) else { return };
+    let original = StoredMessage { subject: "orders".to_owned(), ..StoredMessage::default() };
+    let copy = NewStreamMessage::collected(&name, original, &advisory, MAX_BYTES).expect("a copy");
+    assert!(copy.size() <= MAX_BYTES);
+    let message = copy.into_stored(1, advisory.time).into_message(&name);
+    assert_eq!(message.routing_key, "orders");
+    check_dead_letter(&message);
+}
+
+/// Any header block can be read. A restore keeps it, and a replay has no instruction for the server except its id.
+pub(crate) fn nats_headers(input: &[u8]) {
+    if let Ok(headers) = NatsHeaders::parse(input) {
+        assert_eq!(NatsHeaders::parse(&headers.to_block()), Ok(headers));
+    }
+    let name = ConsumerName::new("ORDERS", "billing").expect("a name");
+    for writer in ["restored", "failed.orders"] {
+        let subject = format!("redrive.dlq.ORDERS.billing.{writer}");
+        let message = StoredMessage { subject, headers: input.to_vec(), ..StoredMessage::default() }
+            .into_message(&name);
+        check_dead_letter(&message);
+        if let Ok(copy) = NewStreamMessage::restored(&name, &message.properties, Vec::new(), usize::MAX) {
+            assert_eq!(copy.into_stored(0, NatsTime(0)).into_message(&name), message);
+        }
+        if let Ok(replayed) = NewStreamMessage::replayed(&message.properties, Vec::new(), None, usize::MAX) {
+            assert_eq!(String::from_utf8_lossy(&replayed.headers.to_block()).matches("\nNats-").count(), 1);
+        }
+    }
+}
+
+/// Its failure can be read, and an export keeps it.
+fn check_dead_letter(message: &Message) {
+    let queues = PipelineQueues::default();
+    let context = FailureContext::built_in(&queues);
+    context.attempts(message);
+    context.frameworks.failure_time(message);
+    SearchableText::of(message, context, &EVERYTHING, 0);
+    let exported = ExportedMessage::new(message.clone(), &checked_cause(message), &EVERYTHING);
+    let line = serde_json::to_vec(&exported).expect("JSON");
+    assert_eq!(&ExportReader::new(1, false).read_line(&line).expect("an exported line").message, message);
 }
 
 /// Each accepted line of an export is a message that a further export and restore leave as it is.

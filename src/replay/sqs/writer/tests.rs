@@ -15,9 +15,9 @@ use crate::replay::sqs::tests::{
 };
 use crate::replay::sqs::{NewMessage, ReceivedMessage, invocation_id, return_target};
 
-const DESTINATION: &str = include_str!("../../../../tests/fuzz/seeds/bodies/lambda-destination");
-const POINTER: &str = include_str!("../../../../tests/fuzz/seeds/bodies/lambda-stream");
-const NOTIFICATION: &str = include_str!("../../../../tests/fuzz/seeds/bodies/sns");
+const DESTINATION: &str = include_str!("../../../../tests/fuzz/seeds/envelopes/lambda-destination");
+const POINTER: &str = include_str!("../../../../tests/fuzz/seeds/envelopes/lambda-stream");
+const NOTIFICATION: &str = include_str!("../../../../tests/fuzz/seeds/envelopes/sns");
 const PAYLOAD: &str = r#"{"b": 1.10, "a":"\u00fc"}"#;
 const COPY: &str = "x-error-type=StockError x-error-message=gone x-error-queue=bills";
 const LAMBDA: &str = "RequestID=request-1 ErrorCode/Number=200 ErrorMessage=gone";

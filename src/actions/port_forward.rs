@@ -2,6 +2,8 @@
 
 #[cfg(feature = "kafka")]
 mod kafka;
+#[cfg(any(feature = "kafka", feature = "nats"))]
+mod servers;
 
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr};
@@ -91,6 +93,12 @@ impl ReachedBroker {
             BrokerEndpoint::RabbitMq(endpoint) => self.forward_rabbitmq(cluster, endpoint).await,
             #[cfg(feature = "sqs")]
             BrokerEndpoint::Sqs(_) => Ok(self),
+            #[cfg(feature = "nats")]
+            BrokerEndpoint::Nats(endpoint) => {
+                let mut guard = self.guard.clone();
+                guard.forward_with(Arc::new(self.forwarder_for(cluster, &endpoint.servers).await?));
+                Ok(Self { guard, ..self })
+            }
             #[cfg(feature = "kafka")]
             BrokerEndpoint::Kafka { endpoint, options } => {
                 self.forward_kafka(cluster, Arc::unwrap_or_clone(endpoint), options).await

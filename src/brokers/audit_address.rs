@@ -11,7 +11,7 @@ use super::rabbitmq::audit_stream::AuditStreamAddress;
 #[derive(Clone, Debug)]
 pub(crate) struct AuditAddress {
     pub(crate) endpoint: BrokerEndpoint,
-    /// The vhost of the stream `redrive.audit`. On a broker without vhosts, the name of the topic.
+    /// The vhost of the stream `redrive.audit`. On a broker without vhosts, the name of the topic or stream.
     pub(crate) location: String,
 }
 
@@ -30,6 +30,11 @@ impl AuditAddress {
             }
             #[cfg(feature = "sqs")]
             BrokerEndpoint::Sqs(_) => Arc::new(super::sqs::audit::NoAuditStream),
+            #[cfg(feature = "nats")]
+            BrokerEndpoint::Nats(endpoint) => {
+                let client = super::nats::client::NatsClient::new(endpoint.clone(), guard.clone());
+                Arc::new(super::nats::audit_stream::NatsAuditStream::new(client, &self.location))
+            }
         }
     }
 }
@@ -39,6 +44,7 @@ impl fmt::Display for AuditAddress {
         let broker = self.endpoint.capabilities();
         match broker.has_vhosts {
             true => write!(formatter, "redrive.audit in the vhost {}", self.location),
+            false if broker.has_collector => write!(formatter, "the stream {}", self.location),
             false => write!(formatter, "the {} {}", broker.words.queue, self.location),
         }
     }

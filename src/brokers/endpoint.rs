@@ -8,7 +8,9 @@ use super::interface::{Broker, Capabilities};
 #[cfg(feature = "kafka")]
 use super::kafka::{Kafka, config::ConfigError, config::KafkaEndpoint, config::SecretSource};
 use super::kafka_options::KafkaOptions;
-use super::rabbitmq::{Endpoint, RabbitMq};
+#[cfg(feature = "nats")]
+use super::nats::{Nats, endpoint::NatsEndpoint};
+use super::rabbitmq::{Endpoint, EndpointError, RabbitMq};
 #[cfg(feature = "sqs")]
 use super::sqs::{Sqs, credentials::CredentialSourceError, endpoint::SqsEndpoint};
 use crate::replay::sqs::address::{SqsAddress, SqsAddressError};
@@ -51,6 +53,8 @@ pub(crate) enum BrokerEndpoint {
     },
     #[cfg(feature = "sqs")]
     Sqs(Arc<SqsEndpoint>),
+    #[cfg(feature = "nats")]
+    Nats(Arc<NatsEndpoint>),
 }
 
 impl BrokerEndpoint {
@@ -107,6 +111,18 @@ impl BrokerEndpoint {
         )?)))
     }
 
+    #[cfg_attr(not(feature = "nats"), expect(unused_variables))]
+    pub(crate) fn from_nats_secret(data: &BTreeMap<String, Vec<u8>>) -> Result<Self, EndpointError> {
+        #[cfg(not(feature = "nats"))]
+        return Err(EndpointError::invalid(
+            "url",
+            "names NATS, for which this build of Redrive has no client",
+            "use a release, or build it with --features nats",
+        ));
+        #[cfg(feature = "nats")]
+        Ok(Self::Nats(Arc::new(NatsEndpoint::from_secret(data)?)))
+    }
+
     /// `None` for another broker.
     #[cfg_attr(not(feature = "kafka"), expect(unused_variables))]
     pub(crate) fn with_kafka_options(&self, options: KafkaOptions) -> Option<Self> {
@@ -116,6 +132,8 @@ impl BrokerEndpoint {
             Self::Kafka { endpoint, .. } => Some(Self::Kafka { endpoint: endpoint.clone(), options }),
             #[cfg(feature = "sqs")]
             Self::Sqs(_) => None,
+            #[cfg(feature = "nats")]
+            Self::Nats(_) => None,
         }
     }
 
@@ -127,6 +145,8 @@ impl BrokerEndpoint {
             Self::Kafka { endpoint, .. } => endpoint.address_hash(),
             #[cfg(feature = "sqs")]
             Self::Sqs(endpoint) => endpoint.address_hash(),
+            #[cfg(feature = "nats")]
+            Self::Nats(endpoint) => endpoint.address_hash(),
         }
     }
 
@@ -138,6 +158,8 @@ impl BrokerEndpoint {
             Self::Kafka { endpoint, options } => Kafka::client(endpoint.clone(), options.clone(), guard),
             #[cfg(feature = "sqs")]
             Self::Sqs(endpoint) => Sqs::client(endpoint.clone()),
+            #[cfg(feature = "nats")]
+            Self::Nats(endpoint) => Nats::client(endpoint.clone(), guard),
         }
     }
 
@@ -148,6 +170,8 @@ impl BrokerEndpoint {
             Self::Kafka { .. } => Capabilities::KAFKA,
             #[cfg(feature = "sqs")]
             Self::Sqs(_) => Capabilities::SQS,
+            #[cfg(feature = "nats")]
+            Self::Nats(_) => Capabilities::NATS,
         }
     }
 
@@ -159,6 +183,8 @@ impl BrokerEndpoint {
             Self::Kafka { .. } => None,
             #[cfg(feature = "sqs")]
             Self::Sqs(_) => None,
+            #[cfg(feature = "nats")]
+            Self::Nats(_) => None,
         }
     }
 
@@ -170,6 +196,8 @@ impl BrokerEndpoint {
             Self::Kafka { endpoint, .. } => endpoint.url(),
             #[cfg(feature = "sqs")]
             Self::Sqs(endpoint) => endpoint.url(),
+            #[cfg(feature = "nats")]
+            Self::Nats(endpoint) => endpoint.url(),
         }
     }
 
@@ -187,6 +215,8 @@ impl BrokerEndpoint {
             Self::Kafka { endpoint, options } => format!("{} {options:?}", endpoint.fingerprint()),
             #[cfg(feature = "sqs")]
             Self::Sqs(endpoint) => endpoint.fingerprint(),
+            #[cfg(feature = "nats")]
+            Self::Nats(endpoint) => endpoint.fingerprint(),
         }
     }
 
@@ -202,6 +232,8 @@ impl BrokerEndpoint {
             Self::Kafka { endpoint, .. } => endpoint.user(),
             #[cfg(feature = "sqs")]
             Self::Sqs(endpoint) => endpoint.user(),
+            #[cfg(feature = "nats")]
+            Self::Nats(endpoint) => endpoint.user(),
         }
     }
 }

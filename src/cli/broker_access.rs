@@ -3,6 +3,8 @@
 pub(super) mod address;
 mod error;
 pub(super) mod kafka;
+mod missing_dlq;
+pub(super) mod nats;
 mod sqs;
 
 use std::io::{self, IsTerminal as _};
@@ -14,16 +16,18 @@ use console::Term;
 use self::address::GivenAddress;
 pub(super) use self::error::BrokerAccessError;
 use self::kafka::KafkaArguments;
+use self::nats::NatsArguments;
 use super::escape::clean;
 use super::suggested_command::SuggestedCommand;
 use crate::actions::cluster::Connected;
+use crate::actions::credentials;
 use crate::actions::error::ActionError;
 use crate::actions::input_file;
 use crate::actions::port_forward::ReachedBroker;
-use crate::actions::{credentials, missing};
-use crate::api::{Broker, KafkaBroker, RetryPipeline, SqsBroker};
+use crate::api::{Broker, KafkaBroker, NatsBroker, RetryPipeline, SqsBroker};
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::{BrokerError, Capabilities};
+use crate::brokers::nats_url::NatsUrl;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::brokers::rabbitmq::connection::EndpointParts;
 use crate::replay::sqs::address::SqsAddress;
@@ -39,7 +43,8 @@ static TYPED_PASSWORD: OnceLock<Option<String>> = OnceLock::new();
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(super) struct BrokerAccess {
     /// The broker: the address of its management UI, such as http://USER@HOST:15672, or an AMQP URL. For
-    /// dead-letter topics: kafka://HOST:PORT. For Amazon SQS: sqs://REGION, or a queue's URL or ARN.
+    /// dead-letter topics: kafka://HOST:PORT. For Amazon SQS: sqs://REGION, or a queue's URL or ARN. For NATS:
+    /// nats://HOST:PORT or tls://HOST:PORT, with commas between servers.
     #[arg(long, visible_alias = "broker-uri", value_name = "URI", help_heading = "Broker")]
     broker: Option<String>,
 
@@ -57,7 +62,7 @@ pub(super) struct BrokerAccess {
     #[arg(long, value_name = "FILE", help_heading = "Broker")]
     password_file: Option<PathBuf>,
 
-    /// The file with an OAuth 2 access token, instead of a user and a password.
+    /// The file with an OAuth 2 access token or a token of NATS, instead of a user and a password.
     #[arg(long, value_name = "FILE", help_heading = "Broker", conflicts_with_all = ["username", "password_file"])]
     token_file: Option<PathBuf>,
 
@@ -75,6 +80,9 @@ pub(super) struct BrokerAccess {
 
     #[command(flatten)]
     pub(super) kafka: KafkaArguments,
+
+    #[command(flatten)]
+    nats: NatsArguments,
 
     /// The SQS address that `--broker` and `--queue` name together.
     #[arg(skip)]
@@ -100,6 +108,7 @@ impl BrokerAccess {
         }
         let needs_amqp = |uri: &&String| {
             !kafka::is_kafka_url(uri)
+                && !NatsUrl::is_meant(uri)
                 && !GivenAddress::parse("--broker", uri).is_ok_and(|given| given.is_amqp())
         };
         let amqp = given(self.amqp)
@@ -115,6 +124,8 @@ impl BrokerAccess {
             Capabilities::SQS
         } else if self.kafka_url().is_some() {
             Capabilities::KAFKA
+        } else if self.nats_url().is_some() {
+            Capabilities::NATS
         } else {
             Capabilities::RABBITMQ
         }
@@ -139,6 +150,10 @@ impl BrokerAccess {
 
     /// The broker that the flags name, unless it is RabbitMQ.
     fn other_endpoint(&self) -> Result<Option<BrokerEndpoint>, BrokerAccessError> {
+        if let Some(url) = self.nats_url() {
+            return self.nats_endpoint(url).map(Some);
+        }
+        self.nats.refuse()?;
         match self.sqs_address()? {
             Some(address) => self.sqs_endpoint(&address).map(Some),
             None => self.kafka_url().map(|url| self.kafka_endpoint(url)).transpose(),
@@ -165,6 +180,7 @@ impl BrokerAccess {
         if let Some((flag, _)) = self.kafka.flags().next() {
             return Err(BrokerAccessError::FlagWithoutKafka(flag));
         }
+        self.nats.refuse()?;
         let Some(uri) = &self.broker else {
             return match self.login_flag() {
                 Some(flag) => Err(BrokerAccessError::FlagWithoutBroker(flag)),
@@ -219,7 +235,8 @@ impl BrokerAccess {
         let default = if has_vhosts { "/" } else { "" };
         let vhost = vhost.map(str::to_owned).or_else(|| access.vhost()).unwrap_or_else(|| default.to_owned());
         let broker = access.connect().await?;
-        missing::require_queue(&*broker.client(), access.region().as_deref(), &vhost, &queue)
+        access
+            .require_queue(&*broker.client(), &vhost, &queue)
             .await
             .map_err(BrokerAccessError::MissingQueue)?;
         Ok((broker, vhost, queue))
@@ -286,11 +303,14 @@ impl BrokerAccess {
             .with(self.addresses().map(|(flag, given)| (flag, given.to_printable())))
             .with(self.kafka_url().map(|url| ("--broker", url)))
             .with(self.sqs_address().ok().flatten().map(|address| ("--broker", address.url())))
+            .with(self.nats_address_flags())
             .with(self.kafka.flags())
+            .with(self.nats.flags())
+            .with_switch("--tls-first", self.nats.tls_first)
             .with(user.map(|user| ("--username", user)))
             .with(files.into_iter().filter_map(|(flag, file)| Some((flag, file.as_ref()?.to_string_lossy()))))
             .with((!vhost.is_empty()).then_some(("--vhost", vhost)))
-            .with([("--queue", queue)])
+            .with((!queue.is_empty()).then_some(("--queue", queue)))
     }
 
     /// The valid addresses with their flags. [`Self::endpoint`] reports the others.
@@ -349,6 +369,7 @@ impl BrokerAccess {
             _ if self.is_given() => String::new(),
             Broker::SecretRef(secret)
             | Broker::Kafka(KafkaBroker { secret_ref: secret, .. })
+            | Broker::Nats(NatsBroker { secret_ref: secret, .. })
             | Broker::Sqs(SqsBroker { secret_ref: Some(secret), .. }) => {
                 format!(" (connection from the Secret {})", secret.name)
             }
@@ -358,12 +379,12 @@ impl BrokerAccess {
     }
 
     fn parse(&self, uri: &str) -> Result<Endpoint, BrokerAccessError> {
-        if kafka::is_bare_address(uri)
-            && self.username.is_none()
-            && self.token_file.is_none()
-            && self.amqp.is_none()
-        {
+        let has_no_login = self.username.is_none() && self.token_file.is_none() && self.amqp.is_none();
+        if has_no_login && kafka::is_bare_address(uri) {
             return Err(BrokerAccessError::MissingKafkaScheme);
+        }
+        if has_no_login && nats::is_bare_address(uri) {
+            return Err(BrokerAccessError::MissingNatsScheme);
         }
         let broker = GivenAddress::parse("--broker", uri)?;
         let amqp = self.amqp.as_deref().filter(|uri| !uri.trim().is_empty());

@@ -69,6 +69,7 @@ pub(super) struct ImportArguments {
     /// Read this definitions export of the management UI or rabbitmqctl instead of a broker, or - for standard input.
     #[arg(short, long, visible_alias = "filename", value_name = "FILE")]
     #[arg(conflicts_with_all = ["broker", "amqp", "username", "password_file", "token_file", "ca"])]
+    #[arg(conflicts_with_all = ["creds", "nkey", "tls_first", "inbox_prefix"])]
     file: Option<String>,
 
     /// Import only work queues whose name matches this pattern with * and ?. Repeat it for several.

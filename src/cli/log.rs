@@ -41,8 +41,9 @@ impl LogFormat {
 /// over every module directive.
 pub(super) fn start_logging(asked: EnvFilter, format: LogFormat, traces: Option<&Traces>) {
     // The Kafka client's spans carry the keys of records, and its lines repeat errors that the callers report.
-    // The AWS SDK traces whole requests and responses.
-    let is_client = |target: &str| target.starts_with("krafka") || target.starts_with("aws_");
+    // The AWS SDK and the NATS client trace whole requests and responses.
+    let is_client =
+        |target: &str| ["krafka", "aws_", "async_nats"].iter().any(|name| target.starts_with(name));
     let shown = asked.and(filter_fn(move |line| is_loggable(line) && !is_client(line.target())));
     Registry::default().with(lines(format).with_filter(shown)).with(traces.map(Traces::layer)).init();
 }

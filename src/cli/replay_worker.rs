@@ -37,7 +37,7 @@ pub(super) struct ReplayWorkerArguments {
     uid: String,
 
     /// The directory with the files uri and amqpUri, username and password or else token, and optionally
-    /// ca.crt, tls.crt and tls.key. For Kafka and SQS, the file kafka.json or sqs.json.
+    /// ca.crt, tls.crt and tls.key. For other brokers, the file kafka.json, sqs.json or nats.json.
     #[arg(long, value_name = "DIRECTORY")]
     connection: PathBuf,
 

@@ -2,11 +2,12 @@
 
 use clap::Command;
 
-use super::broker_access::kafka;
+use super::broker_access::{kafka, nats};
 
 /// The flags that `-h` shows, for each command with more than fifteen flags. Other commands show all their flags.
-const EVERYDAY_FLAGS: [(&str, &str); 12] = [
+const EVERYDAY_FLAGS: [(&str, &str); 13] = [
     ("plan", "file recursive rabbitmq capacity details output broker namespace"),
+    ("apply", "file recursive broker namespace"),
     ("delete", "file recursive with-messages broker namespace"),
     ("import", "vhost file queue dead-letter-queue external secret dir broker namespace"),
     ("check", "output broker namespace context"),
@@ -41,8 +42,12 @@ fn hide_refused_flags(command: Command) -> Command {
     if !TOPOLOGY_COMMANDS.contains(&command.get_name()) {
         return command;
     }
-    command
-        .mut_args(|flag| if flag.get_help_heading() == Some(kafka::HEADING) { flag.hide(true) } else { flag })
+    let refuses_nats = command.get_name() == "import";
+    command.mut_args(|flag| match flag.get_help_heading() {
+        Some(kafka::HEADING) => flag.hide(true),
+        Some(nats::HEADING) if refuses_nats => flag.hide(true),
+        _ => flag,
+    })
 }
 
 fn show_only(command: Command, flags: &str) -> Command {

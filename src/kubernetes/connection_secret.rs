@@ -5,6 +5,7 @@
 //! credentials of a broker, so that the right to create Secrets doesn't reveal other passwords either.
 
 mod kafka;
+mod nats;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use kube::{Api, ResourceExt as _};
 use crate::api::annotations::{BROKER_CREDENTIALS, GRANTS};
 use crate::api::{Broker, RetryPipelineSpec};
 use crate::brokers::endpoint::{BrokerEndpoint, KafkaSecretError, SqsEndpointError};
+use crate::brokers::interface::Capabilities;
 use crate::brokers::rabbitmq::{Endpoint, EndpointError};
 
 pub(crate) use self::kafka::kafka_options;
@@ -88,6 +90,16 @@ pub(crate) enum InvalidConnection {
     NotSqs,
     #[error(transparent)]
     SqsSetting(#[from] SqsEndpointError),
+    #[error(
+        "it has the address of NATS: name it in spec.broker.nats.secretRef, or name a Secret for RabbitMQ"
+    )]
+    OnlyForNats,
+    #[error("it is not for NATS: write nats://HOST:PORT into its key url, and leave out the key uri")]
+    NotNats,
+    #[error("its {REFERENCE_KEY} {0:?} has no login: give it the key creds, nkey, token or password")]
+    EmptyNatsCredentials(String),
+    #[error(transparent)]
+    NatsSetting(EndpointError),
 }
 
 impl InvalidConnection {
@@ -96,6 +108,7 @@ impl InvalidConnection {
         match self {
             Self::Key(_) | Self::CredentialsKey { .. } if spec.broker.kafka().is_some() => Self::NotKafka,
             Self::Key(_) | Self::CredentialsKey { .. } if spec.broker.sqs().is_some() => Self::NotSqs,
+            Self::Key(_) | Self::CredentialsKey { .. } if spec.broker.nats().is_some() => Self::NotNats,
             other => other,
         }
     }
@@ -123,7 +136,14 @@ impl SecretConnection {
     }
 
     pub(crate) fn rabbitmq(&self) -> Result<Arc<Endpoint>, InvalidConnection> {
+        if self.nats().is_some() {
+            return Err(InvalidConnection::OnlyForNats);
+        }
         self.endpoint()?.rabbitmq().cloned().ok_or(InvalidConnection::NotRabbitMq)
+    }
+
+    fn nats(&self) -> Option<&BrokerEndpoint> {
+        self.endpoint().ok().filter(|endpoint| endpoint.capabilities() == Capabilities::NATS)
     }
 
     /// The endpoint with the options of a pipeline, which must be for the same product.
@@ -136,6 +156,7 @@ impl SecretConnection {
             (Broker::Kafka(_), _) => {
                 self.endpoint()?.with_kafka_options(kafka_options(spec)).ok_or(InvalidConnection::NotKafka)
             }
+            (Broker::Nats(_), _) => self.nats().cloned().ok_or(InvalidConnection::NotNats),
             (Broker::ClusterRef(_) | Broker::SecretRef(_), _) => Ok(self.rabbitmq()?.into()),
         }
     }
@@ -173,6 +194,7 @@ impl ConnectionSecret {
         let ca = read_referenced(api, self.ca_name, InvalidConnection::MissingCa).await?;
         let endpoint = match credentials {
             _ if kafka::is_for_kafka(&self.values) => kafka::to_endpoint(self.values, credentials, ca)?,
+            _ if nats::is_for_nats(&self.values) => nats::to_endpoint(self.values, credentials)?,
             Some(credentials) => with_credentials(self.values, credentials)?.into(),
             None => Endpoint::from_secret(&self.values).map_err(InvalidConnection::Key)?.into(),
         };
@@ -211,7 +233,10 @@ pub(crate) async fn read_any_endpoint(
 
 /// A Secret for another broker may have the application's keys for AWS too.
 fn is_for_aws(values: &SecretValues) -> bool {
-    values.contains_key("AWS_ACCESS_KEY_ID") && !values.contains_key("uri") && !kafka::is_for_kafka(values)
+    values.contains_key("AWS_ACCESS_KEY_ID")
+        && !values.contains_key("uri")
+        && !kafka::is_for_kafka(values)
+        && !nats::is_for_nats(values)
 }
 
 async fn read_referenced(

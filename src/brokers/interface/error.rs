@@ -9,6 +9,13 @@ use std::sync::Arc;
 pub(in crate::brokers) const TOKEN_USER: &str = "oauth2:token";
 /// The same for credentials of AWS.
 pub(in crate::brokers) const AWS_USER: &str = "aws:credentials";
+/// The same for the logins of NATS that have no password.
+pub(in crate::brokers) const NATS_KEY_USER: &str = "nats:key";
+pub(in crate::brokers) const NATS_TOKEN_USER: &str = "nats:token";
+pub(in crate::brokers) const NATS_NO_USER: &str = "nats:none";
+
+/// The status of a [`BrokerError::Refused`] that has no code from the broker.
+pub(in crate::brokers) const NO_STATUS: u16 = 0;
 
 /// The cause of a [`BrokerError`], for logs only. Its text may come from an unknown server, so it must not appear in a
 /// status.
@@ -133,7 +140,7 @@ pub enum BrokerError {
         action: String,
     },
     /// The broker understood and refused; the same call will fail again.
-    #[error("can't {action}: the broker answers {status}: {reason}")]
+    #[error("can't {action}: {}{reason}", answered_status(*status))]
     Refused {
         /// What was tried.
         action: String,
@@ -208,12 +215,23 @@ fn same_text(wanted: &str, found: &str) -> &'static str {
     if wanted == found { " (of another type)" } else { "" }
 }
 
+fn answered_status(status: u16) -> String {
+    if status == NO_STATUS { String::new() } else { format!("the broker answers {status}: ") }
+}
+
 fn refused_credentials(username: &str) -> String {
     match username {
         TOKEN_USER => "the token: check its expiry, its audience and its scopes".to_owned(),
         AWS_USER => {
             "the credentials: check the keys, their expiry, the clock, and that the region is enabled"
                 .to_owned()
+        }
+        NATS_KEY_USER => {
+            "the credentials: check their expiry, and that it knows the user or account".to_owned()
+        }
+        NATS_TOKEN_USER => "the token: check it. A user name without a password counts as a token".to_owned(),
+        NATS_NO_USER => {
+            "clients without a login: give credentials, an nkey, a token or a password".to_owned()
         }
         _ => format!("the user {username:?}: check username and password"),
     }

@@ -37,7 +37,11 @@ pub enum EndpointError {
 }
 
 impl EndpointError {
-    fn invalid(key: &'static str, problem: &'static str, advice: &'static str) -> Self {
+    pub(in crate::brokers) fn invalid(
+        key: &'static str,
+        problem: &'static str,
+        advice: &'static str,
+    ) -> Self {
         Self::Invalid { key, problem, advice }
     }
 }
@@ -254,14 +258,19 @@ impl Endpoint {
             chain,
             key,
         ];
-        let mut digest = Sha256::new();
-        for field in fields {
-            // The length prefix keeps the boundaries between fields unambiguous.
-            digest.update((field.len() as u64).to_be_bytes());
-            digest.update(field);
-        }
-        digest.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
+        hash_fields(fields)
     }
+}
+
+/// A SHA-256 in hex.
+pub(in crate::brokers) fn hash_fields<'a>(fields: impl IntoIterator<Item = &'a [u8]>) -> String {
+    let mut digest = Sha256::new();
+    for field in fields {
+        // The length prefix keeps the boundaries between fields unambiguous.
+        digest.update((field.len() as u64).to_be_bytes());
+        digest.update(field);
+    }
+    digest.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 fn default_amqp_port(tls: bool) -> u16 {
@@ -377,7 +386,7 @@ pub(crate) fn parse_token(token: &str) -> Result<Credentials, EndpointError> {
     Ok(Credentials { username: TOKEN_USER.to_owned(), password: token.to_owned() })
 }
 
-fn parse_ca(pem: &[u8]) -> Result<Vec<u8>, EndpointError> {
+pub(in crate::brokers) fn parse_ca(pem: &[u8]) -> Result<Vec<u8>, EndpointError> {
     certificates("ca.crt", pem)?;
     Ok(pem.to_vec())
 }
@@ -394,7 +403,7 @@ fn certificates(key: &'static str, pem: &[u8]) -> Result<(), EndpointError> {
     }
 }
 
-fn parse_identity(
+pub(in crate::brokers) fn parse_identity(
     chain: Option<&[u8]>,
     key: Option<&[u8]>,
 ) -> Result<Option<ClientCertificate>, EndpointError> {

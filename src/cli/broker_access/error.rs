@@ -25,11 +25,23 @@ pub(in crate::cli) enum BrokerAccessError {
     FlagWithoutBroker(&'static str),
     #[error("{0} needs --broker kafka://HOST:PORT")]
     FlagWithoutKafka(&'static str),
+    #[error("{0} needs --broker nats://HOST:PORT")]
+    FlagWithoutNats(&'static str),
+    #[error("--broker has the port of NATS: write nats://HOST:PORT, or for RabbitMQ http://USER@HOST:PORT")]
+    MissingNatsScheme,
+    #[error("{origin} {problem}: {advice}")]
+    NatsSetting { origin: &'static str, problem: &'static str, advice: &'static str },
+    #[error("{origin} names no readable file: {source}")]
+    UnreadableNatsFile { origin: &'static str, source: io::Error },
+    #[error("a client certificate needs NATS_CERT and NATS_KEY: set both or neither")]
+    IncompleteNatsCertificate,
     #[error(
         "{0} does not apply to SQS: remove it. Credentials and the endpoint come from AWS_PROFILE and the other settings of the AWS SDK"
     )]
     FlagWithSqs(&'static str),
-    #[error("in this command, --queue needs --broker sqs://REGION, or the URL or ARN of an SQS queue")]
+    #[error(
+        "in this command, --queue needs --broker sqs://REGION or nats://HOST:PORT, or the URL or ARN of an SQS queue"
+    )]
     QueueWithoutSqs,
     #[error("--queue names no queue: write its name, URL or ARN")]
     AddressWithoutQueue,

@@ -68,12 +68,14 @@ impl BrokerAccess {
             Some(queue) if self.capabilities_for(flag).has_leased_reads => {
                 self.resolve_queue(queue).map(Some)
             }
+            Some(queue) if self.capabilities_for(flag).has_collector => Ok(Some(queue.to_owned())),
             Some(_) => Err(BrokerAccessError::QueueWithoutSqs),
         }
     }
 
     pub(super) fn sqs_endpoint(&self, address: &SqsAddress) -> Result<BrokerEndpoint, BrokerAccessError> {
         self.refuse_flags(self.kafka.flags().map(|(flag, _)| (flag, true)))?;
+        self.nats.refuse()?;
         if let Some(flag) = self.login_flag().or(self.ca.as_ref().map(|_| "--ca")) {
             return Err(BrokerAccessError::FlagWithSqs(flag));
         }

@@ -36,11 +36,20 @@ fn copied_addresses_name_the_listeners_the_user_and_the_queue(
 #[case("amqp://ann:secret@mq amqp://other", "both AMQP addresses")]
 #[case("http://ann@mq amqp://bob:secret@mq", "different users")]
 #[case("http://ann:12#secret@mq", "percent-encode")]
+#[case("nats:4222", "write nats://HOST:PORT")]
 #[case("kafka:9092", "write kafka://HOST:PORT")]
 #[case("amqp://ann:/secret@mq", "percent-encode")]
 fn ambiguous_addresses_are_refused_without_their_password(#[case] addresses: &str, #[case] advice: &str) {
     let error = access(addresses).required_endpoint().unwrap_err().to_string();
     assert!(error.contains(advice) && !error.contains("secret"), "{error}");
+}
+
+#[rstest]
+#[case("nats://secret@a", "nats://a:4222")]
+#[case("tls://ann:secret@a:1", "tls://a:1 --username ann")]
+fn suggested_command_for_nats_has_no_token_or_password(#[case] address: &str, #[case] expected: &str) {
+    let suggested = access(address).command("status", "", "").to_string();
+    assert_eq!(suggested, format!("redrive status --broker {expected}"));
 }
 
 const QUEUE_ARN: &str = "arn:aws:sqs:eu-west-1:123456789012:dlq";

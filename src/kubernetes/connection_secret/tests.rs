@@ -72,6 +72,25 @@ fn reference_is_a_name_in_the_same_namespace() {
     }
 }
 
+#[cfg(feature = "nats")]
+#[rstest]
+#[case("true", "password=hidden url=nats://other", "ann at nats://own:4222")]
+#[case("false", "password=hidden", "is not marked")]
+#[case("true", "username=bob password=hidden", "key username conflicts")]
+#[case("true", "user.creds=hidden", "has no login")]
+fn marked_second_secret_gives_nats_only_a_login(
+    #[case] mark: &str,
+    #[case] login: &str,
+    #[case] expected: &str,
+) {
+    let values = values_of(secret(json!({}), "url=nats://own username=ann"));
+    let result = match nats::to_endpoint(values, Some(secret(annotated(mark), login))) {
+        Ok(endpoint) => format!("{} at {}", endpoint.user(), endpoint.base_url()),
+        Err(error) => error.to_string(),
+    };
+    assert!(result.contains(expected) && !result.contains("hidden"), "{result}");
+}
+
 fn of_kafka_user() -> Value {
     json!({"labels": {"strimzi.io/kind": "KafkaUser"}})
 }

@@ -2,6 +2,7 @@
 
 #[cfg(feature = "kafka")]
 mod kafka;
+mod nats;
 #[cfg(feature = "sqs")]
 mod sqs;
 
@@ -15,10 +16,13 @@ use crate::brokers::rabbitmq::{Credentials, Endpoint};
 /// A whole connection to Kafka, whose settings have no fixed list of names.
 const KAFKA_KEY: &str = "kafka.json";
 const SQS_KEY: &str = "sqs.json";
+const NATS_KEY: &str = "nats.json";
 
 /// The keys of a connection, which are the names of its files too. Every connection has the first.
-pub(super) const KEYS: [&str; 10] =
-    ["uri", "amqpUri", "username", "password", "token", "ca.crt", "tls.crt", "tls.key", KAFKA_KEY, SQS_KEY];
+pub(super) const KEYS: [&str; 11] = [
+    "uri", "amqpUri", "username", "password", "token", "ca.crt", "tls.crt", "tls.key", KAFKA_KEY, SQS_KEY,
+    NATS_KEY,
+];
 
 /// Why no connection can be read from a directory.
 #[derive(Debug, thiserror::Error)]
@@ -56,6 +60,11 @@ pub(crate) fn data(endpoint: &BrokerEndpoint) -> BTreeMap<&'static str, Vec<u8>>
         BrokerEndpoint::Sqs(endpoint) => {
             BTreeMap::from([("uri", endpoint.url().into_bytes()), (SQS_KEY, sqs::encode(endpoint))])
         }
+        #[cfg(feature = "nats")]
+        BrokerEndpoint::Nats(endpoint) => BTreeMap::from([
+            ("uri", endpoint.url().into_bytes()),
+            (NATS_KEY, nats::encode(endpoint.to_secret())),
+        ]),
     }
 }
 
@@ -100,6 +109,9 @@ pub(crate) fn read(directory: &Path) -> Result<BrokerEndpoint, ConnectionFilesEr
 }
 
 fn parse(files: &BTreeMap<String, Vec<u8>>) -> Result<BrokerEndpoint, Box<dyn Error + Send + Sync>> {
+    if let Some(file) = files.get(NATS_KEY) {
+        return nats::decode(file);
+    }
     match (files.get(KAFKA_KEY), files.get(SQS_KEY)) {
         (None, None) => Ok(Endpoint::from_secret(files)?.into()),
         #[cfg(feature = "kafka")]
@@ -140,6 +152,16 @@ mod tests {
         let back = read(&directory);
         std::fs::remove_dir_all(&directory).unwrap();
         assert_eq!(**back.unwrap().rabbitmq().unwrap(), endpoint);
+    }
+
+    #[cfg(feature = "nats")]
+    #[test]
+    fn connection_to_nats_round_trips_through_files() {
+        let secret = [("url", "tls://a,b"), ("token", "t"), ("inboxPrefix", "own")]
+            .map(|(key, value)| (key.into(), value.into()));
+        let endpoint = BrokerEndpoint::from_nats_secret(&secret.into()).unwrap();
+        let files = data(&endpoint).into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
+        assert_eq!(parse(&files).unwrap().fingerprint(), endpoint.fingerprint());
     }
 
     #[test]

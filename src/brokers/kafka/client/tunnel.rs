@@ -16,10 +16,10 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::brokers::address_guard::{AddressGuard, AddressRefused};
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::dial::{allowed_addresses, connect_error};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::connection::BrokerAddress;
-use crate::brokers::rabbitmq::tls;
 
 /// Shorter than the library's own timeout, whose error does not name the broker.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
@@ -146,13 +146,7 @@ impl TunnelServer {
     }
 
     async fn connect(&self, target: &BrokerAddress) -> io::Result<TcpStream> {
-        if let Some(forwarded) = self.guard.forwarded_address(&target.host, target.port).await? {
-            return TcpStream::connect(forwarded).await;
-        }
-        let addresses = self.guard.resolve(&target.host, target.port).await.map_err(|error| {
-            // The resolver's errors have no kind of their own.
-            io::Error::new(ErrorKind::NotFound, error)
-        })?;
+        let addresses = allowed_addresses(&self.guard, target).await?;
         TcpStream::connect(addresses.as_slice()).await
     }
 }
@@ -185,17 +179,6 @@ async fn read_target(client: &mut TcpStream) -> io::Result<BrokerAddress> {
         _ => return Err(ErrorKind::InvalidData.into()),
     };
     Ok(BrokerAddress { tls: false, host, port: client.read_u16().await? })
-}
-
-fn connect_error(target: &BrokerAddress, error: io::Error) -> BrokerError {
-    let address = target.to_string();
-    if let Some(refused) = tls::find::<AddressRefused>(&error) {
-        return BrokerError::AddressRefused { address, ip: refused.address, kind: refused.kind };
-    }
-    match error.kind() {
-        ErrorKind::TimedOut => BrokerError::Timeout { address, action: None, source: None },
-        kind => BrokerError::Unreachable { address, why: tls::why_io(kind), source: Some(Arc::new(error)) },
-    }
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use super::secret::SecretSource;
 use super::settings::{ClientSettings, SettingsOrigin};
 use super::tls::TlsSettings;
 use super::{file, jaas};
-use crate::brokers::rabbitmq::connection::BrokerAddress;
+use crate::brokers::rabbitmq::connection::{BrokerAddress, hash_fields};
 
 const SERVERS: &str = "bootstrap.servers";
 const PROTOCOL: &str = "security.protocol";
@@ -146,12 +146,7 @@ impl KafkaEndpoint {
 
     /// A SHA-256 in hex over all fields. Equal only for equal endpoints.
     pub(crate) fn fingerprint(&self) -> String {
-        let mut digest = Sha256::new();
-        for field in self.to_secret().into_iter().flat_map(|(key, value)| [key.into_bytes(), value]) {
-            digest.update((field.len() as u64).to_be_bytes());
-            digest.update(field);
-        }
-        format!("{:x}", digest.finalize())
+        hash_fields(self.to_secret().iter().flat_map(|(key, value)| [key.as_bytes(), value]))
     }
 
     /// It covers no credentials, so a status may show it.

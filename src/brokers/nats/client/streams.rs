@@ -1,0 +1,108 @@
+//! Reads and changes the settings of streams, and reads those of consumers.
+
+use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::NatsClient;
+use super::api::{checked, unless_missing};
+use super::errors::NatsError;
+use super::errors::NatsErrorKind::{ConsumerNotFound, Refused, StreamNotFound, Unavailable};
+use crate::replay::nats::{ConsumerInfo, StreamInfo};
+
+const MAX_LISTED: usize = 100_000;
+
+#[derive(Deserialize)]
+struct JetStreamPage<T> {
+    total: usize,
+    #[serde(alias = "streams", alias = "consumers")]
+    entries: Option<Vec<T>>,
+    /// The names of those that are offline, or have no leader.
+    missing: Option<Vec<String>>,
+}
+
+impl NatsClient {
+    pub(crate) async fn stream_info(&self, stream: &str) -> Result<Option<StreamInfo>, NatsError> {
+        let api = format!("STREAM.INFO.{}", checked(stream)?);
+        let action = format!("describe the stream {stream:?}");
+        unless_missing(self.read(&action, &api, &Value::Null).await, &[StreamNotFound])
+    }
+
+    /// With a `subject`, only the streams whose subjects overlap it.
+    pub(crate) async fn list_streams(&self, subject: Option<&str>) -> Result<Vec<StreamInfo>, NatsError> {
+        self.list("list the streams", "STREAM.LIST", json!({"subject": subject})).await
+    }
+
+    /// `None` if it or its stream does not exist.
+    pub(crate) async fn consumer_info(
+        &self,
+        stream: &str,
+        consumer: &str,
+    ) -> Result<Option<ConsumerInfo>, NatsError> {
+        let api = format!("CONSUMER.INFO.{}.{}", checked(stream)?, checked(consumer)?);
+        let action = format!("describe the consumer {consumer:?} of the stream {stream:?}");
+        unless_missing(self.read(&action, &api, &Value::Null).await, &[StreamNotFound, ConsumerNotFound])
+    }
+
+    pub(crate) async fn list_consumers(&self, stream: &str) -> Result<Vec<ConsumerInfo>, NatsError> {
+        let api = format!("CONSUMER.LIST.{}", checked(stream)?);
+        self.list(&format!("list the consumers of the stream {stream:?}"), &api, json!({})).await
+    }
+
+    pub(crate) async fn create_stream(
+        &self,
+        stream: &str,
+        config: &(impl Serialize + Sync),
+    ) -> Result<StreamInfo, NatsError> {
+        let api = format!("STREAM.CREATE.{}", checked(stream)?);
+        self.call(&format!("create the stream {stream:?}"), &api, &json!(config)).await
+    }
+
+    pub(crate) async fn update_stream(
+        &self,
+        stream: &str,
+        config: &(impl Serialize + Sync),
+    ) -> Result<StreamInfo, NatsError> {
+        let api = format!("STREAM.UPDATE.{}", checked(stream)?);
+        self.call(&format!("update the stream {stream:?}"), &api, &json!(config)).await
+    }
+
+    /// False if it did not exist.
+    pub(crate) async fn delete_stream(&self, stream: &str) -> Result<bool, NatsError> {
+        let api = format!("STREAM.DELETE.{}", checked(stream)?);
+        let result =
+            self.call::<IgnoredAny>(&format!("delete the stream {stream:?}"), &api, &Value::Null).await;
+        Ok(unless_missing(result, &[StreamNotFound])?.is_some())
+    }
+
+    /// All pages. An incomplete list is an error.
+    async fn list<T: DeserializeOwned>(
+        &self,
+        action: &str,
+        api: &str,
+        mut query: Value,
+    ) -> Result<Vec<T>, NatsError> {
+        let mut all = Vec::new();
+        let mut first_total = None;
+        loop {
+            query["offset"] = all.len().into();
+            let page: JetStreamPage<T> = self.read(action, api, &query).await?;
+            if let Some(name) = page.missing.iter().flatten().min() {
+                return Err(Unavailable.because(action, &format!("{name:?} is offline or has no leader")));
+            }
+            if page.total > MAX_LISTED {
+                return Err(Refused.because(action, &format!("there are more than {MAX_LISTED}")));
+            }
+            let entries = page.entries.unwrap_or_default();
+            // A deletion moves an entry to a page that was already read.
+            if *first_total.get_or_insert(page.total) != page.total || (entries.is_empty() && page.total > 0)
+            {
+                return Err(Unavailable.because(action, "the list changed while it was read"));
+            }
+            all.extend(entries);
+            if all.len() >= page.total {
+                return Ok(all);
+            }
+        }
+    }
+}

@@ -32,6 +32,9 @@ pub(crate) enum CoverageGap {
     HeldNotReported,
     /// A producer's open transaction hides the later records of its partition.
     OpenTransaction,
+    /// Failures that the broker has reported, and no collector has copied to the queue. A report can be repeated.
+    #[cfg_attr(not(feature = "nats"), allow(dead_code))]
+    Uncollected(Option<u64>),
     #[cfg_attr(not(feature = "sqs"), allow(dead_code))]
     Leased(LeaseGap),
 }
@@ -160,7 +163,7 @@ impl ReadCoverage {
         Self::from_gaps(Vec::from_iter((read >= limit).then_some(CoverageGap::BeyondScanLimit(None))))
     }
 
-    #[cfg(feature = "kafka")]
+    #[cfg(any(feature = "kafka", feature = "nats"))]
     pub(crate) fn with_gap(&self, gap: CoverageGap) -> Self {
         Self::from_gaps([self.gaps(), &[gap]].concat())
     }
@@ -192,11 +195,14 @@ impl ReadCoverage {
         reasons.reduce(|all, next| format!("{all}; {next}"))
     }
 
-    /// Whether other clients may hold messages that the read has not seen.
+    /// Whether other clients or the broker may hold messages that the read has not seen.
     pub(crate) fn may_miss_held_messages(&self) -> bool {
-        use CoverageGap::{Held, HeldNotReported, Leased, OpenTransaction, OtherConsumers};
+        use CoverageGap::{Held, HeldNotReported, Leased, OpenTransaction, OtherConsumers, Uncollected};
         self.gaps().iter().any(|gap| {
-            matches!(gap, Held(_) | OtherConsumers | HeldNotReported | OpenTransaction | Leased(_))
+            matches!(
+                gap,
+                Held(_) | OtherConsumers | HeldNotReported | OpenTransaction | Leased(_) | Uncollected(_)
+            )
         })
     }
 
@@ -207,7 +213,10 @@ impl ReadCoverage {
 
     /// The part of [`Self::missed`] that is known to be still in the queue.
     pub(crate) fn missed_in_queue(&self) -> u64 {
-        let remaining = self.gaps().iter().filter(|gap| !matches!(gap, CoverageGap::ExpiredOrTaken(_)));
+        let remaining = self
+            .gaps()
+            .iter()
+            .filter(|gap| !matches!(gap, CoverageGap::ExpiredOrTaken(_) | CoverageGap::Uncollected(_)));
         remaining.filter_map(|gap| gap.messages()).sum()
     }
 
@@ -228,7 +237,7 @@ impl CoverageGap {
     pub(crate) fn messages(self) -> Option<u64> {
         match self {
             Self::Held(count) | Self::ExpiredOrTaken(count) => Some(count),
-            Self::BeyondScanLimit(count) => count,
+            Self::BeyondScanLimit(count) | Self::Uncollected(count) => count,
             Self::Leased(gap) => gap.messages(),
             Self::OtherConsumers | Self::HeldNotReported | Self::OpenTransaction => None,
         }
@@ -257,6 +266,14 @@ impl CoverageGap {
             Self::OpenTransaction => {
                 format!("{subject}, because an open transaction hides them: read again when it has ended")
             }
+            Self::Uncollected(Some(_)) => format!(
+                "up to {subject}, because no collector has copied {pronoun} to the dead-letter queue yet: read again \
+                 as a user who may collect, and check that the queue has room"
+            ),
+            Self::Uncollected(None) => format!(
+                "{subject}, because it is unknown whether all failures are collected: check that all streams of the \
+                 pipeline exist, and that the user may read them"
+            ),
             Self::Leased(gap) => {
                 let about = if gap.messages().is_some() { "about " } else { "" };
                 format!("{about}{subject}, because {}", gap.reason(pronoun))

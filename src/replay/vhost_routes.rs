@@ -73,7 +73,7 @@ impl VhostRoutes {
     }
 
     /// For a broker that reports the work queues of a DLQ itself. These routes attribute no message.
-    #[cfg(feature = "sqs")]
+    #[cfg(any(feature = "nats", feature = "sqs"))]
     pub(crate) fn without_exchanges(dlq: &str, routes: QueueRoutes) -> Self {
         Self { of_queue: routes.into(), ..Self::new(Observed::default(), dlq) }
     }

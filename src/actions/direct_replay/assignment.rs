@@ -193,7 +193,9 @@ impl TargetAssignment {
                 CoverageGap::Held(count) => unplanned.held = count,
                 CoverageGap::ExpiredOrTaken(count) => unplanned.gone = count,
                 CoverageGap::Leased(LeaseGap::BehindGroup(_)) if self.covers_unseen() => {}
-                CoverageGap::OpenTransaction | CoverageGap::Leased(_) => unplanned.other_gaps.push(*gap),
+                CoverageGap::OpenTransaction | CoverageGap::Uncollected(_) | CoverageGap::Leased(_) => {
+                    unplanned.other_gaps.push(*gap)
+                }
                 // The plan has a finding for other consumers.
                 CoverageGap::OtherConsumers | CoverageGap::HeldNotReported => {}
             }

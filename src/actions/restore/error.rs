@@ -2,9 +2,10 @@
 
 use std::io;
 
-use crate::brokers::interface::{BrokerError, QueueWriteError, ScanError, UnpublishableMessage};
+use crate::brokers::interface::{
+    BrokerError, ContentRefusal, QueueWriteError, ScanError, UnpublishableMessage,
+};
 use crate::replay::export::ExportLineError;
-use crate::replay::sqs::SendRefusal;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RestoreError {
@@ -15,7 +16,7 @@ pub(crate) enum RestoreError {
     #[error("line {0}: {1}, and add --allow-edited; or add the line to --skip-lines")]
     Unpublishable(u64, #[source] UnpublishableMessage),
     #[error("line {0}: {1}. To restore the others, add the line to --skip-lines")]
-    Unsendable(u64, #[source] SendRefusal),
+    Unsendable(u64, #[source] ContentRefusal),
     #[error(
         "line {0}: the message has failed in another or an unknown work queue: restore it to its own pipeline"
     )]

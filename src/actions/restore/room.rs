@@ -60,7 +60,7 @@ impl<'a> RestoreTarget<'a> {
                 TargetPermit::Unmeasured(_) if may_wait => {}
                 TargetPermit::Allows(_) | TargetPermit::Wait(_) if may_wait && restored > 0 => {}
                 TargetPermit::Allows(_) | TargetPermit::Wait(_) => {
-                    let limit = self.room.exits().limiting().map(TargetExit::refusal).unwrap_or_default();
+                    let limit = self.room.describe_limit();
                     return Err(RestoreError::NoRoom { added: remaining, limit });
                 }
                 TargetPermit::Unmeasured(why) | TargetPermit::Unsafe(why) | TargetPermit::End(why) => {

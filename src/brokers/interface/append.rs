@@ -3,8 +3,9 @@
 use futures::future::BoxFuture;
 
 use super::error::BrokerError;
-use crate::replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
+use crate::replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExit, TargetExits, TargetPermit};
 use crate::replay::message::{Message, Properties};
+use crate::replay::nats::PublishRefusal;
 use crate::replay::sqs::SendRefusal;
 
 /// A connection that publishes to one queue, and to no other.
@@ -13,10 +14,12 @@ pub(crate) trait QueueWriter: Send + Sync {
     fn user(&self) -> &str;
 
     /// Refuses properties that would make the broker close the connection.
-    fn check(&self, properties: &Properties) -> Result<(), UnpublishableMessage>;
+    fn check(&self, _properties: &Properties) -> Result<(), UnpublishableMessage> {
+        Ok(())
+    }
 
     /// Refuses a message that the queue would refuse. Returns a warning if the queue can't keep a part of it.
-    fn check_content(&self, _message: &AppendedMessage) -> Result<Option<&'static str>, SendRefusal> {
+    fn check_content(&self, _message: &AppendedMessage) -> Result<Option<&'static str>, ContentRefusal> {
         Ok(None)
     }
 
@@ -33,7 +36,9 @@ pub(crate) trait QueueWriter: Send + Sync {
     /// Publishes in order, and waits for all confirms.
     fn append<'a>(&'a mut self, batch: &'a [AppendedMessage]) -> BoxFuture<'a, BatchReceipt>;
 
-    fn close(self: Box<Self>) -> BoxFuture<'static, ()>;
+    fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(async {})
+    }
 }
 
 /// The lock of a queue's readers, in the hands of a writer.
@@ -58,6 +63,11 @@ pub(crate) trait QueueLock: Send + Sync {
 pub(crate) trait QueueRoom: Send + Sync {
     /// The exits by the last read.
     fn exits(&self) -> TargetExits;
+
+    /// What limits the room, with the remedy.
+    fn describe_limit(&self) -> String {
+        self.exits().limiting().map(TargetExit::refusal).unwrap_or_default()
+    }
 
     /// Counts the queue, for messages of this size.
     fn permit(
@@ -84,6 +94,15 @@ pub(crate) enum UnpublishableMessage {
     InvalidExpiration,
 }
 
+/// Why a queue can't store the content of a message.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ContentRefusal {
+    #[error(transparent)]
+    Sqs(#[from] SendRefusal),
+    #[error(transparent)]
+    Nats(#[from] PublishRefusal),
+}
+
 /// Why a batch is not completely in the queue.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum QueueWriteError {
@@ -98,9 +117,8 @@ pub(crate) enum QueueWriteError {
     #[cfg(feature = "kafka")]
     #[error("the topic refuses a record: {0}")]
     Rejected(String),
-    #[cfg(feature = "sqs")]
     #[error(transparent)]
-    Unsendable(SendRefusal),
+    Unsendable(#[from] ContentRefusal),
     #[error("the queue was deleted")]
     Deleted,
     #[error("the broker does not confirm messages: check whether it has a memory or disk alarm")]
@@ -122,4 +140,25 @@ pub(crate) struct BatchReceipt {
     pub(crate) outcomes: Vec<WriteOutcome>,
     /// The first error; `None` if all messages are confirmed.
     pub(crate) error: Option<QueueWriteError>,
+}
+
+#[cfg(any(feature = "kafka", feature = "nats", feature = "sqs"))]
+impl BatchReceipt {
+    /// `results` are those of the first messages. The others were never published.
+    pub(in crate::brokers) fn from_results(
+        batch: &[AppendedMessage],
+        results: impl IntoIterator<Item = Result<(), (WriteOutcome, QueueWriteError)>>,
+    ) -> Self {
+        let mut receipt = Self { outcomes: vec![WriteOutcome::Absent; batch.len()], error: None };
+        for (outcome, result) in receipt.outcomes.iter_mut().zip(results) {
+            *outcome = match result {
+                Ok(()) => WriteOutcome::Confirmed,
+                Err((outcome, error)) => {
+                    receipt.error.get_or_insert(error);
+                    outcome
+                }
+            };
+        }
+        receipt
+    }
 }

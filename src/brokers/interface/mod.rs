@@ -10,6 +10,8 @@
 //! method that the types of a broker's client are `Send`, which slows every build.
 
 mod append;
+#[cfg_attr(not(feature = "nats"), allow(dead_code))]
+mod collector;
 mod error;
 mod ledger;
 mod plan_check;
@@ -30,13 +32,20 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::append::{
-    AppendedMessage, BatchReceipt, QueueLock, QueueRoom, QueueWriteError, QueueWriter, UnpublishableMessage,
-    WriteOutcome,
+    AppendedMessage, BatchReceipt, ContentRefusal, QueueLock, QueueRoom, QueueWriteError, QueueWriter,
+    UnpublishableMessage, WriteOutcome,
+};
+#[cfg_attr(not(feature = "nats"), allow(unused_imports))]
+pub(crate) use self::collector::{
+    CollectorCounts, CollectorReport, CollectorSpec, DeadLetterCollector, StreamAction, StreamChange,
+    StreamComparison, StreamDeletion, StreamDeletionMode,
 };
 #[cfg(feature = "sqs")]
 pub(in crate::brokers) use self::error::AWS_USER;
 pub(in crate::brokers) use self::error::TOKEN_USER;
 pub use self::error::{BrokerError, ErrorSource};
+#[cfg(feature = "nats")]
+pub(in crate::brokers) use self::error::{NATS_KEY_USER, NATS_NO_USER, NATS_TOKEN_USER, NO_STATUS};
 pub(crate) use self::ledger::LedgerState;
 pub(crate) use self::plan_check::{PlanCheck, PlanFacts, PlanFindings};
 pub use self::queue::LockPolicy;
@@ -88,6 +97,11 @@ pub(crate) trait Broker: QueueObserver {
         self.ledger(queue)
     }
 
+    /// `None` if the broker or the application fills the dead-letter queues.
+    fn collector(&self) -> Option<&dyn DeadLetterCollector> {
+        None
+    }
+
     /// `None` if the broker has queues instead of topics.
     fn topic_check(&self) -> Option<&dyn TopicCheck> {
         None
@@ -119,10 +133,19 @@ pub(crate) trait Broker: QueueObserver {
     fn user(&self) -> BoxFuture<'_, Result<String, BrokerError>>;
 
     /// The vhosts in which the user has a permission.
-    fn vhosts(&self) -> BoxFuture<'_, Result<Vec<String>, BrokerError>>;
+    fn vhosts(&self) -> BoxFuture<'_, Result<Vec<String>, BrokerError>> {
+        Box::pin(async move { self.id().await.map(|_| vec![String::new()]) })
+    }
 
     /// The queues of all those vhosts, without their routes.
-    fn list_queues(&self) -> BoxFuture<'_, Result<Vec<ListedQueue>, BrokerError>>;
+    fn list_queues(&self) -> BoxFuture<'_, Result<Vec<ListedQueue>, BrokerError>> {
+        Box::pin(async move {
+            let discovered = self.discover("").await?.into_iter();
+            Ok(discovered
+                .map(|queue| ListedQueue { vhost: queue.vhost, name: queue.name, messages: queue.messages })
+                .collect())
+        })
+    }
 
     /// The queues of a vhost, with their roles and routes.
     fn discover<'a>(&'a self, vhost: &'a str) -> BoxFuture<'a, Result<Vec<DiscoveredQueue>, BrokerError>>;
@@ -136,11 +159,16 @@ pub(crate) trait Broker: QueueObserver {
         Box::pin(async move { Ok(self.discover(vhost).await?.into_iter().find(|queue| queue.name == name)) })
     }
 
-    /// The depth of each queue of a vhost whose depth is known. Much cheaper than [`Self::discover`].
+    /// The depth of each queue of a vhost whose depth is known. It can be much cheaper than [`Self::discover`].
     fn count_queues<'a>(
         &'a self,
         vhost: &'a str,
-    ) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>>;
+    ) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>> {
+        Box::pin(async move {
+            let discovered = self.discover(vhost).await?.into_iter();
+            Ok(discovered.filter_map(|queue| Some((queue.name, queue.messages?.try_into().ok()?))).collect())
+        })
+    }
 
     /// As [`Self::count_queues`], but it may leave out all other queues. A topic is counted by reading it.
     fn count_named_queues<'a>(
@@ -154,18 +182,22 @@ pub(crate) trait Broker: QueueObserver {
     /// The depths of a queue in the last ten minutes, the oldest first. Empty if the broker keeps none.
     fn depth_history<'a>(
         &'a self,
-        vhost: &'a str,
-        queue: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<EarlierDepth>, BrokerError>>;
+        _vhost: &'a str,
+        _queue: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<EarlierDepth>, BrokerError>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
 
     fn has_queue<'a>(&'a self, vhost: &'a str, queue: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>>;
 
     /// False only if the queue is known to exist without a consumer.
     fn may_have_consumers<'a>(
         &'a self,
-        vhost: &'a str,
-        queue: &'a str,
-    ) -> BoxFuture<'a, Result<bool, BrokerError>>;
+        _vhost: &'a str,
+        _queue: &'a str,
+    ) -> BoxFuture<'a, Result<bool, BrokerError>> {
+        Box::pin(async { Ok(true) })
+    }
 
     /// The ready messages of a queue that no replay reads, or 0 if it was deleted. Waits some seconds for `expected`
     /// messages, which a reader may just have requeued.
@@ -205,10 +237,12 @@ pub(crate) trait Broker: QueueObserver {
     /// exchange still can't be used.
     fn declare_replay_exchange<'a>(
         &'a self,
-        vhost: &'a str,
-        exchange: &'a str,
-        queue: &'a str,
-    ) -> BoxFuture<'a, Result<Option<String>, BrokerError>>;
+        _vhost: &'a str,
+        _exchange: &'a str,
+        _queue: &'a str,
+    ) -> BoxFuture<'a, Result<Option<String>, BrokerError>> {
+        Box::pin(async move { Ok(Some(format!("{} has no exchanges", self.capabilities().words.product))) })
+    }
 
     /// Connects in order to append messages to a queue. The broker shows the connection as `purpose`.
     fn open_writer<'a>(
@@ -257,13 +291,20 @@ pub(crate) trait QueueObserver: Send + Sync {
                 futures::future::join_all(queues.iter().map(|queue| self.count_messages(vhost, queue)));
             let mut total = Some(0);
             for count in counts.await {
-                match count {
-                    Err(BrokerError::NotFound { .. }) => {}
-                    count => total = total.zip(count?).map(|(total, count)| total + count),
+                if let Some(count) = unless_missing(count)? {
+                    total = total.zip(count).map(|(total, count)| total + count);
                 }
             }
             Ok(total)
         })
+    }
+}
+
+/// `None` if the object of a call does not exist.
+pub(crate) fn unless_missing<T>(result: Result<T, BrokerError>) -> Result<Option<T>, BrokerError> {
+    match result {
+        Err(BrokerError::NotFound { .. }) => Ok(None),
+        result => result.map(Some),
     }
 }
 
@@ -296,7 +337,7 @@ pub(crate) struct EarlierDepth {
 }
 
 /// A queue and its role.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct DiscoveredQueue {
     pub(crate) vhost: String,

@@ -43,13 +43,19 @@ pub(crate) trait DeadLetterQueue: Send + Sync {
     fn on_wait(&mut self, _report: Box<dyn Fn(Duration) + Send + Sync>) {}
 
     /// False only with [`LockPolicy::IfPermitted`].
-    fn has_lock(&self) -> bool;
+    fn has_lock(&self) -> bool {
+        true
+    }
 
     /// The maximum size of a message's properties and headers, in bytes; 0 for no limit.
-    fn max_header_size(&self) -> u32;
+    fn max_header_size(&self) -> u32 {
+        0
+    }
 
     /// The highest delivery count that its reads have seen, or 0.
-    fn delivery_count(&self) -> i64;
+    fn delivery_count(&self) -> i64 {
+        0
+    }
 
     /// The size of all bodies, if the broker reports it.
     fn size(&self) -> BoxFuture<'_, Result<Option<i64>, BrokerError>>;
@@ -80,7 +86,9 @@ pub(crate) trait DeadLetterQueue: Send + Sync {
     ) -> BoxFuture<'a, Result<ReadResult, ScanError>>;
 
     /// Releases the lock.
-    fn close(self: Box<Self>) -> BoxFuture<'static, ()>;
+    fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(async {})
+    }
 }
 
 impl dyn DeadLetterQueue + '_ {
@@ -180,6 +188,11 @@ pub(crate) struct QueueSurroundings {
 pub(crate) struct PipelineOwner {
     pub(crate) namespace: String,
     pub(crate) name: String,
+}
+
+impl PipelineOwner {
+    /// The cluster id in the ownership markers of `redrive apply`. No operator replays such a pipeline.
+    pub(crate) const WITHOUT_OPERATOR: &str = "redrive-apply";
 }
 
 /// The sign that a work queue belongs to a pipeline.

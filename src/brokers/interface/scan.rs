@@ -30,6 +30,15 @@ pub(crate) struct ReadResult {
     pub(crate) counts: ReadCounts,
 }
 
+#[cfg(any(feature = "kafka", feature = "nats"))]
+impl ReadResult {
+    /// For a queue in which no other reader can hide a message.
+    pub(in crate::brokers) fn of_free_read(counts: ReadCounts) -> Self {
+        let others = crate::replay::coverage::OtherClients { unacknowledged: Some(0), consumers: 0 };
+        Self { coverage: ReadCoverage::of_queue(counts, others), counts }
+    }
+}
+
 /// The result of a scan.
 pub(crate) struct CoveredScan<V> {
     pub(crate) visitor: V,

@@ -4,7 +4,7 @@
 //! messages, and numbers its deliveries from 1. A broker without channels emulates them by counting.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -112,6 +112,13 @@ pub(crate) struct PendingPublish {
     pub(crate) is_original: bool,
     /// Set on a confirmed original, so that another attempt does not duplicate it.
     pub(crate) is_kept: AtomicBool,
+}
+
+impl PendingPublish {
+    /// The original, unless an earlier attempt has stored it.
+    pub(in crate::brokers) fn unkept_original(&self) -> Option<&Arc<Self>> {
+        self.original.as_ref().filter(|original| !original.is_kept.load(Ordering::Relaxed))
+    }
 }
 
 /// The broker's answer to a publish.

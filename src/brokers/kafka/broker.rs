@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{BoxFuture, ready};
+use futures::future::BoxFuture;
 use jiff::Timestamp;
 
 use super::KafkaOptions;
@@ -18,13 +18,14 @@ use super::ledger::DeadLetterTopic;
 use super::ledger_state::to_ledger_state;
 use super::queue::OpenTopic;
 use super::transfer::KafkaTransfer;
-use super::writer::{TopicWriter, UnneededLock};
+use super::writer::{TopicWriter, open_room};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::{
-    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth,
-    LedgerState, ListedQueue, OpenOptions, PartitionEnds, QueueLock, QueueObserver, QueueWriter, ScanError,
-    TopicCheck, Transfer,
+    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, LedgerState,
+    ListedQueue, OpenOptions, PartitionEnds, QueueLock, QueueObserver, QueueWriter, ScanError, TopicCheck,
+    Transfer, unless_missing,
 };
+use crate::brokers::unneeded_lock::without_lock;
 use crate::replay::plan::preflight::PreflightFinding;
 use crate::replay::settings::RunSettings;
 use crate::replay::topic::{
@@ -100,13 +101,6 @@ impl Kafka {
     }
 }
 
-fn unless_missing<T>(result: Result<T, BrokerError>) -> Result<Option<T>, BrokerError> {
-    match result {
-        Err(BrokerError::NotFound { .. }) => Ok(None),
-        result => result.map(Some),
-    }
-}
-
 impl Broker for Kafka {
     fn capabilities(&self) -> Capabilities {
         Capabilities::KAFKA
@@ -150,10 +144,6 @@ impl Broker for Kafka {
         Box::pin(async move { self.id().await.map(|_| self.cluster.client.endpoint().user()) })
     }
 
-    fn vhosts(&self) -> BoxFuture<'_, Result<Vec<String>, BrokerError>> {
-        Box::pin(async move { self.id().await.map(|_| vec![String::new()]) })
-    }
-
     fn list_queues(&self) -> BoxFuture<'_, Result<Vec<ListedQueue>, BrokerError>> {
         Box::pin(async move {
             let names = self.cluster.list_topics().await?.into_iter();
@@ -175,14 +165,6 @@ impl Broker for Kafka {
         names: Vec<String>,
     ) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>> {
         Box::pin(count_topics(&self.cluster, names))
-    }
-
-    fn depth_history<'a>(
-        &'a self,
-        _: &'a str,
-        _: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<EarlierDepth>, BrokerError>> {
-        Box::pin(ready(Ok(Vec::new())))
     }
 
     fn has_queue<'a>(&'a self, _: &'a str, topic: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
@@ -235,15 +217,6 @@ impl Broker for Kafka {
         })
     }
 
-    fn declare_replay_exchange<'a>(
-        &'a self,
-        _: &'a str,
-        _: &'a str,
-        _: &'a str,
-    ) -> BoxFuture<'a, Result<Option<String>, BrokerError>> {
-        Box::pin(ready(Ok(Some("Kafka has no exchanges".to_owned()))))
-    }
-
     fn open_writer<'a>(
         &'a self,
         _: &'a str,
@@ -261,7 +234,7 @@ impl Broker for Kafka {
         _: &'a str,
         _: OpenOptions<'a>,
     ) -> BoxFuture<'a, Result<Box<dyn QueueLock>, BrokerError>> {
-        Box::pin(ready(Ok(Box::new(UnneededLock(self.cluster.clone())) as Box<dyn QueueLock>)))
+        without_lock(self.cluster.clone(), open_room)
     }
 }
 

@@ -24,14 +24,10 @@ pub(super) async fn discover_topics(cluster: &ClusterView) -> Result<Vec<Discove
         let is_dead_letter_queue =
             cluster.has_dead_letters(name) || has_ledger && cluster.options.dead_letter_topics.is_empty();
         DiscoveredQueue {
-            vhost: String::new(),
             name: name.clone(),
-            messages: None,
             is_dead_letter_queue,
-            has_pipeline: false,
-            capacity: None,
-            retention_seconds: None,
             routes: topic_routes(name, &topics, is_dead_letter_queue),
+            ..DiscoveredQueue::default()
         }
     };
     Ok(topics.iter().filter(|name| !cluster.is_ledger(name)).map(discover).collect())

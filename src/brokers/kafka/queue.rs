@@ -11,7 +11,7 @@ use crate::brokers::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, PlanCheck, QueueState, QueueSurroundings, ReadResult,
     ScanError, ScanSink,
 };
-use crate::replay::coverage::{CoverageGap, OtherClients, ReadCounts, ReadCoverage};
+use crate::replay::coverage::{CoverageGap, ReadCounts, ReadCoverage};
 use crate::replay::end_offsets::EndOffsets;
 use crate::replay::fill_level::FillLevel;
 use crate::replay::pipeline_queues::PipelineQueues;
@@ -106,13 +106,13 @@ impl OpenTopic {
             read += 1;
         }
         let ready_at_start = *self.ready.get_or_init(|| read);
-        Ok(to_result(ReadCounts { ready_at_start, read, ..ReadCounts::default() }))
+        Ok(ReadResult::of_free_read(ReadCounts { ready_at_start, read, ..ReadCounts::default() }))
     }
 
     async fn result_at_limit(&self, read: u64) -> Result<ReadResult, BrokerError> {
         let counts = ReadCounts { ready_at_start: read, read, ..ReadCounts::default() };
         Ok(match self.count_within(MAX_COUNTED_BEYOND_LIMIT).await? {
-            Some(ready) => to_result(ReadCounts {
+            Some(ready) => ReadResult::of_free_read(ReadCounts {
                 ready_at_start: ready,
                 ready_at_limit: ready.saturating_sub(read),
                 ..counts
@@ -120,12 +120,6 @@ impl OpenTopic {
             None => ReadResult { coverage: ReadCoverage::of_stream(read, read), counts },
         })
     }
-}
-
-/// No other reader can hide a record.
-fn to_result(counts: ReadCounts) -> ReadResult {
-    let others = OtherClients { unacknowledged: Some(0), consumers: 0 };
-    ReadResult { coverage: ReadCoverage::of_queue(counts, others), counts }
 }
 
 impl DeadLetterQueue for OpenTopic {
@@ -147,18 +141,6 @@ impl DeadLetterQueue for OpenTopic {
 
     fn history_since(&self) -> Option<Timestamp> {
         self.snapshot.as_ref()?.ledger.start
-    }
-
-    fn has_lock(&self) -> bool {
-        true
-    }
-
-    fn max_header_size(&self) -> u32 {
-        0
-    }
-
-    fn delivery_count(&self) -> i64 {
-        0
     }
 
     fn size(&self) -> BoxFuture<'_, Result<Option<i64>, BrokerError>> {
@@ -202,9 +184,5 @@ impl DeadLetterQueue for OpenTopic {
             }
             Ok(result)
         })
-    }
-
-    fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
-        Box::pin(async {})
     }
 }

@@ -2,18 +2,18 @@
 
 use std::sync::Arc;
 
-use futures::future::{BoxFuture, ready};
+use futures::future::BoxFuture;
 
 use super::client::{Operation, PendingRecord, ProduceError, RecordProducer};
 use super::cluster_view::ClusterView;
 use super::ledger::OffsetSet;
 use super::target_watch::TopicWatch;
 use crate::brokers::interface::{
-    AppendedMessage, BatchReceipt, BrokerError, QueueLock, QueueRoom, QueueWriteError, QueueWriter,
-    UnpublishableMessage, WriteOutcome,
+    AppendedMessage, BatchReceipt, BrokerError, QueueRoom, QueueWriteError, QueueWriter, WriteOutcome,
 };
-use crate::replay::exits::{ExitQuery, OutgoingMessages};
-use crate::replay::message::{Message, Properties};
+use crate::brokers::unneeded_lock::OpeningRoom;
+use crate::replay::exits::ExitQuery;
+use crate::replay::message::Message;
 use crate::replay::record::{NewRecord, RecordSource, RecordView};
 use crate::replay::topic::{ReadingGroups, TopicFacts, TopicLookup, is_dead_letter_name};
 
@@ -69,10 +69,6 @@ impl QueueWriter for TopicWriter {
         &self.user
     }
 
-    fn check(&self, _: &Properties) -> Result<(), UnpublishableMessage> {
-        Ok(())
-    }
-
     fn refusal(&self, exported: &Message) -> Option<String> {
         let name = &self.topic.name;
         let why = if !self.may_be_work_topic(exported) {
@@ -108,59 +104,28 @@ impl QueueWriter for TopicWriter {
                 match self.enqueue(message).await {
                     Ok(record) => pending.push(record),
                     Err(error) => {
-                        refusal = Some(error);
+                        refusal = Some(Err((WriteOutcome::Absent, error)));
                         break;
                     }
                 }
             }
-            let mut outcomes = vec![WriteOutcome::Absent; batch.len()];
-            let mut error = None;
-            for (index, record) in pending.into_iter().enumerate() {
-                match record.await {
-                    Ok(_) => outcomes[index] = WriteOutcome::Confirmed,
-                    Err(ProduceError::Rejected(why)) => {
-                        error = error.or(Some(QueueWriteError::Rejected(why)))
-                    }
-                    Err(ProduceError::Broker(failure)) => {
-                        outcomes[index] = WriteOutcome::InDoubt;
-                        error = error.or(Some(failure.into()));
-                    }
-                }
+            let mut results = Vec::new();
+            for record in pending {
+                results.push(record.await.map(drop).map_err(|error| match error {
+                    ProduceError::Rejected(why) => (WriteOutcome::Absent, QueueWriteError::Rejected(why)),
+                    ProduceError::Broker(failure) => (WriteOutcome::InDoubt, failure.into()),
+                }));
             }
-            BatchReceipt { outcomes, error: error.or(refusal) }
+            BatchReceipt::from_results(batch, results.into_iter().chain(refusal))
         })
-    }
-
-    fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
-        Box::pin(ready(()))
     }
 }
 
 /// A writer needs no lock: readers hold no records, and its own records come after the end marker of every replay.
-pub(super) struct UnneededLock(pub(super) Arc<ClusterView>);
-
-impl QueueLock for UnneededLock {
-    fn is_taken(&self) -> bool {
-        true
-    }
-
-    fn is_lost(&self) -> bool {
-        false
-    }
-
-    fn watch_room<'a>(
-        &'a self,
-        query: ExitQuery,
-        _: OutgoingMessages,
-    ) -> BoxFuture<'a, Result<Option<Box<dyn QueueRoom + 'a>>, BrokerError>> {
-        Box::pin(async move {
-            let watch = TopicWatch::open(self.0.clone(), query).await?;
-            let exists = watch.target() != Some(TopicLookup::Missing);
-            Ok(exists.then(|| Box::new(watch) as Box<dyn QueueRoom>))
-        })
-    }
-
-    fn release(self: Box<Self>) -> BoxFuture<'static, ()> {
-        Box::pin(ready(()))
-    }
+pub(super) fn open_room(cluster: Arc<ClusterView>, query: ExitQuery) -> OpeningRoom {
+    Box::pin(async move {
+        let watch = TopicWatch::open(cluster, query).await?;
+        let exists = watch.target() != Some(TopicLookup::Missing);
+        Ok(exists.then(|| Box::new(watch) as Box<dyn QueueRoom>))
+    })
 }

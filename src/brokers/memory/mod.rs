@@ -10,7 +10,6 @@ mod simulation;
 mod state;
 mod writer;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,8 +23,8 @@ pub(crate) use self::state::HeldMessage;
 use self::state::{Connection, SharedState};
 use self::writer::{MemoryLock, MemoryWriter};
 use super::interface::{
-    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth,
-    ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
+    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, OpenOptions,
+    QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
 };
 use crate::replay::settings::RunSettings;
 use crate::topology::routes::roles::{QueueRoutes, RouteRole};
@@ -65,19 +64,6 @@ impl Broker for MemoryBroker {
         Box::pin(async move { self.connect().map(|_| USER.to_owned()) })
     }
 
-    fn vhosts(&self) -> BoxFuture<'_, Result<Vec<String>, BrokerError>> {
-        Box::pin(async move { self.connect().map(|_| vec![String::new()]) })
-    }
-
-    fn list_queues(&self) -> BoxFuture<'_, Result<Vec<ListedQueue>, BrokerError>> {
-        Box::pin(async move {
-            let discovered = self.discover("").await?.into_iter();
-            Ok(discovered
-                .map(|queue| ListedQueue { vhost: queue.vhost, name: queue.name, messages: queue.messages })
-                .collect())
-        })
-    }
-
     fn discover<'a>(&'a self, vhost: &'a str) -> BoxFuture<'a, Result<Vec<DiscoveredQueue>, BrokerError>> {
         Box::pin(async move {
             self.connect()?.read(|state| {
@@ -102,22 +88,6 @@ impl Broker for MemoryBroker {
                 Ok(state.queues.keys().map(discover).collect())
             })
         })
-    }
-
-    fn count_queues<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>> {
-        Box::pin(async move {
-            self.connect()?.read(|state| {
-                Ok(state.queues.iter().map(|(name, queue)| (name.clone(), queue.depth())).collect())
-            })
-        })
-    }
-
-    fn depth_history<'a>(
-        &'a self,
-        _: &'a str,
-        _: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<EarlierDepth>, BrokerError>> {
-        Box::pin(async move { self.connect().map(|_| Vec::new()) })
     }
 
     fn has_queue<'a>(&'a self, _: &'a str, queue: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {

@@ -54,16 +54,8 @@ impl DeadLetterQueue for OpenQueue {
         self.state
     }
 
-    fn has_lock(&self) -> bool {
-        true
-    }
-
     fn max_header_size(&self) -> u32 {
         MAX_HEADER_SIZE
-    }
-
-    fn delivery_count(&self) -> i64 {
-        0
     }
 
     fn size(&self) -> BoxFuture<'_, Result<Option<i64>, BrokerError>> {

@@ -64,7 +64,7 @@ impl TargetCheck for MemoryTransfer {
             let permit = state.queues.get(name).map_or(TargetPermit::Allows(0), |queue| queue.permit(name));
             Ok(TargetReport {
                 target: Some(target),
-                observation: Some(TargetObservation { permit, delayed: Some(0) }),
+                observation: Some(TargetObservation::new(permit, Some(0))),
             })
         })
     }
@@ -230,7 +230,7 @@ impl SessionState {
             self.connection.change(|state| Ok(state.publish(one.message.clone()))).map_err(|_| SessionEnded)
         };
         let mut is_kept = true;
-        if let Some(original) = pending.original.as_ref().filter(|one| !one.is_kept.load(Ordering::Relaxed)) {
+        if let Some(original) = pending.unkept_original() {
             is_kept = publish(original)?;
             original.is_kept.store(is_kept, Ordering::Relaxed);
         }

@@ -6,10 +6,10 @@ use super::USER;
 use super::state::Connection;
 use crate::brokers::interface::{
     AppendedMessage, BatchReceipt, BrokerError, QueueLock, QueueRoom, QueueWriteError, QueueWriter,
-    UnpublishableMessage, WriteOutcome,
+    WriteOutcome,
 };
 use crate::replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
-use crate::replay::message::{Outgoing, Properties};
+use crate::replay::message::Outgoing;
 
 pub(super) struct MemoryWriter {
     pub(super) connection: Connection,
@@ -19,10 +19,6 @@ pub(super) struct MemoryWriter {
 impl QueueWriter for MemoryWriter {
     fn user(&self) -> &str {
         USER
-    }
-
-    fn check(&self, _: &Properties) -> Result<(), UnpublishableMessage> {
-        Ok(())
     }
 
     fn append<'a>(&'a mut self, batch: &'a [AppendedMessage]) -> BoxFuture<'a, BatchReceipt> {
@@ -40,10 +36,6 @@ impl QueueWriter for MemoryWriter {
             let outcome = if error.is_some() { WriteOutcome::Absent } else { WriteOutcome::Confirmed };
             BatchReceipt { outcomes: vec![outcome; batch.len()], error }
         })
-    }
-
-    fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
-        Box::pin(async move {})
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use futures::future::{BoxFuture, ready};
+use futures::future::BoxFuture;
 
 use super::client::SqsClient;
 use super::discovery::{check_queues, count_queues, discover_queue, discover_queues};
@@ -12,11 +12,12 @@ use super::endpoint::SqsEndpoint;
 use super::kept_read::KeptRead;
 use super::queue::SqsQueue;
 use super::transfer::SqsTransfer;
-use super::writer::{SqsWriter, UnneededLock};
+use super::writer::{SqsWriter, open_room};
 use crate::brokers::interface::{
-    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth,
-    ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
+    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, ListedQueue,
+    OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer, unless_missing,
 };
+use crate::brokers::unneeded_lock::without_lock;
 use crate::replay::plan::preflight::PreflightFinding;
 use crate::replay::settings::RunSettings;
 use crate::replay::sqs::function_name;
@@ -103,11 +104,6 @@ impl Broker for Sqs {
         Box::pin(discover_queue(&self.client, name))
     }
 
-    /// It takes one request for each queue, as discovery does.
-    fn count_queues<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<BTreeMap<String, u64>, BrokerError>> {
-        Box::pin(async move { count_queues(&self.client, self.client.list_queues().await?).await })
-    }
-
     fn count_named_queues<'a>(
         &'a self,
         _: &'a str,
@@ -116,29 +112,14 @@ impl Broker for Sqs {
         Box::pin(count_queues(&self.client, names))
     }
 
-    fn depth_history<'a>(
-        &'a self,
-        _: &'a str,
-        _: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<EarlierDepth>, BrokerError>> {
-        Box::pin(ready(Ok(Vec::new())))
-    }
-
     fn has_queue<'a>(&'a self, _: &'a str, queue: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
         Box::pin(async move {
             let found = match function_name(queue) {
                 Some(function) => self.client.check_invoke(function).await,
                 None => self.client.describe(queue).await.map(drop),
             };
-            match found {
-                Err(BrokerError::NotFound { .. }) => Ok(false),
-                found => found.map(|()| true),
-            }
+            Ok(unless_missing(found)?.is_some())
         })
-    }
-
-    fn may_have_consumers<'a>(&'a self, _: &'a str, _: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
-        Box::pin(ready(Ok(true)))
     }
 
     /// It includes hidden messages, because released ones can count as hidden for another minute.
@@ -149,10 +130,7 @@ impl Broker for Sqs {
         _: u64,
     ) -> BoxFuture<'a, Result<u64, BrokerError>> {
         Box::pin(async move {
-            match self.require_counts(queue).await {
-                Err(BrokerError::NotFound { .. }) => Ok(0),
-                counts => counts.map(QueueCounts::total),
-            }
+            Ok(unless_missing(self.require_counts(queue).await)?.map_or(0, QueueCounts::total))
         })
     }
 
@@ -186,15 +164,6 @@ impl Broker for Sqs {
         })
     }
 
-    fn declare_replay_exchange<'a>(
-        &'a self,
-        _: &'a str,
-        _: &'a str,
-        _: &'a str,
-    ) -> BoxFuture<'a, Result<Option<String>, BrokerError>> {
-        Box::pin(ready(Ok(Some("SQS has no exchanges".to_owned()))))
-    }
-
     fn open_writer<'a>(
         &'a self,
         _: &'a str,
@@ -212,7 +181,7 @@ impl Broker for Sqs {
         _: &'a str,
         _: OpenOptions<'a>,
     ) -> BoxFuture<'a, Result<Box<dyn QueueLock>, BrokerError>> {
-        Box::pin(ready(Ok(Box::new(UnneededLock(self.client.clone())) as Box<dyn QueueLock>)))
+        without_lock(self.client.clone(), open_room)
     }
 }
 

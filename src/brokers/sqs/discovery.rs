@@ -37,17 +37,15 @@ pub(super) async fn discover_queue(
 fn to_discovered(name: &str, queue: &QueueLookup, sources: Vec<String>) -> DiscoveredQueue {
     let routes = queue_routes(name, sources);
     DiscoveredQueue {
-        vhost: String::new(),
         name: name.to_owned(),
         messages: depth(queue).and_then(|depth| depth.try_into().ok()),
         is_dead_letter_queue: routes.role == RouteRole::DeadLetter,
-        has_pipeline: false,
-        capacity: None,
         retention_seconds: queue
             .found()
             .and_then(|queue| queue.retention)
             .map(|retention| retention.as_secs()),
         routes,
+        ..DiscoveredQueue::default()
     }
 }
 

@@ -133,18 +133,6 @@ impl DeadLetterQueue for SqsQueue {
         self.report_wait = report;
     }
 
-    fn has_lock(&self) -> bool {
-        true
-    }
-
-    fn max_header_size(&self) -> u32 {
-        0
-    }
-
-    fn delivery_count(&self) -> i64 {
-        0
-    }
-
     fn size(&self) -> BoxFuture<'_, Result<Option<i64>, BrokerError>> {
         Box::pin(async { Ok(None) })
     }
@@ -203,10 +191,6 @@ impl DeadLetterQueue for SqsQueue {
             *lock(&self.depth) = Some(result.counts.ready_at_start);
             Ok(result)
         })
-    }
-
-    fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
-        Box::pin(async {})
     }
 }
 

@@ -1,17 +1,18 @@
 //! Sends the messages of a restore to one queue.
 
-use futures::future::{BoxFuture, ready};
+use futures::future::BoxFuture;
 
 use super::client::{EntryError, SqsClient, unique_id};
 use super::target_watch::TargetWatch;
 use crate::brokers::interface::{
-    AppendedMessage, BatchReceipt, BrokerError, QueueLock, QueueRoom, QueueWriteError, QueueWriter,
-    UnpublishableMessage, WriteOutcome,
+    AppendedMessage, BatchReceipt, BrokerError, ContentRefusal, QueueRoom, QueueWriteError, QueueWriter,
+    WriteOutcome,
 };
-use crate::replay::exits::{ExitQuery, OutgoingMessages};
-use crate::replay::message::{Message, Properties};
+use crate::brokers::unneeded_lock::OpeningRoom;
+use crate::replay::exits::ExitQuery;
+use crate::replay::message::Message;
 use crate::replay::sqs::queue_settings::QueueSettings;
-use crate::replay::sqs::{MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarget, SqsView, is_fifo};
+use crate::replay::sqs::{MAX_MESSAGE_BYTES, NewMessage, SendTarget, SqsView, is_fifo};
 
 const LOSES_OWN_HEADERS: &str = "the message has no room for Redrive's attribute, so it loses its source queue and \
 its replay count: a replay may need --to";
@@ -31,7 +32,7 @@ impl SqsWriter {
         Ok(Self { queue: client.describe(name).await?, user: client.user(), client })
     }
 
-    fn prepare(&self, message: &AppendedMessage) -> Result<NewMessage, SendRefusal> {
+    fn prepare(&self, message: &AppendedMessage) -> Result<NewMessage, ContentRefusal> {
         let max_bytes = self.queue.max_message_size.unwrap_or(MAX_MESSAGE_BYTES);
         let target = SendTarget { is_fifo: self.queue.is_fifo, max_bytes };
         let message = NewMessage::from_parts(message.properties.clone(), message.body.clone(), target)?;
@@ -46,11 +47,7 @@ impl QueueWriter for SqsWriter {
         &self.user
     }
 
-    fn check(&self, _: &Properties) -> Result<(), UnpublishableMessage> {
-        Ok(())
-    }
-
-    fn check_content(&self, message: &AppendedMessage) -> Result<Option<&'static str>, SendRefusal> {
+    fn check_content(&self, message: &AppendedMessage) -> Result<Option<&'static str>, ContentRefusal> {
         Ok(self.prepare(message)?.omits_own_headers.then_some(LOSES_OWN_HEADERS))
     }
 
@@ -67,60 +64,33 @@ impl QueueWriter for SqsWriter {
             let messages: Vec<_> = match batch.iter().map(|message| self.prepare(message)).collect() {
                 Ok(messages) => messages,
                 Err(why) => {
-                    let outcomes = vec![WriteOutcome::Absent; batch.len()];
-                    return BatchReceipt { outcomes, error: Some(QueueWriteError::Unsendable(why)) };
+                    return BatchReceipt::from_results(batch, [Err((WriteOutcome::Absent, why.into()))]);
                 }
             };
             let results = self.client.send(&self.queue.name, &messages).await;
-            let outcomes = results.iter().map(to_outcome).collect();
             let action = format!("send to queue {:?}", self.queue.name);
-            let error = results.into_iter().find_map(Result::err).map(|error| {
-                match error.into_broker_error(&action) {
-                    BrokerError::NotFound { .. } => QueueWriteError::Deleted,
-                    error => error.into(),
-                }
-            });
-            BatchReceipt { outcomes, error }
+            let results =
+                results.into_iter().map(|sent| sent.map(drop).map_err(|error| to_failure(error, &action)));
+            BatchReceipt::from_results(batch, results)
         })
-    }
-
-    fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
-        Box::pin(ready(()))
     }
 }
 
-fn to_outcome(result: &Result<String, EntryError>) -> WriteOutcome {
-    match result {
-        Ok(_) => WriteOutcome::Confirmed,
-        Err(EntryError::InDoubt(_)) => WriteOutcome::InDoubt,
-        Err(EntryError::Rejected { .. } | EntryError::Failed(_)) => WriteOutcome::Absent,
+fn to_failure(error: EntryError, action: &str) -> (WriteOutcome, QueueWriteError) {
+    let outcome = match error {
+        EntryError::InDoubt(_) => WriteOutcome::InDoubt,
+        EntryError::Rejected { .. } | EntryError::Failed(_) => WriteOutcome::Absent,
+    };
+    match error.into_broker_error(action) {
+        BrokerError::NotFound { .. } => (outcome, QueueWriteError::Deleted),
+        error => (outcome, error.into()),
     }
 }
 
 /// A writer needs no lock: a queue has no length limit, so new messages can't push out those of a reader.
-pub(super) struct UnneededLock(pub(super) SqsClient);
-
-impl QueueLock for UnneededLock {
-    fn is_taken(&self) -> bool {
-        true
-    }
-
-    fn is_lost(&self) -> bool {
-        false
-    }
-
-    fn watch_room<'a>(
-        &'a self,
-        query: ExitQuery,
-        _: OutgoingMessages,
-    ) -> BoxFuture<'a, Result<Option<Box<dyn QueueRoom + 'a>>, BrokerError>> {
-        Box::pin(async move {
-            // The writer has found the queue, and its next send shows a deletion.
-            Ok(Some(Box::new(TargetWatch::open(self.0.clone(), query).await?) as Box<dyn QueueRoom>))
-        })
-    }
-
-    fn release(self: Box<Self>) -> BoxFuture<'static, ()> {
-        Box::pin(ready(()))
-    }
+pub(super) fn open_room(client: SqsClient, query: ExitQuery) -> OpeningRoom {
+    Box::pin(async move {
+        // The writer has found the queue, and its next send shows a deletion.
+        Ok(Some(Box::new(TargetWatch::open(client, query).await?) as Box<dyn QueueRoom>))
+    })
 }

@@ -49,6 +49,8 @@ impl ReturnTracker {
                 format!("the broker does not report whether another client holds messages of {name}")
             } else if coverage.gaps().contains(&CoverageGap::OpenTransaction) {
                 format!("an open transaction hides the end of {name}")
+            } else if coverage.gaps().iter().any(|gap| matches!(gap, CoverageGap::Uncollected(_))) {
+                format!("some failures may not be in {name} yet")
             } else {
                 format!("another client reads {name}")
             }

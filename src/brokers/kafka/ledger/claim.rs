@@ -1,7 +1,7 @@
 //! The right to settle the records of a topic, which one replay has at a time.
 //!
 //! The holder renews its claim in the ledger topic. Another replay takes over after it has itself seen no renewal for
-//! [`LEASE`], so no clocks are compared. A holder that was frozen finds that out with its next entry, and has by then
+//! [`CLAIM_LEASE`], so no clocks are compared. A holder that was frozen finds that out with its next entry, and has by then
 //! repeated at most one window.
 
 use std::sync::Arc;
@@ -20,12 +20,9 @@ use super::snapshot::TopicSnapshot;
 use super::status::LedgerAccess;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::{OffsetRanges, Operation, RecordProducer};
+use crate::brokers::log_session::{CLAIM_LEASE, POLL_INTERVAL};
 use crate::replay::end_offsets::EndOffsets;
 use crate::replay::record::NewRecord;
-
-pub(crate) const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
-const LEASE: Duration = Duration::from_secs(12);
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// An entry is extended and written again under its key until it has this many gaps. Compaction thus leaves one entry of
 /// a replay that has taken all records.
@@ -122,7 +119,7 @@ impl LedgerClaim {
                     return Err(to_held_error(&shared, self.topic.name()));
                 }
             }
-            if is_free || silent_since.elapsed() >= LEASE {
+            if is_free || silent_since.elapsed() >= CLAIM_LEASE {
                 *self.last_holder = Some(self.holder.clone());
                 shared.write_claim(&self.producer, Some(self.holder.clone())).await?;
                 if self.check_held(&shared).is_ok() {

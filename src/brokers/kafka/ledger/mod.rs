@@ -19,7 +19,7 @@ mod snapshot;
 mod state;
 mod status;
 
-pub(super) use self::claim::{LedgerClaim, RENEWAL_INTERVAL};
+pub(super) use self::claim::LedgerClaim;
 pub(crate) use self::dead_letters::{DeadLetterTopic, DeadLetterTopics};
 pub(super) use self::error::LedgerError;
 pub(super) use self::offset_set::OffsetSet;

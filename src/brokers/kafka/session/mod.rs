@@ -1,36 +1,34 @@
-//! A transfer on Kafka. The lock is a claim in the ledger, and an acknowledgement is an entry there. To requeue a record
-//! is to forget its delivery.
+//! A transfer on Kafka. Its claim and its settled records are entries in the ledger.
 
 mod consumer;
-mod deliveries;
 mod leaders;
-mod publisher;
 
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
+use futures::FutureExt;
 use futures::future::BoxFuture;
-use tokio::sync::{Mutex as AsyncMutex, mpsc, watch};
-use tokio::time::{sleep, timeout};
-use tokio_util::sync::{CancellationToken, DropGuard};
+use tokio::sync::Mutex as AsyncMutex;
 
-use self::consumer::PassConsumer;
-use self::deliveries::Deliveries;
+use self::consumer::{PassReader, PassRecords};
 pub(crate) use self::leaders::PartitionLeaders;
-pub(crate) use self::publisher::RecordPlacement;
-use self::publisher::{PublishRequest, Publisher};
-use super::client::RecordProducer;
-use super::ledger::{DeadLetterTopic, LedgerClaim, LedgerError, RENEWAL_INTERVAL, RecordIdentity};
+use super::client::{ProduceError, RecordProducer};
+use super::ledger::{DeadLetterTopic, LedgerClaim, OffsetSet, RecordIdentity};
 use super::queue::{OpenTopic, TopicContext};
 use crate::brokers::interface::{
-    BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ReadCommand, Requeue, ScanError,
-    SessionEnded, SessionOutput, SessionSignal, TransferSession,
+    BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ScanError, SessionOutput, TransferSession,
 };
+use crate::brokers::log_session::{DeadLetterLog, LogAnswer, LogBatch, LogSession, PendingAnswer};
+use crate::brokers::mutex::lock;
 use crate::replay::end_offsets::EndOffsets;
-use crate::replay::engine::Tag;
+use crate::replay::message::Outgoing;
+use crate::replay::record::NewRecord;
 
-/// How long a session waits for the release of its claim, and for its driver's reaction to an error.
-const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Chooses the partition of a record, in the topic that its routing key names.
+pub(crate) trait RecordPlacement: Send + Sync {
+    /// `None` leaves the choice to the producer.
+    fn place<'a>(&'a self, message: &'a Outgoing) -> BoxFuture<'a, Result<Option<i32>, BrokerError>>;
+}
 
 pub(crate) struct SessionSetup {
     /// The replay as `namespace/name`.
@@ -46,23 +44,13 @@ pub(crate) struct SessionSetup {
 
 pub(crate) struct KafkaSession {
     setup: SessionSetup,
-    output: SessionOutput,
+    target_producer: RecordProducer,
     /// Not the target's producer, so that a slow target does not delay the renewal of the claim.
     ledger_producer: RecordProducer,
-    publishes: mpsc::UnboundedSender<PublishRequest>,
-    deliveries: watch::Sender<Deliveries>,
-    held: Mutex<Option<HeldClaim>>,
+    /// The records of this pass. They don't count as ready.
+    delivered: Mutex<OffsetSet>,
     /// `None` for an exact plan, which takes no record that has replaced a lost one.
     leaders: AsyncMutex<Option<PartitionLeaders>>,
-    /// Ends all tasks.
-    closed: CancellationToken,
-}
-
-struct HeldClaim {
-    claim: Arc<LedgerClaim>,
-    /// Dropping it cancels the consumer.
-    consumer: Option<DropGuard>,
-    _renewal: DropGuard,
 }
 
 impl KafkaSession {
@@ -70,142 +58,115 @@ impl KafkaSession {
         setup: SessionSetup,
         output: SessionOutput,
     ) -> Result<Arc<dyn TransferSession>, BrokerError> {
-        let publisher =
-            Publisher { producer: setup.topic.client.producer().await?, placement: setup.placement.clone() };
-        let (publishes, requests) = mpsc::unbounded_channel();
         let session = Self {
+            target_producer: setup.topic.client.producer().await?,
             ledger_producer: setup.topic.client.producer().await?,
             setup,
-            output: output.clone(),
-            publishes,
-            deliveries: watch::Sender::default(),
-            held: Mutex::default(),
+            delivered: Mutex::default(),
             leaders: AsyncMutex::default(),
-            closed: CancellationToken::new(),
         };
-        session.spawn(Box::pin(async move { Ok(publisher.run(requests, &output).await?) }));
-        Ok(Arc::new(session))
-    }
-
-    fn held(&self) -> MutexGuard<'_, Option<HeldClaim>> {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn claim(&self) -> Option<Arc<LedgerClaim>> {
-        self.held().as_ref().map(|held| held.claim.clone())
-    }
-
-    async fn take_claim(&self, wait: Duration) -> Result<LedgerClaim, LedgerError> {
-        let SessionSetup { replay, topic, end_offsets, first_ledger_id, .. } = &self.setup;
-        if !self.setup.has_exact_plan {
-            *self.leaders.lock().await = Some(PartitionLeaders::read(&topic.client, topic.name()).await?);
-        }
-        let planned = end_offsets.clone().map(|planned| EndOffsets {
-            ledger_id: planned.ledger_id.or_else(|| first_ledger_id.get().cloned()),
-            ..planned
-        });
-        let claim =
-            LedgerClaim::take(topic.clone(), self.ledger_producer.clone(), replay, planned.as_ref(), wait)
-                .await?;
-        if let Some(id) = &claim.ledger_id {
-            first_ledger_id.get_or_init(|| id.clone());
-        }
-        Ok(claim)
-    }
-
-    async fn settle(&self, claim: &LedgerClaim, records: Vec<RecordIdentity>) -> Result<(), LedgerError> {
-        if let Some(leaders) = &mut *self.leaders.lock().await {
-            leaders.check(&self.setup.topic.client).await?;
-        }
-        claim.settle(records).await
-    }
-
-    /// Runs a task whose error ends the session. Returns a token that stops it.
-    fn spawn(&self, task: BoxFuture<'static, Result<(), LedgerError>>) -> CancellationToken {
-        let output = self.output.clone();
-        let stop = self.closed.child_token();
-        tokio::spawn(stop.clone().run_until_cancelled_owned(async move {
-            let Err(error) = task.await else { return };
-            tracing::warn!(%error, "the session has ended");
-            let error = ScanError::from(error);
-            // The driver ignores a session while it opens it, so the signal is repeated.
-            while output.signal(SessionSignal::from(error.clone())).await.is_ok() {
-                sleep(RENEWAL_INTERVAL).await;
-            }
-        }));
-        stop
-    }
-
-    /// The driver takes every error of a call for a lost connection, so it gets the reason as a signal first.
-    async fn end_with(&self, error: ScanError) -> BrokerError {
-        if self.output.signal(SessionSignal::from(error.clone())).await.is_ok() {
-            let _ = timeout(CLOSE_TIMEOUT, self.closed.cancelled()).await;
-        }
-        match error {
-            ScanError::Broker(error) => error,
-            other => LedgerError::Unusable(other.to_string()).into(),
-        }
-    }
-
-    fn start_consumer(&self, claim: Arc<LedgerClaim>) -> DropGuard {
-        let consumer = PassConsumer {
-            claim,
-            schemas: self.setup.topic.schemas.clone(),
-            deliveries: self.deliveries.clone(),
-            planned: self.setup.end_offsets.clone(),
-        };
-        let cancel = CancellationToken::new();
-        let guard = cancel.clone().drop_guard();
-        let output = self.output.clone();
-        self.spawn(Box::pin(async move { consumer.run(&output, cancel).await }));
-        guard
+        Ok(LogSession::start(session, output))
     }
 }
 
-async fn keep_renewing(claim: Arc<LedgerClaim>) -> Result<(), LedgerError> {
-    loop {
-        sleep(RENEWAL_INTERVAL).await;
-        claim.renew().await?;
-    }
-}
+impl DeadLetterLog for KafkaSession {
+    type Claim = LedgerClaim;
+    type Entry = RecordIdentity;
+    type Reader = PassReader;
 
-impl Drop for KafkaSession {
-    fn drop(&mut self) {
-        self.closed.cancel();
-    }
-}
-
-impl TransferSession for KafkaSession {
-    fn lock(&self, wait: Duration) -> BoxFuture<'_, Result<(), ScanError>> {
+    fn take_claim(&self, wait: Duration) -> BoxFuture<'_, Result<LedgerClaim, ScanError>> {
         Box::pin(async move {
-            if let Some(claim) = self.claim() {
-                return Ok(claim.renew().await?);
+            let SessionSetup { replay, topic, end_offsets, first_ledger_id, .. } = &self.setup;
+            if !self.setup.has_exact_plan {
+                *self.leaders.lock().await = Some(PartitionLeaders::read(&topic.client, topic.name()).await?);
             }
-            let claim = Arc::new(self.take_claim(wait).await?);
-            let renewal = self.spawn(Box::pin(keep_renewing(claim.clone())));
-            *self.held() = Some(HeldClaim { claim, consumer: None, _renewal: renewal.drop_guard() });
-            Ok(())
+            let planned = end_offsets.clone().map(|planned| EndOffsets {
+                ledger_id: planned.ledger_id.or_else(|| first_ledger_id.get().cloned()),
+                ..planned
+            });
+            let producer = self.ledger_producer.clone();
+            let claim = LedgerClaim::take(topic.clone(), producer, replay, planned.as_ref(), wait).await?;
+            if let Some(id) = &claim.ledger_id {
+                first_ledger_id.get_or_init(|| id.clone());
+            }
+            Ok(claim)
         })
     }
 
-    fn unlock(&self) -> BoxFuture<'_, ()> {
+    fn renew_claim(claim: &LedgerClaim) -> BoxFuture<'_, Result<(), ScanError>> {
+        Box::pin(async { Ok(claim.renew().await?) })
+    }
+
+    fn release_claim(claim: &LedgerClaim) -> BoxFuture<'_, Result<(), ScanError>> {
+        Box::pin(async { Ok(claim.release().await?) })
+    }
+
+    fn deliver<'a>(
+        &'a self,
+        claim: &'a LedgerClaim,
+        reader: &'a mut PassReader,
+        limit: usize,
+    ) -> BoxFuture<'a, Result<LogBatch<RecordIdentity>, ScanError>> {
         Box::pin(async move {
-            let Some(claim) = self.held().take().map(|held| held.claim) else { return };
-            if !matches!(timeout(CLOSE_TIMEOUT, claim.release()).await, Ok(Ok(()))) {
-                tracing::info!("the claim is not released: the next replay waits until it has expired");
+            let records = PassRecords {
+                claim,
+                schemas: &self.setup.topic.schemas,
+                delivered: &self.delivered,
+                planned: self.setup.end_offsets.as_ref(),
+            };
+            let batch = reader.read_batch(&records, limit).await?;
+            let mut delivered = lock(&self.delivered);
+            for letter in &batch {
+                delivered.insert(letter.identity.position);
             }
+            Ok(batch.into_iter().map(|letter| (letter.identity, letter.message)).collect())
         })
     }
 
-    /// Records are never in transit, so there is nothing to wait for.
-    fn count_ready(&self, _: u64, _: Duration) -> BoxFuture<'_, Result<u64, BrokerError>> {
+    fn forget_deliveries(&self) {
+        *lock(&self.delivered) = OffsetSet::default();
+    }
+
+    fn count_ready<'a>(&'a self, claim: Option<&'a LedgerClaim>) -> BoxFuture<'a, Result<u64, BrokerError>> {
         Box::pin(async move {
-            let snapshot = match self.claim() {
+            let snapshot = match claim {
                 Some(claim) => claim.snapshot().await?,
                 None => self.setup.topic.snapshot().await?,
             };
             let records = snapshot.find_records().await?;
-            Ok(records.without(&self.deliveries.borrow().delivered).count())
+            Ok(records.without(&lock(&self.delivered)).count())
+        })
+    }
+
+    fn settle<'a>(
+        &'a self,
+        claim: &'a LedgerClaim,
+        records: Vec<RecordIdentity>,
+    ) -> BoxFuture<'a, Result<(), ScanError>> {
+        Box::pin(async move {
+            if let Some(leaders) = &mut *self.leaders.lock().await {
+                leaders.check(&self.setup.topic.client).await?;
+            }
+            Ok(claim.settle(records).await?)
+        })
+    }
+
+    fn start_publish(
+        &self,
+        pending: Arc<PendingPublish>,
+    ) -> BoxFuture<'_, Result<PendingAnswer, BrokerError>> {
+        Box::pin(async move {
+            let partition = self.setup.placement.place(&pending.message).await?;
+            let message =
+                Arc::try_unwrap(pending).map_or_else(|shared| shared.message.clone(), |own| own.message);
+            let record = NewRecord::from_parts(message.properties, message.body);
+            let written = self.target_producer.enqueue(&message.routing_key, partition, record).await;
+            let answer = written.map(|result| match result {
+                Ok(_) => Ok(LogAnswer::Stored),
+                Err(ProduceError::Rejected(why)) => Ok(LogAnswer::Rejected(why)),
+                Err(ProduceError::Broker(error)) => Err(ScanError::Broker(error)),
+            });
+            Ok(answer.boxed())
         })
     }
 
@@ -213,60 +174,10 @@ impl TransferSession for KafkaSession {
         self.setup.context.count_queue(queue)
     }
 
-    fn read(&self, command: ReadCommand) -> Result<(), SessionEnded> {
-        let mut held = self.held();
-        let HeldClaim { claim, consumer, .. } = held.as_mut().ok_or(SessionEnded)?;
-        match command {
-            ReadCommand::Consume { pass, channel, prefetch } => {
-                self.deliveries.send_modify(|deliveries| deliveries.open_channel(pass, channel, prefetch));
-                consumer.get_or_insert_with(|| self.start_consumer(claim.clone()));
-            }
-            ReadCommand::Cancel => *consumer = None,
-        }
-        Ok(())
-    }
-
-    /// A publisher that has ended signals its reason itself.
-    fn publish(&self, tag: Tag, message: Arc<PendingPublish>) -> Result<(), SessionEnded> {
-        let _ = self.publishes.send((tag, message));
-        Ok(())
-    }
-
-    fn acknowledge(&self, channel: u16, number: u64, multiple: bool) {
-        self.deliveries.send_modify(|deliveries| deliveries.acknowledge(channel, number, multiple));
-    }
-
-    fn flush(&self, requeues: Vec<Requeue>) -> BoxFuture<'_, Result<(), BrokerError>> {
-        Box::pin(async move {
-            let mut positions = Vec::new();
-            self.deliveries
-                .send_modify(|deliveries| positions = std::mem::take(&mut deliveries.acknowledged));
-            if !positions.is_empty() {
-                let lost = || LedgerError::in_use(self.setup.topic.name());
-                let claim = self.claim().ok_or_else(lost)?;
-                let settled =
-                    self.closed.run_until_cancelled(self.settle(&claim, positions)).await.ok_or_else(lost)?;
-                if let Err(error) = settled {
-                    return Err(self.end_with(error.into()).await);
-                }
-            }
-            // The engine requeues all channels at once, at the end of a pass.
-            if !requeues.is_empty() {
-                self.deliveries.send_replace(Deliveries::default());
-            }
-            Ok(())
-        })
-    }
-
     fn open_queue(&self) -> BoxFuture<'_, Result<Box<dyn DeadLetterQueue>, BrokerError>> {
         Box::pin(async move {
             let open = OpenTopic::open(self.setup.topic.clone(), self.setup.context.clone()).await?;
             Ok(Box::new(open) as Box<dyn DeadLetterQueue>)
         })
-    }
-
-    fn close(&self) -> BoxFuture<'_, ()> {
-        self.closed.cancel();
-        self.unlock()
     }
 }

@@ -141,9 +141,7 @@ impl Publisher {
         &mut self,
         batch: &mut Vec<(Tag, Arc<PendingPublish>)>,
     ) -> lapin::Result<Vec<Published>> {
-        let pending = |outgoing: &PendingPublish| {
-            outgoing.original.clone().filter(|one| !one.is_kept.load(Ordering::Relaxed))
-        };
+        let pending = |outgoing: &PendingPublish| outgoing.unkept_original().cloned();
         let originals: Vec<_> = batch.iter().filter_map(|(_, outgoing)| pending(outgoing)).collect();
         let mut settled = Vec::new();
         let Some(queue) = originals.first().map(|one| one.message.routing_key.clone()) else {

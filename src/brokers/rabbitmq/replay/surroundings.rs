@@ -18,9 +18,6 @@ use crate::topology::routes::{DeadLetterRoute, QueueClients, follow};
 /// The key with which `redrive replay --broker` binds `Q.return.replay`. A pipeline's binding has an empty key.
 const DIRECT_REPLAY_KEY: &str = "redrive.cli";
 
-/// The cluster id in the ownership markers of `redrive apply`. No operator replays such a pipeline.
-const WITHOUT_OPERATOR: &str = "redrive-apply";
-
 pub(super) fn surroundings_of(dlq: &str, observed: Observed, clients: QueueClients) -> QueueSurroundings {
     let policies = PolicyIndex::of(&observed);
     let mut found =
@@ -53,7 +50,7 @@ pub(in crate::brokers::rabbitmq) fn has_pipeline(
 
 fn operator_pipeline(observed: &Observed, queue: &str) -> Option<PipelineOwner> {
     let mut owners = observed.bindings_to(&Destination::Queue(queue.to_owned())).filter_map(owner_of);
-    let owner = owners.find(|owner| owner.cluster != WITHOUT_OPERATOR)?;
+    let owner = owners.find(|owner| owner.cluster != PipelineOwner::WITHOUT_OPERATOR)?;
     Some(PipelineOwner { namespace: owner.namespace, name: owner.name })
 }
 

@@ -8,7 +8,7 @@ mod table;
 
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, SystemTime};
 
 use futures::{StreamExt, stream};
@@ -22,6 +22,7 @@ use self::table::LeaseTable;
 pub(super) use self::table::{IdHash, LEASE, MAX_HOLD};
 use super::client::{EntryError, LeasedMessage, MAX_BATCH_ENTRIES, Receipt, ReceiveOptions, SqsClient};
 use crate::brokers::interface::BrokerError;
+pub(super) use crate::brokers::mutex::lock;
 use crate::replay::sqs::ReceivedMessage;
 
 /// The maximum number of concurrent requests of one kind.
@@ -59,10 +60,6 @@ pub(super) struct Leases {
     end: CancellationToken,
     /// Set when the release is over.
     unreleased: watch::Sender<Option<u64>>,
-}
-
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Leases {

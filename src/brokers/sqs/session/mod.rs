@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use self::consumer::{PassConsumer, SharedChannel};
@@ -30,15 +30,13 @@ use crate::brokers::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ReadCommand, Requeue, ScanError,
     SessionEnded, SessionOutput, SessionSignal, TransferSession,
 };
+use crate::brokers::session_tasks::SessionTasks;
 use crate::replay::engine::Tag;
 use crate::replay::exits::QueueDepth;
 use crate::replay::sqs::queue_settings::{QueueCounts, QueueSettings};
 
 /// The engine counts after each batch, but counts are late anyway, and each is a request.
 const COUNT_INTERVAL: Duration = Duration::from_secs(1);
-
-/// How long a session waits for its driver's reaction to an error.
-const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What all sessions of a run share.
 #[derive(Clone)]
@@ -53,11 +51,10 @@ pub(super) struct SessionSetup {
 
 pub(super) struct SqsSession {
     setup: SessionSetup,
-    output: SessionOutput,
+    tasks: SessionTasks,
     /// The current or the last pass.
     pass: Mutex<Option<Arc<LeasedPass>>>,
     last_count: Mutex<Option<(Instant, u64)>>,
-    closed: CancellationToken,
 }
 
 struct LeasedPass {
@@ -76,10 +73,9 @@ impl SqsSession {
     pub(super) fn new(setup: SessionSetup, output: SessionOutput) -> Self {
         Self {
             setup,
-            output,
+            tasks: SessionTasks::new(output, to_signal),
             pass: Mutex::default(),
             last_count: Mutex::default(),
-            closed: CancellationToken::new(),
         }
     }
 
@@ -97,26 +93,16 @@ impl SqsSession {
             acknowledged: Mutex::default(),
             publishes,
             cancel_consumer: CancellationToken::new(),
-            ended: self.closed.child_token(),
+            ended: self.tasks.closed.child_token(),
             _release_on_drop: release_on_drop,
         });
-        let consumer = PassConsumer::new(leases.clone(), pass.channel.clone(), self.output.clone());
-        self.spawn(&pass, Box::pin(consumer.run(pass.cancel_consumer.clone())));
+        let consumer = PassConsumer::new(leases.clone(), pass.channel.clone(), self.tasks.output.clone());
+        self.tasks.spawn(&pass.ended, Box::pin(consumer.run(pass.cancel_consumer.clone())));
         if let Some(watch) = watch {
-            let publisher = Publisher::new(BatchSender { leases, watch }, self.output.clone());
-            self.spawn(&pass, Box::pin(publisher.run(requests)));
+            let publisher = Publisher::new(BatchSender { leases, watch }, self.tasks.output.clone());
+            self.tasks.spawn(&pass.ended, Box::pin(publisher.run(requests)));
         }
         lock(&self.pass).insert(pass).clone()
-    }
-
-    /// Runs a task whose error ends the session.
-    fn spawn(&self, pass: &LeasedPass, task: BoxFuture<'static, Result<(), ScanError>>) {
-        let output = self.output.clone();
-        tokio::spawn(pass.ended.clone().run_until_cancelled_owned(async move {
-            let Err(error) = task.await else { return };
-            tracing::warn!(%error, "the session has ended");
-            let _ = output.signal(to_signal(error)).await;
-        }));
     }
 
     /// Every caller waits for the release, so that the process does not exit before it.
@@ -150,12 +136,6 @@ fn to_signal(error: ScanError) -> SessionSignal {
             SessionSignal::Failed(error.to_string())
         }
         error => error.into(),
-    }
-}
-
-impl Drop for SqsSession {
-    fn drop(&mut self) {
-        self.closed.cancel();
     }
 }
 
@@ -241,10 +221,7 @@ impl TransferSession for SqsSession {
                     }
                     signal => signal,
                 };
-                // The driver takes every error of a call for a lost connection, so it gets the reason as a signal first.
-                if self.output.signal(signal).await.is_ok() {
-                    let _ = timeout(CLOSE_TIMEOUT, self.closed.cancelled()).await;
-                }
+                self.tasks.end_with(signal).await;
                 return Err(error);
             }
             // The engine requeues all channels at once, at the end of a pass.
@@ -265,7 +242,7 @@ impl TransferSession for SqsSession {
     }
 
     fn close(&self) -> BoxFuture<'_, ()> {
-        self.closed.cancel();
+        self.tasks.closed.cancel();
         self.unlock()
     }
 }

@@ -22,10 +22,6 @@ impl PublishRequest {
     pub(super) fn target(&self) -> &str {
         &self.pending.message.routing_key
     }
-
-    fn unsent_original(&self) -> Option<&PendingPublish> {
-        self.pending.original.as_deref().filter(|original| !original.is_kept.load(Ordering::Relaxed))
-    }
 }
 
 /// The id of the new message or of the invocation.
@@ -42,11 +38,11 @@ impl BatchSender {
     pub(super) async fn send(self, batch: Vec<PublishRequest>) -> Vec<(PublishRequest, SendResult)> {
         let mut answers = Vec::new();
         let (with_original, mut ready): (Vec<_>, Vec<_>) =
-            batch.into_iter().partition(|request| request.unsent_original().is_some());
+            batch.into_iter().partition(|request| request.pending.unkept_original().is_some());
         let originals = Vec::from_iter(
             with_original
                 .iter()
-                .filter_map(|request| Some((request.delivery, &request.unsent_original()?.message))),
+                .filter_map(|request| Some((request.delivery, &request.pending.unkept_original()?.message))),
         );
         let results = self.send_all(originals).await;
         for (request, result) in with_original.into_iter().zip(results) {

@@ -1,0 +1,81 @@
+//! Publishes messages in their order, and reports the broker's answers.
+
+use std::sync::Arc;
+
+use futures::future::ready;
+use tokio::sync::mpsc;
+
+use super::log::{BATCH_MESSAGES, DeadLetterLog, LogAnswer, PendingAnswer};
+use crate::brokers::interface::{
+    BrokerError, PendingPublish, Published, ScanError, SessionOutput, SessionSignal,
+};
+use crate::replay::engine::Tag;
+
+/// The engine's window limits how many of these wait.
+pub(super) type QueuedPublish = (Tag, Arc<PendingPublish>);
+
+type SentBatch = Vec<(Tag, PendingAnswer)>;
+
+pub(super) async fn publish_all(
+    log: Arc<impl DeadLetterLog>,
+    mut requests: mpsc::UnboundedReceiver<QueuedPublish>,
+    output: SessionOutput,
+) -> Result<(), ScanError> {
+    let (sent, unanswered) = mpsc::unbounded_channel();
+    let send = async move {
+        let mut batch = Vec::new();
+        while requests.recv_many(&mut batch, BATCH_MESSAGES).await > 0 {
+            if sent.send(send_batch(&*log, std::mem::take(&mut batch)).await?).is_err() {
+                break;
+            }
+        }
+        Ok(())
+    };
+    tokio::try_join!(send, report_answers(unanswered, &output)).map(drop)
+}
+
+/// A message is sent only after its original is stored.
+async fn send_batch(log: &impl DeadLetterLog, batch: Vec<QueuedPublish>) -> Result<SentBatch, BrokerError> {
+    let mut originals = Vec::new();
+    for (_, pending) in &batch {
+        originals.push(match &pending.original {
+            Some(original) => log.start_publish(original.clone()).await?,
+            None => Box::pin(ready(Ok(LogAnswer::Stored))),
+        });
+    }
+    let mut sent = SentBatch::new();
+    for ((tag, pending), original) in batch.into_iter().zip(originals) {
+        let answer: PendingAnswer = match original.await {
+            Ok(LogAnswer::Stored) => log.start_publish(pending).await?,
+            #[cfg(feature = "nats")]
+            Ok(LogAnswer::Deferred(_)) => Box::pin(ready(Ok(LogAnswer::Deferred(pending)))),
+            failure => Box::pin(ready(failure)),
+        };
+        sent.push((tag, answer));
+    }
+    Ok(sent)
+}
+
+async fn report_answers(
+    mut batches: mpsc::UnboundedReceiver<SentBatch>,
+    output: &SessionOutput,
+) -> Result<(), ScanError> {
+    while let Some(batch) = batches.recv().await {
+        let mut answers = Vec::with_capacity(batch.len());
+        for (tag, answer) in batch {
+            answers.push(match answer.await? {
+                LogAnswer::Stored => Published::Confirmed(tag),
+                LogAnswer::Rejected(why) => {
+                    tracing::warn!(why, "the target has rejected a message, which stays a dead letter");
+                    Published::Unroutable(tag)
+                }
+                #[cfg(feature = "nats")]
+                LogAnswer::Deferred(pending) => Published::Refused(tag, pending),
+            });
+        }
+        if output.signal(SessionSignal::Published(answers)).await.is_err() {
+            break;
+        }
+    }
+    Ok(())
+}

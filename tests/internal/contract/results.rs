@@ -16,7 +16,8 @@ pub(super) async fn consumer_that_fails_everything_stops_the_replay(fixture: &im
 
     let cancel_when_paused = async {
         let why = replay.wait_for_pause().await;
-        assert!(why.contains("came back"), "{why}");
+        // While the broker still redelivers a message, the count is an upper bound.
+        assert!(why.contains("came back") || why.contains("have failed again"), "{why}");
         replay.cancel();
     };
     let outcome = replay.finish_while(cancel_when_paused).await;

@@ -1,0 +1,142 @@
+//! NATS behind the interface of brokers. It has one vhost, whose name is ignored.
+
+use std::sync::Arc;
+
+use futures::future::BoxFuture;
+
+use super::client::NatsClient;
+use super::collector::NatsCollector;
+use super::dead_letters::DeadLetterStream;
+use super::discovery::{discover_queue, discover_queues, read_activity};
+use super::endpoint::NatsEndpoint;
+use super::queue::NatsQueue;
+use super::room::open_room;
+use super::transfer::NatsTransfer;
+use super::writer::NatsWriter;
+use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::interface::{
+    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterCollector, DeadLetterQueue, DiscoveredQueue,
+    OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer, unless_missing,
+};
+use crate::brokers::unneeded_lock::without_lock;
+use crate::replay::settings::RunSettings;
+
+pub(crate) struct Nats {
+    client: NatsClient,
+    collector: NatsCollector,
+}
+
+impl Nats {
+    pub(crate) fn client(endpoint: impl Into<Arc<NatsEndpoint>>, guard: AddressGuard) -> Arc<dyn Broker> {
+        let client = NatsClient::new(endpoint.into(), guard);
+        Arc::new(Self { collector: NatsCollector::new(client.clone()), client })
+    }
+}
+
+impl Broker for Nats {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities::NATS
+    }
+
+    fn collector(&self) -> Option<&dyn DeadLetterCollector> {
+        Some(&self.collector)
+    }
+
+    /// NATS has no id that outlasts a restart. Callers use this method to test the login, so it connects.
+    fn id(&self) -> BoxFuture<'_, Result<Option<String>, BrokerError>> {
+        Box::pin(async move { Ok(self.client.max_payload().await.map(|_| None)?) })
+    }
+
+    fn user(&self) -> BoxFuture<'_, Result<String, BrokerError>> {
+        Box::pin(async move { self.id().await.map(|_| self.client.endpoint().user()) })
+    }
+
+    fn discover<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<Vec<DiscoveredQueue>, BrokerError>> {
+        Box::pin(discover_queues(&self.collector))
+    }
+
+    fn discover_queue<'a>(
+        &'a self,
+        _: &'a str,
+        name: &'a str,
+    ) -> BoxFuture<'a, Result<Option<DiscoveredQueue>, BrokerError>> {
+        Box::pin(async move { unless_missing(discover_queue(&self.collector, name).await) })
+    }
+
+    fn has_queue<'a>(&'a self, _: &'a str, queue: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
+        Box::pin(async move { Ok(unless_missing(read_activity(&self.collector, queue).await)?.is_some()) })
+    }
+
+    fn count_remaining<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+        _: u64,
+    ) -> BoxFuture<'a, Result<u64, BrokerError>> {
+        Box::pin(async move {
+            let collected = DeadLetterStream::of_queue(&self.collector, queue)?.collect_and_describe().await;
+            Ok(unless_missing(collected)?.map_or(0, |collected| collected.info.state.messages))
+        })
+    }
+
+    fn open<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+        _: OpenOptions<'a>,
+    ) -> BoxFuture<'a, Result<Box<dyn DeadLetterQueue>, BrokerError>> {
+        Box::pin(async move { NatsQueue::open(DeadLetterStream::of_queue(&self.collector, queue)?).await })
+    }
+
+    fn prepare_transfer<'a>(
+        &'a self,
+        settings: &'a RunSettings,
+    ) -> BoxFuture<'a, Result<Arc<dyn Transfer>, ScanError>> {
+        Box::pin(async move {
+            Ok(Arc::new(NatsTransfer::prepare(self.client.clone(), settings).await?) as Arc<dyn Transfer>)
+        })
+    }
+
+    fn open_writer<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+        _: &'a str,
+    ) -> BoxFuture<'a, Result<Box<dyn QueueWriter>, BrokerError>> {
+        Box::pin(async move {
+            let stream = DeadLetterStream::of_queue(&self.collector, queue)?;
+            Ok(Box::new(NatsWriter::open(stream).await?) as Box<dyn QueueWriter>)
+        })
+    }
+
+    fn lock<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+        _: OpenOptions<'a>,
+    ) -> BoxFuture<'a, Result<Box<dyn QueueLock>, BrokerError>> {
+        Box::pin(
+            async move { without_lock(DeadLetterStream::of_queue(&self.collector, queue)?, open_room).await },
+        )
+    }
+}
+
+impl QueueObserver for Nats {
+    fn count_messages<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<Option<u64>, BrokerError>> {
+        Box::pin(
+            async move { Ok(discover_queue(&self.collector, queue).await?.messages.map(i64::unsigned_abs)) },
+        )
+    }
+
+    fn read_activity<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<ClientActivity, BrokerError>> {
+        Box::pin(read_activity(&self.collector, queue))
+    }
+}

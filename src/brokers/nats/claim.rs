@@ -1,0 +1,155 @@
+//! The right to delete dead letters, which one replay has at a time.
+//!
+//! A claim is a consumer of the dead-letter stream that receives nothing. It therefore fits into a full stream, never
+//! counts as a dead letter, and ends with its stream. The server creates it for only one replay, and deletes it after
+//! [`CLAIM_LEASE`] without a renewal. Its start time is random and immutable, so only its holder can renew it.
+
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use tokio::runtime::Handle;
+use tokio::time::{Instant, sleep};
+
+use super::client::NatsError;
+use super::dead_letters::DeadLetterStream;
+use crate::brokers::interface::{BrokerError, ScanError};
+use crate::brokers::log_session::{CLAIM_LEASE, POLL_INTERVAL};
+use crate::replay::nats::{ConsumerInfo, NatsTime};
+
+const CONSUMER: &str = "redrive-replay";
+const TOKEN_KEY: &str = "redrive.dev/claim";
+const REPLAY_KEY: &str = "redrive.dev/replay";
+
+/// Dropping it releases the claim in the background, so that the successor of a cancelled worker need not wait.
+pub(super) struct StreamClaim {
+    holder: ClaimHolder,
+    renewals: AtomicU32,
+}
+
+#[derive(Clone)]
+struct ClaimHolder {
+    stream: DeadLetterStream,
+    token: String,
+    /// The replay and its user, which a waiting replay reports.
+    replay: String,
+}
+
+impl StreamClaim {
+    /// After `wait`, it gives up as soon as it sees that the holder is alive.
+    pub(super) async fn take(
+        stream: &DeadLetterStream,
+        replay: &str,
+        wait: Duration,
+    ) -> Result<Self, ScanError> {
+        let random = getrandom::u64().map_err(|error| ScanError::Failed(error.to_string()))?;
+        let holder = ClaimHolder {
+            stream: stream.clone(),
+            // 60 bits give a time in the past.
+            token: NatsTime(random >> 4).to_string(),
+            replay: format!("{replay} of {}", stream.client.endpoint().user()),
+        };
+        let claim = Self { holder, renewals: AtomicU32::default() };
+        let deadline = Instant::now() + wait;
+        let mut seen = None;
+        loop {
+            let current = claim.holder.find_or_create().await?;
+            if claim.holder.owns(&current) {
+                return Ok(claim);
+            }
+            let is_renewed = seen.is_some_and(|seen| seen != current.config);
+            // A consumer of this name that Redrive has not created may never expire.
+            if Instant::now() >= if is_renewed { deadline } else { deadline + CLAIM_LEASE * 2 } {
+                return Err(claim.holder.to_held_error(&current).into());
+            }
+            seen = Some(current.config);
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    pub(super) async fn renew(&self) -> Result<(), BrokerError> {
+        let renewals = self.renewals.fetch_add(1, Ordering::Relaxed) + 1;
+        let Err(error) = self.holder.write("update", renewals).await else { return Ok(()) };
+        self.check().await.and(Err(error.into()))
+    }
+
+    /// Proves that no other replay has taken over, and that the stream was not recreated.
+    pub(super) async fn check(&self) -> Result<(), BrokerError> {
+        match self.holder.find().await? {
+            Some(current) if self.holder.owns(&current) => Ok(()),
+            Some(current) => Err(self.holder.to_held_error(&current)),
+            None => Err(BrokerError::NotFound {
+                action: format!("keep the claim on the queue {:?}", self.holder.stream.consumer.queue()),
+                reason: "it has expired, or the queue was deleted".to_owned(),
+            }),
+        }
+    }
+
+    pub(super) async fn release(&self) -> Result<(), BrokerError> {
+        self.holder.clone().release().await
+    }
+}
+
+impl Drop for StreamClaim {
+    fn drop(&mut self) {
+        if let Ok(runtime) = Handle::try_current() {
+            runtime.spawn(self.holder.clone().release());
+        }
+    }
+}
+
+impl ClaimHolder {
+    fn owns(&self, claim: &ConsumerInfo) -> bool {
+        claim.config.metadata.get(TOKEN_KEY) == Some(&self.token)
+    }
+
+    async fn find(&self) -> Result<Option<ConsumerInfo>, BrokerError> {
+        Ok(self.stream.client.consumer_info(&self.stream.name, CONSUMER).await?)
+    }
+
+    async fn find_or_create(&self) -> Result<ConsumerInfo, BrokerError> {
+        if let Some(current) = self.find().await? {
+            return Ok(current);
+        }
+        match self.write("create", 0).await {
+            Ok(created) => Ok(created),
+            // Another replay may have been faster.
+            Err(error) => self.find().await?.ok_or(error.into()),
+        }
+    }
+
+    /// The server restarts its timer when the threshold changes, so each renewal adds a nanosecond.
+    async fn write(&self, action: &str, renewals: u32) -> Result<ConsumerInfo, NatsError> {
+        let DeadLetterStream { client, consumer, name, .. } = &self.stream;
+        let config = json!({
+            "durable_name": CONSUMER,
+            "ack_policy": "explicit",
+            "filter_subject": consumer.own_subject("claim"),
+            "deliver_policy": "by_start_time",
+            "opt_start_time": self.token,
+            "inactive_threshold": CLAIM_LEASE.as_nanos() + u128::from(renewals),
+            "metadata": {TOKEN_KEY: self.token, REPLAY_KEY: self.replay},
+        });
+        let request = json!({"stream_name": name, "action": action, "config": config});
+        let purpose = format!("claim the queue {:?} for this replay", consumer.queue());
+        client.call(&purpose, &format!("CONSUMER.CREATE.{name}.{CONSUMER}"), &request).await
+    }
+
+    async fn release(self) -> Result<(), BrokerError> {
+        if self.find().await?.is_some_and(|current| self.owns(&current)) {
+            let api = format!("CONSUMER.DELETE.{}.{CONSUMER}", self.stream.name);
+            self.stream.client.call::<Value>("release the claim", &api, &Value::Null).await?;
+        }
+        Ok(())
+    }
+
+    fn to_held_error(&self, current: &ConsumerInfo) -> BrokerError {
+        let holder = match current.config.metadata.get(REPLAY_KEY) {
+            Some(replay) => format!("the replay {:?}", format!("{replay:.200}")),
+            None => format!("the consumer {CONSUMER:?} of the stream {:?}", self.stream.name),
+        };
+        BrokerError::InUse {
+            action: format!("take over the queue {:?} from {holder}", self.stream.consumer.queue()),
+        }
+    }
+}

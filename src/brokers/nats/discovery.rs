@@ -1,0 +1,116 @@
+//! Lists the dead-letter queues, and the application's durable consumers.
+
+use futures::{StreamExt, TryStreamExt, stream};
+
+use super::client::{NatsClient, NatsErrorKind};
+use super::collector::NatsCollector;
+use super::dead_letters::DeadLetterStream;
+use crate::brokers::interface::{BrokerError, ClientActivity, DiscoveredQueue, unless_missing};
+use crate::replay::nats::desired::{OWNER_KEY, QUEUE_KEY};
+use crate::replay::nats::{ConsumerInfo, ConsumerName, StreamInfo};
+
+/// The lookup of a dead-letter queue collects its failures, which holds a batch of messages.
+const PARALLEL_LOOKUPS: usize = 4;
+
+pub(super) async fn discover_queues(collector: &NatsCollector) -> Result<Vec<DiscoveredQueue>, BrokerError> {
+    let lookups =
+        stream::iter(collector.client.list_streams(None).await?).map(|info| discover_in(collector, info));
+    let mut queues = lookups.buffer_unordered(PARALLEL_LOOKUPS).try_concat().await?;
+    queues.sort_by(|one, other| one.name.cmp(&other.name));
+    Ok(queues)
+}
+
+/// It needs no permission to list streams.
+pub(super) async fn discover_queue(
+    collector: &NatsCollector,
+    name: &str,
+) -> Result<DiscoveredQueue, BrokerError> {
+    match ConsumerName::from_work_queue(name) {
+        Ok(consumer) => Ok(to_work_queue(&consumer, &describe_consumer(&collector.client, &consumer).await?)),
+        Err(_) => discover_dead_letters(&DeadLetterStream::of_queue(collector, name)?).await,
+    }
+}
+
+/// It collects nothing. NATS has no counter of handled messages, so `acknowledged` never advances.
+pub(super) async fn read_activity(
+    collector: &NatsCollector,
+    name: &str,
+) -> Result<ClientActivity, BrokerError> {
+    let Ok(consumer) = ConsumerName::from_work_queue(name) else {
+        let ready = DeadLetterStream::of_queue(collector, name)?.describe().await?.state.messages;
+        return Ok(ClientActivity { ready, ..ClientActivity::default() });
+    };
+    let info = describe_consumer(&collector.client, &consumer).await?;
+    Ok(ClientActivity {
+        ready: info.num_pending,
+        held: info.num_ack_pending,
+        delivered: info.delivered.consumer_seq,
+        ..ClientActivity::default()
+    })
+}
+
+async fn describe_consumer(client: &NatsClient, name: &ConsumerName) -> Result<ConsumerInfo, BrokerError> {
+    client.consumer_info(name.stream(), name.consumer()).await?.ok_or_else(|| BrokerError::NotFound {
+        action: format!("find the consumer {:?} of the stream {:?}", name.consumer(), name.stream()),
+        reason: "it does not exist".to_owned(),
+    })
+}
+
+async fn discover_in(
+    collector: &NatsCollector,
+    info: StreamInfo,
+) -> Result<Vec<DiscoveredQueue>, BrokerError> {
+    if !info.config.metadata.contains_key(OWNER_KEY) {
+        return discover_consumers(&collector.client, &info).await;
+    }
+    let queue = info.config.metadata.get(QUEUE_KEY);
+    let stream = queue.and_then(|queue| DeadLetterStream::of_queue(collector, queue).ok());
+    let Some(stream) = stream.filter(|stream| stream.name == info.config.name) else { return Ok(Vec::new()) };
+    match discover_dead_letters(&stream).await {
+        Err(BrokerError::Forbidden { .. }) => Ok(vec![to_uncounted(&stream)]),
+        queue => Ok(Vec::from_iter(unless_missing(queue)?)),
+    }
+}
+
+/// Leaves out the consumers that the user may not list.
+async fn discover_consumers(
+    client: &NatsClient,
+    info: &StreamInfo,
+) -> Result<Vec<DiscoveredQueue>, BrokerError> {
+    let consumers = match client.list_consumers(&info.config.name).await {
+        Err(error) if matches!(error.kind, NatsErrorKind::Forbidden | NatsErrorKind::StreamNotFound) => {
+            Vec::new()
+        }
+        consumers => consumers?,
+    };
+    let is_listed = |one: &&ConsumerInfo| {
+        !one.config.durable_name.is_empty() && !one.config.metadata.contains_key(OWNER_KEY)
+    };
+    let to_queue =
+        |one: &ConsumerInfo| Some(to_work_queue(&ConsumerName::new(&one.stream_name, &one.name).ok()?, one));
+    Ok(consumers.iter().filter(is_listed).filter_map(to_queue).collect())
+}
+
+async fn discover_dead_letters(stream: &DeadLetterStream) -> Result<DiscoveredQueue, BrokerError> {
+    let collected = stream.collect_and_describe().await?;
+    Ok(DiscoveredQueue {
+        messages: collected.depth().map(u64::cast_signed),
+        has_pipeline: collected.owner().is_some(),
+        capacity: collected.usage().capacity(),
+        ..to_uncounted(stream)
+    })
+}
+
+fn to_uncounted(stream: &DeadLetterStream) -> DiscoveredQueue {
+    DiscoveredQueue {
+        name: stream.consumer.queue(),
+        is_dead_letter_queue: true,
+        routes: stream.routes(),
+        ..DiscoveredQueue::default()
+    }
+}
+
+fn to_work_queue(name: &ConsumerName, info: &ConsumerInfo) -> DiscoveredQueue {
+    let messages = info.num_pending.saturating_add(info.num_ack_pending).try_into().ok();
+    DiscoveredQueue { name: name.work_queue(), messages, ..DiscoveredQueue::default() }
+}

@@ -1,0 +1,116 @@
+//! Claims, counts and deletions on a real server.
+
+use serde_json::json;
+
+use super::*;
+use crate::internal_tests::harness::{BrokerFixture, NatsFixture, orders};
+use crate::internal_tests::nats::NatsTrio;
+
+const DLQ_STREAM: &str = NatsFixture::DLQ_STREAM;
+
+fn new_session(fixture: &NatsFixture, replay: &str) -> NatsSession {
+    let client = NatsClient::for_test(&fixture.nats.url());
+    let stream = DeadLetterStream::of_queue(&NatsCollector::new(client), fixture.dlq_name()).unwrap();
+    NatsSession::new(NatsSessionSetup { stream, replay: replay.to_owned(), replay_subject: None })
+}
+
+async fn deliver(session: &NatsSession, claim: &StreamClaim, count: usize) -> Vec<StreamEntry> {
+    let mut reader = None;
+    let mut entries = Vec::new();
+    while entries.len() < count {
+        let batch = session.deliver(claim, &mut reader, count - entries.len()).await.unwrap();
+        entries.extend(batch.into_iter().map(|(entry, _)| entry));
+    }
+    entries
+}
+
+async fn delete_directly(fixture: &NatsFixture, sequence: u64) {
+    fixture
+        .nats
+        .api(&format!("STREAM.MSG.DELETE.{DLQ_STREAM}"), json!({"seq": sequence, "no_erase": true}))
+        .await;
+}
+
+/// Returns only if it does not get the claim.
+async fn hold_claim(session: NatsSession) -> ScanError {
+    match session.take_claim(Duration::ZERO).await {
+        Err(error) => error,
+        Ok(claim) => loop {
+            claim.renew().await.unwrap();
+            sleep(POLL_INTERVAL).await;
+        },
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_of_two_simultaneous_claims_on_three_nodes_is_refused_with_the_holders_name() {
+    let trio = NatsTrio::start().await;
+    let fixture = NatsFixture::declare(trio.nodes[0].clone(), 3).await;
+
+    let (error, holder) = tokio::select! {
+        error = hold_claim(new_session(&fixture, "shop/first")) => (error, "shop/second"),
+        error = hold_claim(new_session(&fixture, "shop/second")) => (error, "shop/first"),
+    };
+
+    assert!(error.to_string().contains(holder), "{error}");
+    assert_eq!(fixture.nats.count(DLQ_STREAM).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn silent_claim_on_a_full_queue_expires_and_its_holder_can_change_nothing() {
+    let fixture = NatsFixture::new().await;
+    fixture.dead_letter(orders(0..3)).await;
+    fixture.nats.update_stream(DLQ_STREAM, json!({"max_msgs": 3})).await;
+    let frozen = new_session(&fixture, "frozen");
+    let expired = frozen.take_claim(Duration::ZERO).await.unwrap();
+    let entries = deliver(&frozen, &expired, 3).await;
+
+    let current = new_session(&fixture, "successor").take_claim(Duration::ZERO).await.unwrap();
+
+    assert!(matches!(expired.renew().await, Err(BrokerError::InUse { .. })));
+    frozen.settle(&expired, entries).await.unwrap_err();
+    expired.release().await.unwrap();
+    current.renew().await.unwrap();
+    assert_eq!(fixture.nats.count(DLQ_STREAM).await, 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn recreated_queue_keeps_its_messages_even_if_the_claim_was_checked_before() {
+    let fixture = NatsFixture::new().await;
+    fixture.dead_letter(orders(0..3)).await;
+    let session = new_session(&fixture, "replay");
+    let claim = session.take_claim(Duration::ZERO).await.unwrap();
+    let entries = deliver(&session, &claim, 3).await;
+    let config = fixture.nats.stream_info(DLQ_STREAM).await["config"].take();
+    fixture.nats.delete_stream(DLQ_STREAM).await;
+    fixture.nats.create_stream(DLQ_STREAM, config).await;
+    fixture.dead_letter(orders(3..8)).await;
+
+    entries[0].delete(&session.setup.stream).await.unwrap();
+    session.settle(&claim, entries).await.unwrap_err();
+
+    assert!(session.deliver(&claim, &mut None, 1).await.is_err());
+    assert_eq!(fixture.nats.count(DLQ_STREAM).await, 5);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn pass_skips_gaps_and_does_not_end_early_if_another_client_deletes_its_messages() {
+    let fixture = NatsFixture::new().await;
+    fixture.dead_letter(orders(0..300)).await;
+    let kept = [2, 3, 5, 200, 299];
+    for sequence in (1..=300).filter(|sequence| !kept.contains(sequence)) {
+        delete_directly(&fixture, sequence).await;
+    }
+    let session = new_session(&fixture, "replay");
+    let claim = session.take_claim(Duration::ZERO).await.unwrap();
+
+    let mut entries = deliver(&session, &claim, 4).await;
+    delete_directly(&fixture, 3).await;
+    assert_eq!(session.count_ready(None).await.unwrap(), 1);
+    entries.extend(deliver(&session, &claim, 1).await);
+
+    assert_eq!(Vec::from_iter(entries.iter().map(|entry| entry.sequence)), kept);
+    assert_eq!(session.count_ready(None).await.unwrap(), 0);
+    session.forget_deliveries();
+    assert_eq!(session.count_ready(None).await.unwrap(), 4);
+}

@@ -1,0 +1,99 @@
+//! Publishes a replayed message to the application's stream, and checks the answer.
+
+use std::sync::Arc;
+
+use futures::FutureExt;
+use futures::future::ready;
+
+use super::NatsSessionSetup;
+use crate::brokers::interface::{BrokerError, PendingPublish, ScanError};
+use crate::brokers::log_session::{LogAnswer, PendingAnswer};
+use crate::brokers::nats::client::{NatsError, NatsErrorKind, PublishAck};
+use crate::brokers::nats::dead_letters::DeadLetterStream;
+use crate::replay::message::Outgoing;
+use crate::replay::nats::NewStreamMessage;
+
+pub(super) async fn start_publish(
+    setup: &NatsSessionSetup,
+    pending: Arc<PendingPublish>,
+) -> Result<PendingAnswer, BrokerError> {
+    let DeadLetterStream { client, consumer, .. } = &setup.stream;
+    let Outgoing { routing_key, properties, body, .. } = &pending.message;
+    let reject = |why| Ok(ready(Ok(LogAnswer::Rejected(why))).boxed());
+    if pending.is_original || *routing_key != consumer.work_queue() {
+        return reject(format!("{routing_key:?} is not the consumer of this queue"));
+    }
+    let max_bytes = client.max_payload().await?;
+    let subject = setup.replay_subject.as_deref();
+    let message = match NewStreamMessage::replayed(properties, body.clone(), subject, max_bytes) {
+        Ok(message) => message,
+        Err(why) => return reject(why.to_string()),
+    };
+    let answer = client.start_publish(&message).await.unwrap_or_else(|error| ready(Err(error)).boxed());
+    let stream = consumer.stream().to_owned();
+    Ok(answer.map(move |answer| check_answer(answer, &stream, pending)).boxed())
+}
+
+fn check_answer(
+    answer: Result<PublishAck, NatsError>,
+    stream: &str,
+    pending: Arc<PendingPublish>,
+) -> Result<LogAnswer, ScanError> {
+    match answer {
+        Ok(ack) if ack.stream != stream => Err(ScanError::Failed(format!(
+            "the stream {:?} has stored a replayed message instead of {stream:?}, and the dead letter is kept: correct \
+             the subjects of both streams, and make a new replay",
+            ack.stream
+        ))),
+        // A replicated stream knows an id before it has stored the message.
+        Ok(PublishAck { duplicate: true, sequence: 0, .. }) => Ok(LogAnswer::Deferred(pending)),
+        // Each dead letter has its own id, so a duplicate means that an earlier attempt has arrived.
+        Ok(_) => Ok(LogAnswer::Stored),
+        Err(NatsError { kind, error }) => match kind {
+            NatsErrorKind::Full | NatsErrorKind::NoResponders | NatsErrorKind::Unavailable => {
+                Ok(LogAnswer::Deferred(pending))
+            }
+            NatsErrorKind::TooLarge | NatsErrorKind::Invalid | NatsErrorKind::Refused => {
+                Ok(LogAnswer::Rejected(error.to_string()))
+            }
+            _ => Err(error.into()),
+        },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::AtomicBool;
+
+    use super::*;
+    use crate::replay::message::Properties;
+
+    #[rstest::rstest]
+    #[case::stored("ORDERS", 7, false, true)]
+    #[case::stored_by_an_earlier_attempt("ORDERS", 7, true, true)]
+    #[case::earlier_attempt_in_flight("ORDERS", 0, true, false)]
+    #[case::other_stream("AUDIT", 7, false, false)]
+    fn only_a_sequence_in_the_consumers_stream_confirms_a_message(
+        #[case] stream: &str,
+        #[case] sequence: u64,
+        #[case] duplicate: bool,
+        #[case] is_confirmed: bool,
+    ) {
+        let message = Outgoing {
+            exchange: String::new(),
+            routing_key: String::new(),
+            properties: Properties::default(),
+            body: Vec::new(),
+        };
+        let pending = PendingPublish {
+            message,
+            replay_id: String::new(),
+            original: None,
+            is_original: false,
+            is_kept: AtomicBool::default(),
+        };
+        let ack = PublishAck { stream: stream.to_owned(), sequence, duplicate };
+        let answer = check_answer(Ok(ack), "ORDERS", Arc::new(pending));
+        assert_eq!(matches!(answer, Ok(LogAnswer::Stored)), is_confirmed);
+    }
+}

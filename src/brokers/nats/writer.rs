@@ -1,0 +1,93 @@
+//! Appends the messages of a restore to a dead-letter queue.
+
+use futures::future::{BoxFuture, join_all};
+
+use super::client::{NatsError, NatsErrorKind, PendingAck};
+use super::dead_letters::DeadLetterStream;
+use crate::brokers::interface::{
+    AppendedMessage, BatchReceipt, BrokerError, ContentRefusal, QueueWriteError, QueueWriter, WriteOutcome,
+};
+use crate::replay::message::Message;
+use crate::replay::nats::{NatsView, NewStreamMessage, StreamState};
+
+type FailedWrite = (WriteOutcome, QueueWriteError);
+
+pub(super) struct NatsWriter {
+    stream: DeadLetterStream,
+    /// The stream before the restore.
+    state: StreamState,
+    max_bytes: usize,
+    user: String,
+}
+
+impl NatsWriter {
+    pub(super) async fn open(stream: DeadLetterStream) -> Result<Self, BrokerError> {
+        let info = stream.describe().await?;
+        let max_msg_size = usize::try_from(info.config.max_msg_size).ok().filter(|limit| *limit > 0);
+        let max_bytes = stream.client.max_payload().await?.min(max_msg_size.unwrap_or(usize::MAX));
+        Ok(Self { state: info.state, max_bytes, user: stream.client.endpoint().user(), stream })
+    }
+
+    fn prepare(&self, message: &AppendedMessage) -> Result<NewStreamMessage, ContentRefusal> {
+        let AppendedMessage { properties, body } = message;
+        Ok(NewStreamMessage::restored(&self.stream.consumer, properties, body.clone(), self.max_bytes)?)
+    }
+
+    async fn start_publish(&self, message: &AppendedMessage) -> Result<PendingAck, QueueWriteError> {
+        let message = self.prepare(message)?;
+        Ok(self.stream.client.start_publish(&message).await.map_err(BrokerError::from)?)
+    }
+
+    async fn confirm(&self, pending: PendingAck) -> Result<(), FailedWrite> {
+        let answer = pending.await.map_err(to_failure)?;
+        if answer.stream != self.stream.name || answer.duplicate {
+            return Err((WriteOutcome::Absent, QueueWriteError::Refused));
+        }
+        Ok(())
+    }
+}
+
+fn to_failure(error: NatsError) -> FailedWrite {
+    let may_be_stored = error.kind == NatsErrorKind::Unanswered;
+    let outcome = if may_be_stored { WriteOutcome::InDoubt } else { WriteOutcome::Absent };
+    (outcome, BrokerError::from(error).into())
+}
+
+impl QueueWriter for NatsWriter {
+    fn user(&self) -> &str {
+        &self.user
+    }
+
+    fn check_content(&self, message: &AppendedMessage) -> Result<Option<&'static str>, ContentRefusal> {
+        self.prepare(message).map(|_| None)
+    }
+
+    fn warning(&self, exported: &Message) -> Option<&'static str> {
+        let view = NatsView::of(&exported.properties)?;
+        if view.work_queue != self.stream.consumer.work_queue() {
+            return Some(
+                "the message has failed in another consumer, and a replay would deliver it to this one",
+            );
+        }
+        let StreamState { messages, first_ts, last_ts, .. } = self.state;
+        (messages > 0 && (first_ts..=last_ts).contains(&view.stored_at))
+            .then_some("if the original still waits in this queue, a replay would deliver the message twice")
+    }
+
+    fn append<'a>(&'a mut self, batch: &'a [AppendedMessage]) -> BoxFuture<'a, BatchReceipt> {
+        Box::pin(async move {
+            let mut confirms = Vec::new();
+            let mut refusal = None;
+            for message in batch {
+                match self.start_publish(message).await {
+                    Ok(pending) => confirms.push(self.confirm(pending)),
+                    Err(error) => {
+                        refusal = Some(Err((WriteOutcome::Absent, error)));
+                        break;
+                    }
+                }
+            }
+            BatchReceipt::from_results(batch, join_all(confirms).await.into_iter().chain(refusal))
+        })
+    }
+}

@@ -168,3 +168,19 @@ async fn changes_after_the_start_pause_the_replay_until_they_are_undone() {
     ledger.wait_for_handled(3).await;
     assert_eq!(ledger.handled(), bodies);
 }
+
+#[rstest]
+#[case("REDRIVE_ADVISORIES_ORDERS_billing", json!({"subjects": ["other"]}))]
+#[case("REDRIVE_DLQ_ORDERS_billing", json!({"discard": "old"}))]
+#[tokio::test(flavor = "multi_thread")]
+async fn drift_that_hides_failures_refuses_a_replay_until_it_is_repaired(
+    #[case] stream: &str,
+    #[case] change: Value,
+) {
+    let orders = Orders::create().await;
+    add_dead_letters(&orders, 1).await;
+    orders.nats.update_stream(stream, change).await;
+    orders.replay(&[]).fails().has("has no working DLQ").has(stream);
+    orders.apply(json!({})).succeeds();
+    orders.replay(&[]).succeeds();
+}

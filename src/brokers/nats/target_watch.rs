@@ -13,7 +13,9 @@ use crate::replay::exits::{ExitBuilder, ExitQuery, OutgoingSubjects, TargetExit,
 use crate::replay::message::Outgoing;
 use crate::replay::nats::desired::{REPLAY_SUBJECT_KEY, can_follow};
 use crate::replay::nats::{ConsumerName, StreamInfo};
-use crate::replay::nats_target::{ConsumerTarget, OtherReceiver, StreamContext, list_other_receivers};
+use crate::replay::nats_target::{
+    ConsumerTarget, OtherReceiver, StreamContext, collection_problem, list_other_receivers,
+};
 
 #[derive(Clone)]
 pub(super) enum ConsumerLookup {
@@ -106,9 +108,18 @@ impl NatsTargetReader {
             Err(error @ BrokerError::Forbidden { .. }) => Err(error.to_string()),
             listed => Ok(listed?),
         };
-        let uncollected = match self.count_uncollected().await {
-            Err(BrokerError::Forbidden { .. } | BrokerError::NotFound { .. }) => None,
-            counted => counted?,
+        let advisories = self.client.stream_info(&self.name.advisory_stream()).await?;
+        let problem = dead_letters.as_ref().zip(advisories).and_then(|(dead_letters, advisories)| {
+            collection_problem(&self.name, &dead_letters.config, &advisories.config)
+        });
+        let uncollected = match problem {
+            Some(why) => Err(why),
+            None => match self.count_uncollected().await {
+                Err(error @ (BrokerError::Forbidden { .. } | BrokerError::NotFound { .. })) => {
+                    Err(error.to_string())
+                }
+                counted => Ok(counted?),
+            },
         };
         Ok(StreamContext {
             replay_subject: dead_letters
@@ -136,12 +147,12 @@ impl NatsTargetReader {
         Ok(list_other_receivers(&self.name, &consumers, &streams))
     }
 
-    async fn count_uncollected(&self) -> Result<Option<u64>, BrokerError> {
+    async fn count_uncollected(&self) -> Result<u64, BrokerError> {
         let collector = NatsCollector::new(self.client.clone());
         let queue = self.name.queue();
         collector.collect(&queue).await?;
         let counts = collector.counts(&queue).await?;
-        Ok((counts.gone + counts.uncopyable).complete())
+        Ok((counts.gone + counts.uncopyable).at_least())
     }
 }
 

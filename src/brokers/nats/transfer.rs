@@ -66,7 +66,7 @@ fn observe_consumer(watch: &PolledWatch<NatsTargetReader>, target: &ConsumerTarg
     TargetObservation {
         permit,
         // These messages have failed, but are not among the dead letters.
-        delayed: Some(consumer.num_redelivered + target.context.uncollected.unwrap_or_default()),
+        delayed: Some(consumer.num_redelivered + target.context.uncollected.as_ref().unwrap_or(&0)),
         pending_failure_time: target
             .failure_time()
             .filter(|_| consumer.num_pending + consumer.num_ack_pending > 0),

@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::{ConsumerTarget, to_limit};
 use crate::replay::exits::{ExitBuilder, ExitKind, ExitQuery, OutgoingSubjects, TargetExit, describe_time};
-use crate::replay::nats::desired::{republished_subject, republishes_to_redrive};
-use crate::replay::nats::{ConsumerAckPolicy, StreamConfig, StreamRetention, StreamStorage};
+use crate::replay::nats::desired::{lossy_settings, republished_subject, republishes_to_redrive};
+use crate::replay::nats::{ConsumerAckPolicy, ConsumerName, StreamConfig, StreamRetention, StreamStorage};
 use crate::topology::routes::notes::list_names;
 
 /// Settings without a field in [`StreamConfig`] that permit a replay. Some act only on `Nats-*` headers, which a replay
@@ -43,6 +43,7 @@ impl ConsumerTarget {
             self.check_consumer(query),
             self.check_replay_subject(query),
             self.check_fanout(query, subjects).filter(|_| !allows_fanout),
+            self.check_collection(&stream),
             self.check_termination(&stream),
             max_age.and_then(|age| stream.check_retention(age, self.failure_time(), "messages", "max_age")),
             self.limit_exit(query),
@@ -62,7 +63,7 @@ impl ConsumerTarget {
                 "restore its filter, its stream's subjects and the replaySubject, or make a new replay",
             ));
         }
-        if self.context.uncollected != first.context.uncollected {
+        if self.context.uncollected.is_ok() && self.context.uncollected != first.context.uncollected {
             exits.push(builder.warn("FailuresUnknown", "has failed messages that were not collected", ""));
         }
         exits
@@ -121,6 +122,11 @@ impl ConsumerTarget {
         }
     }
 
+    fn check_collection(&self, builder: &ExitBuilder<'_>) -> Option<TargetExit> {
+        let why = self.context.uncollected.as_ref().err()?;
+        Some(builder.refuse("FailuresDropped", "has no working DLQ for a message that fails again", why))
+    }
+
     fn check_termination(&self, builder: &ExitBuilder<'_>) -> Option<TargetExit> {
         if self.keeps_terminated() {
             return None;
@@ -136,6 +142,25 @@ impl ConsumerTarget {
             builder.refuse("FailuresDropped", "loses a replayed message if the consumer calls term", &repair);
         Some(builder.unless_accepted(exit, ExitKind::Rejection))
     }
+}
+
+/// Why Redrive's own streams would miss a failure, with the remedy. A full DLQ is no reason: a replay makes room in it.
+pub(crate) fn collection_problem(
+    name: &ConsumerName,
+    dead_letters: &StreamConfig,
+    advisories: &StreamConfig,
+) -> Option<String> {
+    let is_captured = |subject: &String| {
+        advisories.captures(subject)
+            || advisories.sources.iter().any(|source| source.filter_subject == *subject)
+    };
+    let streams = [
+        (dead_letters, dead_letters.captures(&name.dead_letter_subjects())),
+        (advisories, name.advisory_subjects().iter().all(is_captured)),
+    ];
+    let (changed, _) =
+        streams.into_iter().find(|(config, captures)| !captures || !lossy_settings(config).is_empty())?;
+    Some(format!("apply the pipeline again, to repair the stream {:?}", changed.name))
 }
 
 fn check_unfit_settings(config: &StreamConfig, builder: &ExitBuilder<'_>) -> Vec<TargetExit> {

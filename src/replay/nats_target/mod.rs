@@ -15,6 +15,7 @@ mod tests;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(crate) use self::exits::collection_problem;
 pub(crate) use self::findings::ConsumerRequest;
 pub(crate) use self::receivers::{OtherReceiver, list_other_receivers};
 use super::exits::{ExitBuilder, ExitQuery};
@@ -38,8 +39,8 @@ pub(crate) struct StreamContext {
     pub(crate) others: Result<Vec<OtherReceiver>, String>,
     /// Whether the stream of `keepTerminated` exists, and can follow this stream.
     pub(crate) has_recent_stream: bool,
-    /// The total of the failed messages that could not be collected, if it is known.
-    pub(crate) uncollected: Option<u64>,
+    /// The total of the failed messages that could not be collected, or why no failure is collected, with the remedy.
+    pub(crate) uncollected: Result<u64, String>,
 }
 
 impl ConsumerTarget {

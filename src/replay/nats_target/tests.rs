@@ -36,7 +36,7 @@ impl Replay {
             max_payload: 1_000,
             others: Ok(Vec::new()),
             has_recent_stream: false,
-            uncollected: Some(0),
+            uncollected: Ok(0),
         };
         let target = ConsumerTarget {
             name: ConsumerName::from_queue("S/c").unwrap(),
@@ -205,4 +205,11 @@ fn client_that_holds_messages_counts_only_while_it_makes_progress() {
     assert!(!now.has_client(&earlier));
     now.consumer.num_ack_pending = 4;
     assert!(now.has_client(&earlier));
+}
+
+#[test]
+fn replay_is_refused_while_failures_are_not_collected() {
+    let mut replay = Replay::new(json!({}), json!({}));
+    replay.context().uncollected = Err("apply the pipeline".to_owned());
+    assert_eq!(replay.problems(), "Error FailuresDropped");
 }

@@ -1,0 +1,145 @@
+//! A dead-letter queue that Redrive declares and fills itself, because the broker only reports failures.
+
+use futures::future::BoxFuture;
+
+use super::error::BrokerError;
+use crate::ops::term::Term;
+use crate::replay::count::Count;
+use crate::replay::plan::preflight::PreflightFinding;
+
+/// Each `queue` is the name of a dead-letter queue. Every method is safe to cancel, and any number of processes may
+/// collect at the same time. Nothing is written after `term` has ended.
+pub(crate) trait DeadLetterCollector: Send + Sync {
+    /// What [`Self::declare`] would change. Writes nothing.
+    fn compare<'a>(&'a self, spec: &'a CollectorSpec)
+    -> BoxFuture<'a, Result<StreamComparison, BrokerError>>;
+
+    /// Creates and repairs the streams, and returns what it has changed.
+    fn declare<'a>(
+        &'a self,
+        spec: &'a CollectorSpec,
+        term: &'a Term,
+    ) -> BoxFuture<'a, Result<StreamComparison, BrokerError>>;
+
+    /// Deletes the streams that have the marker of `owner`.
+    fn delete<'a>(
+        &'a self,
+        queue: &'a str,
+        owner: &'a str,
+        mode: StreamDeletionMode,
+        term: &'a Term,
+    ) -> BoxFuture<'a, Result<StreamDeletion, BrokerError>>;
+
+    /// Collects the failures that the broker has reported so far. Returns why some must wait, such as a full queue.
+    ///
+    /// # Errors
+    /// [`BrokerError::NotFound`] if the streams are not declared.
+    fn collect<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<Option<PreflightFinding>, BrokerError>>;
+
+    /// Collects until the future is dropped, and retries after errors. Each pass reports a result like that of
+    /// [`Self::collect`].
+    fn run<'a>(
+        &'a self,
+        queue: &'a str,
+        term: &'a Term,
+        report: &'a CollectorReport<'a>,
+    ) -> BoxFuture<'a, ()>;
+
+    /// Writes nothing.
+    fn counts<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<CollectorCounts, BrokerError>>;
+
+    /// What the application's stream and consumer can lose, and how to prevent it. Needs no declared streams.
+    fn findings<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<Vec<PreflightFinding>, BrokerError>>;
+}
+
+pub(crate) type CollectorReport<'a> =
+    dyn Fn(Result<Option<PreflightFinding>, BrokerError>) + Send + Sync + 'a;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct CollectorSpec {
+    pub(crate) queue: String,
+    /// The ownership marker: `CLUSTER/NAMESPACE/NAME`.
+    pub(crate) owner: String,
+    pub(crate) keep_terminated: bool,
+    pub(crate) replay_subject: Option<String>,
+    /// The owner whose streams are taken over. A stream without a marker is never changed.
+    pub(crate) previous_owner: Option<String>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct StreamComparison {
+    /// The names of the streams that the pipeline needs.
+    pub(crate) streams: Vec<String>,
+    pub(crate) changes: Vec<StreamChange>,
+    /// Why the streams can't match the spec. The texts change only with the settings.
+    pub(crate) blockers: Vec<PreflightFinding>,
+    /// As [`DeadLetterCollector::findings`], for this spec.
+    pub(crate) findings: Vec<PreflightFinding>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct StreamChange {
+    pub(crate) stream: String,
+    pub(crate) action: StreamAction,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum StreamAction {
+    Create,
+    /// With the names of the settings that differ.
+    Update(Vec<String>),
+    Delete,
+}
+
+impl std::fmt::Display for StreamChange {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let stream = &self.stream;
+        match &self.action {
+            StreamAction::Create => write!(formatter, "create stream {stream}"),
+            StreamAction::Update(settings) => {
+                write!(formatter, "update stream {stream} ({})", settings.join(", "))
+            }
+            StreamAction::Delete => write!(formatter, "delete stream {stream}"),
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct StreamDeletionMode {
+    /// Deletes dead letters too.
+    pub(crate) with_messages: bool,
+    /// Writes nothing.
+    pub(crate) dry_run: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum StreamDeletion {
+    /// The names of the streams; empty if there were none.
+    Deleted(Vec<String>),
+    /// All streams are kept.
+    NotEmpty { dead_letters: u64, waiting_advisories: u64 },
+    /// The stream has another marker, or none. All streams are kept.
+    NotOwned { stream: String, owner: Option<String> },
+}
+
+/// The broker stores the totals, which start when the streams are declared.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct CollectorCounts {
+    /// The depth of the dead-letter queue.
+    pub(crate) dead_letters: u64,
+    /// The total of the messages that were copied to the dead-letter queue.
+    pub(crate) collected: Count,
+    /// The total of the failed messages that had left their stream before they could be copied.
+    pub(crate) gone: Count,
+    /// The total of the failed messages that can't be copied faithfully, and were left in their stream.
+    pub(crate) uncopyable: Count,
+    /// The stream sequences of the latest uncopyable messages.
+    pub(crate) uncopyable_sequences: Vec<u64>,
+    /// The exhausted messages that are in their stream now, and whose advisory was missed. A missed advisory of a
+    /// terminated message leaves no trace.
+    pub(crate) missed: Count,
+    /// The stored advisories that no collector has handled yet, including repeated ones.
+    pub(crate) waiting_advisories: u64,
+    /// When the oldest waiting advisory was stored, in seconds since 1970.
+    pub(crate) waiting_since: Option<u64>,
+}

@@ -1,0 +1,84 @@
+//! Reads the next advisories, without the repeated ones.
+
+use futures::{StreamExt, TryStreamExt};
+
+use super::history::FailureHistory;
+use crate::brokers::interface::BrokerError;
+use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
+use crate::replay::nats::desired::StreamRole;
+use crate::replay::nats::ledger::{AdvisoryCursor, HandledFailures};
+use crate::replay::nats::{Advisory, NatsHeaders, StoredMessage};
+
+/// Limits the advisories of a batch, and the copies that wait for a confirmation.
+pub(super) const MAX_HELD_BYTES: usize = 2 << 20;
+const MAX_REQUESTED_BYTES: usize = 8 << 20;
+const MAX_PARALLEL_READS: usize = 32;
+const MAX_FAILURES: usize = 256;
+/// With this share of `max_payload` for each failure, a batch fits into one ledger entry.
+const ENTRY_BYTES_PER_FAILURE: usize = 256;
+
+/// A message's size is unknown until it arrives.
+pub(super) fn parallel_reads(max_payload: usize) -> usize {
+    (MAX_REQUESTED_BYTES / max_payload.max(1)).clamp(1, MAX_PARALLEL_READS)
+}
+
+pub(super) struct AdvisoryBatch {
+    pub(super) failures: Vec<Advisory>,
+    pub(super) end: AdvisoryCursor,
+    /// Whether an advisory was deleted or is unreadable.
+    pub(super) has_gap: bool,
+}
+
+impl AdvisoryBatch {
+    pub(super) async fn read(
+        streams: PipelineStreams<'_>,
+        snapshot: &StreamsSnapshot,
+        history: &FailureHistory,
+        start: AdvisoryCursor,
+    ) -> Result<Self, BrokerError> {
+        let stream = snapshot.marked(StreamRole::Advisories)?;
+        let source = snapshot.identity();
+        let max_payload = streams.client.max_payload().await?;
+        let max_failures = (max_payload / ENTRY_BYTES_PER_FAILURE).clamp(1, MAX_FAILURES);
+        let reads = (start.sequence + 1..=stream.state.last_seq)
+            .map(|sequence| streams.client.get_message(&stream.config.name, sequence));
+        let mut messages = futures::stream::iter(reads).buffered(parallel_reads(max_payload)).boxed();
+
+        let mut batch = Self { failures: Vec::new(), end: start, has_gap: false };
+        let mut included = HandledFailures::default();
+        let mut bytes = 0;
+        while batch.failures.len() < max_failures
+            && bytes < MAX_HELD_BYTES
+            && let Some(message) = messages.try_next().await?
+        {
+            batch.end.sequence += 1;
+            let Some(message) = message else {
+                batch.has_gap = true;
+                continue;
+            };
+            bytes += message.body.len();
+            let sourced = source_sequence(&message);
+            for line in message.body.split(|byte| *byte == b'\n') {
+                let Some(advisory) = Advisory::parse(line) else {
+                    batch.has_gap = true;
+                    continue;
+                };
+                if advisory.is_of(streams.name)
+                    && sourced.is_none_or(|sequence| batch.end.advance_source(&advisory, sequence))
+                    && !included.contains(&advisory, source)
+                    && !history.contains(&advisory, source)
+                {
+                    included.insert(&advisory);
+                    batch.failures.push(advisory);
+                }
+            }
+        }
+        Ok(batch)
+    }
+}
+
+/// The sequence of an advisory in the other stream that has captured it.
+fn source_sequence(message: &StoredMessage) -> Option<u64> {
+    let headers = NatsHeaders::parse(&message.headers).ok()?;
+    headers.get("Nats-Stream-Source")?.split(' ').nth(1)?.parse().ok()
+}

@@ -1,0 +1,170 @@
+//! Declaring, repairing and deleting streams loses no message, and changes only Redrive's streams.
+
+use rstest::rstest;
+use serde_json::json;
+
+use super::fixture::{ADVISORIES, CollectedStream, DLQ, OWNER, QUEUE, RECENT, to_messages};
+use crate::brokers::interface::{BrokerError, DeadLetterCollector, StreamDeletion, StreamDeletionMode};
+use crate::internal_tests::nats::{Answer, Nats};
+use crate::ops::term::Term;
+
+async fn delete(stream: &CollectedStream) -> StreamDeletion {
+    let mode = StreamDeletionMode { with_messages: false, dry_run: false };
+    stream.collector().delete(QUEUE, &stream.spec.owner, mode, &Term::unlimited()).await.unwrap()
+}
+
+async fn assert_blocked(stream: &CollectedStream, check: &str) {
+    let comparison = stream.declare().await;
+    assert_eq!(Vec::from_iter(comparison.blockers.iter().map(|blocker| blocker.check)), [check]);
+    assert_eq!(comparison.changes, []);
+}
+
+#[tokio::test]
+async fn drift_stops_the_collection_and_its_repair_keeps_messages_and_limits() {
+    let stream = CollectedStream::declared("workqueue", false).await;
+    stream.fail(&["a"], Answer::Nak).await;
+    stream.collect().await;
+    stream.nats.update_stream(DLQ, json!({"discard": "old", "max_msgs": 1, "max_age": 1_u64 << 50})).await;
+    stream.fail(&["b"], Answer::Nak).await;
+    assert_eq!(stream.collect().await, Some("DeadLetterQueueDrift"));
+
+    let planned = stream.collector().compare(&stream.spec).await.unwrap();
+    assert_eq!(planned.changes[0].to_string(), format!("update stream {DLQ} (discard, max_age)"));
+    assert_eq!(stream.declare().await, planned);
+    assert_eq!(stream.collect().await, Some("DeadLetterQueueFull"));
+    assert_eq!(stream.dead_letters().await, ["a"]);
+
+    stream.nats.update_stream(DLQ, json!({"sealed": true})).await;
+    assert_blocked(&stream, "ImmutableSetting").await;
+}
+
+#[tokio::test]
+async fn streams_of_another_owner_change_only_in_a_takeover() {
+    let mut stream = CollectedStream::declared("limits", false).await;
+    stream.spec.owner = "cluster/shop/other".to_owned();
+    assert_blocked(&stream, "NotOwned").await;
+    assert!(matches!(delete(&stream).await, StreamDeletion::NotOwned { .. }));
+
+    stream.spec.previous_owner = Some(OWNER.to_owned());
+    assert_eq!(stream.declare().await.changes.len(), 3);
+    stream.nats.update_stream(DLQ, json!({"metadata": null})).await;
+    assert_blocked(&stream, "NotOwned").await;
+}
+
+#[tokio::test]
+async fn nothing_is_declared_after_the_term_or_for_an_unfit_consumer() {
+    let stream = CollectedStream::undeclared(Nats::start().await, json!({})).await;
+    let term = Term::unlimited();
+    term.end();
+    assert!(matches!(stream.collector().declare(&stream.spec, &term).await, Err(BrokerError::TermOver)));
+    stream.nats.delete_consumer("S", "c").await;
+    assert_blocked(&stream, "SourceNotFound").await;
+    stream.nats.create_consumer("S", "c", json!({"ack_policy": "all"})).await;
+    assert_blocked(&stream, "AckPolicy").await;
+    assert_eq!(stream.nats.stream_names().await, ["S"]);
+}
+
+#[rstest]
+#[tokio::test]
+async fn existing_capture_supplies_new_advisories_once(#[values("*", "MSG_TERMINATED")] kind: &str) {
+    let stream = CollectedStream::undeclared(Nats::start().await, json!({})).await;
+    let subject = format!("$JS.EVENT.ADVISORY.CONSUMER.{kind}.S.c");
+    stream.nats.create_stream("EVENTS", json!({"subjects": [subject]})).await;
+    stream.nats.fail("S", "c", &to_messages(&["earlier"]), Answer::term("")).await;
+    stream.nats.wait_for_count("EVENTS", 1).await;
+    stream.declare().await;
+    assert_eq!(stream.declare().await.changes, []);
+    stream.fail(&["a"], Answer::term("")).await;
+    stream.fail(&["b"], Answer::Nak).await;
+    stream.collect().await;
+    assert_eq!(stream.dead_letters().await, ["a", "b"]);
+
+    stream.nats.delete_stream("EVENTS").await;
+    assert_eq!(stream.declare().await.changes[0].stream, ADVISORIES);
+    stream.fail(&["c"], Answer::term("")).await;
+    stream.collect().await;
+    assert_eq!(stream.totals().await, [3, 0, 0]);
+}
+
+#[tokio::test]
+async fn work_queue_that_captures_the_advisories_is_refused() {
+    let stream = CollectedStream::undeclared(Nats::start().await, json!({})).await;
+    let config = json!({"subjects": ["$JS.EVENT.ADVISORY.>"], "retention": "workqueue"});
+    stream.nats.create_stream("EVENTS", config).await;
+    assert_blocked(&stream, "AdvisoriesCaptured").await;
+}
+
+#[tokio::test]
+async fn mirror_cannot_read_a_source_that_is_recreated_as_a_work_queue() {
+    let stream = CollectedStream::declared("interest", true).await;
+    stream.fail(&["a"], Answer::term("")).await;
+    stream.nats.wait_for_count(RECENT, 1).await;
+    let consumer = stream.nats.consumer_info("S", RECENT).await["config"].take();
+    stream.nats.delete_stream("S").await;
+    stream.create_source(json!({"retention": "workqueue"})).await;
+    stream.nats.publish(&to_messages(&["live", "live"])).await;
+
+    assert_eq!(stream.nats.stream_info(RECENT).await["config"]["mirror"]["consumer"]["name"], RECENT);
+    let request = json!({"stream_name": "S", "config": consumer});
+    let refusal = stream.nats.try_api(&format!("CONSUMER.CREATE.S.{RECENT}"), request).await.unwrap_err();
+    assert!(refusal.to_string().contains("must be deliver all"), "{refusal}");
+    assert_eq!((stream.nats.count("S").await, stream.nats.count(RECENT).await), (2, 1));
+
+    stream.declare().await;
+    assert_eq!(stream.dead_letters().await, ["a"]);
+    assert_eq!(stream.nats.stream_info(RECENT).await["config"]["subjects"], json!(["redrive.recent.S.>"]));
+}
+
+#[tokio::test]
+async fn interrupted_deletion_collects_first_and_waits_for_an_empty_queue() {
+    let stream = CollectedStream::declared("workqueue", true).await;
+    stream.nats.update_stream(DLQ, json!({"subjects": ["redrive.closed.S.c"]})).await;
+    stream.fail(&["a"], Answer::Nak).await;
+    assert_eq!(delete(&stream).await, StreamDeletion::NotEmpty { dead_letters: 1, waiting_advisories: 0 });
+
+    stream.purge(DLQ).await;
+    stream.nats.delete_consumer("S", "c").await;
+    assert!(matches!(delete(&stream).await, StreamDeletion::Deleted(names) if names.len() == 4));
+    assert_eq!(stream.nats.stream_names().await, ["S"]);
+    assert_eq!(delete(&stream).await, StreamDeletion::Deleted(Vec::new()));
+}
+
+#[tokio::test]
+async fn dead_letter_that_is_confirmed_during_a_deletion_is_kept() {
+    let stream = CollectedStream::declared("limits", false).await;
+    for round_trips in 0..40 {
+        let publish = async {
+            for _ in 0..round_trips {
+                stream.nats.count("S").await;
+            }
+            let pending = stream.nats.jetstream.publish("redrive.dlq.S.c.failed.in.a", "a".into()).await;
+            pending.unwrap().await.is_ok()
+        };
+        let (deletion, is_confirmed) = tokio::join!(delete(&stream), publish);
+        assert_eq!(matches!(deletion, StreamDeletion::NotEmpty { .. }), is_confirmed);
+        assert_eq!(stream.declare().await.changes.is_empty(), is_confirmed);
+        stream.purge(DLQ).await;
+    }
+}
+
+#[tokio::test]
+async fn deleted_consumer_of_a_mirror_is_reported_and_repaired() {
+    let stream = CollectedStream::declared("interest", true).await;
+    stream.nats.delete_consumer("S", RECENT).await;
+    assert_eq!(stream.collector().findings(QUEUE).await.unwrap()[0].check, "TerminatedMessagesLost");
+    stream.declare().await;
+    stream.fail(&["a"], Answer::term("")).await;
+    stream.collect().await;
+    assert_eq!(stream.dead_letters().await, ["a"]);
+}
+
+#[tokio::test]
+async fn removed_mirror_is_collected_first_and_holds_no_later_message() {
+    let mut stream = CollectedStream::declared("interest", true).await;
+    stream.fail(&["a"], Answer::term("")).await;
+    stream.spec.keep_terminated = false;
+    assert_eq!(stream.declare().await.changes[0].to_string(), format!("delete stream {RECENT}"));
+    assert_eq!(stream.dead_letters().await, ["a"]);
+    stream.nats.fail("S", "c", &to_messages(&["handled"]), Answer::Ack).await;
+    stream.nats.wait_for_count("S", 0).await;
+}

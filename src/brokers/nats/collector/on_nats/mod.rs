@@ -1,0 +1,5 @@
+//! The collector and its streams on a real server.
+
+mod collection;
+mod declaration;
+mod fixture;

@@ -1,0 +1,115 @@
+//! Deletes a pipeline's streams. The server has no conditional delete, so the DLQ is closed before its last count.
+
+use super::declaration::write_change;
+use super::snapshot::{PipelineStreams, StreamsSnapshot};
+use crate::brokers::interface::{BrokerError, StreamAction, StreamDeletion, StreamDeletionMode};
+use crate::brokers::nats::client::NatsErrorKind;
+use crate::replay::nats::desired::StreamRole;
+use crate::replay::nats::{NatsHeaders, NewStreamMessage, StreamConfig};
+
+/// The DLQ is last, so that an interrupted deletion stays visible.
+const DELETION_ORDER: [StreamRole; 4] =
+    [StreamRole::Advisories, StreamRole::Recent, StreamRole::Ledger, StreamRole::DeadLetters];
+
+/// The caller has checked the ownership markers.
+pub(crate) async fn delete_streams(
+    streams: PipelineStreams<'_>,
+    mode: StreamDeletionMode,
+) -> Result<StreamDeletion, BrokerError> {
+    let snapshot = streams.read().await?;
+    if !mode.with_messages {
+        let refusal = match snapshot.stream(StreamRole::DeadLetters) {
+            Some(queue) if !mode.dry_run => close_if_empty(streams, &snapshot, &queue.config).await?,
+            _ => check_empty(&snapshot),
+        };
+        if let Some(refusal) = refusal {
+            return Ok(refusal);
+        }
+    }
+    let mut deleted = Vec::new();
+    for role in DELETION_ORDER {
+        let Some(stream) = snapshot.stream(role) else { continue };
+        if !mode.dry_run {
+            write_change(streams, &StreamAction::Delete, &stream.config).await?;
+        }
+        deleted.push(stream.config.name.clone());
+    }
+    Ok(StreamDeletion::Deleted(deleted))
+}
+
+fn check_empty(snapshot: &StreamsSnapshot) -> Option<StreamDeletion> {
+    let dead_letters = snapshot.stream(StreamRole::DeadLetters).map_or(0, |queue| queue.state.messages);
+    let has_originals = snapshot.source.is_some() || snapshot.stream(StreamRole::Recent).is_some();
+    let waiting_advisories = if has_originals { snapshot.waiting_advisories() } else { 0 };
+    (dead_letters + waiting_advisories > 0)
+        .then_some(StreamDeletion::NotEmpty { dead_letters, waiting_advisories })
+}
+
+async fn close_if_empty(
+    streams: PipelineStreams<'_>,
+    snapshot: &StreamsSnapshot,
+    config: &StreamConfig,
+) -> Result<Option<StreamDeletion>, BrokerError> {
+    if let Some(refusal) = check_empty(snapshot) {
+        return Ok(Some(refusal));
+    }
+    let refusal = close_and_count(streams, config).await;
+    if !matches!(refusal, Ok(None)) {
+        set_subject(streams, config, streams.name.dead_letter_subjects()).await?;
+    }
+    refusal
+}
+
+async fn close_and_count(
+    streams: PipelineStreams<'_>,
+    config: &StreamConfig,
+) -> Result<Option<StreamDeletion>, BrokerError> {
+    let subject = closed_subject(streams);
+    let in_use = || BrokerError::InUse { action: format!("delete stream {}", config.name) };
+    set_subject(streams, config, subject.clone()).await?;
+
+    // Two writes without an effect wait for the messages that the stream has already received: a refused message
+    // passes its input queue, and an empty purge its replication log.
+    let mut headers = NatsHeaders::default();
+    headers.push("Nats-Expected-Stream", "none").map_err(|_| in_use())?;
+    let refused = NewStreamMessage { subject: subject.clone(), headers, body: Vec::new() };
+    match streams.writer()?.publish(&refused).await {
+        Err(error) if error.kind != NatsErrorKind::WrongStream => return Err(error.into()),
+        _ => streams.writer()?.purge(&config.name, &subject, None).await?,
+    };
+
+    let snapshot = streams.read().await?;
+    if snapshot.stream(StreamRole::DeadLetters).is_some_and(|queue| queue.config.subjects != [subject]) {
+        return Err(in_use());
+    }
+    Ok(check_empty(&snapshot))
+}
+
+/// Opens a DLQ that an interrupted deletion has left closed, if it is no longer empty.
+pub(crate) async fn reopen(
+    streams: PipelineStreams<'_>,
+    snapshot: &StreamsSnapshot,
+) -> Result<(), BrokerError> {
+    match snapshot.stream(StreamRole::DeadLetters) {
+        Some(queue)
+            if queue.config.subjects == [closed_subject(streams)] && check_empty(snapshot).is_some() =>
+        {
+            set_subject(streams, &queue.config, streams.name.dead_letter_subjects()).await
+        }
+        _ => Ok(()),
+    }
+}
+
+fn closed_subject(streams: PipelineStreams<'_>) -> String {
+    streams.name.own_subject("closed")
+}
+
+async fn set_subject(
+    streams: PipelineStreams<'_>,
+    config: &StreamConfig,
+    subject: String,
+) -> Result<(), BrokerError> {
+    let config = StreamConfig { subjects: vec![subject], ..config.clone() };
+    streams.writer()?.update_stream(&config.name, &config).await?;
+    Ok(())
+}

@@ -1,0 +1,241 @@
+//! The streams that Redrive declares for one consumer.
+//!
+//! A desired configuration starts from the existing one, so an administrator's placement, compression and size limits
+//! are kept. No repair lowers a limit of a stream with dead letters or advisories, because the server would delete
+//! messages to meet it.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::names::ConsumerName;
+use super::settings::{
+    ConsumerConfig, StreamConfig, StreamDiscard, StreamInfo, StreamRetention, StreamSource, StreamStorage,
+};
+
+/// The ownership marker, in the metadata of each stream.
+pub(crate) const OWNER_KEY: &str = "redrive.dev/owner";
+pub(crate) const QUEUE_KEY: &str = "redrive.dev/queue";
+/// Only in the metadata of the DLQ.
+pub(crate) const REPLAY_SUBJECT_KEY: &str = "redrive.dev/replay-subject";
+
+/// How long the DLQ refuses a second copy of a dead letter that was deleted in the meantime.
+pub(crate) const DUPLICATE_WINDOW: Duration = Duration::from_secs(120);
+/// A repeated advisory is recognised for this number of ledger entries.
+pub(crate) const LEDGER_ENTRIES: u16 = 2048;
+const RECENT_AGE: Duration = Duration::from_secs(3600);
+/// The server's minimum. The application's stream has already decided which messages are duplicates.
+const RECENT_DUPLICATE_WINDOW: Duration = Duration::from_millis(100);
+const UNLIMITED: i64 = -1;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum StreamRole {
+    Ledger,
+    DeadLetters,
+    Advisories,
+    /// The last hour of the application's messages, for `keepTerminated`.
+    Recent,
+}
+
+impl StreamRole {
+    /// In the order of creation. A ledger that is newer than its DLQ has therefore lost its totals.
+    pub(crate) const ALL: [Self; 4] = [Self::Ledger, Self::DeadLetters, Self::Advisories, Self::Recent];
+
+    pub(crate) fn stream(self, name: &ConsumerName) -> String {
+        match self {
+            Self::Ledger => name.own_stream("LEDGER"),
+            Self::DeadLetters => name.dead_letter_stream(),
+            Self::Advisories => name.advisory_stream(),
+            Self::Recent => name.recent_stream(),
+        }
+    }
+}
+
+pub(crate) fn stream_names(name: &ConsumerName, keep_terminated: bool) -> Vec<String> {
+    let roles = StreamRole::ALL.into_iter().filter(|role| keep_terminated || *role != StreamRole::Recent);
+    roles.map(|role| role.stream(name)).collect()
+}
+
+pub(crate) fn ledger_subject(name: &ConsumerName) -> String {
+    name.own_subject("ledger")
+}
+
+/// The subject on which collectors add advisories to the advisory stream.
+pub(crate) fn forwarding_subject(name: &ConsumerName) -> String {
+    name.own_subject("advisories")
+}
+
+/// The subject to which a work queue republishes. It omits the consumer, because a stream has only one `republish`.
+pub(crate) fn republished_subject(name: &ConsumerName, subject: &str) -> String {
+    format!("redrive.recent.{}.{subject}", name.stream())
+}
+
+pub(crate) fn republishes_to_redrive(name: &ConsumerName, source: &StreamConfig) -> bool {
+    source.republish.as_ref().is_some_and(|mapping| {
+        matches!(mapping.src.as_str(), "" | ">")
+            && mapping.dest == republished_subject(name, ">")
+            && !mapping.headers_only
+    })
+}
+
+pub(crate) struct DesiredStreams<'a> {
+    pub(crate) name: &'a ConsumerName,
+    pub(crate) owner: &'a str,
+    pub(crate) replay_subject: Option<&'a str>,
+    pub(crate) source: &'a StreamInfo,
+    pub(crate) consumer: &'a ConsumerConfig,
+    /// Other streams that capture advisories of the consumer. The server allows one stream for each subject.
+    pub(crate) capturing: &'a [StreamInfo],
+}
+
+impl DesiredStreams<'_> {
+    pub(crate) fn config(&self, role: StreamRole, existing: Option<&StreamConfig>) -> StreamConfig {
+        let mut config = existing.cloned().unwrap_or_else(|| self.new_config(role));
+        remove_lossy_settings(&mut config);
+        config.num_replicas = config.num_replicas.max(self.source.config.num_replicas);
+        config.metadata.insert(OWNER_KEY.to_owned(), self.owner.to_owned());
+        config.metadata.insert(QUEUE_KEY.to_owned(), self.name.queue());
+        let earlier_sources = std::mem::take(&mut config.sources);
+        match role {
+            StreamRole::Ledger => {
+                config.subjects = vec![ledger_subject(self.name)];
+                config.discard = StreamDiscard::Old;
+                config.max_msgs = LEDGER_ENTRIES.into();
+            }
+            StreamRole::DeadLetters => {
+                config.subjects = vec![self.name.dead_letter_subjects()];
+                config.duplicate_window = config.duplicate_window.max(to_nanos(DUPLICATE_WINDOW));
+                match self.replay_subject {
+                    Some(subject) => {
+                        config.metadata.insert(REPLAY_SUBJECT_KEY.to_owned(), subject.to_owned())
+                    }
+                    None => config.metadata.remove(REPLAY_SUBJECT_KEY),
+                };
+            }
+            StreamRole::Advisories => self.capture_advisories(&mut config, &earlier_sources),
+            StreamRole::Recent => self.capture_recent_messages(&mut config, existing),
+        }
+        config
+    }
+
+    fn new_config(&self, role: StreamRole) -> StreamConfig {
+        let mut config = StreamConfig {
+            name: role.stream(self.name),
+            storage: StreamStorage::File,
+            ..StreamConfig::default()
+        };
+        if let Some(placement) = self.source.config.other.get("placement") {
+            config.other.insert("placement".to_owned(), placement.clone());
+        }
+        config
+    }
+
+    fn capture_advisories(&self, config: &mut StreamConfig, earlier_sources: &[StreamSource]) {
+        config.subjects = vec![forwarding_subject(self.name)];
+        for subject in self.name.advisory_subjects() {
+            let Some(other) = self.capturing.iter().find(|other| other.config.captures(&subject)) else {
+                config.subjects.push(subject);
+                continue;
+            };
+            let name = other.config.name.clone();
+            let earlier =
+                earlier_sources.iter().find(|source| source.name == name && source.filter_subject == subject);
+            config.sources.push(earlier.cloned().unwrap_or_else(|| {
+                let mut source = StreamSource { name, filter_subject: subject, ..StreamSource::default() };
+                // Another tool may have handled the earlier failures.
+                source.other.insert("opt_start_time".to_owned(), json!(other.ts));
+                source
+            }));
+        }
+    }
+
+    fn capture_recent_messages(&self, config: &mut StreamConfig, existing: Option<&StreamConfig>) {
+        config.discard = StreamDiscard::Old;
+        config.max_age = existing.map_or(0, |existing| existing.max_age).max(to_nanos(RECENT_AGE));
+        if self.source.config.retention == StreamRetention::Interest {
+            let mut mirror = StreamSource { name: self.name.stream().to_owned(), ..StreamSource::default() };
+            let consumer = json!({"name": config.name, "deliver_subject": mirror_subject(self.name)});
+            mirror.other.insert("consumer".to_owned(), consumer);
+            config.mirror = Some(mirror);
+            return;
+        }
+        // The filters of a work queue's consumers never overlap, so each consumer can have its own stream.
+        let mut filters = self.consumer.filters();
+        if filters.is_empty() {
+            filters.push(">");
+        }
+        config.subjects = filters.into_iter().map(|filter| republished_subject(self.name, filter)).collect();
+        config.duplicate_window = to_nanos(RECENT_DUPLICATE_WINDOW);
+        config.allow_msg_ttl |= self.source.config.allow_msg_ttl;
+    }
+}
+
+fn to_nanos(duration: Duration) -> i64 {
+    i64::try_from(duration.as_nanos()).unwrap_or(i64::MAX)
+}
+
+fn remove_lossy_settings(config: &mut StreamConfig) {
+    config.retention = StreamRetention::Limits;
+    config.discard = StreamDiscard::New;
+    config.max_age = 0;
+    config.max_msgs_per_subject = UNLIMITED;
+    config.max_msg_size = UNLIMITED;
+    config.discard_new_per_subject = false;
+    config.no_ack = false;
+    config.allow_rollup_hdrs = false;
+    config.subject_transform = None;
+}
+
+/// The settings with which a DLQ could drop a copy, or refuse it although it has room.
+pub(crate) fn lossy_settings(config: &StreamConfig) -> Vec<String> {
+    let mut safe = config.clone();
+    remove_lossy_settings(&mut safe);
+    differing_settings(config, &safe)
+}
+
+pub(crate) fn differing_settings(existing: &StreamConfig, desired: &StreamConfig) -> Vec<String> {
+    let (existing, desired) = (json!(existing), json!(desired));
+    let objects = existing.as_object().into_iter().chain(desired.as_object());
+    let settings: BTreeSet<&String> = objects.flat_map(|object| object.keys()).collect();
+    settings.into_iter().filter(|setting| existing.get(setting) != desired.get(setting)).cloned().collect()
+}
+
+/// A harmful setting that the server can't undo.
+pub(crate) fn immutable_setting(config: &StreamConfig) -> Option<&'static str> {
+    let settings = [
+        (config.sealed, "sealed"),
+        (config.deny_delete, "deny_delete"),
+        (config.deny_purge, "deny_purge"),
+        (config.retention == StreamRetention::WorkQueue, "workqueue retention"),
+        (config.storage == StreamStorage::Memory, "memory storage"),
+    ];
+    settings.into_iter().find_map(|(is_set, setting)| is_set.then_some(setting))
+}
+
+/// Whether the stream of recent messages can follow this source. A mirror can't follow a recreated stream.
+pub(crate) fn can_follow(recent: &StreamInfo, source: &StreamInfo) -> bool {
+    match source.config.retention {
+        StreamRetention::Limits => false,
+        StreamRetention::Interest => recent.config.mirror.is_some() && recent.created >= source.created,
+        StreamRetention::WorkQueue => recent.config.mirror.is_none(),
+    }
+}
+
+fn mirror_subject(name: &ConsumerName) -> String {
+    name.own_subject("mirror")
+}
+
+/// The configuration of the consumer that feeds a mirror.
+pub(crate) fn mirror_consumer(name: &ConsumerName, mirror: &StreamConfig) -> Value {
+    json!({
+        "durable_name": mirror.name,
+        "deliver_subject": mirror_subject(name),
+        "ack_policy": "flow_control",
+        // This delivers all messages, but a work queue refuses it.
+        "deliver_policy": "by_start_sequence",
+        "opt_start_seq": 1,
+        "inactive_threshold": to_nanos(RECENT_AGE),
+        "metadata": {OWNER_KEY: mirror.metadata.get(OWNER_KEY)},
+    })
+}

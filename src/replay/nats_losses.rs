@@ -1,0 +1,160 @@
+//! What an application's stream and consumer can lose before the collector has copied it.
+
+use super::nats::desired::{republished_subject, republishes_to_redrive};
+use super::nats::{
+    ConsumerAckPolicy, ConsumerConfig, ConsumerName, StreamConfig, StreamDiscard, StreamRetention,
+    StreamStorage,
+};
+use crate::replay::plan::preflight::PreflightFinding;
+
+/// The server's default, in nanoseconds.
+const DEFAULT_ACK_WAIT: i64 = 30_000_000_000;
+
+/// The texts depend only on settings, so they are fit for conditions.
+pub(crate) fn loss_findings(
+    name: &ConsumerName,
+    stream: &StreamConfig,
+    consumer: &ConsumerConfig,
+    keep_terminated: bool,
+) -> Vec<PreflightFinding> {
+    let findings = [
+        check_ack_policy(name, consumer),
+        check_terminated(name, stream, keep_terminated),
+        check_deliveries(name, consumer),
+        check_backoff(name, consumer),
+        check_limits(name, stream),
+    ];
+    findings.into_iter().flatten().collect()
+}
+
+pub(crate) fn check_ack_policy(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<PreflightFinding> {
+    (consumer.ack_policy != ConsumerAckPolicy::Explicit).then(|| {
+        let message = format!(
+            "consumer {name} does not acknowledge single messages: recreate it with ack_policy explicit"
+        );
+        PreflightFinding::error("AckPolicy", message)
+    })
+}
+
+fn check_terminated(
+    name: &ConsumerName,
+    config: &StreamConfig,
+    keep_terminated: bool,
+) -> Option<PreflightFinding> {
+    let stream = name.stream();
+    let loss = format!("stream {stream} deletes a terminated message before Redrive can copy it");
+    let republish = format!("make the stream republish \">\" to \"{}\"", republished_subject(name, ">"));
+    let lost = |remedy: &str| {
+        let message = format!("{loss}: use nak instead of term, or {remedy}");
+        PreflightFinding::warning("TerminatedMessagesLost", message)
+    };
+    Some(match (&config.retention, keep_terminated) {
+        (StreamRetention::Limits, false) => return None,
+        (StreamRetention::Limits, true) => PreflightFinding::info(
+            "KeepTerminatedUnneeded",
+            format!("stream {stream} keeps terminated messages itself, so keepTerminated adds no stream"),
+        ),
+        (StreamRetention::Interest, false) => lost("set keepTerminated"),
+        (StreamRetention::WorkQueue, false) => lost(&format!("set keepTerminated and {republish}")),
+        (StreamRetention::WorkQueue, true) if !republishes_to_redrive(name, config) => {
+            PreflightFinding::warning("RepublishMissing", format!("{loss}: for keepTerminated, {republish}"))
+        }
+        (retention, true) => {
+            let mut message =
+                "keepTerminated saves a message that is collected within an hour of its publication"
+                    .to_owned();
+            if *retention == StreamRetention::WorkQueue {
+                message.push_str(", unless it has a Nats-Expected-* or Nats-Rollup header");
+            }
+            PreflightFinding::info("TerminatedMessagesKept", message)
+        }
+    })
+}
+
+fn check_deliveries(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<PreflightFinding> {
+    (consumer.max_deliver <= 0).then(|| {
+        let message = format!(
+            "consumer {name} redelivers without limit, so only terminated messages become dead letters: set max_deliver"
+        );
+        PreflightFinding::warning("UnlimitedDeliveries", message)
+    })
+}
+
+fn check_backoff(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<PreflightFinding> {
+    let first = consumer.backoff.first().filter(|first| **first < DEFAULT_ACK_WAIT)?;
+    let message = format!(
+        "the first backoff of consumer {name} replaces its ack_wait, so a handler that takes over {} ms runs twice: \
+         make it longer than the slowest handler",
+        first / 1_000_000
+    );
+    Some(PreflightFinding::warning("ShortBackOff", message))
+}
+
+fn check_limits(name: &ConsumerName, config: &StreamConfig) -> Option<PreflightFinding> {
+    let evicts = config.discard == StreamDiscard::Old;
+    let settings = [
+        (config.max_age > 0, "max_age"),
+        (evicts && config.max_msgs > 0, "max_msgs"),
+        (evicts && config.max_bytes > 0, "max_bytes"),
+        (config.max_msgs_per_subject > 0 && !config.discard_new_per_subject, "max_msgs_per_subject"),
+        (config.allow_msg_ttl, "allow_msg_ttl"),
+        (config.allow_rollup_hdrs, "allow_rollup_hdrs"),
+        (config.storage == StreamStorage::Memory, "memory storage"),
+    ];
+    let active: Vec<&str> =
+        settings.into_iter().filter_map(|(is_set, setting)| is_set.then_some(setting)).collect();
+    (!active.is_empty()).then(|| {
+        let message = format!(
+            "stream {} can delete a message before it is delivered or collected ({}): leave room for the longest outage",
+            name.stream(),
+            active.join(", ")
+        );
+        PreflightFinding::info("StreamLimits", message)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+    use serde_json::{Value, from_value, json};
+
+    use super::*;
+
+    fn checks(stream: Value, consumer: Value, keep_terminated: bool) -> Vec<&'static str> {
+        let name = ConsumerName::from_queue("S/c").unwrap();
+        let findings = loss_findings(
+            &name,
+            &from_value(stream).unwrap(),
+            &from_value(consumer).unwrap(),
+            keep_terminated,
+        );
+        findings.iter().map(|finding| finding.check).collect()
+    }
+
+    fn republishing(dest: &str, headers_only: bool) -> Value {
+        json!({"retention": "workqueue", "republish": {"src": ">", "dest": dest, "headers_only": headers_only}})
+    }
+
+    #[rstest]
+    #[case(json!({"max_msgs": 5, "discard": "new"}), false, None)]
+    #[case(json!({"max_msgs": 5, "discard": "old"}), false, Some("StreamLimits"))]
+    #[case(json!({"retention": "interest"}), false, Some("TerminatedMessagesLost"))]
+    #[case(json!({"retention": "workqueue"}), false, Some("TerminatedMessagesLost"))]
+    #[case(republishing("other.>", false), true, Some("RepublishMissing"))]
+    #[case(republishing("redrive.recent.S.>", true), true, Some("RepublishMissing"))]
+    #[case(republishing("redrive.recent.S.>", false), true, Some("TerminatedMessagesKept"))]
+    fn stream_that_can_lose_messages_is_reported(
+        #[case] stream: Value,
+        #[case] keep_terminated: bool,
+        #[case] expected: Option<&str>,
+    ) {
+        let consumer = json!({"ack_policy": "explicit", "max_deliver": 3});
+        assert_eq!(checks(stream, consumer, keep_terminated), Vec::from_iter(expected));
+    }
+
+    #[test]
+    fn each_mistake_of_a_consumer_is_reported() {
+        let consumer = json!({"ack_policy": "all", "max_deliver": -1, "backoff": [1_000_000_000]});
+        assert_eq!(checks(json!({}), consumer, false), ["AckPolicy", "UnlimitedDeliveries", "ShortBackOff"]);
+    }
+}

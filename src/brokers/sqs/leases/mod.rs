@@ -136,7 +136,7 @@ impl Leases {
         if self.end.is_cancelled() || self.renewal_refusal.get().is_some() {
             return Err(self.lapse_error());
         }
-        let messages = lock(&self.spool).take(max).map_err(|_| self.lapse_error())?;
+        let messages = self.take_spooled(max)?;
         if !messages.is_empty() {
             return Ok(PollResult { messages, is_empty: false, may_hide_others: false });
         }
@@ -158,6 +158,16 @@ impl Leases {
         lock(&self.spool).add(&messages);
         self.delete_batch(moved).await?;
         Ok(PollResult { messages, is_empty, may_hide_others: batch.may_hide_others })
+    }
+
+    /// An error ends the pass, and the next one receives the messages again.
+    fn take_spooled(&self, max: usize) -> Result<Vec<ReceivedMessage>, BrokerError> {
+        let messages = lock(&self.spool).take(max).map_err(|error| {
+            tracing::warn!(%error, "the messages of the plan can't be read from their temporary file");
+            self.lapse_error()
+        })?;
+        let are_held = messages.iter().all(|message| self.has_time_to_move(IdHash::of(&message.id)));
+        if are_held { Ok(messages) } else { Err(self.lapse_error()) }
     }
 
     /// Deletes moved messages. Succeeds only if each delete is known to have had a valid receipt.

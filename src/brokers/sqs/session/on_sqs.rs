@@ -10,7 +10,7 @@ use super::sender::{BatchSender, PublishRequest, SendResult};
 use crate::brokers::interface::PendingPublish;
 use crate::brokers::sqs::client::SqsClient;
 use crate::brokers::sqs::endpoint::SqsEndpoint;
-use crate::brokers::sqs::leases::{IdHash, LEASE, Leases, MovedIds};
+use crate::brokers::sqs::leases::{IdHash, LEASE, Leases, MessageSpool, MovedIds};
 use crate::brokers::sqs::reader::{ReadStep, Reader};
 use crate::brokers::sqs::target_watch::TargetWatch;
 use crate::internal_tests::patience::eventually;
@@ -109,6 +109,18 @@ async fn lapsed_lease_permits_no_send_and_proves_no_delete() {
 
     assert_eq!(held.sqs.count_requests("SendMessageBatch").await, 0);
     assert_eq!(held.sqs.count_requests("ChangeMessageVisibilityBatch").await, 0);
+}
+
+#[tokio::test]
+async fn spooled_message_is_not_delivered_after_its_lease_has_lapsed() {
+    let held = Held::create().await;
+    held.leases.set_spool(MessageSpool::create(&std::env::temp_dir()));
+    held.sqs.send("dlq", &[TestMessage::new("two")]).await;
+    assert_eq!(held.leases.poll(1).await.unwrap().unwrap().messages.len(), 1);
+    assert!(held.leases.rewind().await);
+    advance(LEASE).await;
+
+    assert!(held.leases.poll(1).await.unwrap().is_err());
 }
 
 #[tokio::test]

@@ -65,9 +65,11 @@ words! {
         /// Only on Kafka. False while the dead-letter topic is missing or can lose records, and Unknown where its
         /// settings can't be read.
         DeadLetterTopicHealthy,
-        /// Only on SQS. False while the dead-letter queue is missing or a setting endangers failed messages, and Unknown
-        /// if the work queue dead-letters to another queue.
+        /// Only on SQS and NATS. False while the dead-letter queue is missing or a setting endangers failed messages, and
+        /// Unknown if the work queue dead-letters to another queue.
         DeadLetterQueueHealthy,
+        /// Only on NATS. False while failed messages don't reach the dead-letter queue.
+        CollectorHealthy,
     }
 }
 
@@ -168,6 +170,18 @@ words! {
         NoRetries,
         /// The dead-letter queue keeps messages no longer than the work queue.
         RetentionTooShort,
+        /// The application's stream or consumer doesn't exist.
+        ConsumerNotFound,
+        /// The stream deletes a terminated message before it can be collected.
+        TerminatedMessagesLost,
+        /// The consumer has no limit of deliveries, so only terminated messages become dead letters.
+        UnlimitedDeliveries,
+        /// The consumer's first backoff is so short that slow handlers run twice.
+        ShortBackOff,
+        /// The collector fails, or does not keep up.
+        CollectorStuck,
+        /// Messages have used up their deliveries, and their advisories never arrived.
+        MessagesMissed,
     }
 }
 

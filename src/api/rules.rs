@@ -88,7 +88,13 @@ pub(crate) const EXTERNAL_DLQ: [(&str, &str); 5] = [
 
 // The Secret may change: the operator identifies the broker by its id, and writes nothing to another one. `clusterRef`
 // may not: the operator identifies a cluster by its UID, which can't tell a recreated cluster from a different one.
-const PIPELINE_IMMUTABLE: [(&str, &str); 10] = [
+const PIPELINE_IMMUTABLE: [(&str, &str); 11] = [
+    (
+        "has(self.broker.nats) == has(oldSelf.broker.nats) && (!has(self.broker.nats) || \
+         self.broker.nats.stream == oldSelf.broker.nats.stream && \
+         self.broker.nats.consumer == oldSelf.broker.nats.consumer)",
+        "broker.nats can't be added or removed, and its stream and consumer are immutable: create a new RetryPipeline",
+    ),
     (
         "has(self.broker.sqs) == has(oldSelf.broker.sqs) && (!has(self.broker.sqs) || \
          self.broker.sqs.region == oldSelf.broker.sqs.region)",

@@ -73,7 +73,7 @@ pub(super) struct ControllerArguments {
     release_after: Duration,
 
     /// How long a queue may hold dead letters without passing one on, before the pipeline reports
-    /// DeadLettersStuck.
+    /// DeadLettersStuck. On NATS, how long an advisory may wait before it reports CollectorStuck.
     #[arg(long, value_name = "DURATION", env = "REDRIVE_STUCK_AFTER", default_value = "5m", value_parser = Duration::from_str)]
     stuck_after: Duration,
 

@@ -17,6 +17,7 @@ use crate::api::BreakerMode;
 use crate::api::annotations::ALLOW_RECREATE;
 use crate::api::rules::PRESET_NEEDS_QUEUE;
 use crate::api::{GROUP, RetryPipelineSpec, VERSION};
+use crate::brokers::interface::Capabilities;
 use crate::topology::names;
 use crate::topology::spec::Identity;
 use crate::topology::validate::{self, Pipeline};
@@ -100,9 +101,24 @@ impl Manifest {
     pub(super) fn refuse_without_topology(&self, feature: &str) -> Option<ManifestProblem> {
         let words = (!self.spec.broker.has_topology()).then_some(self.spec.broker.capabilities().words)?;
         Some(self.problem(format!(
-            "{feature} works only with RabbitMQ, and the pipeline {:?} is on {}: leave it out. `redrive plan -f FILE` prints the {}s that it needs",
-            self.name, words.product, words.queue
+            "{feature} does not apply to the pipeline {:?}, which is on {}: leave it out. `redrive plan -f FILE` prints what it needs",
+            self.name, words.product
         )))
+    }
+
+    pub(super) fn has_collector(&self) -> bool {
+        self.spec.broker.capabilities().has_collector
+    }
+
+    /// The refusal of a pipeline that is not on the product of `--broker`.
+    pub(super) fn refuse_other_product(&self, given: Capabilities) -> Option<ManifestProblem> {
+        let own = self.spec.broker.capabilities();
+        (own != given).then(|| {
+            self.problem(format!(
+                "the pipeline {:?} is on {}, and --broker names {}: leave it out, or name its broker",
+                self.name, own.words.product, given.words.product
+            ))
+        })
     }
 
     /// Validates the spec and returns the pipeline with this identity.
@@ -284,7 +300,7 @@ fn pipeline(
     let written = spec.clone();
     match serde_json::from_value::<RetryPipelineSpec>(spec) {
         Ok(spec) => {
-            for violation in [spec.kafka_violations(&written), spec.sqs_violations(&written)].concat() {
+            for violation in spec.broker_violations(&written) {
                 problems.push(place.at(&format!("spec.{}", violation.field), &violation.message));
             }
             if written["deadLetter"]["parkingLot"] == false && spec.preset_needs_parking_lot() {
@@ -299,7 +315,10 @@ fn pipeline(
                 consent,
                 spec,
             };
-            problems.extend(beyond_the_schema(place, &manifest, &problems));
+            // Invalid names of a stream or consumer would be reported again, as fields that the file does not have.
+            if problems.is_empty() || written["source"]["queue"].is_object() {
+                problems.extend(beyond_the_schema(place, &manifest, &problems));
+            }
             if problems.is_empty() { Ok(manifest) } else { Err(problems) }
         }
         Err(error) => {

@@ -34,6 +34,11 @@ pub(super) fn check_spec(spec: &mut Value) -> Vec<SchemaMismatch> {
     drop_nulls(spec);
     let mut check = SchemaCheck { path: vec![Segment::Key("spec".to_owned())], found: Vec::new() };
     check.value(spec, &SPEC);
+    // The CRD requires this field with a CEL rule.
+    if spec["source"].is_object() && spec["source"]["queue"].is_null() && spec["broker"]["nats"].is_null() {
+        check.path.extend(["source", "queue"].map(|key| Segment::Key(key.to_owned())));
+        check.add("is missing");
+    }
     check.found
 }
 
@@ -257,7 +262,7 @@ mod tests {
             "spec.retry.mode: \"broker\" is none of Broker, Application, Native, None",
             "spec.retry.delays[1]: is the number 7 instead of text",
             "spec.retry.delays[3]: a duration of zero has no meaning here: write 1ms or more",
-            "spec.broker: set exactly one of clusterRef, kafka, secretRef, sqs",
+            "spec.broker: set exactly one of clusterRef, kafka, nats, secretRef, sqs",
         ] {
             assert!(found.iter().any(|line| line == wanted), "{wanted} is not among {found:#?}");
         }
@@ -273,7 +278,9 @@ mod tests {
         spec["broker"]["vhost"] = json!("shop");
         assert_eq!(
             found(spec),
-            ["spec.broker.vhost: is not a known field: the fields are clusterRef, kafka, secretRef, sqs"]
+            [
+                "spec.broker.vhost: is not a known field: the fields are clusterRef, kafka, nats, secretRef, sqs"
+            ]
         );
     }
 }

@@ -12,6 +12,7 @@ mod broker_budget;
 mod broker_events;
 mod claims;
 mod cluster_watch;
+mod collector_tasks;
 pub(crate) mod consumer_verdicts;
 mod crds;
 mod delivery_counts;
@@ -109,6 +110,7 @@ pub(crate) struct Context {
     pub(crate) clusters: Arc<rabbitmq_cluster::Clusters>,
     pub(crate) vhosts: vhost::VhostWorkers,
     pub(crate) pipeline_clients: pipeline_clients::PipelineClients,
+    pub(crate) collector_tasks: collector_tasks::CollectorTasks,
     pub(crate) claims: Arc<claims::QueueClaims>,
     pub(crate) broker_events: Arc<BrokerEvents>,
     pub(crate) event_sources: broker_events::EventSources,
@@ -299,6 +301,7 @@ fn context(
         namespaces: (!settings.namespaces.is_empty()).then_some(listed),
     };
     let pipeline_clients = pipeline_clients::PipelineClients::new(guard.clone(), term.clone());
+    let collector_tasks = collector_tasks::CollectorTasks::new(term.clone(), shutdown.clone());
     let vhosts = vhost::VhostWorkers::new(vhost::VhostWorkerContext {
         guard,
         broker_events: broker_events.clone(),
@@ -315,6 +318,7 @@ fn context(
         clusters,
         vhosts,
         pipeline_clients,
+        collector_tasks,
         claims,
         broker_events,
         event_sources: broker_events::EventSources::default(),

@@ -59,6 +59,9 @@ impl SecretError {
             Self::NotFound { name, .. } if spec.broker.sqs().is_some() => {
                 Self::NotFound { name, keys: "the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" }
             }
+            Self::NotFound { name, .. } if spec.broker.nats().is_some() => {
+                Self::NotFound { name, keys: "the key url" }
+            }
             Self::Invalid { name, source } => Self::Invalid { name, source: source.for_pipeline(spec) },
             other => other,
         }

@@ -2,6 +2,7 @@
 
 pub(crate) mod aws_role;
 pub(crate) mod cluster_id;
+pub(crate) mod collector_spec;
 pub(crate) mod connection_secret;
 pub(crate) mod rabbitmq_cluster;
 pub(crate) mod replay;

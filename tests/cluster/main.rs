@@ -57,6 +57,8 @@ mod metrics;
 mod migrations;
 mod migrations_kill;
 mod names;
+#[cfg(feature = "nats")]
+mod nats_pipeline;
 mod odd_messages;
 mod operator_roles;
 mod operator_start;

@@ -23,7 +23,7 @@ impl World {
         self.metrics.written(MetricsFormat::OpenMetrics).unwrap()
     }
 
-    async fn until_scraped(&self, what: &str) -> String {
+    pub(crate) async fn until_scraped(&self, what: &str) -> String {
         let family = what.split('{').next().unwrap();
         eventually(&format!("a scrape shows {what}"), async || {
             let text = self.scrape();
@@ -140,6 +140,8 @@ fn shows_what_is_documented(text: &str) {
     let missing: Vec<_> = documented
         .iter()
         .filter(|name| !ours.contains(*name) && !COUNTED_ELSEWHERE.contains(&name.as_str()))
+        // The tests of pipelines on NATS scrape these.
+        .filter(|name| !name.starts_with("redrive_collector_"))
         .collect();
     assert!(missing.is_empty(), "documented and not there: {missing:?}\n{text}");
     let unknown: Vec<_> = ours.difference(&documented).collect();

@@ -3,19 +3,19 @@ case: no broker
 base: pipeline
 manifest: {spec: {broker: {secretRef: null}}}
 refused:
-  - 'spec.broker: set exactly one of clusterRef, kafka, secretRef, sqs'
+  - 'spec.broker: set exactly one of clusterRef, kafka, nats, secretRef, sqs'
 ---
 case: two brokers
 base: pipeline
 manifest: {spec: {broker: {clusterRef: {name: rmq}}}}
 refused:
-  - 'spec.broker: set exactly one of clusterRef, kafka, secretRef, sqs'
+  - 'spec.broker: set exactly one of clusterRef, kafka, nats, secretRef, sqs'
 ---
 case: a broker nobody knows
 base: pipeline
 manifest: {spec: {broker: {secretRef: null, uri: "http://rabbit:15672"}}}
 refused:
-  - 'spec.broker: set exactly one of clusterRef, kafka, secretRef, sqs'
+  - 'spec.broker: set exactly one of clusterRef, kafka, nats, secretRef, sqs'
 ---
 case: settings in two places
 base: pipeline

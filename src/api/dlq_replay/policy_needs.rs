@@ -15,7 +15,7 @@ impl DlqReplaySpec {
         let rate = self.pace.as_ref().and_then(|pace| pace.messages_per_second);
         needs.extend(rate.filter(|rate| *rate <= 100_000).map(PolicyNeed::Rate));
         needs.extend(self.select.as_ref().is_some_and(Selection::reads_bodies).then_some(PolicyNeed::Bodies));
-        if let Some(edit) = self.edit() {
+        if let Some(edit) = self.edit().filter(|_| pipeline.spec.broker.keeps_originals()) {
             needs.push(PolicyNeed::Edit);
             needs.extend(edit.patch.is_some().then_some(PolicyNeed::Bodies));
             needs.extend(self.reads_parking_lot(pipeline).then_some(PolicyNeed::OriginalsQueue));

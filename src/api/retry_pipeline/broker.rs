@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::super::conditions::PipelineCondition;
 use super::super::schema;
-use super::{ClusterRef, KafkaBroker, RetryPipelineSpec, SecretRef, SqsBroker};
+use super::{ClusterRef, KafkaBroker, NatsBroker, RetryPipelineSpec, SecretRef, SqsBroker};
 use crate::replay::capabilities::Capabilities;
 use crate::topology::rights::UsedName;
 
@@ -25,6 +25,9 @@ pub enum Broker {
     /// Amazon SQS. source.queue.name is then the work queue, or a Lambda function as function:NAME, and deadLetter.name
     /// its dead-letter queue. Both need ownership External.
     Sqs(SqsBroker),
+    /// A consumer on NATS JetStream, for which Redrive declares and fills a dead-letter queue. source then has only
+    /// ownership External.
+    Nats(NatsBroker),
 }
 
 impl Broker {
@@ -36,8 +39,8 @@ impl Broker {
                     "address and credentials are from the Secret {name}: uri, amqpUri, username, password"
                 )
             }
-            Self::Kafka(kafka) => {
-                format!("address and credentials are from the Secret {}", kafka.secret_ref.name)
+            Self::Kafka(KafkaBroker { secret_ref, .. }) | Self::Nats(NatsBroker { secret_ref, .. }) => {
+                format!("address and credentials are from the Secret {}", secret_ref.name)
             }
             Self::Sqs(SqsBroker { secret_ref: Some(secret), .. }) => {
                 format!("credentials are from the Secret {}", secret.name)
@@ -52,22 +55,34 @@ impl Broker {
     pub(crate) fn kafka(&self) -> Option<&KafkaBroker> {
         match self {
             Self::Kafka(kafka) => Some(kafka),
-            Self::ClusterRef(_) | Self::SecretRef(_) | Self::Sqs(_) => None,
+            Self::ClusterRef(_) | Self::SecretRef(_) | Self::Sqs(_) | Self::Nats(_) => None,
         }
     }
 
     pub(crate) fn sqs(&self) -> Option<&SqsBroker> {
         match self {
             Self::Sqs(sqs) => Some(sqs),
-            Self::ClusterRef(_) | Self::SecretRef(_) | Self::Kafka(_) => None,
+            Self::ClusterRef(_) | Self::SecretRef(_) | Self::Kafka(_) | Self::Nats(_) => None,
         }
+    }
+
+    pub(crate) fn nats(&self) -> Option<&NatsBroker> {
+        match self {
+            Self::Nats(nats) => Some(nats),
+            Self::ClusterRef(_) | Self::SecretRef(_) | Self::Kafka(_) | Self::Sqs(_) => None,
+        }
+    }
+
+    /// Whether a pipeline can have a queue for originals, which edits need.
+    pub(crate) fn keeps_originals(&self) -> bool {
+        !self.capabilities().has_collector
     }
 
     pub(crate) fn role_arn(&self) -> Option<&str> {
         self.sqs()?.role_arn.as_deref()
     }
 
-    /// Whether Redrive can declare retry queues and routes. On other brokers it only polls the application's queues.
+    /// Whether Redrive can declare retry queues and routes. Pipelines on other brokers are polled.
     pub(crate) fn has_topology(&self) -> bool {
         self.capabilities().has_exchanges
     }
@@ -91,6 +106,7 @@ impl Broker {
             Self::SecretRef(secret) => Some(secret),
             Self::Kafka(kafka) => Some(&kafka.secret_ref),
             Self::Sqs(sqs) => sqs.secret_ref.as_ref(),
+            Self::Nats(nats) => Some(&nats.secret_ref),
             Self::ClusterRef(_) => None,
         }
     }
@@ -99,6 +115,7 @@ impl Broker {
         match self {
             Self::Kafka(_) => Capabilities::KAFKA,
             Self::Sqs(_) => Capabilities::SQS,
+            Self::Nats(_) => Capabilities::NATS,
             Self::ClusterRef(_) | Self::SecretRef(_) => Capabilities::RABBITMQ,
         }
     }
@@ -109,6 +126,9 @@ impl RetryPipelineSpec {
     pub(crate) fn used_queues(&self) -> Vec<UsedName> {
         if self.broker.has_topology() {
             return Vec::new();
+        }
+        if let Some(nats) = self.broker.nats() {
+            return vec![UsedName::queue("broker.nats", &nats.dead_letter_queue())];
         }
         let originals = self.replay_policy.as_ref().and_then(|policy| policy.originals_queue.clone());
         let mut queues = vec![

@@ -19,7 +19,7 @@ pub struct DeadLetter {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ownership: Option<DeadLetterOwnership>,
     /// Whether the operator reads the queue when its depth changes, to report causes and the oldest dead
-    /// letter. Default: true if Redrive declared the queue and it has no consumer, and on Kafka. Not on SQS.
+    /// letter. Default: true if Redrive declared the queue and it has no consumer, and on Kafka and NATS. Not on SQS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub survey: Option<bool>,
     /// Read the dead letters even if Redrive does not know the broker's product or version, the queue's type, or a

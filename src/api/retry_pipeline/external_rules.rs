@@ -7,8 +7,8 @@ use schemars::Schema;
 use serde_json::Value;
 
 use super::super::schema;
-use super::{Ownership, RetryPipelineSpec, TargetKind};
-use crate::replay::capabilities::BrokerWords;
+use super::{RetryPipelineSpec, TargetKind};
+use crate::replay::capabilities::{BrokerWords, Capabilities};
 use crate::topology::validate::Problem;
 
 /// The fields that apply, by their parent. A field that is no parent here applies with all its members.
@@ -52,7 +52,12 @@ const APPLICABLE_FIELDS: [(&str, &[&str]); 5] = [
 ];
 
 /// The targets of replays that need no topology.
-const TARGETS: [TargetKind; 3] = [TargetKind::WorkQueue, TargetKind::Queue, TargetKind::Discard];
+fn targets(broker: Capabilities) -> &'static [TargetKind] {
+    match broker.has_collector {
+        true => &[TargetKind::WorkQueue, TargetKind::Discard],
+        false => &[TargetKind::WorkQueue, TargetKind::Queue, TargetKind::Discard],
+    }
+}
 
 /// CEL for the name of the dead-letter queue.
 pub(super) const DEAD_LETTER_NAME: &str = "(has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : '{queue}.dlq').replace('{queue}', self.source.queue.name)";
@@ -61,9 +66,11 @@ pub(super) const DEAD_LETTER_NAME: &str = "(has(self.deadLetter) && has(self.dea
 pub(super) struct ExternalRules {
     /// The member of `spec.broker`.
     pub(super) member: &'static str,
-    pub(super) words: BrokerWords,
-    /// Further parents, as in `APPLICABLE_FIELDS`.
+    pub(super) broker: Capabilities,
+    /// Further fields, as in `APPLICABLE_FIELDS`.
     pub(super) further_fields: &'static [(&'static str, &'static [&'static str])],
+    /// The paths in `APPLICABLE_FIELDS` that don't apply to this product.
+    pub(super) excluded_fields: &'static [&'static str],
 }
 
 impl ExternalRules {
@@ -82,12 +89,13 @@ impl ExternalRules {
         let inapplicable = self.find_inapplicable(written, "", |value| value);
         let mut problems =
             Vec::from_iter(inapplicable.iter().map(|path| problem(path, &self.not_applicable())));
-        if spec.source.ownership() != Ownership::External || !spec.has_external_dlq() {
-            problems.push(problem("deadLetter.ownership", &self.needs_external()));
+        let mut owners = self.application_objects().iter();
+        if let Some(object) = owners.rfind(|object| written[**object]["ownership"] != "External") {
+            problems.push(problem(&format!("{object}.ownership"), &self.needs_external()));
         }
         if let Some(policy) = &spec.replay_policy {
             let has_other_target =
-                policy.allowed_targets.iter().flatten().any(|kind| !TARGETS.contains(kind));
+                policy.allowed_targets.iter().flatten().any(|kind| !spec.broker_has_target(*kind));
             if has_other_target && written["replayPolicy"]["allowedTargets"].is_array() {
                 problems.push(problem("replayPolicy.allowedTargets", &self.invalid_target()));
             }
@@ -100,27 +108,37 @@ impl ExternalRules {
 
     /// The paths of the fields below `parent` that don't apply. `members` leads from a schema or a value to its fields.
     fn find_inapplicable(&self, value: &Value, parent: &str, members: fn(&Value) -> &Value) -> Vec<String> {
-        let mut parents = APPLICABLE_FIELDS.iter().chain(self.further_fields);
-        let Some((_, applicable)) = parents.find(|(listed, _)| *listed == parent) else {
+        let lists =
+            APPLICABLE_FIELDS.iter().chain(self.further_fields).filter(|(listed, _)| *listed == parent);
+        let applicable = Vec::from_iter(lists.flat_map(|(_, fields)| fields.iter().copied()));
+        if applicable.is_empty() {
             return Vec::new();
-        };
+        }
         let mut paths = Vec::new();
         for (name, member) in members(value).as_object().into_iter().flatten() {
-            match applicable.contains(&name.as_str()) {
-                true => paths.extend(self.find_inapplicable(member, &format!("{parent}{name}."), members)),
-                false => paths.push(format!("{parent}{name}")),
+            let path = format!("{parent}{name}");
+            match applicable.contains(&name.as_str()) && !self.excluded_fields.contains(&path.as_str()) {
+                true => paths.extend(self.find_inapplicable(member, &format!("{path}."), members)),
+                false => paths.push(path),
             }
         }
         paths
     }
 
+    /// The members of the spec that need ownership External.
+    fn application_objects(&self) -> &'static [&'static str] {
+        if self.broker.has_collector { &["source"] } else { &["source", "deadLetter"] }
+    }
+
     fn policy_rules(&self) -> [(String, String); 3] {
-        let is_external = |path| format!("{} && self.{path} == 'External'", has(path));
-        let ownership = ["source.ownership", "deadLetter.ownership"].map(is_external).join(" && ");
+        let is_external = |object| {
+            format!("{} && self.{object}.ownership == 'External'", has(&format!("{object}.ownership")))
+        };
+        let ownership = Vec::from_iter(self.application_objects().iter().map(is_external)).join(" && ");
         let targets = format!(
             "!({}) || self.replayPolicy.allowedTargets.all(target, target in {})",
             has("replayPolicy.allowedTargets"),
-            serde_json::json!(TARGETS)
+            serde_json::json!(targets(self.broker))
         );
         let originals = "!has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || \
             !(has(self.replayPolicy.allowEdit) ? self.replayPolicy.allowEdit : has(self.replayPolicy.preset))";
@@ -132,25 +150,37 @@ impl ExternalRules {
     }
 
     fn not_applicable(&self) -> String {
-        format!("does not apply to {}: leave it out", self.words.product)
+        format!("does not apply to {}: leave it out", self.broker.words.product)
     }
 
     fn needs_external(&self) -> String {
-        let BrokerWords { product, queue, .. } = self.words;
+        let BrokerWords { product, queue, .. } = self.broker.words;
+        if self.broker.has_collector {
+            return format!(
+                "on {product} the application owns its stream and consumer: set source.ownership to External"
+            );
+        }
         format!(
             "on {product} the application owns its {queue}s: set source.ownership and deadLetter.ownership to External"
         )
     }
 
     fn invalid_target(&self) -> String {
-        let product = self.words.product;
+        let product = self.broker.words.product;
+        let queue = if targets(self.broker).contains(&TargetKind::Queue) { ", Queue" } else { "" };
         format!(
-            "on {product}, replayPolicy.allowedTargets can list only WorkQueue, Queue and Discard: remove the others"
+            "on {product}, replayPolicy.allowedTargets can list only WorkQueue{queue} and Discard: remove the others"
         )
     }
 
     fn needs_originals(&self) -> String {
-        let BrokerWords { product, queue, message, .. } = self.words;
+        let BrokerWords { product, queue, message, .. } = self.broker.words;
+        if self.broker.has_collector {
+            return format!(
+                "a pipeline on {product} has no queue for the originals of edits: set replayPolicy.allowEdit to false, \
+                 and edit with redrive replay --broker"
+            );
+        }
         format!(
             "edits need a {queue} for the original {message}s, and {product} has no parking lot: name an existing \
              {queue} in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false"
@@ -169,8 +199,13 @@ pub(super) fn problem(field: &str, message: &str) -> Problem {
 }
 
 impl RetryPipelineSpec {
+    /// The violations of the rules for its broker. `written` is this spec as its file has it, without defaults.
+    pub(crate) fn broker_violations(&self, written: &Value) -> Vec<Problem> {
+        [self.kafka_violations(written), self.sqs_violations(written), self.nats_violations(written)].concat()
+    }
+
     /// Whether the pipeline's broker has this kind of target.
     pub(crate) fn broker_has_target(&self, target: TargetKind) -> bool {
-        self.broker.has_topology() || TARGETS.contains(&target)
+        self.broker.has_topology() || targets(self.broker.capabilities()).contains(&target)
     }
 }

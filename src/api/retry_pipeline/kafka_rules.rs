@@ -11,8 +11,12 @@ use crate::replay::capabilities::Capabilities;
 use crate::topology::names;
 use crate::topology::validate::Problem;
 
-const RULES: ExternalRules =
-    ExternalRules { member: "kafka", words: Capabilities::KAFKA.words, further_fields: &RECOVERY_FIELDS };
+const RULES: ExternalRules = ExternalRules {
+    member: "kafka",
+    broker: Capabilities::KAFKA,
+    further_fields: &RECOVERY_FIELDS,
+    excluded_fields: &[],
+};
 
 const RECOVERY_FIELDS: [(&str, &[&str]); 2] = [
     ("recovery.", &["delays", "failureTime", "pace", "select"]),
@@ -83,8 +87,7 @@ fn is_topic_name(name: &str) -> bool {
 }
 
 impl RetryPipelineSpec {
-    /// The violations of the rules for Kafka. `written` is this spec as its file has it, without defaults.
-    pub(crate) fn kafka_violations(&self, written: &Value) -> Vec<Problem> {
+    pub(super) fn kafka_violations(&self, written: &Value) -> Vec<Problem> {
         let Some(kafka) = self.broker.kafka() else {
             let partition = written["frameworkHeaders"]["partition"].as_str();
             return Vec::from_iter(partition.map(|_| problem("frameworkHeaders", PARTITION_WITHOUT_KAFKA)));

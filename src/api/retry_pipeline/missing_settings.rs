@@ -87,14 +87,21 @@ impl RetryPipeline {
         unusable.into_iter().chain(unreadable).reduce(|first, second| format!("{first}; {second}"))
     }
 
+    fn possible_on_call_jobs(&self) -> impl Iterator<Item = (&'static str, &'static [PolicyNeed])> {
+        let can_edit = self.spec.broker.keeps_originals();
+        ON_CALL_JOBS.into_iter().filter(move |(_, needs)| can_edit || !needs.contains(&PolicyNeed::Edit))
+    }
+
     pub(crate) fn forbidden_on_call_jobs(&self) -> Vec<&'static str> {
-        let forbidden = ON_CALL_JOBS.iter().filter(|(_, needs)| self.missing_settings(needs).is_some());
-        forbidden.map(|(job, _)| *job).collect()
+        let forbidden =
+            self.possible_on_call_jobs().filter(|(_, needs)| self.missing_settings(needs).is_some());
+        forbidden.map(|(job, _)| job).collect()
     }
 
     /// The change that allows all everyday jobs.
     pub(crate) fn missing_on_call_settings(&self) -> Option<MissingSettings> {
-        let mut missing = self.missing_settings(&ON_CALL_JOBS.map(|(_, needs)| needs).concat())?;
+        let needs = Vec::from_iter(self.possible_on_call_jobs().flat_map(|(_, needs)| needs).cloned());
+        let mut missing = self.missing_settings(&needs)?;
         // A written policy can have fields that would override the preset, so its patch keeps the single fields.
         if self.spec.replay_policy.is_none() && self.spec.dead_letter.is_none() {
             missing.patch = Value::Null;
@@ -103,6 +110,9 @@ impl RetryPipeline {
             missing.patch["spec"]["replayPolicy"] = originals.unwrap_or_default();
         }
         missing.patch["spec"]["replayPolicy"]["preset"] = json!(ReplayPreset::OnCall);
+        if !self.spec.broker.keeps_originals() {
+            missing.patch["spec"]["replayPolicy"]["allowEdit"] = json!(false);
+        }
         missing.allows_unapproved_edits = false;
         Some(missing)
     }

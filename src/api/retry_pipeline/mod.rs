@@ -9,6 +9,8 @@ mod kafka;
 mod kafka_rules;
 mod message_key;
 mod missing_settings;
+mod nats;
+mod nats_rules;
 mod preset;
 mod recovery;
 mod replay_policy;
@@ -27,6 +29,7 @@ pub use framework_headers::*;
 pub use kafka::{KafkaBroker, RecordedLedger};
 pub use message_key::*;
 pub(crate) use missing_settings::{MissingSettings, PolicyNeed};
+pub use nats::{CollectorStatus, NatsBroker};
 pub use preset::ReplayPreset;
 pub use recovery::*;
 pub use replay_policy::*;
@@ -57,7 +60,7 @@ use crate::topology::read_safety::ReaderOptions;
     namespaced,
     status = "RetryPipelineStatus",
     derive = "PartialEq",
-    doc = "A complete, guarded retry topology on RabbitMQ for one work queue, or the existing dead-letter queue of one work queue on Kafka or Amazon SQS.",
+    doc = "A complete, guarded retry topology on RabbitMQ for one work queue, the existing dead-letter queue of one work queue on Kafka or Amazon SQS, or a dead-letter queue for one consumer on NATS JetStream.",
     validation = rules::OBJECT_NAME,
     printcolumn(name = "Ready", type_ = "string", json_path = r#".status.conditions[?(@.type=="Ready")].status"#, description = "Whether the topology is complete and matches the spec"),
     printcolumn(name = "Reason", type_ = "string", json_path = r#".status.conditions[?(@.type=="Ready")].reason"#, description = "The reason of the condition Ready"),
@@ -73,12 +76,14 @@ use crate::topology::read_safety::ReaderOptions;
     printcolumn(name = "Owner", type_ = "string", json_path = ".spec.owner.team", priority = 1, description = "The team to ask"),
     printcolumn(name = "Message", type_ = "string", json_path = r#".status.conditions[?(@.type=="Ready")].message"#, priority = 1)
 )]
-#[serde(rename_all = "camelCase")]
+#[serde(rename_all = "camelCase", remote = "Self")]
 #[schemars(
+    rename = "RetryPipelineSpec",
     extend("x-kubernetes-validations" = rules::retry_pipeline()),
     transform = schema::spec,
     transform = kafka_rules::add_rules,
-    transform = sqs_rules::add_rules
+    transform = sqs_rules::add_rules,
+    transform = nats_rules::add_rules
 )]
 pub struct RetryPipelineSpec {
     /// The team that is responsible for this pipeline. Alerts show only `team`, as the label `owner`.
@@ -128,7 +133,8 @@ pub struct RetryPipelineSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replay_policy: Option<ReplayPolicy>,
 
-    /// Replays dead letters automatically after an outage; {} enables it with the defaults. Not on SQS. Default: off.
+    /// Replays dead letters automatically after an outage; {} enables it with the defaults. Not on SQS or NATS.
+    /// Default: off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<Recovery>,
 
@@ -139,7 +145,7 @@ pub struct RetryPipelineSpec {
 
     /// What happens on the broker when this resource is deleted: Retain (default) keeps all objects,
     /// DeleteIfEmpty deletes the objects that Redrive created once all queues are proven empty, Delete
-    /// deletes them with their messages.
+    /// deletes them with their messages (not on NATS).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
 
@@ -151,7 +157,7 @@ pub struct RetryPipelineSpec {
     #[serde(default, skip_serializing_if = "is_false")]
     pub delete_adopted: bool,
 
-    /// Stop all changes on the broker. Deletion still proceeds. Default false.
+    /// Stop all changes on the broker, including the collector on NATS. Deletion still proceeds. Default false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub suspend: bool,
 }
@@ -199,6 +205,12 @@ impl RetryPipeline {
             }
             _ => Some(format!("the pipeline {name:?} is not Ready yet")),
         }
+    }
+
+    /// The collector's streams, as the status records them.
+    pub(crate) fn declared_streams(&self) -> &[String] {
+        let collector = self.status.as_ref().and_then(|status| status.collector.as_ref());
+        collector.map_or(&[], |collector| &collector.streams)
     }
 
     /// The state of recovery.
@@ -257,6 +269,7 @@ impl RetryPipelineSpec {
             (Some(secret_ref), Broker::Sqs(sqs)) => {
                 Broker::Sqs(SqsBroker { role_arn: None, secret_ref: Some(secret_ref), ..sqs.clone() })
             }
+            (Some(secret_ref), Broker::Nats(nats)) => Broker::Nats(NatsBroker { secret_ref, ..nats.clone() }),
             (Some(secret_ref), Broker::ClusterRef(_) | Broker::SecretRef(_)) => Broker::SecretRef(secret_ref),
         }
     }
@@ -285,8 +298,13 @@ impl RetryPipelineSpec {
     /// How failed messages are retried.
     pub fn mode(&self) -> RetryMode {
         let retry = self.retry.as_ref();
-        let default = if self.has_external_dlq() { RetryMode::None } else { RetryMode::Broker };
+        let default = if self.declares_routing() { RetryMode::Broker } else { RetryMode::None };
         retry.and_then(|retry| retry.mode).unwrap_or(default)
+    }
+
+    /// Whether Redrive declares the exchanges that lead to the dead-letter queue.
+    pub(crate) fn declares_routing(&self) -> bool {
+        self.broker.has_topology() && !self.has_external_dlq()
     }
 
     /// Whether the application declares the dead-letter queue and the route to it.
@@ -296,9 +314,13 @@ impl RetryPipelineSpec {
 
     /// The name of the dead-letter queue, with its placeholder filled in.
     pub fn dead_letter_name(&self) -> String {
-        let dead_letter = self.dead_letter.as_ref();
-        let template = dead_letter.and_then(|dead_letter| dead_letter.name.as_deref());
-        template.unwrap_or("{queue}.dlq").replace("{queue}", &self.source.queue.name)
+        self.dead_letter_template().replace("{queue}", &self.source.queue.name)
+    }
+
+    fn dead_letter_template(&self) -> String {
+        let derived = self.broker.nats().map(NatsBroker::dead_letter_queue);
+        let template = derived.or_else(|| self.dead_letter.as_ref()?.name.clone());
+        template.unwrap_or_else(|| "{queue}.dlq".to_owned())
     }
 }
 

@@ -17,7 +17,8 @@ pub struct Source {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ownership: Option<Ownership>,
 
-    /// The work queue.
+    /// The work queue. Required, except on NATS.
+    #[serde(default, skip_serializing_if = "SourceQueue::is_omitted")]
     pub queue: SourceQueue,
 
     /// The exchange that producers publish to. Redrive declares it. Several pipelines may share one.
@@ -85,7 +86,7 @@ impl ChosenQueueType {
 }
 
 /// The work queue.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SourceQueue {
     /// The queue's name. Immutable.
@@ -133,6 +134,10 @@ pub struct SourceQueue {
 }
 
 impl SourceQueue {
+    pub(super) fn is_omitted(&self) -> bool {
+        *self == Self::default()
+    }
+
     /// The queue's kind.
     pub fn queue_type(&self) -> ChosenQueueType {
         self.type_.unwrap_or_default()

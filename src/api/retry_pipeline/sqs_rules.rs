@@ -10,7 +10,7 @@ use crate::replay::capabilities::Capabilities;
 use crate::topology::validate::Problem;
 
 const RULES: ExternalRules =
-    ExternalRules { member: "sqs", words: Capabilities::SQS.words, further_fields: &[] };
+    ExternalRules { member: "sqs", broker: Capabilities::SQS, further_fields: &[], excluded_fields: &[] };
 
 const ONE_IDENTITY: &str = "a pipeline never uses the operator's rights on AWS: set exactly one of broker.sqs.roleArn and broker.sqs.secretRef";
 const NO_SURVEY: &str = "SQS has no surveys, because each read hides messages, counts as a receive and can clear your alarms: leave out deadLetter.survey, and run redrive inspect";
@@ -99,8 +99,7 @@ pub(super) fn add_rules(spec: &mut Schema) {
 }
 
 impl RetryPipelineSpec {
-    /// The violations of the rules for SQS. `written` is this spec as its file has it, without defaults.
-    pub(crate) fn sqs_violations(&self, written: &Value) -> Vec<Problem> {
+    pub(super) fn sqs_violations(&self, written: &Value) -> Vec<Problem> {
         let Some(sqs) = self.broker.sqs() else { return Vec::new() };
         let allowed = self.replay_policy.clone().unwrap_or_default().resolved().allowed_targets;
         let has_unused_targets = !sqs.replay_targets.is_empty() && !allowed.contains(&TargetKind::Queue);

@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 use super::super::conditions::ReplayReason;
 use super::super::{Condition, Duration, JsonObject, Time, is_false, schema};
 use super::{
-    AuditLevel, ChosenQueueType, DeadLetterOwnership, DeadLetterSurvey, DeletionPolicy, Drift,
-    DriftDetection, DriftPolicy, NativeRetry, Ownership, RecordedLedger, RecoveryStatus, RetryMode, Settings,
-    TargetKind,
+    AuditLevel, ChosenQueueType, CollectorStatus, DeadLetterOwnership, DeadLetterSurvey, DeletionPolicy,
+    Drift, DriftDetection, DriftPolicy, NativeRetry, Ownership, RecordedLedger, RecoveryStatus, RetryMode,
+    Settings, TargetKind,
 };
 
 /// The status of a pipeline, written by the operator.
@@ -35,8 +35,8 @@ pub struct RetryPipelineStatus {
     #[schemars(schema_with = "schema::arguments")]
     pub applied_spec: Option<JsonObject>,
 
-    /// Ready, AtLeastOnce, ConsumersHealthy, DeadLetterTopicHealthy, DeadLetterQueueHealthy, Drifted, Suspended,
-    /// Stalled, Reconciling.
+    /// Ready, AtLeastOnce, ConsumersHealthy, DeadLetterTopicHealthy, DeadLetterQueueHealthy, CollectorHealthy,
+    /// Drifted, Suspended, Stalled, Reconciling.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
@@ -63,6 +63,11 @@ pub struct RetryPipelineStatus {
     /// because replays would repeat records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ledger: Option<RecordedLedger>,
+
+    /// On NATS: the streams and counts of the collector. A count is absent while it is unknown, and can be a lower
+    /// bound unless it is 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub collector: Option<CollectorStatus>,
 
     /// The settings that apply, with defaults.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -7,8 +7,8 @@ use crate::topology::spec::{self as topology, Identity};
 use crate::topology::validate::{Pipeline, Problem, validate};
 
 use super::{
-    Backoff, ChosenQueueType, DeadLetter, DeadLetterOwnership, DeletionPolicy, Jitter, NativeRetry,
-    Ownership, Retry, RetryMode, RetryPipeline, RetryPipelineSpec, Settings, Source,
+    Backoff, ChosenQueueType, DeadLetter, DeletionPolicy, Jitter, NativeRetry, Ownership, Retry, RetryMode,
+    RetryPipeline, RetryPipelineSpec, Settings, Source,
 };
 use crate::api::Duration;
 
@@ -53,7 +53,7 @@ impl RetryPipelineSpec {
             number_from: naming.number_from.unwrap_or_default().unsigned_abs(),
             retry_type: retry.queue_type.unwrap_or_default().into(),
             retry_group_size: retry.group_size.map(i64::from),
-            dead_letter: dead_letter(self.dead_letter.as_ref(), self.has_parking_lot()),
+            dead_letter: dead_letter(self),
             settings: self.topology_settings(),
             merge_policy: self.merge_policy,
         }
@@ -152,12 +152,12 @@ fn jitter(jitter: &Jitter) -> topology::JitterSpec {
     topology::JitterSpec { percent: jitter.percent.unsigned_abs(), shards: jitter.shards.unsigned_abs() }
 }
 
-fn dead_letter(dead_letter: Option<&DeadLetter>, parking_lot: bool) -> topology::DeadLetterSpec {
+fn dead_letter(spec: &RetryPipelineSpec) -> topology::DeadLetterSpec {
     let defaults = DeadLetter::default();
-    let dead_letter = dead_letter.unwrap_or(&defaults);
+    let dead_letter = spec.dead_letter.as_ref().unwrap_or(&defaults);
     topology::DeadLetterSpec {
-        is_external: dead_letter.ownership == Some(DeadLetterOwnership::External),
-        template: dead_letter.name.clone().unwrap_or_else(|| "{queue}.dlq".to_owned()),
+        is_external: !spec.declares_routing(),
+        template: spec.dead_letter_template(),
         retention: dead_letter.retention.map(Duration::as_millis),
         kind: dead_letter.queue_type.unwrap_or_default().into(),
         group_size: dead_letter.group_size.map(i64::from),
@@ -176,6 +176,6 @@ fn dead_letter(dead_letter: Option<&DeadLetter>, parking_lot: bool) -> topology:
             })
             .collect(),
         additional_queues: dead_letter.additional_queues.clone(),
-        parking_lot,
+        parking_lot: spec.has_parking_lot(),
     }
 }

@@ -18,8 +18,8 @@ use super::Context;
 use super::queue_metrics::QueueNumbers;
 use super::retry_pipeline::DriftNumbers;
 use crate::api::{
-    Bucket, CauseCount, Condition, DeadLetterSurvey, DlqReplay, ProgressState, RecoveryStatus, RetryPipeline,
-    TargetKind, Time,
+    Bucket, CauseCount, CollectorStatus, Condition, DeadLetterSurvey, DlqReplay, ProgressState,
+    RecoveryStatus, RetryPipeline, TargetKind, Time,
 };
 use crate::ops::metrics::family;
 use crate::topology::desired::QueuePurpose;
@@ -196,12 +196,33 @@ impl Families {
         self.add("redrive_pipeline_drift_findings", help, labels.clone(), drift.open as f64);
         status.dead_letters.iter().for_each(|survey| self.survey(&labels, survey));
         status.recovery.iter().for_each(|recovery| self.recovery(&labels, recovery));
+        status.collector.iter().for_each(|collector| self.collector(&labels, collector));
         if status.retries_paused || pipeline.spec.breaker_mode().is_some() {
             let help = "Whether rejected messages skip the retry queues";
             self.add("redrive_pipeline_retries_paused", help, labels.clone(), flag(status.retries_paused));
         }
         let help = "Differences on the broker that Redrive has repaired";
         self.count("redrive_pipeline_drift_corrections", help, labels, drift.repaired);
+    }
+
+    fn collector(&mut self, labels: &MetricLabels, collector: &CollectorStatus) {
+        let float = |count: Option<i64>| count.map(|count| count as f64);
+        if let Some(collected) = collector.collected {
+            let help = "Failed messages that were copied to the dead-letter queue";
+            self.count("redrive_collector_collected_messages", help, labels.clone(), collected);
+        }
+        let help = "Advisories that the collector has not handled yet";
+        self.add_known(
+            labels,
+            [("redrive_collector_waiting_advisories", help, float(collector.waiting_advisories))],
+        );
+        let uncollected =
+            [("missed", collector.missed), ("gone", collector.gone), ("uncopyable", collector.uncopyable)];
+        for (reason, count) in uncollected {
+            let labels = labels.with([("reason", reason.to_owned())]);
+            let help = "Failed messages that did not reach the dead-letter queue";
+            self.add_known(&labels, [("redrive_collector_uncollected_messages", help, float(count))]);
+        }
     }
 
     fn survey(&mut self, labels: &MetricLabels, survey: &DeadLetterSurvey) {

@@ -8,6 +8,7 @@
 //! valid specification.
 
 mod stages;
+mod streams;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -137,7 +138,8 @@ async fn delete_vanished(object: &Arc<RetryPipeline>, context: &Context) -> Resu
 }
 
 async fn pass(object: &Arc<RetryPipeline>, context: &Context) -> Result<CleanupNext, WriteError> {
-    if inventory::read(object).is_empty() {
+    let has_streams = object.spec.broker.capabilities().has_collector;
+    if inventory::read(object).is_empty() && !has_streams {
         return Ok(CleanupNext::Release);
     }
     if object.spec.deletion_policy() == DeletionPolicy::Retain {
@@ -145,6 +147,9 @@ async fn pass(object: &Arc<RetryPipeline>, context: &Context) -> Result<CleanupN
     }
     if object.annotations().get(RELEASE).is_some_and(|value| value == "true") {
         return Ok(release(object, context, "the annotation redrive.dev/release is \"true\"").await);
+    }
+    if has_streams {
+        return streams::pass(object, context).await;
     }
     if resolve::another_cluster(object, context).await.is_some() {
         return Ok(CleanupNext::Release);
@@ -185,6 +190,7 @@ async fn pass(object: &Arc<RetryPipeline>, context: &Context) -> Result<CleanupN
 async fn release(object: &Arc<RetryPipeline>, context: &Context, why: &str) -> CleanupNext {
     let cleanup = object.status.as_ref().and_then(|status| status.cleanup.as_ref());
     let is_back = match cleanup.map(|cleanup| cleanup.stage) {
+        _ if !object.spec.broker.has_topology() => true,
         None | Some(CleanupStage::Proving) => true,
         // The stage before Waiting is unknown: possibly no binding was removed.
         Some(CleanupStage::Waiting) => {

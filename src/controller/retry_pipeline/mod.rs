@@ -1,8 +1,8 @@
 //! Reconciles a `RetryPipeline`.
 //!
 //! [`reconcile_pipeline`] shows all steps from an edited resource to its status: bring the resource up to date,
-//! [`declare`] its topology (resolve, validate, read the vhost, compare, record, write), and report. A pipeline on Kafka
-//! or SQS has no topology, and continues in [`polled`].
+//! [`declare`] its topology (resolve, validate, read the vhost, compare, record, write), and report. A pipeline on
+//! another broker than RabbitMQ has no topology, and continues in [`polled`].
 
 mod applied;
 mod changes;
@@ -415,6 +415,7 @@ fn changed_broker(object: &RetryPipeline, found: Option<&String>) -> Option<Obst
 fn leave_vhost(uid: &str, context: &Context) {
     context.vhosts.forget(uid);
     context.pipeline_clients.forget(uid);
+    context.collector_tasks.stop(uid);
     context.queue_metrics.forget(uid);
     context.survey_times.forget(uid);
     context.unlisted_bindings.forget(uid);

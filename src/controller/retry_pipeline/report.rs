@@ -104,6 +104,28 @@ impl Reported {
         new_drift
     }
 
+    /// Remembers finished repairs for [`save_with_repairs`].
+    pub(super) fn record_repairs(
+        &self,
+        object: &RetryPipeline,
+        repairs: impl Iterator<Item = DetectedDrift>,
+    ) {
+        let mut reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let memory = reported.entry(uid(object)).or_default();
+        for repair in repairs {
+            memory.repaired += 1;
+            memory.unreported.push(repair);
+        }
+    }
+
+    fn take_unreported(&self, object: &RetryPipeline) -> Vec<DetectedDrift> {
+        let mut reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        reported
+            .get_mut(&uid(object))
+            .map(|memory| std::mem::take(&mut memory.unreported))
+            .unwrap_or_default()
+    }
+
     /// Keeps new drift for the next report.
     fn keep_for_later(&self, object: &RetryPipeline, mut new_drift: Vec<DetectedDrift>) {
         new_drift.truncate(MOST_UNREPORTED);
@@ -143,8 +165,27 @@ pub(super) async fn report_state(
         update_status::keep_dlq_depth(&mut next, object);
     }
     let new_drift = context.reported.new_drift(object, found);
+    write_with_drift(object, next, new_drift, context, !is_reported_as_drift(found)).await
+}
+
+/// As [`save`], and reports the recorded repairs.
+pub(super) async fn save_with_repairs(
+    object: &RetryPipeline,
+    next: RetryPipelineStatus,
+    context: &Context,
+) -> Result<(), WriteError> {
+    write_with_drift(object, next, context.reported.take_unreported(object), context, true).await
+}
+
+async fn write_with_drift(
+    object: &RetryPipeline,
+    mut next: RetryPipelineStatus,
+    new_drift: Vec<DetectedDrift>,
+    context: &Context,
+    tells_transition: bool,
+) -> Result<(), WriteError> {
     next.drift = update_status::drift(next.drift, &new_drift);
-    if let Err(error) = write(object, &next, context, !is_reported_as_drift(found)).await {
+    if let Err(error) = write(object, &next, context, tells_transition).await {
         context.reported.keep_for_later(object, new_drift);
         return Err(error);
     }
@@ -217,6 +258,11 @@ pub(super) async fn report_suspended(object: &RetryPipeline, context: &Context) 
         next.conditions.iter().any(|condition| condition.type_ == kind)
     };
     condition_updates.retain(|update| update.condition == PipelineCondition::Suspended || !known(update));
+    if object.spec.broker.capabilities().has_collector {
+        let message = "the collector is stopped, so failed messages can leave their stream uncollected: set suspend to false";
+        let condition = PipelineCondition::CollectorHealthy;
+        condition_updates.push(conditions::update(condition, "False", PipelineReason::Suspended, message));
+    }
     update_status::set_conditions(&mut next, object, condition_updates);
     context.backoff.reset(&uid(object));
     super::leave_vhost(&uid(object), context);
@@ -246,6 +292,7 @@ async fn write(
             }
             publish_transition(object, next, PipelineCondition::ConsumersHealthy, "Consume", context).await;
             publish_transition(object, next, object.spec.broker.health_condition(), "Check", context).await;
+            publish_transition(object, next, PipelineCondition::CollectorHealthy, "Collect", context).await;
         }
         // A deleted pipeline needs no status.
         Ok(None) | Err(WriteError::Gone) => {}
@@ -294,7 +341,8 @@ pub(super) fn forget(object: &RetryPipeline, context: &Context) {
 /// Publishes an event that lists the objects kept on the broker, if there are any.
 pub(super) async fn left_behind(object: &RetryPipeline, context: &Context, why: &str) {
     let inventory = inventory::read(object);
-    let names: Vec<String> = inventory.keys().map(ToString::to_string).collect();
+    let streams = object.declared_streams().iter().map(|name| format!("stream {name}"));
+    let names: Vec<String> = inventory.keys().map(ToString::to_string).chain(streams).collect();
     if temporary_queues::is_any(&inventory) {
         let why = format!(
             "{why}. Queues were being recreated, and messages wait in temporary queues until you create the pipeline again"

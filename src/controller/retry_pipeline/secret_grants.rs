@@ -1,4 +1,4 @@
-//! Checks the topics or queues that a connection Secret for Kafka or SQS grants to a namespace. Pure.
+//! Checks the topics or queues that a connection Secret for Kafka, SQS or NATS grants to a namespace. Pure.
 //!
 //! Grants have the syntax of a RabbitmqCluster's, with the word `topics` or `queues` in the place of the vhost.
 

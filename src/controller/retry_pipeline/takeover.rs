@@ -22,6 +22,11 @@ use crate::topology::spec::Identity;
 /// The longest UID that a status holds. Any user of the broker can write a marker with a longer one.
 const MAX_UID: usize = 64;
 
+/// The pipeline in the format of the annotation, which is also the ownership marker of its streams.
+pub(super) fn owner_name(object: &RetryPipeline, context: &Context) -> String {
+    format!("{}/{}/{}", context.cluster, object.namespace().unwrap_or_default(), object.name_any())
+}
+
 /// The owner that the annotation names, unless the takeover is complete.
 pub(super) fn requested_owner(object: &RetryPipeline) -> Option<[String; 3]> {
     parse_owner(object.annotations().get(TAKE_OVER)?).filter(|_| !is_done(object))

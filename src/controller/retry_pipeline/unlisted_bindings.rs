@@ -80,7 +80,7 @@ impl UnlistedBindings {
 /// whose user could bind more than the owner's grant allows.
 fn may_restore(object: &RetryPipeline) -> bool {
     let is_own = match &object.spec.broker {
-        Broker::SecretRef(_) | Broker::Kafka(_) | Broker::Sqs(_) => true,
+        Broker::SecretRef(_) | Broker::Kafka(_) | Broker::Sqs(_) | Broker::Nats(_) => true,
         Broker::ClusterRef(cluster) => {
             cluster.namespace.as_ref().is_none_or(|namespace| Some(namespace) == object.namespace().as_ref())
         }

@@ -155,7 +155,7 @@ pub(super) fn effective(object: &RetryPipeline, pipeline: &Pipeline, shares_dlq:
     let mode = spec.mode();
     let source_type = spec.source.queue.queue_type();
     let counted =
-        source_type == ChosenQueueType::Quorum && mode != RetryMode::Native && !spec.has_external_dlq();
+        source_type == ChosenQueueType::Quorum && mode != RetryMode::Native && spec.declares_routing();
     let jitter = retry.and_then(|retry| retry.jitter.as_ref()).filter(|_| pipeline.spec.mode.has_tiers());
     Effective {
         broker: match &spec.broker {
@@ -165,6 +165,7 @@ pub(super) fn effective(object: &RetryPipeline, pipeline: &Pipeline, shares_dlq:
             }
             Broker::Kafka(kafka) => format!("kafka secret {}", kafka.secret_ref.name),
             Broker::Sqs(sqs) => format!("sqs {}", sqs.region),
+            Broker::Nats(nats) => format!("nats secret {}", nats.secret_ref.name),
             Broker::SecretRef(secret) => format!("secret {}", secret.name),
         },
         vhost: spec.vhost().to_owned(),

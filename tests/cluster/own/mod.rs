@@ -3,6 +3,8 @@
 mod chart_rights;
 mod cut_deletion;
 mod kafka;
+#[cfg(feature = "nats")]
+mod nats;
 pub(crate) mod port_forward;
 mod replay_job;
 mod sqs;

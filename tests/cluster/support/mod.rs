@@ -22,6 +22,9 @@ pub(crate) mod kubectl;
 #[path = "../../support/kubernetes.rs"]
 pub(crate) mod kubernetes;
 pub(crate) mod log;
+#[cfg(feature = "nats")]
+#[path = "../../support/nats.rs"]
+pub(crate) mod nats;
 #[path = "../../support/patience.rs"]
 mod patience;
 #[path = "../../support/promtool.rs"]

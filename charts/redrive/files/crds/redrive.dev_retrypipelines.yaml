@@ -76,7 +76,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: A complete, guarded retry topology on RabbitMQ for one work queue, or the existing dead-letter queue of one work queue on Kafka or Amazon SQS.
+        description: A complete, guarded retry topology on RabbitMQ for one work queue, the existing dead-letter queue of one work queue on Kafka or Amazon SQS, or a dead-letter queue for one consumer on NATS JetStream.
         properties:
           spec:
             description: 'A retry pipeline: a work queue, its retries and its dead-letter queue.'
@@ -166,6 +166,40 @@ spec:
                     required:
                     - secretRef
                     type: object
+                  nats:
+                    description: A consumer on NATS JetStream, for which Redrive declares and fills a dead-letter queue. source then has only ownership External.
+                    properties:
+                      consumer:
+                        description: The application's consumer, which must acknowledge explicitly. Immutable.
+                        maxLength: 100
+                        type: string
+                      keepTerminated:
+                        description: Keep a copy of the last hour of the stream's messages, because interest and work queue streams delete a terminated message immediately. A work queue stream must republish its messages for this. Default false.
+                        type: boolean
+                      replaySubject:
+                        description: 'A subject of the stream that only this consumer receives, and to which replays publish. Default: the original subject of each message.'
+                        maxLength: 255
+                        type: string
+                      secretRef:
+                        description: 'A Secret in the same namespace with the key url. Optional keys: creds, nkey, token, or username and password; ca.crt, tls.crt and tls.key.'
+                        properties:
+                          name:
+                            description: Its name.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      stream:
+                        description: The application's stream. Immutable.
+                        maxLength: 100
+                        type: string
+                    required:
+                    - consumer
+                    - secretRef
+                    - stream
+                    type: object
                   secretRef:
                     description: A Secret in the same namespace with the keys uri, username and password (or token instead of both), and optionally amqpUri, ca.crt, tls.crt and tls.key. Its key credentialsSecret can name a second Secret with the credentials.
                     properties:
@@ -212,8 +246,8 @@ spec:
                     type: object
                 type: object
                 x-kubernetes-validations:
-                - message: set exactly one of clusterRef, kafka, secretRef, sqs
-                  rule: '[has(self.clusterRef), has(self.kafka), has(self.secretRef), has(self.sqs)].filter(set, set).size() == 1'
+                - message: set exactly one of clusterRef, kafka, nats, secretRef, sqs
+                  rule: '[has(self.clusterRef), has(self.kafka), has(self.nats), has(self.secretRef), has(self.sqs)].filter(set, set).size() == 1'
               deadLetter:
                 description: 'The queue for messages that failed for good. Default: "{queue}.dlq", without limits.'
                 properties:
@@ -335,7 +369,7 @@ spec:
                     - message: 'a duration of zero has no meaning here: write 1ms or more'
                       rule: self >= duration('1ms')
                   survey:
-                    description: 'Whether the operator reads the queue when its depth changes, to report causes and the oldest dead letter. Default: true if Redrive declared the queue and it has no consumer, and on Kafka. Not on SQS.'
+                    description: 'Whether the operator reads the queue when its depth changes, to report causes and the oldest dead letter. Default: true if Redrive declared the queue and it has no consumer, and on Kafka and NATS. Not on SQS.'
                     type: boolean
                 type: object
                 x-kubernetes-validations:
@@ -349,7 +383,7 @@ spec:
                 description: Apply the deletion policy to adopted objects as well. Default false.
                 type: boolean
               deletionPolicy:
-                description: 'What happens on the broker when this resource is deleted: Retain (default) keeps all objects, DeleteIfEmpty deletes the objects that Redrive created once all queues are proven empty, Delete deletes them with their messages.'
+                description: 'What happens on the broker when this resource is deleted: Retain (default) keeps all objects, DeleteIfEmpty deletes the objects that Redrive created once all queues are proven empty, Delete deletes them with their messages (not on NATS).'
                 enum:
                 - Retain
                 - DeleteIfEmpty
@@ -484,7 +518,7 @@ spec:
                     type: string
                 type: object
               recovery:
-                description: 'Replays dead letters automatically after an outage; {} enables it with the defaults. Not on SQS. Default: off.'
+                description: 'Replays dead letters automatically after an outage; {} enables it with the defaults. Not on SQS or NATS. Default: off.'
                 properties:
                   circuitBreaker:
                     description: 'Pauses retries while all deliveries fail, so that rejected messages go straight to the dead-letter queue. Only for mode Broker. Default: off.'
@@ -1173,7 +1207,7 @@ spec:
                     - External
                     type: string
                   queue:
-                    description: The work queue.
+                    description: The work queue. Required, except on NATS.
                     properties:
                       consumerTimeout:
                         description: 'How long a consumer may take to acknowledge. Default: the broker''s. From RabbitMQ 4.3 on only for quorum queues.'
@@ -1245,11 +1279,9 @@ spec:
                     required:
                     - name
                     type: object
-                required:
-                - queue
                 type: object
               suspend:
-                description: Stop all changes on the broker. Deletion still proceeds. Default false.
+                description: Stop all changes on the broker, including the collector on NATS. Deletion still proceeds. Default false.
                 type: boolean
               vhost:
                 description: The virtual host, which must exist. Default "/". Immutable.
@@ -1270,6 +1302,8 @@ spec:
             - source
             type: object
             x-kubernetes-validations:
+            - message: 'broker.nats can''t be added or removed, and its stream and consumer are immutable: create a new RetryPipeline'
+              rule: has(self.broker.nats) == has(oldSelf.broker.nats) && (!has(self.broker.nats) || self.broker.nats.stream == oldSelf.broker.nats.stream && self.broker.nats.consumer == oldSelf.broker.nats.consumer)
             - message: 'broker.sqs can''t be added or removed, and its region is immutable: create a new RetryPipeline'
               rule: has(self.broker.sqs) == has(oldSelf.broker.sqs) && (!has(self.broker.sqs) || self.broker.sqs.region == oldSelf.broker.sqs.region)
             - message: 'broker.kafka.consumerGroup is immutable: create a new RetryPipeline for another group'
@@ -1283,13 +1317,13 @@ spec:
             - message: 'vhost is immutable: create a new RetryPipeline in the other vhost'
               rule: '(has(self.vhost) ? self.vhost : ''/'') == (has(oldSelf.vhost) ? oldSelf.vhost : ''/'')'
             - message: 'source.queue.name is immutable: create a new RetryPipeline for another queue'
-              rule: self.source.queue.name == oldSelf.source.queue.name
+              rule: '!has(self.source.queue) || (!has(oldSelf.source.queue) || (self.source.queue.name == oldSelf.source.queue.name))'
             - message: 'source.queue.type is immutable: create a new RetryPipeline with another queue name. If the queue already has the new type, keep its name: delete this RetryPipeline with deletionPolicy Retain (the default), and apply it again'
-              rule: '(has(self.source.queue.type) ? self.source.queue.type : ''quorum'') == (has(oldSelf.source.queue.type) ? oldSelf.source.queue.type : ''quorum'')'
+              rule: '!has(self.source.queue) || (!has(oldSelf.source.queue) || ((has(self.source.queue.type) ? self.source.queue.type : ''quorum'') == (has(oldSelf.source.queue.type) ? oldSelf.source.queue.type : ''quorum'')))'
             - message: 'source.queue.singleActiveConsumer is fixed once declared: create a new RetryPipeline with another queue name'
-              rule: '(has(self.source.queue.singleActiveConsumer) ? self.source.queue.singleActiveConsumer : false) == (has(oldSelf.source.queue.singleActiveConsumer) ? oldSelf.source.queue.singleActiveConsumer : false)'
+              rule: '!has(self.source.queue) || (!has(oldSelf.source.queue) || ((has(self.source.queue.singleActiveConsumer) ? self.source.queue.singleActiveConsumer : false) == (has(oldSelf.source.queue.singleActiveConsumer) ? oldSelf.source.queue.singleActiveConsumer : false)))'
             - message: 'source.queue.groupSize is fixed once declared: create a new RetryPipeline with another queue name'
-              rule: '(has(self.source.queue.groupSize) ? self.source.queue.groupSize : 0) == (has(oldSelf.source.queue.groupSize) ? oldSelf.source.queue.groupSize : 0)'
+              rule: '!has(self.source.queue) || (!has(oldSelf.source.queue) || ((has(self.source.queue.groupSize) ? self.source.queue.groupSize : 0) == (has(oldSelf.source.queue.groupSize) ? oldSelf.source.queue.groupSize : 0)))'
             - message: 'the preset keeps the originals of edits in the parking lot: leave out deadLetter.parkingLot, name an existing queue in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
               rule: (!has(self.replayPolicy) || !has(self.replayPolicy.preset)) || has(self.replayPolicy.allowEdit) && !self.replayPolicy.allowEdit || has(self.replayPolicy.originalsQueue) || (!has(self.deadLetter) || !has(self.deadLetter.parkingLot)) || self.deadLetter.parkingLot
             - message: 'replayPolicy.keepOriginals needs a queue for the original messages: declare a durable queue, and name it in replayPolicy.originalsQueue'
@@ -1303,25 +1337,25 @@ spec:
             - message: 'recovery.pace.messagesPerSecond is above replayPolicy.maxRate, by default 100: lower the rate, or raise the limit'
               rule: '(!has(self.recovery) || !has(self.recovery.pace)) || !has(self.recovery.pace.messagesPerSecond) || self.recovery.pace.messagesPerSecond <= ((!has(self.replayPolicy) || !has(self.replayPolicy.maxRate)) ? 100 : self.replayPolicy.maxRate)'
             - message: 'quorum queues have priorities without an argument: leave out source.queue.maxPriority, or make the queue classic'
-              rule: '!has(self.source.queue.maxPriority) || (has(self.source.queue.type) && self.source.queue.type == ''classic'')'
+              rule: '!has(self.source.queue) || (!has(self.source.queue.maxPriority) || (has(self.source.queue.type) && self.source.queue.type == ''classic''))'
             - message: 'classic queues have no delivery limit: leave out source.deliveryLimit, or make the queue quorum'
-              rule: '!has(self.source.deliveryLimit) || !(has(self.source.queue.type) && self.source.queue.type == ''classic'')'
+              rule: '!has(self.source.queue) || (!has(self.source.deliveryLimit) || !(has(self.source.queue.type) && self.source.queue.type == ''classic''))'
             - message: 'classic queues have no replicas: leave out source.queue.groupSize, or make the queue quorum'
-              rule: '!has(self.source.queue.groupSize) || !(has(self.source.queue.type) && self.source.queue.type == ''classic'')'
+              rule: '!has(self.source.queue) || (!has(self.source.queue.groupSize) || !(has(self.source.queue.type) && self.source.queue.type == ''classic''))'
             - message: 'the arguments of a Shared or External queue belong to its application: use settings.policy'
               rule: '!has(self.source.ownership) || self.source.ownership == ''Managed'' || !has(self.settings) || !has(self.settings.arguments)'
             - message: 'an application declares a Shared or External queue without these: leave out singleActiveConsumer and groupSize, or use ownership Managed'
-              rule: '!has(self.source.ownership) || self.source.ownership == ''Managed'' || !(has(self.source.queue.singleActiveConsumer) && self.source.queue.singleActiveConsumer || has(self.source.queue.groupSize))'
+              rule: '!has(self.source.queue) || (!has(self.source.ownership) || self.source.ownership == ''Managed'' || !(has(self.source.queue.singleActiveConsumer) && self.source.queue.singleActiveConsumer || has(self.source.queue.groupSize)))'
             - message: 'mergePolicy is for an External source: leave it out'
               rule: '!has(self.mergePolicy) || !self.mergePolicy || (has(self.source.ownership) && self.source.ownership == ''External'')'
             - message: 'classic queues lose what a full dead-letter queue refuses: leave out deadLetter.maxLength, or make source and retry queues quorum'
-              rule: '!has(self.deadLetter) || !has(self.deadLetter.maxLength) || !((has(self.source.queue.type) && self.source.queue.type == ''classic'') || has(self.retry) && (has(self.retry.queueType) && self.retry.queueType == ''classic''))'
+              rule: '!has(self.source.queue) || (!has(self.deadLetter) || !has(self.deadLetter.maxLength) || !((has(self.source.queue.type) && self.source.queue.type == ''classic'') || has(self.retry) && (has(self.retry.queueType) && self.retry.queueType == ''classic'')))'
             - message: 'mode Native needs a quorum queue: set source.queue.type to quorum, or use mode Broker'
-              rule: '!has(self.retry) || !has(self.retry.mode) || self.retry.mode != ''Native'' || !(has(self.source.queue.type) && self.source.queue.type == ''classic'')'
+              rule: '!has(self.source.queue) || (!has(self.retry) || !has(self.retry.mode) || self.retry.mode != ''Native'' || !(has(self.source.queue.type) && self.source.queue.type == ''classic''))'
             - message: 'in mode Native retry.native.attempts sets the delivery limit: leave out source.deliveryLimit'
               rule: '!has(self.retry) || !has(self.retry.mode) || self.retry.mode != ''Native'' || !has(self.source.deliveryLimit)'
             - message: 'the dead-letter queue has the work queue''s name: give deadLetter.name another one'
-              rule: (!has(self.deadLetter) || !has(self.deadLetter.name)) || self.deadLetter.name != '{queue}' && self.deadLetter.name != self.source.queue.name
+              rule: '!has(self.source.queue) || ((!has(self.deadLetter) || !has(self.deadLetter.name)) || self.deadLetter.name != ''{queue}'' && self.deadLetter.name != self.source.queue.name)'
             - message: 'deleteAdopted has no effect without adopt: set adopt as well, or leave it out'
               rule: '!has(self.deleteAdopted) || !self.deleteAdopted || (has(self.adopt) && self.adopt)'
             - message: 'an External dead-letter queue needs an External work queue: set source.ownership to External'
@@ -1331,7 +1365,7 @@ spec:
             - message: 'Redrive does not change an External dead-letter queue: leave out retention, groupSize, maxLength and quarantine'
               rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || !(has(self.deadLetter.retention) || has(self.deadLetter.groupSize) || has(self.deadLetter.maxLength) || has(self.deadLetter.quarantine) && self.deadLetter.quarantine.size() > 0)'
             - message: 'with an External dead-letter queue Redrive does not change the work queue: keep only ownership, queue.name and queue.type in source'
-              rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || !(has(self.source.exchange) || has(self.source.bindings) && self.source.bindings.size() > 0 || has(self.source.exclusiveBindings) && self.source.exclusiveBindings || has(self.source.deliveryLimit) || has(self.source.queue.maxLength) || has(self.source.queue.maxLengthBytes) || has(self.source.queue.maxPriority) || has(self.source.queue.messageTTL) || has(self.source.queue.consumerTimeout))'
+              rule: '!has(self.source.queue) || (!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || !(has(self.source.exchange) || has(self.source.bindings) && self.source.bindings.size() > 0 || has(self.source.exclusiveBindings) && self.source.exclusiveBindings || has(self.source.deliveryLimit) || has(self.source.queue.maxLength) || has(self.source.queue.maxLengthBytes) || has(self.source.queue.maxPriority) || has(self.source.queue.messageTTL) || has(self.source.queue.consumerTimeout)))'
             - message: 'with an External dead-letter queue Redrive writes no policy and adopts nothing: leave out settings, mergePolicy and adopt'
               rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || !(has(self.settings) || has(self.mergePolicy) && self.mergePolicy || has(self.adopt) && self.adopt)'
             - message: 'on Kafka the application owns its topics: set source.ownership and deadLetter.ownership to External'
@@ -1341,9 +1375,9 @@ spec:
             - message: 'edits need a topic for the original records, and Kafka has no parking lot: name an existing topic in replayPolicy.originalsQueue, or set replayPolicy.allowEdit to false'
               rule: '!has(self.broker.kafka) || !has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || !(has(self.replayPolicy.allowEdit) ? self.replayPolicy.allowEdit : has(self.replayPolicy.preset))'
             - message: 'deadLetter.name is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don''t start with two underscores'
-              rule: '!has(self.broker.kafka) || (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).matches(''^[A-Za-z0-9._-]{1,249}$'') && !(has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).startsWith(''__'')'
+              rule: '!has(self.source.queue) || (!has(self.broker.kafka) || (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).matches(''^[A-Za-z0-9._-]{1,249}$'') && !(has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).startsWith(''__''))'
             - message: 'source.queue.name is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don''t start with two underscores'
-              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.name)) || self.source.queue.name.matches(''^[A-Za-z0-9._-]{1,249}$'') && !self.source.queue.name.startsWith(''__'')'
+              rule: '!has(self.source.queue) || (!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.name)) || self.source.queue.name.matches(''^[A-Za-z0-9._-]{1,249}$'') && !self.source.queue.name.startsWith(''__''))'
             - message: 'broker.kafka.replayTopic is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don''t start with two underscores'
               rule: '!has(self.broker.kafka) || !(has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.replayTopic)) || self.broker.kafka.replayTopic.matches(''^[A-Za-z0-9._-]{1,249}$'') && !self.broker.kafka.replayTopic.startsWith(''__'')'
             - message: 'broker.kafka.ledgerTopic is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don''t start with two underscores'
@@ -1351,9 +1385,9 @@ spec:
             - message: 'replayPolicy.originalsQueue is not a topic name: write at most 249 ASCII letters, digits, dots, hyphens and underscores, and don''t start with two underscores'
               rule: '!has(self.broker.kafka) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsQueue)) || self.replayPolicy.originalsQueue.matches(''^[A-Za-z0-9._-]{1,249}$'') && !self.replayPolicy.originalsQueue.startsWith(''__'')'
             - message: 'the work topic, dead-letter topic, replayTopic, ledger and originalsQueue must differ: give each its own name'
-              rule: '!has(self.broker.kafka) || !((has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) in [(has(self.source) && has(self.source.queue) && has(self.source.queue.name) ? self.source.queue.name : ''''), (has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.replayTopic) ? self.broker.kafka.replayTopic : ''no replays''), (has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.ledgerTopic) ? self.broker.kafka.ledgerTopic : (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) + ''.redrive''), (has(self.replayPolicy) && has(self.replayPolicy.originalsQueue) ? self.replayPolicy.originalsQueue : ''no originals'')]) && !((has(self.source) && has(self.source.queue) && has(self.source.queue.name) ? self.source.queue.name : '''') in [(has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.replayTopic) ? self.broker.kafka.replayTopic : ''no replays''), (has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.ledgerTopic) ? self.broker.kafka.ledgerTopic : (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) + ''.redrive''), (has(self.replayPolicy) && has(self.replayPolicy.originalsQueue) ? self.replayPolicy.originalsQueue : ''no originals'')]) && !((has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.replayTopic) ? self.broker.kafka.replayTopic : ''no replays'') in [(has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.ledgerTopic) ? self.broker.kafka.ledgerTopic : (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) + ''.redrive''), (has(self.replayPolicy) && has(self.replayPolicy.originalsQueue) ? self.replayPolicy.originalsQueue : ''no originals'')]) && !((has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.ledgerTopic) ? self.broker.kafka.ledgerTopic : (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) + ''.redrive'') in [(has(self.replayPolicy) && has(self.replayPolicy.originalsQueue) ? self.replayPolicy.originalsQueue : ''no originals'')])'
+              rule: '!has(self.source.queue) || (!has(self.broker.kafka) || !((has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) in [(has(self.source) && has(self.source.queue) && has(self.source.queue.name) ? self.source.queue.name : ''''), (has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.replayTopic) ? self.broker.kafka.replayTopic : ''no replays''), (has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.ledgerTopic) ? self.broker.kafka.ledgerTopic : (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) + ''.redrive''), (has(self.replayPolicy) && has(self.replayPolicy.originalsQueue) ? self.replayPolicy.originalsQueue : ''no originals'')]) && !((has(self.source) && has(self.source.queue) && has(self.source.queue.name) ? self.source.queue.name : '''') in [(has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.replayTopic) ? self.broker.kafka.replayTopic : ''no replays''), (has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.ledgerTopic) ? self.broker.kafka.ledgerTopic : (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) + ''.redrive''), (has(self.replayPolicy) && has(self.replayPolicy.originalsQueue) ? self.replayPolicy.originalsQueue : ''no originals'')]) && !((has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.replayTopic) ? self.broker.kafka.replayTopic : ''no replays'') in [(has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.ledgerTopic) ? self.broker.kafka.ledgerTopic : (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) + ''.redrive''), (has(self.replayPolicy) && has(self.replayPolicy.originalsQueue) ? self.replayPolicy.originalsQueue : ''no originals'')]) && !((has(self.broker) && has(self.broker.kafka) && has(self.broker.kafka.ledgerTopic) ? self.broker.kafka.ledgerTopic : (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name) + ''.redrive'') in [(has(self.replayPolicy) && has(self.replayPolicy.originalsQueue) ? self.replayPolicy.originalsQueue : ''no originals'')]))'
             - message: 'the ledger''s default name would be longer than 249 characters: set broker.kafka.ledgerTopic'
-              rule: '!has(self.broker.kafka) || has(self.broker.kafka.ledgerTopic) || (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).size() <= 241'
+              rule: '!has(self.source.queue) || (!has(self.broker.kafka) || has(self.broker.kafka.ledgerTopic) || (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).size() <= 241)'
             - message: 'adopt does not apply to Kafka: leave it out'
               rule: '!has(self.broker.kafka) || !(has(self.adopt))'
             - message: 'deadLetter.additionalQueues does not apply to Kafka: leave it out'
@@ -1405,21 +1439,21 @@ spec:
             - message: 'source.exclusiveBindings does not apply to Kafka: leave it out'
               rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.exclusiveBindings))'
             - message: 'source.queue.consumerTimeout does not apply to Kafka: leave it out'
-              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.consumerTimeout))'
+              rule: '!has(self.source.queue) || (!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.consumerTimeout)))'
             - message: 'source.queue.groupSize does not apply to Kafka: leave it out'
-              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.groupSize))'
+              rule: '!has(self.source.queue) || (!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.groupSize)))'
             - message: 'source.queue.maxLength does not apply to Kafka: leave it out'
-              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxLength))'
+              rule: '!has(self.source.queue) || (!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxLength)))'
             - message: 'source.queue.maxLengthBytes does not apply to Kafka: leave it out'
-              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxLengthBytes))'
+              rule: '!has(self.source.queue) || (!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxLengthBytes)))'
             - message: 'source.queue.maxPriority does not apply to Kafka: leave it out'
-              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxPriority))'
+              rule: '!has(self.source.queue) || (!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxPriority)))'
             - message: 'source.queue.messageTTL does not apply to Kafka: leave it out'
-              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.messageTTL))'
+              rule: '!has(self.source.queue) || (!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.messageTTL)))'
             - message: 'source.queue.singleActiveConsumer does not apply to Kafka: leave it out'
-              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.singleActiveConsumer))'
+              rule: '!has(self.source.queue) || (!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.singleActiveConsumer)))'
             - message: 'source.queue.type does not apply to Kafka: leave it out'
-              rule: '!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.type))'
+              rule: '!has(self.source.queue) || (!has(self.broker.kafka) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.type)))'
             - message: 'vhost does not apply to Kafka: leave it out'
               rule: '!has(self.broker.kafka) || !(has(self.vhost))'
             - message: 'frameworkHeaders.partition applies only to Kafka: leave it out'
@@ -1443,9 +1477,9 @@ spec:
             - message: 'broker.sqs.roleArn is not the ARN of a role: write arn:aws:iam::ACCOUNT:role/NAME'
               rule: '!has(self.broker.sqs) || !(has(self.broker) && has(self.broker.sqs) && has(self.broker.sqs.roleArn)) || self.broker.sqs.roleArn.matches(''^arn:aws(-[a-z]+)*:iam::[0-9]{12}:role/[A-Za-z0-9+=,.@_/-]+$'')'
             - message: 'source.queue.name names no queue or Lambda function: write the queue''s name without URL or ARN, function:NAME or function:NAME:ALIAS'
-              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.name)) || self.source.queue.name.matches(''^([A-Za-z0-9_-]{1,80}|[A-Za-z0-9_-]{1,75}[.]fifo|function:[A-Za-z0-9_-]{1,64}(:[A-Za-z0-9_-]{1,128})?)$'')'
+              rule: '!has(self.source.queue) || (!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.name)) || self.source.queue.name.matches(''^([A-Za-z0-9_-]{1,80}|[A-Za-z0-9_-]{1,75}[.]fifo|function:[A-Za-z0-9_-]{1,64}(:[A-Za-z0-9_-]{1,128})?)$''))'
             - message: 'deadLetter.name needs the name of a queue, without URL or ARN: write at most 80 ASCII letters, digits, hyphens and underscores, including any suffix .fifo'
-              rule: '!has(self.broker.sqs) || (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).matches(''^([A-Za-z0-9_-]{1,80}|[A-Za-z0-9_-]{1,75}[.]fifo)$'')'
+              rule: '!has(self.source.queue) || (!has(self.broker.sqs) || (has(self.deadLetter) && has(self.deadLetter.name) ? self.deadLetter.name : ''{queue}.dlq'').replace(''{queue}'', self.source.queue.name).matches(''^([A-Za-z0-9_-]{1,80}|[A-Za-z0-9_-]{1,75}[.]fifo)$''))'
             - message: 'replayPolicy.originalsQueue needs the name of a queue, without URL or ARN: write at most 80 ASCII letters, digits, hyphens and underscores, including any suffix .fifo'
               rule: '!has(self.broker.sqs) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsQueue)) || self.replayPolicy.originalsQueue.matches(''^([A-Za-z0-9_-]{1,80}|[A-Za-z0-9_-]{1,75}[.]fifo)$'')'
             - message: 'broker.sqs.replayTargets names no queue or Lambda function: write the queue''s name without URL or ARN, function:NAME or function:NAME:ALIAS'
@@ -1491,23 +1525,95 @@ spec:
             - message: 'source.exclusiveBindings does not apply to SQS: leave it out'
               rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.exclusiveBindings))'
             - message: 'source.queue.consumerTimeout does not apply to SQS: leave it out'
-              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.consumerTimeout))'
+              rule: '!has(self.source.queue) || (!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.consumerTimeout)))'
             - message: 'source.queue.groupSize does not apply to SQS: leave it out'
-              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.groupSize))'
+              rule: '!has(self.source.queue) || (!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.groupSize)))'
             - message: 'source.queue.maxLength does not apply to SQS: leave it out'
-              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxLength))'
+              rule: '!has(self.source.queue) || (!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxLength)))'
             - message: 'source.queue.maxLengthBytes does not apply to SQS: leave it out'
-              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxLengthBytes))'
+              rule: '!has(self.source.queue) || (!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxLengthBytes)))'
             - message: 'source.queue.maxPriority does not apply to SQS: leave it out'
-              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxPriority))'
+              rule: '!has(self.source.queue) || (!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.maxPriority)))'
             - message: 'source.queue.messageTTL does not apply to SQS: leave it out'
-              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.messageTTL))'
+              rule: '!has(self.source.queue) || (!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.messageTTL)))'
             - message: 'source.queue.singleActiveConsumer does not apply to SQS: leave it out'
-              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.singleActiveConsumer))'
+              rule: '!has(self.source.queue) || (!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.singleActiveConsumer)))'
             - message: 'source.queue.type does not apply to SQS: leave it out'
-              rule: '!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.type))'
+              rule: '!has(self.source.queue) || (!has(self.broker.sqs) || !(has(self.source) && has(self.source.queue) && has(self.source.queue.type)))'
             - message: 'vhost does not apply to SQS: leave it out'
               rule: '!has(self.broker.sqs) || !(has(self.vhost))'
+            - message: 'source.queue is missing: name the work queue in source.queue.name'
+              rule: has(self.source.queue) || has(self.broker.nats)
+            - message: 'on NATS the application owns its stream and consumer: set source.ownership to External'
+              rule: '!has(self.broker.nats) || has(self.source) && has(self.source.ownership) && self.source.ownership == ''External'''
+            - message: 'on NATS, replayPolicy.allowedTargets can list only WorkQueue and Discard: remove the others'
+              rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.allowedTargets)) || self.replayPolicy.allowedTargets.all(target, target in ["WorkQueue","Discard"])'
+            - message: 'a pipeline on NATS has no queue for the originals of edits: set replayPolicy.allowEdit to false, and edit with redrive replay --broker'
+              rule: '!has(self.broker.nats) || !has(self.replayPolicy) || has(self.replayPolicy.originalsQueue) || !(has(self.replayPolicy.allowEdit) ? self.replayPolicy.allowEdit : has(self.replayPolicy.preset))'
+            - message: 'NATS has no recovery, because a consumer''s counters don''t tell handled messages from terminated ones, so nothing proves that an outage has ended: leave out recovery, and run redrive replay'
+              rule: '!has(self.broker.nats) || !has(self.recovery)'
+            - message: 'on NATS, each dead-letter queue belongs to one consumer: leave out frameworkHeaders.workQueue'
+              rule: '!has(self.broker.nats) || !(has(self.frameworkHeaders) && has(self.frameworkHeaders.workQueue))'
+            - message: 'on NATS, Redrive deletes its streams only when they are empty: set deletionPolicy to DeleteIfEmpty or Retain'
+              rule: '!has(self.broker.nats) || !has(self.deletionPolicy) || self.deletionPolicy != ''Delete'''
+            - message: 'the stream names amq, redrive and REDRIVE_* are reserved: name a stream of the application'
+              rule: '!has(self.broker.nats) || !self.broker.nats.stream.matches(''^(amq|redrive|REDRIVE_.*)$'')'
+            - message: 'broker.nats.stream is not a name: write printable ASCII without spaces, dots, wildcards, slashes and braces'
+              rule: '!has(self.broker.nats) || !(has(self.broker) && has(self.broker.nats) && has(self.broker.nats.stream)) || self.broker.nats.stream.matches(r''^[^[:^graph:].*>/\\{}]+$'')'
+            - message: 'broker.nats.consumer is not a name: write printable ASCII without spaces, dots, wildcards, slashes and braces'
+              rule: '!has(self.broker.nats) || !(has(self.broker) && has(self.broker.nats) && has(self.broker.nats.consumer)) || self.broker.nats.consumer.matches(r''^[^[:^graph:].*>/\\{}]+$'')'
+            - message: 'broker.nats.replaySubject is not a subject to publish to: write printable ASCII without spaces, wildcards and a leading $, such as orders.replay.billing'
+              rule: '!has(self.broker.nats) || !(has(self.broker) && has(self.broker.nats) && has(self.broker.nats.replaySubject)) || self.broker.nats.replaySubject.matches(r''^[^[:^graph:].*>$][^[:^graph:].*>]*([.][^[:^graph:].*>]+)*$'')'
+            - message: 'adopt does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.adopt))'
+            - message: 'deadLetter.additionalQueues does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.deadLetter) && has(self.deadLetter.additionalQueues))'
+            - message: 'deadLetter.allowUnknownSettings does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.deadLetter) && has(self.deadLetter.allowUnknownSettings))'
+            - message: 'deadLetter.groupSize does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.deadLetter) && has(self.deadLetter.groupSize))'
+            - message: 'deadLetter.maxLength does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.deadLetter) && has(self.deadLetter.maxLength))'
+            - message: 'deadLetter.name does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.deadLetter) && has(self.deadLetter.name))'
+            - message: 'deadLetter.ownership does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.deadLetter) && has(self.deadLetter.ownership))'
+            - message: 'deadLetter.parkingLot does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.deadLetter) && has(self.deadLetter.parkingLot))'
+            - message: 'deadLetter.quarantine does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.deadLetter) && has(self.deadLetter.quarantine))'
+            - message: 'deadLetter.queueType does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.deadLetter) && has(self.deadLetter.queueType))'
+            - message: 'deadLetter.retention does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.deadLetter) && has(self.deadLetter.retention))'
+            - message: 'deleteAdopted does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.deleteAdopted))'
+            - message: 'driftPolicy does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.driftPolicy))'
+            - message: 'mergePolicy does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.mergePolicy))'
+            - message: 'replayPolicy.keepOriginals does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.keepOriginals))'
+            - message: 'replayPolicy.originalsQueue does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.originalsQueue))'
+            - message: 'replayPolicy.stringHeaders does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.replayPolicy) && has(self.replayPolicy.stringHeaders))'
+            - message: 'retry does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.retry))'
+            - message: 'settings does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.settings))'
+            - message: 'source.bindings does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.source) && has(self.source.bindings))'
+            - message: 'source.deliveryLimit does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.source) && has(self.source.deliveryLimit))'
+            - message: 'source.exchange does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.source) && has(self.source.exchange))'
+            - message: 'source.exclusiveBindings does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.source) && has(self.source.exclusiveBindings))'
+            - message: 'source.queue does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.source) && has(self.source.queue))'
+            - message: 'vhost does not apply to NATS: leave it out'
+              rule: '!has(self.broker.nats) || !(has(self.vhost))'
           status:
             default:
               observedGeneration: -1
@@ -1580,8 +1686,48 @@ spec:
                 description: The UID of the RabbitmqCluster on which the pipeline was declared, if spec.broker refers to one. If the cluster is recreated, Redrive declares all objects again.
                 maxLength: 64
                 type: string
+              collector:
+                description: 'On NATS: the streams and counts of the collector. A count is absent while it is unknown, and can be a lower bound unless it is 0.'
+                properties:
+                  collected:
+                    description: The total of the messages that were copied to the dead-letter queue.
+                    format: int64
+                    type: integer
+                  gone:
+                    description: The total of the failed messages that had left their stream before they could be copied.
+                    format: int64
+                    type: integer
+                  missed:
+                    description: The messages in the application's stream that have used up their deliveries, and whose advisory never arrived.
+                    format: int64
+                    type: integer
+                  streams:
+                    description: The streams that Redrive has declared.
+                    items:
+                      maxLength: 255
+                      type: string
+                    maxItems: 8
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  uncopyable:
+                    description: The total of the failed messages that were left in their stream, because of their size or their headers.
+                    format: int64
+                    type: integer
+                  uncopyableSequences:
+                    description: The stream sequences of the last 10 uncopyable messages.
+                    items:
+                      format: int64
+                      type: integer
+                    maxItems: 10
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  waitingAdvisories:
+                    description: The advisories that the collector has not handled yet.
+                    format: int64
+                    type: integer
+                type: object
               conditions:
-                description: Ready, AtLeastOnce, ConsumersHealthy, DeadLetterTopicHealthy, DeadLetterQueueHealthy, Drifted, Suspended, Stalled, Reconciling.
+                description: Ready, AtLeastOnce, ConsumersHealthy, DeadLetterTopicHealthy, DeadLetterQueueHealthy, CollectorHealthy, Drifted, Suspended, Stalled, Reconciling.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:

@@ -1,7 +1,7 @@
 //! What differs for the replay of a pipeline without exchanges: its target, and the fields that don't apply.
 
 use super::super::{DlqReplaySpec, Expiration, ReplayFrom, ReplayTo};
-use crate::api::RetryPipelineSpec;
+use crate::api::{RetryPipelineSpec, TargetKind};
 use crate::replay::framework::is_sqs_error_text;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::run::ReplayTarget;
@@ -62,18 +62,27 @@ impl RetryPipelineSpec {
         let to = replay.to();
         let select = replay.select.clone().unwrap_or_default();
         let is_set_aside = matches!(replay.from(), ReplayFrom::Quarantine(_) | ReplayFrom::ParkingLot {});
+        let targets = match self.broker_has_target(TargetKind::Queue) {
+            true => "write workQueue, queue or discard",
+            false => "write workQueue or discard",
+        };
         let fields = [
             ("from", is_set_aside, "leave it out"),
-            ("to", !self.broker_has_target(to.kind()), "write workQueue, queue or discard"),
+            ("to", !self.broker_has_target(to.kind()), targets),
+            (
+                "to.edited",
+                replay.edit().is_some() && !self.broker.keeps_originals(),
+                "edit with redrive replay --broker, which keeps the originals in an archive",
+            ),
             ("expiration", replay.expiration == Some(Expiration::Keep), "leave it out"),
             ("select.reasons", !select.reasons.is_empty(), "select causes instead"),
             (
                 "select.routingKeys",
-                !select.routing_keys.is_empty() && !broker.has_message_groups,
+                !select.routing_keys.is_empty() && !broker.has_message_groups && !broker.has_routing_keys,
                 "compare recordKey in select.expression",
             ),
         ];
-        let mut problems = replay.problems_with_leased_reads(broker);
+        let mut problems = replay.problems_with_broker(broker);
         for (field, _, remedy) in fields.into_iter().filter(|(_, is_refused, _)| *is_refused) {
             super::add(
                 &mut problems,

@@ -1,11 +1,13 @@
 //! Reconciles a pipeline without a topology: resolve its connection, check and count its queues, and report.
 //!
-//! The application owns its queues, and the broker publishes no events, so the pipeline is polled. Its deletion changes
-//! nothing on the broker.
+//! The application owns its queues, and the broker publishes no events, so the pipeline is polled. Only a collector's
+//! streams are repaired and deleted.
 
 mod queues;
 mod result;
 mod status;
+mod stream_status;
+mod streams;
 mod topics;
 
 use std::time::Duration;
@@ -58,7 +60,7 @@ pub(super) async fn reconcile(object: &RetryPipeline, context: &Context) -> Resu
         let namespace = object.namespace().unwrap_or_default();
         status::show_external_id(&mut next, &external_id(&context.cluster, &namespace));
     }
-    report::save(object, &next, context).await?;
+    report::save_with_repairs(object, next, context).await?;
     // Only a poll notices a new queue, permission or Secret, so even a stalled pipeline is polled.
     let Some(pause) = pause else {
         return Ok(Err(Action::requeue(context.backoff.next(&uid).min(jittered(interval)))));
@@ -79,7 +81,12 @@ async fn observe(
     let endpoint =
         resolve::polled_endpoint(object, &object.spec.broker, &uses, context, !object.is_ready()).await?;
     // The team console reads with the Secret for replays, and relies on Ready for its grants.
-    resolve::replay_endpoint(object, context, false).await?;
+    let has_collector = object.spec.broker.capabilities().has_collector;
+    let replay_access = match resolve::replay_endpoint(object, context, false).await {
+        Err(error) if error.parks() || !has_collector => return Err(error.into()),
+        // Failures are collected even while that Secret is missing.
+        result => result,
+    };
 
     let clients = &context.pipeline_clients;
     let client = clients.connect(&uid(object), &endpoint, &context.settings);
@@ -89,16 +96,20 @@ async fn observe(
     };
     record_broker(object, client.broker.id().await.map_err(to_obstacle)?, next)?;
     let _turn = client.reads.acquire().await;
-    let polled = match client.broker.capabilities().has_ledger {
-        true => topics::poll(&*client.broker, &object.spec, &mut next.ledger, clients).await,
-        false => queues::poll(&*client.broker, &object.spec).await,
+    let polled = match client.broker.collector() {
+        Some(collector) => streams::poll(&client.broker, collector, object, next, context).await,
+        None if client.broker.capabilities().has_ledger => {
+            topics::poll(&*client.broker, &object.spec, &mut next.ledger, clients).await
+        }
+        None => queues::poll(&*client.broker, &object.spec).await,
     };
     let polled = polled.map_err(to_obstacle)?;
     clients.record_poll(&uid(object), true);
+    replay_access?;
 
     let users = DlqIdentity::on(next.broker_id.as_deref(), object).pipelines(&context.store);
-    let shares_dlq =
-        polled.has_other_sources || users.iter().any(|other| other.metadata.uid != object.metadata.uid);
+    let has_other_user = users.iter().any(|other| other.metadata.uid != object.metadata.uid);
+    let shares_dlq = polled.has_other_sources || (has_other_user && object.spec.has_external_dlq());
     let mut effective = update_status::effective(object, &pipeline, shares_dlq);
     let retention = polled.retention.and_then(|retention| retention.as_millis().try_into().ok());
     effective.dead_letter.retention = retention.map(api::Duration::from_millis);

@@ -18,6 +18,7 @@ pub(super) struct PollResult {
     pub(super) verified: &'static str,
     /// The condition of the dead-letter queue.
     pub(super) health: ConditionUpdate,
+    pub(super) collector_health: Option<ConditionUpdate>,
     pub(super) queues: Vec<QueueNumbers>,
     /// Whether the count of dead letters is unfinished.
     pub(super) is_counting: bool,
@@ -32,6 +33,7 @@ impl PollResult {
             blocker,
             verified,
             health,
+            collector_health: None,
             queues: Vec::new(),
             is_counting: false,
             has_other_sources: false,
@@ -57,6 +59,9 @@ pub(super) enum PollBlocker {
         "the dead-letter queue {0:?} has a redrive policy, so reads would move its messages: remove the policy, or correct deadLetter.name"
     )]
     UnsafeQueue(String),
+    /// A collector's streams can't match the spec.
+    #[error("{message}")]
+    Undeclared { reason: PipelineReason, message: String },
 }
 
 impl PollBlocker {
@@ -68,6 +73,7 @@ impl PollBlocker {
             Self::UnusableLedger(_) => PipelineReason::Blocked,
             Self::ReplacedLedger(_) => PipelineReason::LedgerReplaced,
             Self::UnsafeQueue(_) => PipelineReason::QueueUnsafeToRead,
+            Self::Undeclared { reason, .. } => *reason,
         }
     }
 }

@@ -4,8 +4,9 @@ use super::super::conditions::{self, ConditionUpdate, update};
 use super::super::obstacle::Obstacle;
 use super::super::update_status::{set_conditions, set_depths};
 use super::result::{PollBlocker, PollResult};
+use super::stream_status::unchecked;
 use crate::api::conditions::PipelineCondition::{
-    AtLeastOnce, Drifted, Ready, Reconciling, Stalled, Suspended,
+    AtLeastOnce, CollectorHealthy, Drifted, Ready, Reconciling, Stalled, Suspended,
 };
 use crate::api::conditions::{PipelineReason, shortened};
 use crate::api::{Broker, RetryPipeline, RetryPipelineStatus};
@@ -19,6 +20,7 @@ pub(super) fn record_poll(status: &mut RetryPipelineStatus, object: &RetryPipeli
         polled.health.clone(),
         update(Suspended, "False", PipelineReason::Reconciled, "the pipeline is not suspended"),
     ]);
+    updates.extend(polled.collector_health.clone());
     set_applicable(status, object, updates);
     status.observed_generation = object.metadata.generation;
     if polled.blocker.is_none() {
@@ -35,12 +37,8 @@ pub(super) fn record_obstacle(
     is_stalled: bool,
 ) {
     let mut updates = conditions::of_obstacle(object, obstacle, is_stalled);
-    updates.push(update(
-        object.spec.broker.health_condition(),
-        "Unknown",
-        PipelineReason::Progressing,
-        "not checked yet",
-    ));
+    updates.push(unchecked(object.spec.broker.health_condition()));
+    updates.extend(object.spec.broker.capabilities().has_collector.then(|| unchecked(CollectorHealthy)));
     set_applicable(status, object, updates);
     status.broker_address_hash = None;
     if is_stalled {
@@ -64,8 +62,9 @@ fn set_applicable(status: &mut RetryPipelineStatus, object: &RetryPipeline, upda
 /// A queue that endangers its messages leaves the pipeline Ready, so that they can still be replayed.
 fn of_ready(polled: &PollResult, group: Option<&str>) -> Vec<ConditionUpdate> {
     let mut message = polled.verified.to_owned();
-    if polled.health.status == "False" {
-        message.extend([", but ", &polled.health.message]);
+    let mut healths = polled.collector_health.iter().chain([&polled.health]);
+    if let Some(unhealthy) = healths.find(|health| health.status == "False") {
+        message.extend([", but ", &unhealthy.message]);
     }
     if let Some(group) = group {
         message += &format!(
@@ -83,14 +82,21 @@ fn of_blocker(blocker: &PollBlocker, broker: &Broker) -> Vec<ConditionUpdate> {
     let message = blocker.to_string();
     let reason = blocker.reason(broker);
     let ready = update(Ready, "False", reason, &message);
-    match blocker {
-        PollBlocker::ReplacedLedger(_) | PollBlocker::UnsafeQueue(_) => vec![
+    // The same chart may create the queues and the permissions, so deployment tools keep waiting for them.
+    let is_stalled = match blocker {
+        PollBlocker::ReplacedLedger(_) | PollBlocker::UnsafeQueue(_) => true,
+        PollBlocker::MissingQueue(_) | PollBlocker::UnreadableTopic(_) | PollBlocker::UnusableLedger(_) => {
+            false
+        }
+        PollBlocker::Undeclared { .. } => reason != PipelineReason::ConsumerNotFound,
+    };
+    match is_stalled {
+        true => vec![
             ready,
             update(Stalled, "True", reason, message),
             update(Reconciling, "False", reason, "a change by a user is needed"),
         ],
-        // The same chart may create the queues and the permissions, so deployment tools keep waiting.
-        PollBlocker::MissingQueue(_) | PollBlocker::UnreadableTopic(_) | PollBlocker::UnusableLedger(_) => {
+        false => {
             vec![
                 ready,
                 update(Stalled, "False", PipelineReason::Progressing, "Redrive retries automatically"),

@@ -10,6 +10,9 @@ use serde_json::{Value, json};
 use super::super::prepared::PreparedPipeline;
 use super::super::state::PipelineState;
 use super::status_after;
+use crate::api::conditions::PipelineCondition::{
+    CollectorHealthy, DeadLetterQueueHealthy, DeadLetterTopicHealthy,
+};
 use crate::api::conditions::{MAX_MESSAGE, PipelineCondition, ReplayReason, now};
 use crate::api::{
     Cleanup, CleanupStage, Condition, Drift, DriftAction, DriftFinding, PendingPlan, ReplayRecord,
@@ -202,7 +205,7 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
         last_transition_time: now(),
     };
     // Only a pipeline without a topology has these conditions, and it has no inventory.
-    let absent = [PipelineCondition::DeadLetterTopicHealthy, PipelineCondition::DeadLetterQueueHealthy];
+    let absent = [DeadLetterTopicHealthy, DeadLetterQueueHealthy, CollectorHealthy];
     let kinds = PipelineCondition::ALL.iter().filter(|kind| !absent.contains(kind));
     status.conditions = kinds.map(condition).collect();
     let finding = DriftFinding {

@@ -93,7 +93,7 @@ replays:
   audit:
     # The vhost of the stream `redrive.audit`, which keeps a record of each moved message. Empty: each DlqReplay keeps its first records in its status.
     vhost: ""
-    # Instead of `vhost`, with a Secret for Kafka: the topic that keeps these records, such as `redrive.audit`.
+    # Instead of `vhost`, with a Secret for Kafka: the topic that keeps these records, such as `redrive.audit`. With a Secret for NATS: the stream, such as `REDRIVE_AUDIT`.
     topic: ""
     # The connection Secret of the audit stream, in the namespace of the release.
     secret: ""
@@ -378,13 +378,14 @@ networkPolicy:
     # Addresses of the API server. Empty: all.
     to: []
   brokers:
-    # Ports of the brokers: the management API and AMQP, each without and with TLS. Managed brokers serve the management API on 443, which SQS, STS and Lambda use too. For Kafka, add the ports of its listener and of any schema registry.
+    # Ports of the brokers: the management API and AMQP, each without and with TLS. Managed brokers serve the management API on 443, which SQS, STS and Lambda use too. NATS uses 4222. For Kafka, add the ports of its listener and of any schema registry.
     ports:
       - 443
       - 15672
       - 15671
       - 5672
       - 5671
+      - 4222
     # Addresses of the brokers. Empty: all.
     to: []
   # Allow egress to the agent of EKS Pod Identity.

@@ -173,9 +173,34 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "A setting on SQS endangers the failed messages of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}: {{ $labels.reason }}"
-          description: "Failed messages may expire before they are replayed, or get no retry. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: the condition DeadLetterQueueHealthy names the setting to change."
+          summary: "A setting on the broker endangers the failed messages of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}: {{ $labels.reason }}"
+          description: "Failed messages may be lost before they are replayed, or get too few or too many retries. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: the condition DeadLetterQueueHealthy names the setting to change."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedeadletterqueueunhealthy
+
+      - alert: RedriveCollectorStuck
+        expr: |
+          max by (resource_namespace, pipeline, owner, reason) (
+            redrive_pipeline_condition{type="CollectorHealthy",status="False",reason!="MessagesMissed"}
+          ) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The failed messages of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} don't reach its dead-letter queue: {{ $labels.reason }}"
+          description: "NATS may delete them before they are collected. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: the condition CollectorHealthy names the obstacle."
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivecollectorstuck
+
+      # Compares the counts of all pods, because messages are most likely lost between two leaders.
+      - alert: RedriveMessagesNotCollected
+        expr: |
+          max by (resource_namespace, pipeline, owner, reason) (last_over_time(redrive_collector_uncollected_messages[5m]))
+            - min by (resource_namespace, pipeline, owner, reason) (min_over_time(redrive_collector_uncollected_messages[1d]))
+            > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} failed messages of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} were not collected in the last day: {{ $labels.reason }}"
+          description: "They are not in the dead-letter queue, so no replay includes them. Run `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to see what the stream can lose, and how to prevent it."
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivemessagesnotcollected
 
       # last_over_time keeps a restart of the operator from paging again.
       - alert: RedriveDlqNearlyFull

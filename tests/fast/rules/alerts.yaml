@@ -266,6 +266,44 @@ tests:
           - labels: 'ALERTS{alertname="RedriveDeadLetterQueueUnhealthy",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",reason="RetentionTooShort"}'
             value: 1
 
+  # RedriveCollectorStuck
+  - interval: 1m
+    input_series:
+      - series: 'redrive_pipeline_condition{resource_namespace="shop",pipeline="orders",owner="checkout",type="CollectorHealthy",status="False",reason="CollectorStuck",pod="a"}'
+        values: '1x10'
+      - series: 'redrive_pipeline_condition{resource_namespace="shop",pipeline="bills",owner="checkout",type="CollectorHealthy",status="False",reason="MessagesMissed",pod="a"}'
+        values: '1x10'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveCollectorStuck",alertstate="firing"}
+        eval_time: 4m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveCollectorStuck",alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveCollectorStuck",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",reason="CollectorStuck"}'
+            value: 1
+
+  # RedriveMessagesNotCollected: a loss between two leaders (orders), an old loss (bills), and late advisories (carts).
+  - interval: 1m
+    input_series:
+      - series: 'redrive_collector_uncollected_messages{resource_namespace="shop",pipeline="orders",owner="checkout",reason="gone",pod="a"}'
+        values: '2x4 stale'
+      - series: 'redrive_collector_uncollected_messages{resource_namespace="shop",pipeline="orders",owner="checkout",reason="gone",pod="b"}'
+        values: '_x10 5x20'
+      - series: 'redrive_collector_uncollected_messages{resource_namespace="shop",pipeline="bills",owner="checkout",reason="gone",pod="a"}'
+        values: '7x30'
+      - series: 'redrive_collector_uncollected_messages{resource_namespace="shop",pipeline="carts",owner="checkout",reason="missed",pod="a"}'
+        values: '0x9 3 0x20'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveMessagesNotCollected",alertstate="firing"}
+        eval_time: 19m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveMessagesNotCollected",alertstate="firing"}
+        eval_time: 21m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveMessagesNotCollected",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",reason="gone"}'
+            value: 1
+
   # RedriveDeadLettersExpiring: a retention of an hour, until a replay removes the oldest messages (orders);
   # a retention of a week (bills); no retention (mails).
   - interval: 1m

@@ -178,6 +178,8 @@ spec:
           protocol: TCP
         - port: 5671
           protocol: TCP
+        - port: 4222
+          protocol: TCP
     - ports:
         - port: 80
           protocol: TCP
@@ -237,6 +239,8 @@ spec:
         - port: 5672
           protocol: TCP
         - port: 5671
+          protocol: TCP
+        - port: 4222
           protocol: TCP
     - ports:
         - port: 80

@@ -276,6 +276,8 @@ spec:
           protocol: TCP
         - port: 5671
           protocol: TCP
+        - port: 4222
+          protocol: TCP
 ---
 ---
 # Source: redrive/templates/console/network.yaml
@@ -335,6 +337,8 @@ spec:
           protocol: TCP
         - port: 5671
           protocol: TCP
+        - port: 4222
+          protocol: TCP
     - ports:
         - port: 443
           protocol: TCP
@@ -386,6 +390,8 @@ spec:
         - port: 5672
           protocol: TCP
         - port: 5671
+          protocol: TCP
+        - port: 4222
           protocol: TCP
 ---
 # Source: redrive/templates/poddisruptionbudget.yaml

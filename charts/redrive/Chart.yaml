@@ -1,6 +1,6 @@
 apiVersion: v2
 name: redrive
-description: An operator that creates retry queues and dead-letter queues on RabbitMQ, and replays dead letters
+description: An operator that replays dead letters on RabbitMQ, Kafka, Amazon SQS and NATS, and adds retries to RabbitMQ
 type: application
 # The chart has a version of its own; appVersion is that of the operator.
 version: 0.1.0

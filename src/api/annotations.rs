@@ -13,7 +13,7 @@ pub const TAKE_OVER: &str = "redrive.dev/take-over";
 /// On a RetryPipeline: a new value makes the operator compare it with its broker immediately.
 pub const REQUESTED_AT: &str = "redrive.dev/requested-at";
 /// On a RabbitmqCluster: which namespaces may use which vhosts and name prefixes. On a connection Secret for
-/// Kafka or SQS: which namespaces may use which topics or queues.
+/// Kafka, SQS or NATS: which namespaces may use which topics, queues or consumers.
 pub const GRANTS: &str = "redrive.dev/grants";
 /// On a RabbitmqCluster: the topology operator's list of namespaces that may refer to it.
 pub const TOPOLOGY_ALLOWED_NAMESPACES: &str = "rabbitmq.com/topology-allowed-namespaces";

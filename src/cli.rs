@@ -79,7 +79,7 @@ const PLUGIN: &str = "kubectl-redrive";
 /// The flags of [`cluster::Cluster`].
 const CLUSTER_FLAGS: [&str; 5] = ["-n", "--namespace", "--context", "--kubeconfig", "--as"];
 
-/// Dead-letter replay for RabbitMQ, Kafka and SQS, and retry topology for RabbitMQ.
+/// Dead-letter replay for RabbitMQ, Kafka, SQS and NATS, and retry topology for RabbitMQ.
 #[derive(Debug, Parser)]
 #[command(name = "redrive", version, disable_help_subcommand = true, max_term_width = 80)]
 struct Arguments {
@@ -99,7 +99,7 @@ enum Command {
     Import(Box<import::ImportArguments>),
     /// Print the code that a client framework needs to work with a pipeline.
     Client(client::ClientArguments),
-    /// Check the installation, a pipeline, or SQS queues.
+    /// Check the installation, a pipeline, SQS queues or NATS consumers.
     Check(Box<check::CheckArguments>),
     /// List dead-letter queues, or pipelines and open replays.
     Status(Box<status::StatusArguments>),
@@ -199,6 +199,8 @@ enum CommandError {
     Apply(#[from] plan::apply::ApplyError),
     #[error(transparent)]
     Delete(#[from] plan::delete::DeleteError),
+    #[error(transparent)]
+    LocalStreams(#[from] plan::local_streams::LocalStreamError),
     #[error(transparent)]
     Import(#[from] import::ImportError),
     #[error(transparent)]

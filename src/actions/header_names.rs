@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use crate::replay::capabilities::Capabilities;
 use crate::replay::edit::is_managed_header;
 use crate::replay::framework::{FrameworkTable, RowSuggestion};
 use crate::replay::message::Message;
-use crate::replay::record::is_record;
-use crate::replay::sqs::is_sqs_message;
 
 const MAX_NAMES: usize = 100;
 const MAX_MESSAGES: u64 = 1_000;
@@ -25,7 +24,7 @@ impl HeaderNameSample {
             return;
         }
         self.messages += 1;
-        let has_writer = is_record(&message.properties) || is_sqs_message(&message.properties);
+        let has_writer = !Capabilities::of_message(&message.properties).has_exchanges;
         for (name, _) in message.properties.shown_headers() {
             if has_writer && frameworks.is_failure_header_in(&message.properties, name) {
                 continue;

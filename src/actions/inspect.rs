@@ -15,10 +15,12 @@ use self::report::SearchReport;
 pub(crate) use self::report::{CountsBy, InspectReport};
 use self::sample::MatchedField;
 pub(crate) use self::sample::MessageSample;
+use super::collection::CollectionReport;
 use super::expiry::OldestSend;
 use super::readable_queue::ReadableQueue;
 use super::retries::{
-    ApplicationRetries, RetryCount, count_retries, needs_routes, shows_all_failures, unsearched_retries,
+    ApplicationRetries, RetryCount, count_consumer_retries, count_retries, needs_routes, shows_all_failures,
+    unsearched_retries,
 };
 use crate::api::timestamp;
 use crate::brokers::interface::{Broker, MessageVisitor, ScanError};
@@ -79,6 +81,7 @@ pub(crate) async fn inspect(
     scan.visitor.report.next_expiry =
         scan.visitor.oldest_send.to_expiry(retention, scan.coverage.is_complete());
     let mut report = scan.visitor.into_report(scan.coverage);
+    report.collection = CollectionReport::read(broker, &readable.name).await;
     if report.causes.iter().chain(&report.rows).any(|cause| cause.activity.has_ended()) {
         let room = queue.unwrap_or_default().room;
         let retries = stop.run_until_cancelled(read_retries(&readable, broker)).await;
@@ -92,6 +95,9 @@ pub(crate) async fn inspect(
 }
 
 async fn read_retries(queue: &ReadableQueue, broker: &dyn Broker) -> RetryCount {
+    if broker.capabilities().has_collector {
+        return count_consumer_retries(broker, &queue.name).await;
+    }
     let pipeline = queue.pipeline.as_deref();
     let mut application = ApplicationRetries::default();
     application.refresh(broker, &queue.vhost, &queue.name, pipeline).await;

@@ -6,6 +6,7 @@
 pub(crate) mod approve;
 pub(crate) mod audit;
 pub(crate) mod cluster;
+pub(crate) mod collection;
 pub(crate) mod control;
 pub(crate) mod create;
 pub(crate) mod credentials;
@@ -21,6 +22,7 @@ pub(crate) mod inspect;
 pub(crate) mod leased_read;
 pub(crate) mod list;
 pub(crate) mod missing;
+pub(crate) mod missing_dlq;
 pub(crate) mod notes;
 pub(crate) mod overview;
 pub(crate) mod plan_listing;

@@ -5,6 +5,7 @@
 
 mod cache;
 mod causes;
+mod collections;
 mod connections;
 mod monitor;
 mod other_queues;

@@ -6,7 +6,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) use self::application::{ApplicationRetries, ApplicationRetryQueues};
+pub(crate) use self::application::{ApplicationRetries, ApplicationRetryQueues, count_consumer_retries};
 use crate::api::{QueueRole, RetryMode, RetryPipeline};
 use crate::replay::fill_level::FillLevel;
 
@@ -17,6 +17,8 @@ pub(crate) enum RetryCountError {
     NotCounted,
     #[error("they wait among the other messages of the work queue")]
     InWorkQueue,
+    #[error("they wait among the consumer's other messages")]
+    InStream,
     #[error("other work queues use the same retry queue")]
     SharedQueue,
     #[error("no retry queue is known, but the application may retry by itself")]
@@ -39,6 +41,9 @@ pub(crate) fn count_retries(
     by_routes: impl FnOnce() -> RetryCount,
 ) -> RetryCount {
     let Some(pipeline) = pipeline.filter(|pipeline| !needs_routes(pipeline)) else { return by_routes() };
+    if pipeline.spec.broker.capabilities().has_collector {
+        return retries_of_consumer(depths.get(&pipeline.spec.source.queue.name).copied());
+    }
     match pipeline.spec.mode() {
         RetryMode::Native if depths.get(&pipeline.spec.source.queue.name) != Some(&0) => {
             Err(RetryCountError::InWorkQueue)
@@ -47,6 +52,15 @@ pub(crate) fn count_retries(
             let names = retry_queues(pipeline, depths).ok_or(RetryCountError::NotCounted)?;
             sum_depths(names, depths)
         }
+    }
+}
+
+/// A failed message stays among the `unfinished` messages of its consumer until its last delivery.
+fn retries_of_consumer(unfinished: Option<u64>) -> RetryCount {
+    match unfinished {
+        Some(0) => Ok(0),
+        Some(_) => Err(RetryCountError::InStream),
+        None => Err(RetryCountError::NotCounted),
     }
 }
 
@@ -95,6 +109,7 @@ pub(crate) fn unsearched_retries(pipeline: &RetryPipeline) -> Option<String> {
         RetryMode::Broker | RetryMode::Application => "the retry queues",
         RetryMode::Native => "the work queue",
         RetryMode::None if pipeline.spec.broker.capabilities().has_leased_reads => "the work queue",
+        RetryMode::None if pipeline.spec.broker.capabilities().has_collector => "the stream",
         RetryMode::None if pipeline.spec.has_external_dlq() => "any retry queues of the application",
         RetryMode::None => return None,
     };

@@ -7,11 +7,13 @@ mod on_call;
 mod part;
 mod pipeline_report;
 mod queues;
+mod streams;
 mod topics;
 mod worker;
 
 use std::io::{IsTerminal as _, stdout};
 
+use self::pipeline_report::PipelineCheckReport;
 use super::broker_access::BrokerAccess;
 use super::cluster::{Cluster, answered, get_pipeline};
 use super::output::OutputFormat;
@@ -29,6 +31,10 @@ On SQS it finds work queues without a dead-letter queue, a maxReceiveCount of 1,
 and dead-letter queues whose retention is not longer than their source's. With
 --broker sqs://REGION or --queue, that needs no cluster. It reads no message.
 
+On NATS it finds consumers without a dead-letter queue, unlimited deliveries, a
+short first backoff, missed messages, and what each stream can lose. With
+--broker nats://HOST:PORT, that needs no cluster.
+
 Without arguments it checks the installation: CRDs, admission policies, your
 rights, the operator, its audit stream, the team console, that the pipelines in
 the namespace are Ready, and their brokers. It connects to brokers from this
@@ -45,6 +51,7 @@ Examples:
   redrive check
   redrive check orders
   redrive check --broker sqs://eu-west-1 --queue orders
+  redrive check --broker nats://localhost:4222 --queue ORDERS/billing
   redrive check orders --broker http://ann@localhost:15672 \\
       --password-file ./password";
 
@@ -55,7 +62,7 @@ pub(super) struct CheckArguments {
     #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
     pipeline: Option<String>,
 
-    /// On SQS: check only this work queue or dead-letter queue. Its URL or ARN needs no --broker.
+    /// Check only this SQS queue, or this STREAM/CONSUMER of NATS. The URL or ARN of a queue needs no --broker.
     #[arg(long, value_name = "QUEUE", conflicts_with = "pipeline")]
     queue: Option<String>,
 
@@ -80,7 +87,7 @@ pub(super) struct ConsumerCheckError {
 }
 
 #[derive(Debug, thiserror::Error)]
-#[error("a check of SQS queues uses no cluster: remove {0}, or name a pipeline")]
+#[error("a check of SQS queues or NATS consumers uses no cluster: remove {0}, or name a pipeline")]
 pub(super) struct CheckFlagError(&'static str);
 
 pub(super) fn run(arguments: &CheckArguments) -> CommandOutcome {
@@ -89,11 +96,17 @@ pub(super) fn run(arguments: &CheckArguments) -> CommandOutcome {
 
 async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandError> {
     let only_queue = arguments.broker.only_queue(arguments.queue.as_deref())?;
+    let product = arguments.broker.capabilities();
     if arguments.pipeline.is_none()
-        && (only_queue.is_some() || arguments.broker.capabilities().has_leased_reads)
+        && (only_queue.is_some() || product.has_leased_reads || product.has_collector)
     {
         if let Some((flag, _)) = arguments.cluster.flags().first() {
             return Err(CheckFlagError(flag).into());
+        }
+        let access = arguments.broker.clone().or_environment();
+        if access.capabilities().has_collector {
+            let (parts, text) = streams::check_broker(&access, only_queue).await?;
+            return Ok(part::outcome(&parts).max(arguments.output.print(&parts, &text)));
         }
         let parts = queues::check_broker(&arguments.broker, only_queue).await?;
         return Ok(part::outcome(&parts).max(arguments.output.print(&parts, &part::text(&parts))));
@@ -117,6 +130,12 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandErro
     if client.capabilities().has_leased_reads {
         let report =
             queues::check_pipeline(&*client, &pipeline, &arguments.cluster).await.map_err(explain)?;
+        return Ok(report.outcome().max(arguments.output.print(&report, &report.text())));
+    }
+    if client.capabilities().has_collector {
+        client.id().await.map_err(explain)?;
+        let parts = streams::check_queue(&*client, &pipeline.spec.dead_letter_name()).await;
+        let report = PipelineCheckReport::new(&pipeline, parts, &arguments.cluster);
         return Ok(report.outcome().max(arguments.output.print(&report, &report.text())));
     }
     if let Some(topic_check) = client.topic_check() {

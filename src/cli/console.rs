@@ -37,6 +37,7 @@ you press a button.
 Examples:
   redrive console
   redrive console --broker sqs://eu-west-1
+  redrive console --broker nats://localhost:4222
   redrive console --broker http://ann@localhost:15672 --password-file ./password";
 
 #[derive(Debug, clap::Args)]
@@ -46,7 +47,7 @@ pub(super) struct ConsoleArguments {
     #[arg(long, value_name = "PORT")]
     port: Option<u16>,
 
-    /// On SQS: list only this queue. Its URL or ARN needs no --broker.
+    /// List only this SQS queue, or this STREAM/CONSUMER of NATS. The URL or ARN of a queue needs no --broker.
     #[arg(long, value_name = "QUEUE", conflicts_with = "team_config")]
     queue: Option<String>,
 
@@ -80,6 +81,7 @@ pub(super) struct ConsoleArguments {
         "port", "allow_unknown_settings", "allow_writes", "trace_url", "namespace", "impersonated",
         "broker", "amqp", "username", "password_file", "token_file", "ca",
         "client_config", "schema_registry", "consumer_group", "ledger_topic", "ledger",
+        "creds", "nkey", "tls_first", "inbox_prefix",
     ])]
     team_config: Option<PathBuf>,
 
@@ -200,7 +202,14 @@ async fn source(arguments: &ConsoleArguments) -> Result<ConsoleSource, ConsoleCo
         return Err(ConsoleCommandError::ClusterFlagWithBroker(flag));
     }
     if let Some(endpoint) = broker.any_endpoint().await? {
-        return broker_source(arguments, ReachedBroker::direct(endpoint), only_queue);
+        let reached = ReachedBroker::direct(endpoint);
+        if let Some(queue) = only_queue.as_ref().filter(|_| broker.capabilities().has_collector) {
+            broker
+                .require_queue(&*reached.client(), "", queue)
+                .await
+                .map_err(BrokerAccessError::MissingQueue)?;
+        }
+        return broker_source(arguments, reached, only_queue);
     }
     if only_queue.is_some() {
         return Err(BrokerAccessError::QueueWithoutSqs.into());

@@ -10,6 +10,7 @@ use super::replay::selection::{SelectionArguments, scan_limit, selection_gaps};
 use super::replay::text::{clean, is_invisible};
 use super::wording::{capabilities, worded};
 use super::{CommandError, CommandOutcome, fail};
+use crate::actions::collection::CollectionReport;
 use crate::actions::export::{ExportSummary, MessageExport};
 use crate::api::PolicyNeed;
 use crate::brokers::interface::ScanError;
@@ -20,7 +21,8 @@ const AFTER_HELP: &str = "\
 The command writes one line for each selected message to standard output, and
 a summary to standard error. It requeues all messages, and RabbitMQ marks them
 as redelivered: see docs/reference/reading.md. On SQS a read hides the messages
-until it ends, raises their receive counts, and is billed.
+until it ends, raises their receive counts, and is billed. On NATS it first
+collects failed messages.
 
 With a pipeline, a line has the body only if replayPolicy.allowBody is true. It
 has the headers in replayPolicy.visibleHeaders and auditHeaders, and those that
@@ -77,6 +79,10 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandEr
     let summary = summary.map_err(|error| chosen.explain(error, &arguments.broker))?;
     eprintln!("{}: {}", clean(&chosen.queue.name), worded(&totals(&summary)));
     chosen.report_omissions(&arguments.broker).await;
+    let collection = CollectionReport::read(&*chosen.broker.client(), &chosen.queue.name).await;
+    for note in collection.iter().flat_map(|report| &report.notes).filter(|note| note.is_warning()) {
+        eprintln!("warning: {}", clean(&note.text));
+    }
     if summary.of_other_queues > 0 {
         eprintln!(
             "{} {}",

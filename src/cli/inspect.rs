@@ -31,7 +31,8 @@ const AFTER_HELP: &str = "\
 The command requeues all messages, and RabbitMQ marks them as redelivered. It
 refuses a queue that a read could harm: see docs/reference/reading.md. On SQS a
 read hides the messages until it ends, raises their receive counts, and is
-billed. The output then shows when the next message expires.
+billed. The output then shows when the next message expires. On NATS it first
+collects failed messages, and shows what it has missed and what can be lost.
 
 The output begins with the causes of their failures, which include error texts.
 Each cause has its variants, what sets its bodies apart, and the values of the
@@ -56,6 +57,7 @@ Examples:
     --queue orders.dead --password-file ./password
   redrive inspect --broker kafka://localhost:9092 --queue orders-dlt
   redrive inspect --broker sqs://eu-west-1 --queue orders-dlq
+  redrive inspect --broker nats://localhost:4222 --queue ORDERS/billing
   redrive inspect orders
   redrive inspect orders --search 4711
   redrive inspect orders --quarantine poison --samples 3 --show-bodies";

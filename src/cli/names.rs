@@ -8,6 +8,7 @@ pub(super) fn pipeline(text: &str) -> Result<String, String> {
         return Err("this is an address of SQS: write --broker before it".to_owned());
     }
     name(text, ["retrypipeline", "retrypipelines", "rp"])
+        .map_err(|advice| format!("{advice}. On NATS without a pipeline, write --queue STREAM/CONSUMER"))
 }
 
 /// Parses the name of a replay.
@@ -35,7 +36,7 @@ mod tests {
         }
         assert_eq!(replay("dr/first").unwrap(), "first");
         for text in ["dr/orders", "rp/", "deployment/orders"] {
-            assert_eq!(pipeline(text).unwrap_err(), "write NAME or retrypipeline/NAME");
+            assert!(pipeline(text).unwrap_err().starts_with("write NAME or retrypipeline/NAME"));
         }
     }
 }

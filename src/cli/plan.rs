@@ -10,10 +10,12 @@ mod definitions;
 pub(super) mod delete;
 mod kafka;
 mod local;
+pub(super) mod local_streams;
 mod notes;
 mod ownership;
 mod report;
 mod sqs;
+mod streams;
 mod summary;
 pub(super) mod text;
 
@@ -46,7 +48,8 @@ The command plans only RetryPipelines; it skips other kinds, but a misspelt kind
 or API group is an error. It never writes to a broker. REDRIVE_BROKER_URI and
 REDRIVE_BROKER_CA replace --broker and --ca. For a pipeline on Kafka it reads no
 broker, and prints KafkaTopic manifests for Strimzi. For one on SQS it prints
-the IAM policy that the pipeline needs.
+the IAM policy that the pipeline needs. For one on NATS it lists the streams,
+and with --broker also what can be lost.
 
 Examples:
   redrive plan -f orders.yaml
@@ -56,8 +59,8 @@ Examples:
       --message-size 4KiB --failure-percent 5
 
 JSON and YAML output have the apiVersion plan.redrive.dev/v1 and the fields
-outcome, pipelines, kafkaPipelines, sqsPipelines, skipped and errors. Within v1,
-new releases only add fields.";
+outcome, pipelines, kafkaPipelines, sqsPipelines, natsPipelines, skipped and
+errors. Within v1, new releases only add fields.";
 
 /// The RabbitMQ version to plan for, unless the arguments name another version or a broker.
 const DEFAULT_VERSION: &str = "4.3";
@@ -152,12 +155,14 @@ struct PlanSettings {
     output: PlanOutput,
 }
 
-/// The vhost that the pipelines are compared with.
+/// What the pipelines are compared with.
 enum PlanTarget {
     /// An empty vhost of a broker of this version.
     Empty(Version),
     /// The vhost on this broker.
     Broker(Box<Endpoint>),
+    /// The streams on this broker.
+    Streams(Box<BrokerAccess>),
 }
 
 impl PlanSettings {
@@ -171,11 +176,16 @@ impl PlanSettings {
     }
 
     fn new(arguments: PlanArguments) -> Result<Self, CommandError> {
-        let target = match (arguments.broker.or_environment().endpoint()?, arguments.rabbitmq) {
+        let access = arguments.broker.or_environment();
+        let given = match access.capabilities().has_collector {
+            true => Some(PlanTarget::Streams(Box::new(access))),
+            false => access.endpoint()?.map(|endpoint| PlanTarget::Broker(Box::new(endpoint))),
+        };
+        let target = match (given, arguments.rabbitmq) {
             (Some(_), Some(_)) => {
                 return Err(PlanFlagError::VersionWithBroker.into());
             }
-            (Some(endpoint), None) => PlanTarget::Broker(Box::new(endpoint)),
+            (Some(target), None) => target,
             (None, version) => PlanTarget::Empty(
                 version.map_or_else(|| DEFAULT_VERSION.parse(), Ok).map_err(PlanFlagError::InvalidVersion)?,
             ),
@@ -215,6 +225,7 @@ pub(super) fn run(arguments: PlanArguments) -> CommandOutcome {
                 print_problem(problem);
             }
             let mut out = if is_summary { summary::render(&report) } else { text::render(&report) };
+            report.nats_pipelines.iter().for_each(|planned| planned.write(&mut out));
             report.kafka_pipelines.iter().for_each(|planned| planned.write(&mut out));
             report.sqs_pipelines.iter().for_each(|planned| planned.write(&mut out));
             super::print(&out)
@@ -241,16 +252,32 @@ fn print_whole(report: &PlanReport, document: fn(&PlanReport) -> serde_json::Val
 fn plan(settings: &PlanSettings, manifests: Manifests) -> PlanReport {
     let Manifests { mut pipelines, skipped, problems } = manifests;
     let mut report = PlanReport::new(skipped, problems);
+    let mut with_collector = Vec::new();
     for manifest in pipelines.extract_if(.., |manifest| !manifest.spec.broker.has_topology()) {
         match settings.rabbitmq_feature().and_then(|feature| manifest.refuse_without_topology(feature)) {
             Some(refusal) => report.errors.push(refusal),
+            None if manifest.has_collector() => with_collector.push(manifest),
             None => match sqs::PlannedAccess::new(&manifest, settings.cluster_id.as_deref()) {
                 Some(planned) => report.sqs_pipelines.push(planned),
                 None => report.kafka_pipelines.push(kafka::PlannedTopics::new(manifest)),
             },
         }
     }
+    if !with_collector.is_empty() {
+        let access = if let PlanTarget::Streams(access) = &settings.target { Some(&**access) } else { None };
+        let planned =
+            streams::plan(with_collector, access, settings.cluster_id.as_deref(), &mut report.errors);
+        match super::block_on(planned) {
+            Ok(planned) => report.nats_pipelines = planned,
+            Err(error) => report.errors.push(ManifestProblem::of_no_file(error.to_string())),
+        }
+    }
     let broker_state = match &settings.target {
+        PlanTarget::Streams(access) => {
+            let refusals = pipelines.iter().filter_map(|one| one.refuse_other_product(access.capabilities()));
+            report.errors.extend(refusals);
+            return report.finish();
+        }
         PlanTarget::Empty(version) => PlanBroker::empty(version),
         PlanTarget::Broker(_) if pipelines.is_empty() => return report.finish(),
         PlanTarget::Broker(endpoint) => match broker::read_broker(endpoint, &pipelines) {

@@ -61,7 +61,7 @@ pub(super) struct QueueArguments {
     parking_lot: bool,
 
     /// Use this queue or topic of --broker, without a cluster and a pipeline. With a pipeline, use this queue of its
-    /// deadLetter.additionalQueues. The URL or ARN of an SQS queue needs no --broker.
+    /// deadLetter.additionalQueues. The URL or ARN of an SQS queue needs no --broker. On NATS, write STREAM/CONSUMER.
     #[arg(long, alias = "topic", value_name = "QUEUE", conflicts_with_all = ["quarantine", "parking_lot"])]
     queue: Option<String>,
 

@@ -32,6 +32,7 @@ differ from their fingerprints. It waits for a replay or another reader of the
 queue. If you run it twice, the queue has each message twice. From the archive
 of a killed replay, it restores only the messages that the audit file lists.
 SQS has no lock to wait for, and keeps the order only within FIFO groups.
+On NATS the messages go to the dead-letter queue of STREAM/CONSUMER.
 
 Exit codes:
   0  the broker has confirmed all messages

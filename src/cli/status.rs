@@ -22,7 +22,6 @@ use super::table::table;
 use super::wording::worded;
 use super::{CommandError, CommandOutcome, fail};
 use crate::actions::error::ActionError;
-use crate::actions::missing::require_queue;
 use crate::actions::overview::OverviewMonitor;
 use crate::brokers::interface::BrokerError;
 
@@ -36,15 +35,18 @@ With --broker or REDRIVE_BROKER_URI it lists the dead-letter queues of that
 broker. It recognises them by routes and names, and reads no message of RabbitMQ.
 On Kafka a read changes nothing, so it also shows causes. On SQS it reads no
 message: counts are approximate, and --watch repeats them every 20 seconds.
+On NATS it first collects failed messages. It shows causes, missed messages,
+what each stream can lose, and the consumers without a dead-letter queue.
 
 Exit codes:
   0  the list is printed
   1  an error
-  2  with --broker: some vhosts or topics could not be read
+  2  with --broker: some vhosts, topics or streams could not be read
 
 Examples:
   redrive status --broker amqp://ann@localhost/shop
   redrive status --broker sqs://eu-west-1
+  redrive status --broker nats://localhost:4222
   redrive status -n shop --watch";
 
 /// The maximum number of table rows on a terminal.
@@ -61,7 +63,7 @@ pub(super) struct StatusArguments {
     #[arg(long, value_name = "VHOST")]
     vhost: Option<String>,
 
-    /// On SQS: list only this queue. Its URL or ARN needs no --broker.
+    /// List only this SQS queue, or this STREAM/CONSUMER of NATS. The URL or ARN of a queue needs no --broker.
     #[arg(long, value_name = "QUEUE")]
     queue: Option<String>,
 
@@ -155,7 +157,7 @@ async fn show(arguments: &StatusArguments) -> Result<CommandOutcome, CommandErro
             )])?;
             let broker = Arc::new(access.connect().await?);
             if let Some(name) = &monitor.only_queue {
-                require_queue(&*broker.client(), access.region().as_deref(), "", name).await?;
+                access.require_queue(&*broker.client(), "", name).await?;
             }
             let vhost = arguments.vhost.clone().or_else(|| access.vhost());
             let read = async |wait| queues::read(arguments, &broker, vhost.as_deref(), &monitor, wait).await;

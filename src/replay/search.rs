@@ -13,6 +13,7 @@ use super::export::ExportRules;
 use super::failure::FailureContext;
 use super::framework::FrameworkTable;
 use super::message::{HeaderValue, Message, truncate};
+use super::nats::is_nats_message;
 use super::origin;
 use super::record::RecordView;
 use super::sqs::{SqsView, sns_message};
@@ -176,11 +177,12 @@ impl SearchableText {
         let mut text = Self::default();
         let properties = &message.properties;
         let key = origin::origin(message).map(|origin| origin.routing_key);
+        let key_name = if is_nats_message(properties) { "subject" } else { "routingKey" };
         let strings = [
             ("messageId", &properties.message_id),
             ("correlationId", &properties.correlation_id),
             ("error", &context.frameworks.error_message(message)),
-            ("routingKey", &key.or_else(|| Some(origin::arrival(message).1.to_owned()))),
+            (key_name, &key.or_else(|| Some(origin::arrival(message).1.to_owned()))),
             ("type", &properties.kind),
             ("appId", &properties.app_id),
             ("userId", &properties.user_id),

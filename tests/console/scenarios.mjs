@@ -10,6 +10,7 @@ import { example } from "./example.mjs";
 import { kafkaPipeline } from "./kafka-pipeline.mjs";
 import { keycloak } from "./keycloak.mjs";
 import { live } from "./live.mjs";
+import { natsPipeline } from "./nats-pipeline.mjs";
 import { notes } from "./notes.mjs";
 import { onCall, refusals } from "./on-call.mjs";
 import { sqsPipeline } from "./sqs-pipeline.mjs";
@@ -360,7 +361,7 @@ async function outage(address) {
 
 const [scenario, ...addresses] = process.argv.slice(2);
 try {
-  await { arrivals, causes, direct, example, incident, interruptedRestore, kafkaPipeline, keycloak, live, markup, notes, onCall, operations, outage, refusals, restore, sqsPipeline, team, triage }[scenario](...addresses);
+  await { arrivals, causes, direct, example, incident, interruptedRestore, kafkaPipeline, keycloak, live, markup, natsPipeline, notes, onCall, operations, outage, refusals, restore, sqsPipeline, team, triage }[scenario](...addresses);
   assert.deepEqual(incidents, []);
 } catch (error) {
   const pages = browser.contexts().flatMap((context) => context.pages());

@@ -7,6 +7,7 @@ use serde::{Serialize, Serializer};
 
 use super::causes::CauseReport;
 use super::sample::MessageSample;
+use crate::actions::collection::CollectionReport;
 use crate::actions::expiry::NextExpiry;
 use crate::api::Bucket;
 use crate::replay::coverage::ReadCoverage;
@@ -29,6 +30,8 @@ pub(crate) struct InspectReport {
     /// Of the whole queue, regardless of the filters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) next_expiry: Option<NextExpiry>,
+    #[serde(rename = "collector", skip_serializing_if = "Option::is_none")]
+    pub(crate) collection: Option<CollectionReport>,
     /// When the read began.
     #[serde(skip)]
     pub(crate) time: Timestamp,
@@ -176,6 +179,7 @@ impl InspectReport {
             .chain(causes)
             .chain(&mut self.hidden_headers)
             .chain(&mut self.route_notes)
+            .chain(self.collection.iter_mut().flat_map(|report| &mut report.notes).map(|note| &mut note.text))
             .chain(self.oldest.iter_mut().flat_map(MessageSample::strings_mut))
             .chain([&mut self.queue])
     }

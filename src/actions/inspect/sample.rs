@@ -8,6 +8,7 @@ use crate::replay::body::DecodedBody;
 use crate::replay::failure::{Failure, FailureContext};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::{HeaderValue, Message};
+use crate::replay::nats::NatsView;
 use crate::replay::origin;
 use crate::replay::record::RecordView;
 use crate::replay::sqs::SqsView;
@@ -33,6 +34,11 @@ pub(crate) struct MessageSample {
     pub(crate) record_key: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) message_group: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) subject: Option<String>,
+    /// The sequence of the original in the application's stream.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) stream_sequence: Option<u64>,
     /// The start of its retention period.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) sent: Option<Timestamp>,
@@ -94,6 +100,7 @@ impl MessageSample {
             let value = message.properties.header(name).and_then(HeaderValue::printed)?;
             Some((name.clone(), short(&value)))
         };
+        let nats = NatsView::of(&message.properties);
         let sqs = SqsView::of(&message.properties);
         let data_type = |name: &String| Some((name.clone(), short(sqs?.listed_type(name)?)));
         let shows_body = with_body && !failure.is_ambiguous(queues);
@@ -114,6 +121,8 @@ impl MessageSample {
             error_type: frameworks.error_type(message).map(|error| short(&error)),
             headers: headers.iter().filter_map(value).collect(),
             key: None,
+            subject: nats.as_ref().map(|view| short(view.subject)),
+            stream_sequence: nats.and_then(|view| view.stream_sequence),
             message_group: sqs.and_then(|view| view.group).map(short),
             sent: sqs.and_then(|view| timestamp(view.sent_at? / 1_000)),
             attribute_types: headers.iter().filter_map(data_type).collect(),
@@ -131,6 +140,8 @@ impl MessageSample {
             key,
             record_key,
             message_group,
+            subject,
+            stream_sequence: _,
             sent: _,
             attribute_types,
             origin,
@@ -147,7 +158,7 @@ impl MessageSample {
         let matched = matched.iter_mut().flat_map(|matched| [&mut matched.field, &mut matched.excerpt]);
         let origin = origin.iter_mut().flat_map(|origin| [&mut origin.exchange, &mut origin.routing_key]);
         let headers = headers.iter_mut().chain(attribute_types).flat_map(|(name, value)| [name, value]);
-        [id, key, record_key, message_group, reason, first_queue, error_type, body, trace_url]
+        [id, key, record_key, message_group, subject, reason, first_queue, error_type, body, trace_url]
             .into_iter()
             .flatten()
             .chain(origin)

@@ -104,6 +104,8 @@ pub(super) enum LiveCountError {
         "its broker names further addresses, which are contacted only on request, so use redrive inspect"
     )]
     AdvertisedAddresses,
+    #[error("a count collects failed messages, which needs your request, so use redrive inspect")]
+    Collected,
     #[error("each request to its broker is billed")]
     Billed,
     #[error("one list uses at most {MAX_BROKERS} broker users, so choose a namespace")]
@@ -200,6 +202,9 @@ impl BrokerConnections {
         // The operator can't vouch for each bootstrap server, advertised broker, registry and token endpoint.
         if !connector.trusts_addresses() && pipeline.spec.broker.capabilities().advertises_addresses {
             return Err(LiveCountError::AdvertisedAddresses);
+        }
+        if !connector.trusts_addresses() && pipeline.spec.broker.capabilities().has_collector {
+            return Err(LiveCountError::Collected);
         }
         // Only the operator checks the address and the grants.
         let status = pipeline.status.as_ref().filter(|status| {

@@ -11,12 +11,14 @@ use tokio_util::sync::CancellationToken;
 use super::cache::{OverviewAttempt, build_within};
 use super::causes::free_read::FreeCauseReader;
 use super::causes::{CauseReadError, CauseReader};
+use super::collections::CollectionReader;
 use super::connections::{BrokerConnections, BrokerConnector, LiveAccess};
 use super::other_queues::add_other_queues;
 use super::pipelines::CountedPipeline;
 use super::rows::{DeadLetterOverview, OmissionReasons, PipelineRow};
 use super::watched_broker::WatchedBroker;
 use super::{full_name, retain_open};
+use crate::actions::collection::CollectionReport;
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::retries::RetryCountError;
@@ -40,10 +42,11 @@ pub(crate) struct ClusterQuery<'a> {
 pub(crate) struct OverviewMonitor {
     connections: BrokerConnections,
     only_broker: OnceLock<WatchedBroker>,
-    /// The only queue to list, on a broker whose requests are billed.
+    /// The only queue to list.
     pub(crate) only_queue: Option<String>,
     causes: CauseReader,
     free_causes: FreeCauseReader,
+    collections: CollectionReader,
 }
 
 impl OverviewMonitor {
@@ -53,6 +56,7 @@ impl OverviewMonitor {
             connections: BrokerConnections::new(),
             only_broker: OnceLock::new(),
             only_queue: None,
+            collections: CollectionReader::new(),
             free_causes: FreeCauseReader::new(stop.clone()),
             causes: CauseReader::new(stop, min_read_pause),
         }
@@ -94,12 +98,25 @@ impl OverviewMonitor {
                 overview.vhosts += 1;
             }
             let client = broker.reached.client();
+            for row in overview.queues.iter_mut().filter(|row| row.queue.routes.role.keeps_messages()) {
+                row.collection = self.collections.report(client.clone(), &row.queue.name, attempt);
+            }
             if client.capabilities().has_free_reads {
                 self.free_causes.add_causes(&client, attempt, &mut overview);
             }
             overview
         };
         build_within(wait, build).await.finish()
+    }
+
+    /// What one queue of [`Self::of_broker`] lacks.
+    pub(crate) async fn collection(
+        &self,
+        broker: &ReachedBroker,
+        queue: &str,
+        wait: Duration,
+    ) -> Option<CollectionReport> {
+        build_within(wait, |attempt| self.collections.report(broker.client(), queue, attempt)).await
     }
 
     /// Returns within `wait`, with the operator's numbers where a broker has not answered.
@@ -143,6 +160,7 @@ impl OverviewMonitor {
             retrying: Err(match pipeline.spec.broker.kafka() {
                 Some(_) => RetryCountError::InRetryTopics,
                 None if pipeline.spec.broker.capabilities().has_leased_reads => RetryCountError::InWorkQueue,
+                None if pipeline.spec.broker.capabilities().has_collector => RetryCountError::InStream,
                 None => RetryCountError::NotCounted,
             }),
             has_replay: replayed.contains(&queue_of(pipeline)),

@@ -9,6 +9,7 @@ use kube::ResourceExt;
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
+use crate::actions::collection::CollectionReport;
 use crate::actions::expiry::{NextExpiry, describe_bound};
 use crate::actions::retries::RetryCount;
 use crate::api::{DlqReplay, RetryPipeline};
@@ -207,9 +208,16 @@ pub(crate) struct QueueOverviewRow {
     /// Only on a broker whose reads are free.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) causes: Option<CauseList>,
+    #[serde(rename = "collector", skip_serializing_if = "Option::is_none")]
+    pub(crate) collection: Option<CollectionReport>,
 }
 
 impl QueueOverviewRow {
+    /// Whether a cause can still fail although its dead letters have stopped.
+    pub(crate) fn may_hide_failures(&self) -> bool {
+        self.has_retries || self.collection.as_ref().is_some_and(|report| !report.is_idle)
+    }
+
     /// `None` for an empty queue, and for one without a known retention period.
     pub(crate) fn expiry_bound(&self) -> Option<String> {
         self.queue.retention_seconds.filter(|_| self.queue.messages != Some(0)).map(describe_bound)

@@ -25,7 +25,7 @@ pub(super) const REQUEST_PAUSE: Duration = Duration::from_secs(5);
 /// The age at which routes and Secrets are read again.
 pub(super) const SETTINGS_AGE: SignedDuration = SignedDuration::from_secs(60);
 /// The maximum number of parallel counts, and separately of other requests.
-const PARALLEL_REQUESTS: usize = 3;
+pub(super) const PARALLEL_REQUESTS: usize = 3;
 
 /// The depth of each available queue of a vhost.
 type VhostCounts = BTreeMap<String, u64>;
@@ -99,7 +99,7 @@ impl WatchedBroker {
         vhost: &str,
         attempt: &OverviewAttempt,
     ) -> Option<Arc<CachedAnswer<Result<VhostCounts, BrokerError>>>> {
-        if self.is_billed() {
+        if self.counts_by_name() {
             return self.billed_counts(vhost, attempt);
         }
         let client = self.reached.client();
@@ -134,7 +134,7 @@ impl WatchedBroker {
     }
 
     fn routes(&self, vhost: &str, attempt: &OverviewAttempt) -> Option<Arc<RoutesAnswer>> {
-        if self.is_billed() {
+        if self.counts_by_name() {
             return self.billed_routes(vhost, attempt);
         }
         let counts = self.counts(vhost, attempt);
@@ -224,6 +224,7 @@ impl WatchedBroker {
             age: DataAge::of_answer(counted, attempt.now),
             trend,
             causes: None,
+            collection: None,
         }
     }
 }

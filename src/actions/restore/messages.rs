@@ -8,9 +8,7 @@ use crate::actions::readable_queue::ReadableQueue;
 use crate::brokers::interface::{AppendedMessage, Capabilities, QueueWriter};
 use crate::replay::export::{ExportReader, LineIntegrity, ParsedExportLine};
 use crate::replay::message::Properties;
-use crate::replay::record::is_record;
 use crate::replay::rewrite::header::RESTORED_BY;
-use crate::replay::sqs::is_sqs_message;
 use crate::replay::{relocate, size};
 
 const WITHOUT_TYPES: &str = "the export has no headerTypes, so headers can change their type: integers and floats get \
@@ -89,7 +87,7 @@ impl ExportMessages {
         self.file.seek_line(self.from_line)?;
         while let Some(message) = self.next_message(writer)? {
             // A record would lose its key and its repeated headers, and an AMQP message its properties.
-            if exporting_broker(&message.prepared.properties).words != broker.words {
+            if Capabilities::of_message(&message.prepared.properties).words != broker.words {
                 return Err(RestoreError::OtherProduct(self.file.line, broker.words.product));
             }
             let loss = writer
@@ -157,16 +155,6 @@ impl ExportMessages {
             return Ok(Some(RestoredMessage { prepared, line_bytes: text.len(), warnings }));
         }
         Ok(None)
-    }
-}
-
-fn exporting_broker(properties: &Properties) -> Capabilities {
-    if is_record(properties) {
-        Capabilities::KAFKA
-    } else if is_sqs_message(properties) {
-        Capabilities::SQS
-    } else {
-        Capabilities::RABBITMQ
     }
 }
 

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{RetryCount, RetryCountError, needs_routes, sum_depths};
+use super::{RetryCount, RetryCountError, needs_routes, retries_of_consumer, sum_depths};
 use crate::api::RetryPipeline;
 use crate::brokers::interface::{Broker, DiscoveredQueue};
+use crate::replay::nats::ConsumerName;
 use crate::topology::routes::roles::RouteRole;
 
 const MAX_ROUTES_AGE: Duration = Duration::from_mins(1);
@@ -54,6 +55,12 @@ impl ApplicationRetryQueues {
     }
 }
 
+/// For a dead-letter queue that a collector fills.
+pub(crate) async fn count_consumer_retries(broker: &dyn Broker, dlq: &str) -> RetryCount {
+    let consumer = ConsumerName::from_queue(dlq).map_err(|_| RetryCountError::NotCounted)?;
+    retries_of_consumer(broker.count_messages("", &consumer.work_queue()).await.unwrap_or_default())
+}
+
 /// The last count for one DLQ.
 #[derive(Clone, Debug)]
 pub(crate) struct ApplicationRetries {
@@ -82,6 +89,10 @@ impl ApplicationRetries {
         }
         if broker.capabilities().has_leased_reads {
             self.count = Err(RetryCountError::InWorkQueue);
+            return;
+        }
+        if broker.capabilities().has_collector {
+            self.count = count_consumer_retries(broker, dlq).await;
             return;
         }
         if self.routes_read.is_none_or(|time| time.elapsed() >= MAX_ROUTES_AGE) {

@@ -234,6 +234,9 @@ async fn pipelines(cluster: &Connected, access: &BrokerAccess) -> Vec<CheckedPar
     parts.extend(
         pipelines.iter().filter_map(super::pipeline_report::reported_problem).take(MAX_LISTED_PIPELINES),
     );
+    parts.extend(
+        pipelines.iter().filter_map(super::pipeline_report::collector_problem).take(MAX_LISTED_PIPELINES),
+    );
     parts.extend(super::on_call::check(&pipelines));
     for pipeline in distinct.values().take(MAX_BROKERS) {
         let part = format!("broker of {}", pipeline.name_any());

@@ -21,6 +21,8 @@ pub(super) struct OnCallReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     originals_queue: Option<String>,
     has_message_key: bool,
+    #[serde(skip)]
+    can_edit: bool,
 }
 
 impl OnCallReport {
@@ -28,6 +30,7 @@ impl OnCallReport {
         let missing = pipeline.missing_on_call_settings();
         Self {
             has_message_key: pipeline.spec.message_key.is_some(),
+            can_edit: pipeline.spec.broker.keeps_originals(),
             forbidden_jobs: pipeline.forbidden_on_call_jobs(),
             originals_queue: missing
                 .as_ref()
@@ -46,10 +49,11 @@ impl OnCallReport {
             );
         }
         let Some(command) = &self.command else {
+            let edit = if self.can_edit { ", edit" } else { "" };
             return write_finding(
                 out,
                 "On-call: ",
-                "the pipeline allows replay, search, export, edit and discard.",
+                &format!("the pipeline allows replay, search, export{edit} and discard."),
             );
         };
         let jobs = self.forbidden_jobs.join(", ");

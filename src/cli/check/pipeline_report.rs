@@ -7,6 +7,7 @@ use super::consumers::{condition, not_ready};
 use super::on_call::OnCallReport;
 use super::part::{self, CheckedPart, PartState};
 use crate::api::RetryPipeline;
+use crate::api::conditions::PipelineCondition;
 use crate::cli::CommandOutcome;
 use crate::cli::cluster::Cluster;
 
@@ -22,6 +23,7 @@ impl PipelineCheckReport {
     pub(super) fn new(pipeline: &RetryPipeline, mut parts: Vec<CheckedPart>, cluster: &Cluster) -> Self {
         let readiness = not_ready(pipeline).map_or_else(|| Ok("it is Ready".to_owned()), Err);
         parts.insert(0, CheckedPart::of("pipeline", readiness));
+        parts.extend(collector_problem(pipeline));
         Self { parts, on_call: OnCallReport::new(pipeline, cluster) }
     }
 
@@ -34,6 +36,12 @@ impl PipelineCheckReport {
         self.on_call.write(&mut out);
         out
     }
+}
+
+pub(super) fn collector_problem(pipeline: &RetryPipeline) -> Option<CheckedPart> {
+    let health = condition(pipeline, PipelineCondition::CollectorHealthy)?;
+    let part = format!("collector of {}", pipeline.name_any());
+    (health.status == "False").then(|| CheckedPart::new(&part, PartState::Problem, &health.message))
 }
 
 /// The problem that the status of a Ready pipeline reports about its dead-letter topic or queue.

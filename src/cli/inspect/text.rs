@@ -20,6 +20,9 @@ const MAX_SHORT_COMMAND_CAUSES: usize = 21;
 pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_short: bool) -> String {
     let mut out = totals(report);
     report.route_notes.iter().for_each(|note| paragraph(&mut out, "Routes: ", note));
+    for note in report.collection.iter().flat_map(|collection| &collection.notes) {
+        paragraph(&mut out, note.label(), &note.text);
+    }
     if report.search.is_some() {
         return out + &matches(report, commands, is_short);
     }
@@ -144,6 +147,9 @@ fn reporting_advice(commands: &InspectCommands) -> String {
     if capabilities().has_leased_reads {
         return "A redrive policy records no error. A consumer can send a failed message to this queue itself,\nwith the attributes x-error-type and x-error-message.\n".to_owned();
     }
+    if capabilities().has_collector {
+        return "NATS records no error for a message that has used up its deliveries. To report one, a consumer\nterminates the message with a reason, or publishes its own copy: see docs/reference/nats.md.\n".to_owned();
+    }
     if !capabilities().has_exchanges {
         return worded(
             "Consumers can report why a message has failed, in the headers x-error-type and x-error-message.\n",
@@ -246,6 +252,8 @@ fn sample(out: &mut String, position: u64, message: &MessageSample) {
     if let Some(origin) = message.origin.as_ref().filter(|_| capabilities().has_exchanges) {
         row("from", &format!("{:?} with key {:?}", origin.exchange, origin.routing_key));
     }
+    message.subject.iter().for_each(|subject| row("subject", subject));
+    message.stream_sequence.iter().for_each(|sequence| row("sequence", &sequence.to_string()));
     message.message_group.iter().for_each(|group| row("group", group));
     message.sent.iter().for_each(|time| row("sent", &time.to_string()));
     let writer = if capabilities().has_leased_reads {

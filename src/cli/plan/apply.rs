@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use super::compare::{self, DeclaredNames, PlanBroker, UnreadVhostError};
+use super::local::LocalPipelines;
 use super::report::PlannedPipeline;
-use super::{broker, local};
+use super::{broker, local, local_streams};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::cli::manifest::Manifest;
@@ -20,6 +21,10 @@ comparison, and repairs it when it runs again. It refuses objects that an
 operator or other users have declared. It never purges a queue. A queue that a
 changed spec replaces is deleted once it is empty.
 
+On NATS it declares the dead-letter queue of an existing consumer, and changes
+neither that consumer nor its stream. Without the operator, commands collect
+the failed messages before they read.
+
 Without --broker the command reads REDRIVE_BROKER_URI, REDRIVE_BROKER_AMQP_URI
 and REDRIVE_BROKER_CA.
 
@@ -28,8 +33,9 @@ Exit codes:
   1  an error: wrong arguments, an invalid file, or an object that blocks a
      pipeline
 
-Example:
-  redrive apply -f orders.yaml --broker http://guest:guest@localhost:15672";
+Examples:
+  redrive apply -f orders.yaml --broker http://guest:guest@localhost:15672
+  redrive apply -f billing.yaml --broker nats://localhost:4222";
 
 /// The maximum number of rounds of planning and writing. A write needs only a few follow-up rounds, for example to
 /// delete what it has replaced.
@@ -72,7 +78,10 @@ pub(in crate::cli) enum ApplyError {
 
 pub(in crate::cli) fn run(arguments: ApplyArguments) -> CommandOutcome {
     let (endpoint, manifests) = match arguments.input.read() {
-        Ok(input) => input,
+        Ok(LocalPipelines::Topology(endpoint, manifests)) => (endpoint, manifests),
+        Ok(LocalPipelines::Streams(access, pipelines)) => {
+            return crate::cli::block_on(local_streams::apply(&access, &pipelines)).unwrap_or_else(fail);
+        }
         Err(problems) => return problems.into_iter().map(fail).max().unwrap_or(CommandOutcome::Failed),
     };
     crate::cli::block_on(apply(&endpoint, &manifests)).unwrap_or_else(fail)

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use super::compare::{PlanBroker, UnreadVhostError};
-use super::{broker, local, ownership};
+use super::local::LocalPipelines;
+use super::{broker, local, local_streams, ownership};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::cli::manifest::Manifest;
@@ -21,6 +22,8 @@ const AFTER_HELP: &str = "\
 The command deletes only what `redrive apply` has declared. Without
 --with-messages it deletes nothing if any of the queues contains messages.
 
+On NATS it keeps the application's stream and consumer.
+
 Without --broker the command reads REDRIVE_BROKER_URI, REDRIVE_BROKER_AMQP_URI
 and REDRIVE_BROKER_CA.
 
@@ -28,8 +31,9 @@ Exit codes:
   0  the topology is deleted
   1  an error, or a queue contains messages
 
-Example:
-  redrive delete -f orders.yaml --broker http://guest:guest@localhost:15672";
+Examples:
+  redrive delete -f orders.yaml --broker http://guest:guest@localhost:15672
+  redrive delete -f billing.yaml --broker nats://localhost:4222";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -75,7 +79,11 @@ struct DeclaredPipeline<'a> {
 
 pub(in crate::cli) fn run(arguments: DeleteArguments) -> CommandOutcome {
     let (endpoint, manifests) = match arguments.input.read() {
-        Ok(input) => input,
+        Ok(LocalPipelines::Topology(endpoint, manifests)) => (endpoint, manifests),
+        Ok(LocalPipelines::Streams(access, pipelines)) => {
+            return crate::cli::block_on(local_streams::delete(&access, &pipelines, arguments.with_messages))
+                .unwrap_or_else(fail);
+        }
         Err(problems) => return problems.into_iter().map(fail).max().unwrap_or(CommandOutcome::Failed),
     };
     match crate::cli::block_on(delete(&endpoint, &manifests, arguments.with_messages)) {

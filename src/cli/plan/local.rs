@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::io::{IsTerminal as _, Write as _};
 
 use super::compare::PlanBroker;
+use super::local_streams::LocalStreamError;
+use super::streams::StreamPipeline;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::{Endpoint, amqp};
@@ -45,18 +47,38 @@ pub(super) struct LocalArguments {
     cluster: Cluster,
 }
 
+/// A broker, with the pipelines to write to it.
+pub(super) enum LocalPipelines {
+    Topology(Box<Endpoint>, Vec<Manifest>),
+    Streams(Box<BrokerAccess>, Vec<StreamPipeline>),
+}
+
 impl LocalArguments {
     /// The broker and the pipelines, or everything that is wrong with the arguments and the files.
-    pub(super) fn read(self) -> Result<(Endpoint, Vec<Manifest>), Vec<CommandError>> {
+    pub(super) fn read(self) -> Result<LocalPipelines, Vec<CommandError>> {
         // Environment variables may describe another broker, so they are ignored if `--broker` is given.
         let broker = if self.broker.is_given() { self.broker } else { self.broker.or_environment() };
-        let Manifests { mut pipelines, problems, .. } =
+        let Manifests { mut pipelines, mut problems, .. } =
             Manifests::read(&self.files, &self.cluster.default_namespace().map_err(only_error)?);
-        let refusals =
-            pipelines.iter().filter_map(|manifest| manifest.refuse_without_topology("this command"));
+        let refusals = pipelines
+            .iter()
+            .filter(|manifest| !manifest.has_collector())
+            .filter_map(|manifest| manifest.refuse_without_topology("this command"));
         let refusals = Vec::from_iter(refusals.map(CommandError::from));
         if !refusals.is_empty() {
             return Err(refusals);
+        }
+        let product = broker.capabilities();
+        if product.has_collector {
+            problems.extend(pipelines.iter().filter_map(|manifest| manifest.refuse_other_product(product)));
+            let pipelines = StreamPipeline::from_manifests(pipelines, CLUSTER, &mut problems);
+            return match problems.is_empty() {
+                true => Ok(LocalPipelines::Streams(Box::new(broker), pipelines)),
+                false => Err(problems.into_iter().map(CommandError::from).collect()),
+            };
+        }
+        if pipelines.iter().any(Manifest::has_collector) {
+            return Err(only_error(LocalStreamError::OtherBroker));
         }
         let endpoint = broker.required_endpoint().map_err(only_error)?;
         for manifest in &mut pipelines {
@@ -72,7 +94,7 @@ impl LocalArguments {
             .try_for_each(|manifest| broker.require_vhost(manifest.spec.vhost()))
             .map_err(only_error)?;
         let endpoint = crate::cli::block_on(async { Ok(broker.with_amqp_port(endpoint).await) });
-        Ok((endpoint.map_err(only_error)?, pipelines))
+        Ok(LocalPipelines::Topology(Box::new(endpoint.map_err(only_error)?), pipelines))
     }
 }
 

@@ -19,6 +19,7 @@
 //!             capacity?       {load, rows[], total, assumptions[]}
 //! kafkaPipelines[]? file, document, namespace, name, manifests[] of KafkaTopics, notes[]
 //! sqsPipelines[]?   file, document, namespace, name, policy for IAM, notes[]
+//! natsPipelines[]?  file, document, namespace, name, queue, streams[], changes[]?, blocked[], notes[] {level, text}
 //! skipped[]   file, document, kind, name
 //! errors[]    file?, document?, line?, field?, message
 //! ```
@@ -30,6 +31,7 @@ use super::cost::Cost;
 use super::kafka::PlannedTopics;
 use super::notes::Note;
 use super::sqs::PlannedAccess;
+use super::streams::PlannedStreams;
 use crate::cli::CommandOutcome;
 use crate::cli::capacity::Capacity;
 use crate::cli::manifest::{ManifestProblem, Skipped};
@@ -51,6 +53,8 @@ pub(super) struct PlanReport {
     pub(super) kafka_pipelines: Vec<PlannedTopics>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) sqs_pipelines: Vec<PlannedAccess>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) nats_pipelines: Vec<PlannedStreams>,
     pub(super) skipped: Vec<Skipped>,
     pub(super) errors: Vec<ManifestProblem>,
 }
@@ -63,6 +67,7 @@ impl PlanReport {
             pipelines: Vec::new(),
             kafka_pipelines: Vec::new(),
             sqs_pipelines: Vec::new(),
+            nats_pipelines: Vec::new(),
             skipped,
             errors,
         }
@@ -71,7 +76,13 @@ impl PlanReport {
     /// Sets the outcome: the worst of all pipelines and errors.
     pub(super) fn finish(mut self) -> Self {
         let errors = if self.errors.is_empty() { CommandOutcome::Nothing } else { CommandOutcome::Failed };
-        self.outcome = self.pipelines.iter().map(PlannedPipeline::outcome).fold(errors, CommandOutcome::max);
+        let of_streams = self.nats_pipelines.iter().map(PlannedStreams::outcome);
+        self.outcome = self
+            .pipelines
+            .iter()
+            .map(PlannedPipeline::outcome)
+            .chain(of_streams)
+            .fold(errors, CommandOutcome::max);
         self
     }
 }

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use super::pipelines_text::{inspect_command, pipeline_state, replay_state, to_text};
 use super::{StatusArguments, StatusCommandError, StatusScreen};
 use crate::actions::cluster::Connected;
+use crate::actions::collection::CollectionReport;
 use crate::actions::list;
 use crate::actions::overview::{
     CauseList, ClusterQuery, DataAge, LiveAccess, OverviewMonitor, PipelineRow, QueueOverviewRow,
@@ -47,6 +48,8 @@ struct PipelineStatusRow<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     recovery_out_of_date: Option<String>,
     retries_paused: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    collector: Option<CollectionReport>,
 }
 
 pub(super) async fn read(
@@ -100,6 +103,7 @@ fn pipeline_row(row: &PipelineRow, now: Timestamp) -> PipelineStatusRow<'_> {
         recovery: pipeline.recovery_status(),
         recovery_out_of_date: pipeline.recovery_status().and_then(|status| status.staleness(now)),
         retries_paused: pipeline.has_paused_retries(),
+        collector: row.collection(),
     }
 }
 

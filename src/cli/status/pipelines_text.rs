@@ -6,7 +6,9 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 
 use super::StatusArguments;
-use super::text::{cause_cells, count, depth, estimate_note, notes, queue_table, sparkline};
+use super::text::{
+    cause_cells, collection_notes, count, depth, estimate_note, notes, queue_table, sparkline,
+};
 use crate::actions::overview::{
     DeadLetterOverview, OmissionReasons, PipelineRow, QueueOverviewRow, full_name, is_awaiting_approval,
 };
@@ -38,6 +40,7 @@ pub(super) fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview
         arguments.table(["NAMESPACE", "PIPELINE", "NEXT EXPIRY"], expiries),
         queue_table(arguments, "DLQ WITHOUT A PIPELINE", queues, *now),
         arguments.table(["PIPELINE", "CAUSE", "MESSAGES", "ACTIVITY", "AS OF", "ERROR"], causes.flatten()),
+        collection_notes(arguments, overview),
         arguments.table(["NAMESPACE", "PIPELINE", "GIVEN UP", "RECOVERY", "RETRIES"], recoveries),
         notes(pipelines.iter().flat_map(|row| recovery_notes(&row.pipeline, *now))),
         arguments.table(

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::text::{cause_cells, estimate_note, notes, queue_table};
+use super::text::{cause_cells, collection_notes, estimate_note, notes, queue_table};
 use super::{StatusArguments, StatusCommandError, StatusScreen};
 use crate::actions::missing::suggest_vhost;
+use crate::actions::missing_dlq::ConsumerWithoutDlq;
 use crate::actions::overview::{DeadLetterOverview, OverviewMonitor, QueueOverviewRow};
 use crate::actions::port_forward::ReachedBroker;
 use crate::brokers::interface::DiscoveredQueue;
@@ -32,10 +33,16 @@ pub(super) async fn read(
             return Err(StatusCommandError::ListQueues { source: Box::new(error.clone()), suggestion });
         }
     }
+    let without_dlq = broker.endpoint.capabilities().has_collector.then(|| {
+        let consumers = ConsumerWithoutDlq::list(overview.queues.iter().map(|row| &row.queue));
+        overview.queues.retain(|row| row.queue.routes.role.keeps_messages());
+        Vec::from_iter(consumers.iter().map(|consumer| consumer.0.queue()))
+    });
     let shows_all = arguments.all || monitor.only_queue.is_some();
     let is_hidden = |row: &mut QueueOverviewRow| !row.queue.routes.role.keeps_messages() && !shows_all;
     let others = Vec::from_iter(overview.queues.extract_if(.., is_hidden).map(|row| row.queue));
     let mut text = to_text(arguments, &overview, &others);
+    text += &describe_consumers(arguments, without_dlq.as_deref().unwrap_or_default());
     let filled = |row: &&QueueOverviewRow| {
         row.queue.routes.role.keeps_messages() && (row.queue.messages > Some(0) || row.causes.is_some())
     };
@@ -43,7 +50,10 @@ pub(super) async fn read(
         let command = arguments.broker.command("inspect", &worst.queue.vhost, &worst.queue.name);
         let _ = write!(text, "\nSee why the {} have failed:\n{}", worded("messages"), command.to_block());
     }
-    let value = json!({"queues": overview.queues, "omissions": overview.omissions});
+    let mut value = json!({"queues": overview.queues, "omissions": overview.omissions});
+    if let Some(names) = without_dlq {
+        value["consumersWithoutDeadLetterQueue"] = names.into();
+    }
     Ok(StatusScreen { value, text, warnings: overview.omissions })
 }
 
@@ -52,13 +62,23 @@ fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview, others: &
         [] if overview.unlisted.is_empty() => worded("No dead-letter queue was found.\n"),
         queues => queue_table(arguments, "QUEUE", queues, overview.now),
     };
-    let estimates = notes(estimate_note(overview).into_iter());
+    let estimates = notes(estimate_note(overview).into_iter()) + &collection_notes(arguments, overview);
     table
         + if estimates.is_empty() { "" } else { "\n" }
         + &estimates
         + &describe_causes(arguments, overview)
         + &describe_copies(&overview.queues)
         + &describe_others(others)
+}
+
+fn describe_consumers(arguments: &StatusArguments, without_dlq: &[String]) -> String {
+    let Some(first) = without_dlq.first() else { return String::new() };
+    let rows = without_dlq.iter().map(|name| [name.clone()]);
+    format!(
+        "\n{}\nPrint the manifest that creates a dead-letter queue:\n{}",
+        arguments.table(["CONSUMER WITHOUT A DEAD-LETTER QUEUE"], rows),
+        arguments.broker.command("check", "", first).to_block()
+    )
 }
 
 fn describe_causes(arguments: &StatusArguments, overview: &DeadLetterOverview) -> String {

@@ -50,6 +50,18 @@ pub(super) fn notes(sentences: impl Iterator<Item = String>) -> String {
     out
 }
 
+pub(super) fn collection_notes(arguments: &StatusArguments, overview: &DeadLetterOverview) -> String {
+    let notes = overview.collection_notes();
+    let mut out = String::new();
+    for note in notes.iter().take(arguments.max_rows()) {
+        paragraph(&mut out, note.label(), &clean(&note.text));
+    }
+    match notes.len().saturating_sub(arguments.max_rows()) {
+        0 => out,
+        hidden => format!("{out}and {hidden} more: add --all\n"),
+    }
+}
+
 pub(super) fn queue_table(
     arguments: &StatusArguments,
     title: &str,

@@ -8,6 +8,7 @@ use crate::replay::body::{BodyFormat, DecodedBody};
 use crate::replay::cause::CauseVariant;
 use crate::replay::export::{ExportRules, ExportedMessage, text_to_json};
 use crate::replay::message::{HeaderValue, Message};
+use crate::replay::nats::{AdvisoryKind, NatsTime, NatsView};
 use crate::replay::record::{RecordSource, is_record};
 use crate::replay::search::{SearchableText, body_start};
 use crate::replay::sqs::SqsView;
@@ -101,6 +102,9 @@ fn events(message: &Message) -> Vec<MessageEvent> {
     let replayed = time(rewrite::header::AT).filter(|_| rewrite::replays(message) > 0).map(|time| {
         MessageEvent { time: Some(time), text: format!("Replayed{}", repeated(rewrite::replays(message))) }
     });
+    if let Some(view) = NatsView::of(&message.properties) {
+        return replayed.into_iter().chain(stream_events(&view)).collect();
+    }
     let mut deaths = death::deaths(message).entries;
     deaths.reverse();
     deaths.sort_by_key(|death| death.time);
@@ -116,6 +120,24 @@ fn events(message: &Message) -> Vec<MessageEvent> {
         MessageEvent { time: death.time, text }
     });
     published.into_iter().chain(replayed).chain(deaths).chain(record_failure(message)).collect()
+}
+
+fn stream_events(view: &NatsView<'_>) -> [MessageEvent; 2] {
+    let subject = if view.subject.is_empty() { "an unknown subject" } else { view.subject };
+    let mut published = format!("Published to {subject}");
+    published.extend(view.stream_sequence.map(|sequence| format!(", stream sequence {sequence}")));
+    let failure = match view.kind {
+        Some(AdvisoryKind::Exhausted) => "Used up its deliveries to",
+        Some(AdvisoryKind::Terminated) => "Terminated by",
+        None => "Reported as failed by",
+    };
+    [
+        MessageEvent { time: view.published_at.map(NatsTime::seconds), text: published },
+        MessageEvent {
+            time: Some(view.failed_at.seconds()),
+            text: format!("{failure} the consumer {}", view.work_queue),
+        },
+    ]
 }
 
 /// The source of an SQS message, and the time from which its retention counts.

@@ -78,7 +78,8 @@ fn describe(cause: &Cause) -> String {
         Cause::Error { pattern, .. } => pattern.clone().unwrap_or_default(),
         Cause::Unreported { routing_key, message_type, .. } => {
             let message_type = message_type.as_ref().map(|name| format!(", type {name}")).unwrap_or_default();
-            let key = capabilities().has_exchanges.then(|| format!("; routing key {routing_key}"));
+            let broker = capabilities();
+            let key = broker.has_routing_keys.then(|| format!("; {} {routing_key}", broker.words.key));
             format!("no error was reported{}{message_type}", key.unwrap_or_default())
         }
     }

@@ -12,11 +12,12 @@ use crate::console::filter::MessageFilter;
 use crate::console::wording::worded;
 
 /// The conditions that can report a problem, each with the status that means a problem and the tone of its badge.
-const PROBLEMS: [(PipelineCondition, &str, &str); 7] = [
+const PROBLEMS: [(PipelineCondition, &str, &str); 8] = [
     (PipelineCondition::Ready, "False", "bad"),
     (PipelineCondition::ConsumersHealthy, "False", "bad"),
     (PipelineCondition::DeadLetterTopicHealthy, "False", "bad"),
     (PipelineCondition::DeadLetterQueueHealthy, "False", "bad"),
+    (PipelineCondition::CollectorHealthy, "False", "bad"),
     (PipelineCondition::Drifted, "True", "warn"),
     (PipelineCondition::Suspended, "True", "warn"),
     (PipelineCondition::AtLeastOnce, "False", "plain"),

@@ -134,6 +134,9 @@ fn headers(index: &MessageIndex, details: &MessageDetails) -> Markup {
         ["properties", "headers"].into_iter().filter_map(|part| details.message[part].as_object()).flatten();
     let record = details.message["record"].as_object().into_iter().flatten();
     let record = record.filter(|(name, _)| ["key", "partition", "offset"].contains(&name.as_str()));
+    let nats = details.message["nats"].as_object().into_iter().flatten();
+    let record =
+        record.chain(nats.filter(|(name, _)| ["streamSequence", "deliveries"].contains(&name.as_str())));
     let sqs = &details.message["sqs"];
     let system = sqs.as_object().into_iter().flatten().filter(|(_, value)| value.is_string());
     let rows = record.chain(system).chain(fields).filter(|(_, value)| trace.is_none() || value.as_str() != trace).map(

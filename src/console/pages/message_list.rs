@@ -106,7 +106,8 @@ fn order_labels(rows: &[(usize, &MessageRow)]) -> [&'static str; 2] {
 
 /// The searchable text has a record's key only if the user may see it.
 fn shown_key<'a>(row: &'a MessageRow, text: &'a SearchableText) -> &'a str {
-    if capabilities().has_exchanges || capabilities().has_message_groups && !row.routing_key.is_empty() {
+    let broker = capabilities();
+    if broker.has_routing_keys || broker.has_message_groups && !row.routing_key.is_empty() {
         return &row.routing_key;
     }
     truncate(text.field("record key").unwrap_or("–"), MAX_TEXT)

@@ -16,6 +16,12 @@ pub(super) fn policy_refusal(
     is_edit: bool,
 ) -> Option<Markup> {
     let pipeline = queue.source.pipeline()?;
+    if is_edit && !pipeline.spec.broker.keeps_originals() {
+        return Some(html! { section.card #refusal { p {
+            b { "The pipeline " (queue.name) " can't edit messages," } " because its broker has no queue for their originals. "
+            "Use redrive replay with --broker and --queue, which keeps them in a file."
+        } } });
+    }
     let mut needs = vec![PolicyNeed::Target(kind)];
     needs.extend(is_edit.then_some(PolicyNeed::Edit));
     needs.extend((is_edit && filter.from == "parking-lot").then_some(PolicyNeed::OriginalsQueue));

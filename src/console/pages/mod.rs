@@ -5,6 +5,7 @@ mod body;
 pub(super) mod cause;
 mod cause_groups;
 mod charts;
+mod collection;
 mod diagram;
 pub(super) mod direct_replay;
 mod edit;
@@ -37,12 +38,16 @@ mod search;
 mod stack_trace;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::State;
 use axum::response::Response;
 
 use super::error::PageError;
 use super::state::Console;
+
+/// How long a page waits for brokers. The next update shows later answers.
+const BROKER_WAIT: Duration = Duration::from_secs(1);
 
 type ConsoleState = State<Arc<Console>>;
 type PageResult = Result<Response, PageError>;

@@ -335,10 +335,14 @@ fn fields(form: &ReplayForm, kind: TargetKind, policy: Option<&EffectiveReplayPo
         }
         @if capabilities().has_consumer_groups && !is_aside {
             label.choice { input type="checkbox" name="allow_fanout" value="true" checked[form.allow_fanout]; span {
-                "Allow several consumer groups" small { (worded("Every group that reads the target gets the messages, even if it has handled them before.")) }
+                @if capabilities().has_collector {
+                    "Allow other consumers" small { "Every consumer whose filter matches the subject gets the messages, even if it has handled them before." }
+                } @else {
+                    "Allow several consumer groups" small { (worded("Every group that reads the target gets the messages, even if it has handled them before.")) }
+                }
             } }
         }
-        @if is_direct && kind == TargetKind::WorkQueue {
+        @if is_direct && kind == TargetKind::WorkQueue && !capabilities().has_collector {
             label { (worded("Target queue, optional")) input name="target_queue" value=(form.target_queue) autocomplete="off";
                 small { (worded("Sends all selected messages to this queue instead, even if their work queue is unknown.")) @if capabilities().has_leased_reads { " For a Lambda function, write function:NAME." } }
             }

@@ -26,7 +26,7 @@ pub(super) async fn follow(console: &Console, overview: &DeadLetterOverview) -> 
         }
         let scan = console.scans.follow(&source).await;
         let mut list = cause_list(&scan.progress(), row.queue.messages, overview.now)?;
-        if row.has_retries {
+        if row.may_hide_failures() {
             list.allow_for_hidden_failures();
         }
         Some(((vhost.clone(), queue.clone()), list))

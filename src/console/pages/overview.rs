@@ -1,7 +1,6 @@
 //! The first screen: all dead-letter queues, the growing ones first, and the replays that have not ended.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::extract::State;
 use kube::ResourceExt;
@@ -11,7 +10,7 @@ use super::layout::{PageLayout, PageRefresh};
 use super::overview_rows::{self, ShownDlq};
 use super::parts::{badge, command, figure, number, operation_badge, replay_phase};
 use super::replay_sections::expected;
-use super::{ConsoleState, PageResult, direct_replay, opened_queues, replay};
+use super::{BROKER_WAIT, ConsoleState, PageResult, collection, direct_replay, opened_queues, replay};
 use crate::actions::leased_read::{APPROXIMATE_COUNTS, mark_count};
 use crate::actions::overview::{
     ClusterQuery, DeadLetterOverview, LiveAccess, UserConnector, is_awaiting_approval,
@@ -21,9 +20,6 @@ use crate::console::error::PageError;
 use crate::console::state::{Console, ConsoleSource};
 use crate::console::team::TeamUser;
 use crate::console::wording::{capabilities, worded};
-
-/// How long the page waits for brokers. The next update shows later answers.
-const BROKER_WAIT: Duration = Duration::from_secs(1);
 
 pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult {
     let overview = Box::pin(read_overview(&console)).await?;
@@ -36,6 +32,7 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
             @if !rows.is_empty() { (figures(&console, &overview, &rows)) }
             @if !overview.replays.is_empty() { (open_replays(&overview.replays)) }
             @if rows.is_empty() { (empty_list(&console, &overview)) } @else { (overview_rows::section(&rows, overview.now)) }
+            (collection::notices(&overview.collection_notes()))
             @if overview.has_approximate_counts() { p.muted { (APPROXIMATE_COUNTS) } }
             @if !overview.omissions.is_empty() { section.omissions {
                 h2.label { "Not in this list" }
@@ -109,6 +106,8 @@ fn empty_list(console: &Console, overview: &DeadLetterOverview) -> Markup {
             (command("redrive import --external --vhost VHOST --broker http://USER@HOST:15672"))
         } @else if !overview.unlisted.is_empty() {
             h2 { (worded("The dead-letter queues are not known yet")) }
+        } @else if capabilities().has_collector {
+            p { @if overview.queues.is_empty() { "The user sees no durable consumer. Check its account and its permissions." } @else { "No consumer has a dead-letter queue yet. To create one, open a consumer below." } }
         } @else if overview.queues.is_empty() {
             p { (worded("The broker user sees no queue. Give it read permission")) @if capabilities().has_vhosts { " in a vhost" } "." }
         } @else {
@@ -119,6 +118,9 @@ fn empty_list(console: &Console, overview: &DeadLetterOverview) -> Markup {
 
 /// The queues of a broker that are not known to keep dead letters.
 fn other_queues(console: &Console, overview: &DeadLetterOverview) -> Markup {
+    if capabilities().has_collector {
+        return collection::consumers_without_dlq(console, overview);
+    }
     let rows = Vec::from_iter(overview.queues.iter().filter(|row| !row.queue.routes.role.keeps_messages()));
     // With consumer groups, a queue has no single depth.
     let has_depths = !capabilities().has_consumer_groups;

@@ -12,7 +12,8 @@ use super::notes::ShownNotes;
 use super::parts::{ago, capitalized, external_link, readiness, seconds};
 use super::search::QueueSearch;
 use super::{
-    ConsoleState, PageResult, diagram, header_hints, lists, message_list, overview, recovery, restore,
+    ConsoleState, PageResult, collection, diagram, header_hints, lists, message_list, overview, recovery,
+    restore,
 };
 use crate::actions::list;
 use crate::actions::overview::retain_open;
@@ -28,10 +29,14 @@ pub(in crate::console) async fn show(
     Query(filter): Query<MessageFilter>,
 ) -> PageResult {
     let order = CauseOrder::from_query(&filter.sort)?;
+    if let Some(page) = collection::creation_page(&console, &name).await? {
+        return Ok(page);
+    }
     let search = QueueSearch::open(&console, scope, name, filter).await?;
     let replays = open_replays(&search).await;
     let notes = ShownNotes::read(&search).await;
     let queue = &search.queue;
+    let uncollected = collection::queue_notices(&console, &queue.source).await;
     let progress = search.scan.progress();
     let pipeline = queue.source.pipeline();
     let owner = pipeline.and_then(|pipeline| pipeline.spec.owner.as_ref());
@@ -50,6 +55,7 @@ pub(in crate::console) async fn show(
                 }
             }
             @if let Some(pipeline) = pipeline { (diagram::problems(pipeline)) }
+            (uncollected)
             (replays)
         }
         div #queues .stack.later data-live { @if let Some(pipeline) = pipeline {

@@ -36,7 +36,11 @@ const UPLOAD_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The link on the page of a queue. In the team console, the form's page names the rights that a user lacks.
 pub(super) fn link(search: &QueueSearch) -> Markup {
-    let is_offered = search.may_replay.is_ok() || search.queue.source.access().scope().is_some();
+    let source = &search.queue.source;
+    let is_offered = match source.access().scope() {
+        Some(_) => source.pipeline().is_some_and(|pipeline| pipeline.spec.broker.keeps_originals()),
+        None => search.may_replay.is_ok(),
+    };
     html! { @if is_offered { span { a href=(search.address("/restore", &search.filter.cleared())) { (TITLE) "…" } } } }
 }
 

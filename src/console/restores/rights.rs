@@ -25,6 +25,10 @@ pub(in crate::console) async fn require_restorer(source: &QueueSource) -> Result
         let may_replay = is_permitted(cluster, "create", None).await?;
         return require(may_replay, "a restore needs the role redrive-requester in this namespace");
     }
+    require(
+        pipeline.spec.broker.keeps_originals(),
+        "a restore counts as an edit, which no pipeline on this broker allows: ask a user with the broker's credentials to run redrive restore",
+    )?;
     let has_verb = is_permitted_on::<RetryPipeline>(cluster, "restore", Some(&pipeline.name_any())).await?;
     require(
         has_verb,

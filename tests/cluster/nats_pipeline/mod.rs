@@ -3,6 +3,7 @@
 mod commands;
 mod leaders;
 mod ownership;
+mod receivers;
 pub(crate) mod scene;
 
 use serde_json::json;

@@ -50,7 +50,7 @@ impl FreeCauseReader {
         rows.retain(|row| row.queue.messages.is_some() || overview.unlisted.is_empty());
         let uncounted =
             list_names(rows.iter().filter(|row| row.queue.messages.is_none()).map(|row| &row.queue.name));
-        if !uncounted.is_empty() {
+        if !uncounted.is_empty() && broker.capabilities().has_ledger {
             overview.omissions.push(broker.capabilities().words.translate(&format!(
                 "Not counted: {uncounted}. A count needs Read on the queue and on its ledger. Without the ledger, causes include replayed messages."
             )));
@@ -86,7 +86,7 @@ impl FreeCauseReader {
         let mut causes = read
             .to_list(row.age.time().filter(|_| depth.is_some() && answer.value.depth == depth), attempt.now);
         causes.compare_depths(read.depth, depth.unwrap_or(read.depth));
-        if row.has_retries {
+        if row.may_hide_failures() {
             causes.allow_for_hidden_failures();
         }
         Ok(causes)

@@ -1,4 +1,5 @@
 //! A broker that bills one request for each counted queue. Only dead-letter queues are counted again, and rarely.
+//! A list of one queue is read in the same way.
 
 use std::sync::Arc;
 
@@ -17,6 +18,10 @@ impl WatchedBroker {
 
     pub(super) fn is_billed(&self) -> bool {
         self.reached.endpoint.capabilities().has_leased_reads
+    }
+
+    pub(super) fn counts_by_name(&self) -> bool {
+        self.is_billed() || self.only_queue.is_some()
     }
 
     /// The other queues keep the count from their discovery.

@@ -73,8 +73,8 @@ fn heading(cause: &CauseReport) -> String {
     let key = cause
         .routing_key
         .as_ref()
-        .filter(|_| capabilities().has_exchanges)
-        .map(|key| format!(", routing key \"{key}\""));
+        .filter(|_| capabilities().has_routing_keys)
+        .map(|key| format!(", {} \"{key}\"", capabilities().words.key));
     let message_type = cause.message_type.as_ref().map(|name| format!(", type {name}"));
     let source = cause.source_queue.as_ref().map(|queue| format!(", from {queue}"));
     let details: String = [key, source, message_type].into_iter().flatten().collect();

@@ -1,0 +1,163 @@
+//! The failures that a collected dead-letter queue lacks, and those that it can lose.
+
+use std::collections::BTreeSet;
+
+use serde::Serialize;
+
+use super::retries::count_consumer_retries;
+use crate::api::RetryPipeline;
+use crate::brokers::interface::{Broker, BrokerError, CollectorCounts};
+use crate::replay::count::Count;
+use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
+
+const MAX_LISTED_SEQUENCES: usize = 10;
+
+/// The numbers are those of [`CollectorCounts`]. `None` is unknown.
+#[derive(Clone, Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct CollectionReport {
+    missed: Option<u64>,
+    gone: Option<u64>,
+    uncopyable: Option<u64>,
+    pub(crate) notes: Vec<CollectionNote>,
+    /// Whether no failed message waits for another delivery, or for the collector.
+    #[serde(skip)]
+    pub(crate) is_idle: bool,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct CollectionNote {
+    pub(crate) level: CollectionNoteLevel,
+    pub(crate) text: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum CollectionNoteLevel {
+    Warning,
+    Unknown,
+    Info,
+}
+
+impl CollectionNote {
+    pub(crate) fn of_finding(finding: &PreflightFinding) -> Self {
+        let level = match finding.severity {
+            _ if finding.check.ends_with("Unknown") => CollectionNoteLevel::Unknown,
+            PreflightSeverity::Info => CollectionNoteLevel::Info,
+            PreflightSeverity::Warning | PreflightSeverity::Error => CollectionNoteLevel::Warning,
+        };
+        Self { level, text: finding.message.clone() }
+    }
+
+    pub(crate) fn is_warning(&self) -> bool {
+        self.level == CollectionNoteLevel::Warning
+    }
+
+    pub(crate) fn label(&self) -> &'static str {
+        if self.is_warning() { "Warning: " } else { "Note: " }
+    }
+}
+
+impl CollectionReport {
+    /// Collects first, which shows whether failures must wait. `None` on a broker without a collector.
+    pub(crate) async fn read(broker: &dyn Broker, queue: &str) -> Option<Self> {
+        let collector = broker.collector()?;
+        let obstacle = collector.collect(queue).await;
+        let (counts, findings, retries) = tokio::join!(
+            collector.counts(queue),
+            collector.findings(queue),
+            count_consumer_retries(broker, queue)
+        );
+        let mut report = match counts {
+            Ok(counts) => Self {
+                is_idle: retries == Ok(0) && counts.waiting_advisories == 0,
+                ..Self::of_counts(&counts)
+            },
+            Err(error) => Self::unknown(&error.to_string()),
+        };
+        match findings {
+            Ok(findings) => report.notes.extend(findings.iter().map(CollectionNote::of_finding)),
+            Err(error) => report
+                .add(CollectionNoteLevel::Unknown, format!("what the stream can lose is unknown: {error}")),
+        }
+        match obstacle {
+            Ok(Some(finding)) if report.notes.iter().all(|note| note.text != finding.message) => {
+                report.add(CollectionNoteLevel::Warning, finding.message);
+            }
+            Ok(_) => {}
+            Err(error) => {
+                let is_broken = matches!(error, BrokerError::NotFound { .. });
+                let level =
+                    if is_broken { CollectionNoteLevel::Warning } else { CollectionNoteLevel::Unknown };
+                report.add(level, format!("new failures can be missing: {error}"));
+            }
+        }
+        report.notes.sort_by_key(|note| note.level);
+        Some(report)
+    }
+
+    pub(crate) fn unknown(why: &str) -> Self {
+        let mut report = Self::default();
+        report.add_gap(why);
+        report
+    }
+
+    /// The operator's last counts. What the stream can lose is in the pipeline's conditions.
+    pub(crate) fn of_pipeline(pipeline: &RetryPipeline) -> Option<Self> {
+        let status = pipeline.status.as_ref()?.collector.as_ref()?;
+        let counts =
+            [status.missed, status.gone, status.uncopyable].map(|count| count.map(i64::unsigned_abs));
+        let [missed, gone, uncopyable] = counts;
+        let mut report = Self { missed, gone, uncopyable, ..Self::default() };
+        report.add_counts(counts.map(Option::unwrap_or_default), &status.uncopyable_sequences);
+        if counts.contains(&None) {
+            report.add_gap("`redrive check PIPELINE` shows why");
+        }
+        Some(report)
+    }
+
+    fn of_counts(all: &CollectorCounts) -> Self {
+        let counts = [&all.missed, &all.gone, &all.uncopyable];
+        let [missed, gone, uncopyable] = counts.map(Count::complete);
+        let mut report = Self { missed, gone, uncopyable, ..Self::default() };
+        report.add_counts(counts.map(Count::at_least), &all.uncopyable_sequences);
+        for why in BTreeSet::from_iter(counts.into_iter().filter_map(Count::gap)) {
+            report.add_gap(why);
+        }
+        if all.waiting_advisories > 0 {
+            let text = format!("up to {} not collected yet", failed_messages_are(all.waiting_advisories));
+            report.add(CollectionNoteLevel::Unknown, text);
+        }
+        report
+    }
+
+    fn add_counts(&mut self, [missed, gone, uncopyable]: [u64; 3], sequences: &[impl ToString]) {
+        let latest = &sequences[sequences.len().saturating_sub(MAX_LISTED_SEQUENCES)..];
+        let latest = Vec::from_iter(latest.iter().map(ToString::to_string)).join(", ");
+        let not_copied = format!(
+            "not copied: too large, or with invalid headers. Read each with `nats stream get STREAM SEQUENCE`. The latest sequences: {latest}"
+        );
+        let not_reported = "missed: still in the stream, but without an advisory. Such messages may have failed before \
+            the pipeline existed. Find their sequences in the consumer's log, and publish them again";
+        let groups = [
+            (gone, "lost in total: deleted from the stream before the collector could make a copy"),
+            (missed, not_reported),
+            (uncopyable, not_copied.as_str()),
+        ];
+        for (count, state) in groups.into_iter().filter(|(count, _)| *count > 0) {
+            self.add(CollectionNoteLevel::Warning, format!("{} {state}", failed_messages_are(count)));
+        }
+    }
+
+    fn add_gap(&mut self, why: &str) {
+        self.add(CollectionNoteLevel::Unknown, format!("missed messages can't all be counted: {why}"));
+    }
+
+    pub(super) fn add(&mut self, level: CollectionNoteLevel, text: String) {
+        self.notes.push(CollectionNote { level, text });
+    }
+}
+
+fn failed_messages_are(count: u64) -> String {
+    if count == 1 { "1 failed message is".to_owned() } else { format!("{count} failed messages are") }
+}

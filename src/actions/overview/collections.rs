@@ -1,0 +1,81 @@
+//! What the collected dead-letter queues of an overview lack.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use tokio::sync::Semaphore;
+
+use super::cache::{AnswerCache, OverviewAttempt};
+use super::full_name;
+use super::rows::{DeadLetterOverview, NO_ANSWER, PipelineRow};
+use super::watched_broker::{PARALLEL_REQUESTS, REQUEST_PAUSE, in_turn};
+use crate::actions::collection::{CollectionNote, CollectionNoteLevel, CollectionReport};
+use crate::api::conditions::PipelineCondition;
+use crate::brokers::interface::Broker;
+use crate::topology::routes::notes::list_names;
+
+/// The reports of one broker.
+pub(super) struct CollectionReader {
+    reports: AnswerCache<String, Option<CollectionReport>>,
+    turns: Arc<Semaphore>,
+}
+
+impl CollectionReader {
+    pub(super) fn new() -> Self {
+        Self { reports: AnswerCache::new(REQUEST_PAUSE), turns: Arc::new(Semaphore::new(PARALLEL_REQUESTS)) }
+    }
+
+    /// `None` on a broker without a collector.
+    pub(super) fn report(
+        &self,
+        broker: Arc<dyn Broker>,
+        queue: &str,
+        attempt: &OverviewAttempt,
+    ) -> Option<CollectionReport> {
+        broker.collector()?;
+        let name = queue.to_owned();
+        let request =
+            in_turn(self.turns.clone(), async move { CollectionReport::read(&*broker, &name).await });
+        match self.reports.get(queue.to_owned(), attempt, |_| true, request) {
+            Some(answer) => answer.value.clone(),
+            None => Some(CollectionReport::unknown(NO_ANSWER)),
+        }
+    }
+}
+
+impl PipelineRow {
+    /// The operator's counts, and the problems in its conditions.
+    pub(crate) fn collection(&self) -> Option<CollectionReport> {
+        let mut report = CollectionReport::of_pipeline(&self.pipeline)?;
+        let kinds = [PipelineCondition::CollectorHealthy, PipelineCondition::DeadLetterQueueHealthy];
+        for condition in &self.pipeline.status.as_ref()?.conditions {
+            if condition.status == "False" && kinds.iter().any(|kind| kind.as_str() == condition.type_) {
+                report.add(CollectionNoteLevel::Warning, condition.message.clone());
+            }
+        }
+        Some(report)
+    }
+}
+
+impl DeadLetterOverview {
+    /// The notes of all rows, warnings first. Rows with the same note share it.
+    pub(crate) fn collection_notes(&self) -> Vec<CollectionNote> {
+        let pipelines =
+            self.pipelines.iter().filter_map(|row| Some((full_name(&row.pipeline), row.collection()?)));
+        let queues =
+            self.queues.iter().filter_map(|row| Some((row.queue.name.clone(), row.collection.clone()?)));
+        let mut groups = BTreeMap::<_, Vec<String>>::new();
+        for (name, report) in pipelines.chain(queues) {
+            for note in report.notes {
+                groups.entry((note.level, note.text)).or_default().push(name.clone());
+            }
+        }
+        groups
+            .into_iter()
+            .map(|((level, text), names)| CollectionNote {
+                level,
+                text: format!("{}: {text}", list_names(&names)),
+            })
+            .collect()
+    }
+}

@@ -1,0 +1,163 @@
+//! The change list of a pipeline whose dead letters Redrive collects in streams of its own.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use serde::Serialize;
+
+use crate::actions::collection::CollectionNote;
+use crate::brokers::interface::{
+    Broker, BrokerError, CollectorSpec, DeadLetterCollector, StreamDeletion, StreamDeletionMode,
+};
+use crate::cli::broker_access::BrokerAccess;
+use crate::cli::escape::clean;
+use crate::cli::manifest::{Manifest, ManifestProblem};
+use crate::cli::replay::text::paragraph;
+use crate::cli::{CommandError, CommandOutcome};
+use crate::kubernetes::collector_spec::to_collector_spec;
+use crate::ops::term::Term;
+use crate::replay::nats::ConsumerName;
+use crate::replay::nats::desired::stream_names;
+
+/// A manifest, with the ownership marker of its streams.
+pub(super) struct StreamPipeline {
+    pub(super) manifest: Manifest,
+    pub(super) spec: CollectorSpec,
+}
+
+impl StreamPipeline {
+    /// Each manifest must have a collector. A second pipeline of the same consumer is added to `problems`.
+    pub(super) fn from_manifests(
+        manifests: Vec<Manifest>,
+        cluster_id: &str,
+        problems: &mut Vec<ManifestProblem>,
+    ) -> Vec<Self> {
+        let mut owners = BTreeMap::new();
+        let mut pipelines = Vec::new();
+        for manifest in manifests {
+            let name = format!("{}/{}", manifest.namespace, manifest.name);
+            let Some(spec) = to_collector_spec(&manifest.spec, format!("{cluster_id}/{name}")) else {
+                continue;
+            };
+            match owners.insert(spec.queue.clone(), name) {
+                Some(other) => problems.push(manifest.problem(format!(
+                    "the consumer {:?} already has the pipeline {other}: remove one of the two",
+                    spec.queue
+                ))),
+                None => pipelines.push(Self { manifest, spec }),
+            }
+        }
+        pipelines
+    }
+
+    pub(super) fn name(&self) -> String {
+        format!("{}/{}", self.manifest.namespace, self.manifest.name)
+    }
+
+    /// Takes the cluster id from the markers on the broker, if they name this pipeline.
+    async fn adopt_cluster_id(&mut self, collector: &dyn DeadLetterCollector) -> Result<(), BrokerError> {
+        let mode = StreamDeletionMode { with_messages: false, dry_run: true };
+        let found = collector.delete(&self.spec.queue, &self.spec.owner, mode, &Term::unlimited()).await?;
+        if let StreamDeletion::NotOwned { owner: Some(owner), .. } = found
+            && owner.ends_with(&format!("/{}", self.name()))
+        {
+            self.spec.owner = owner;
+        }
+        Ok(())
+    }
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct PlannedStreams {
+    file: String,
+    document: usize,
+    namespace: String,
+    name: String,
+    queue: String,
+    streams: Vec<String>,
+    /// `None` without a broker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    changes: Option<Vec<String>>,
+    blocked: Vec<String>,
+    notes: Vec<CollectionNote>,
+}
+
+/// With `access`, the pipelines are compared with that broker.
+pub(super) async fn plan(
+    manifests: Vec<Manifest>,
+    access: Option<&BrokerAccess>,
+    cluster_id: Option<&str>,
+    problems: &mut Vec<ManifestProblem>,
+) -> Result<Vec<PlannedStreams>, CommandError> {
+    let broker = match access {
+        Some(access) => Some(access.connect().await?.client()),
+        None => None,
+    };
+    let mut plans = Vec::new();
+    for mut pipeline in StreamPipeline::from_manifests(manifests, cluster_id.unwrap_or("plan"), problems) {
+        let mut planned = PlannedStreams::new(&pipeline);
+        if let Some(collector) = broker.as_deref().and_then(Broker::collector) {
+            if cluster_id.is_none() {
+                pipeline.adopt_cluster_id(collector).await?;
+            }
+            let comparison = collector.compare(&pipeline.spec).await?;
+            planned.streams = comparison.streams;
+            planned.changes = Some(comparison.changes.iter().map(ToString::to_string).collect());
+            planned.blocked = comparison.blockers.into_iter().map(|blocker| blocker.message).collect();
+            planned.notes = comparison.findings.iter().map(CollectionNote::of_finding).collect();
+        }
+        plans.push(planned);
+    }
+    Ok(plans)
+}
+
+impl PlannedStreams {
+    fn new(StreamPipeline { manifest, spec }: &StreamPipeline) -> Self {
+        let consumer = ConsumerName::from_queue(&spec.queue);
+        Self {
+            file: manifest.file.clone(),
+            document: manifest.document,
+            namespace: manifest.namespace.clone(),
+            name: manifest.name.clone(),
+            queue: spec.queue.clone(),
+            streams: consumer.map(|name| stream_names(&name, spec.keep_terminated)).unwrap_or_default(),
+            changes: None,
+            blocked: Vec::new(),
+            notes: Vec::new(),
+        }
+    }
+
+    pub(super) fn outcome(&self) -> CommandOutcome {
+        match self.changes.as_deref() {
+            _ if !self.blocked.is_empty() => CommandOutcome::Failed,
+            None | Some([]) => CommandOutcome::Nothing,
+            Some(_) => CommandOutcome::Changes,
+        }
+    }
+
+    pub(super) fn write(&self, out: &mut String) {
+        if !out.is_empty() {
+            out.push('\n');
+        }
+        let Self { namespace, name, queue, .. } = self;
+        let _ = writeln!(
+            out,
+            "The streams of {namespace}/{name}, for the consumer {}. Nothing was written.",
+            clean(queue)
+        );
+        for line in self.changes.as_ref().unwrap_or(&self.streams) {
+            let _ = writeln!(out, "  {}", clean(line));
+        }
+        if self.changes.is_none() {
+            out.push_str("Add --broker nats://HOST:PORT to see the changes, and what the stream can lose.\n");
+        } else if self.outcome() == CommandOutcome::Nothing {
+            out.push_str("  All streams match the spec.\n");
+        }
+        for why in &self.blocked {
+            paragraph(out, "Blocked: ", &clean(why));
+        }
+        for note in &self.notes {
+            paragraph(out, note.label(), &clean(&note.text));
+        }
+    }
+}

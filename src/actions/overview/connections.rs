@@ -104,7 +104,7 @@ pub(super) enum LiveCountError {
         "its broker names further addresses, which are contacted only on request, so use redrive inspect"
     )]
     AdvertisedAddresses,
-    #[error("a count collects failed messages, which needs your request, so use redrive inspect")]
+    #[error("a current count would write to its broker, so use redrive inspect")]
     Collected,
     #[error("each request to its broker is billed")]
     Billed,

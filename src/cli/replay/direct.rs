@@ -502,10 +502,13 @@ impl PartObserver for PartPrinter<'_> {
         }
         if let Some(archive) = self.direct.parts[index].kept_archive() {
             let file = archive.to_string_lossy();
-            if capabilities().has_leased_reads && summary.returned.is_some_and(|count| count > 0) {
+            if summary.returned.is_some_and(|count| count > 0) {
                 print(&format!(
-                    "The originals are in {}.\nThe messages that failed again are already back: a restore would duplicate them.\n",
-                    text::clean(&file)
+                    "The originals are in {}.\n{}\n",
+                    text::clean(&file),
+                    worded(
+                        "The messages that failed again are already back: a restore would duplicate them."
+                    )
                 ));
                 return;
             }

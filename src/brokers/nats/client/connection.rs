@@ -167,7 +167,9 @@ impl NatsConnection {
 
     pub(super) fn forbidden(&self, action: &str, usage: &SubjectUse) -> NatsError {
         let reason = match usage {
-            SubjectUse::Publish(subject) => format!("allow it to publish to {}", printable(subject)),
+            SubjectUse::Publish(subject) => {
+                format!("allow it to publish to {}", printable(&to_permission(subject)))
+            }
             SubjectUse::Subscribe(subject) => format!("allow it to subscribe to {}", printable(subject)),
         };
         let username = self.endpoint.user();
@@ -240,5 +242,23 @@ impl PendingNatsAnswer {
 impl Drop for PendingNatsAnswer {
     fn drop(&mut self) {
         self.connection.awaited.lock().remove(&self.reply);
+    }
+}
+
+/// Copies and acknowledgements have a subject for each message, which continues after the stream and the consumer.
+fn to_permission(subject: &str) -> String {
+    match Vec::from_iter(subject.splitn(5, '.'))[..] {
+        ["redrive", "dlq", stream, consumer, _] => format!("redrive.dlq.{stream}.{consumer}.>"),
+        ["$JS", "ACK", stream, consumer, _] => format!("$JS.ACK.{stream}.{consumer}.>"),
+        _ => subject.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn advised_permission_covers_all_messages_of_a_consumer() {
+        assert_eq!(super::to_permission("redrive.dlq.S.c.collected.45.17"), "redrive.dlq.S.c.>");
+        assert_eq!(super::to_permission("$JS.API.STREAM.INFO.S"), "$JS.API.STREAM.INFO.S");
     }
 }

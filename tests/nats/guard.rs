@@ -45,6 +45,21 @@ async fn test_does_not_pass_while_its_messages_can_still_time_out() {
     assert!(hanging.deliveries().len() <= 5);
 }
 
+#[rstest]
+#[case::guard(300, "after 1 test")]
+#[case::result(2, "whether some came back is unknown")]
+#[tokio::test(flavor = "multi_thread")]
+async fn failures_that_do_not_fit_into_the_dlq_are_noticed(#[case] count: usize, #[case] result: &str) {
+    let orders = Orders::create().await;
+    add_dead_letters(&orders, count).await;
+    let dlq = "REDRIVE_DLQ_ORDERS_billing";
+    let bytes = orders.nats.stream_info(dlq).await["state"]["bytes"].as_u64().unwrap();
+    orders.nats.update_stream(dlq, json!({"max_bytes": bytes})).await;
+    let answer = Answer::term("x".repeat(usize::try_from(bytes).unwrap()));
+    let _ledger = orders.consume(move |_| answer.clone()).await;
+    RunningReplay::start(&orders, &GUARDED, &[]).finish().await.has(result).lacks("none came back");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn accepted_loss_of_terminated_messages_still_stops_the_replay_and_is_reported() {
     let orders = Orders::create_with(json!({"retention": "workqueue"}), json!({}), json!({})).await;

@@ -47,6 +47,11 @@ struct CachedStreamContext {
     consumer_count: u64,
 }
 
+struct FailuresOutsideDlq {
+    blocked: u64,
+    given_up: u64,
+}
+
 impl NatsTargetReader {
     pub(super) fn new(client: NatsClient, name: ConsumerName, allows_fanout: bool) -> Self {
         Self {
@@ -90,7 +95,9 @@ impl NatsTargetReader {
     async fn current_context(&self, stream: &StreamInfo) -> Result<Arc<StreamContext>, BrokerError> {
         let consumer_count = stream.state.consumer_count;
         let mut cached = self.context.lock().await;
+        // While the collector is blocked, only the context shows new failures.
         if let Some(last) = &*cached
+            && last.context.blocked_advisories == 0
             && last.consumer_count == consumer_count
             && last.read_at.elapsed() < REFRESH_INTERVAL
         {
@@ -112,7 +119,7 @@ impl NatsTargetReader {
         let problem = dead_letters.as_ref().zip(advisories).and_then(|(dead_letters, advisories)| {
             collection_problem(&self.name, &dead_letters.config, &advisories.config)
         });
-        let uncollected = match problem {
+        let counted = match problem {
             Some(why) => Err(why),
             None => match self.count_uncollected().await {
                 Err(error @ (BrokerError::Forbidden { .. } | BrokerError::NotFound { .. })) => {
@@ -127,7 +134,8 @@ impl NatsTargetReader {
             max_payload: self.client.max_payload().await? as u64,
             others,
             has_recent_stream: self.has_recent_stream(stream).await?,
-            uncollected,
+            blocked_advisories: counted.as_ref().map_or(0, |failures| failures.blocked),
+            uncollected: counted.map(|failures| failures.given_up),
         })
     }
 
@@ -147,12 +155,15 @@ impl NatsTargetReader {
         Ok(list_other_receivers(&self.name, &consumers, &streams))
     }
 
-    async fn count_uncollected(&self) -> Result<u64, BrokerError> {
+    async fn count_uncollected(&self) -> Result<FailuresOutsideDlq, BrokerError> {
         let collector = NatsCollector::new(self.client.clone());
         let queue = self.name.queue();
-        collector.collect(&queue).await?;
+        let obstacle = collector.collect(&queue).await?;
         let counts = collector.counts(&queue).await?;
-        Ok((counts.gone + counts.uncopyable).at_least())
+        Ok(FailuresOutsideDlq {
+            blocked: if obstacle.is_some() { counts.waiting_advisories } else { 0 },
+            given_up: (counts.gone + counts.uncopyable).at_least(),
+        })
     }
 }
 

@@ -63,10 +63,13 @@ fn observe_consumer(watch: &PolledWatch<NatsTargetReader>, target: &ConsumerTarg
         (refusal, _) => refusal,
     };
     let consumer = &target.consumer;
+    let uncollected = target.context.blocked_advisories + target.context.uncollected.as_ref().unwrap_or(&0);
     TargetObservation {
         permit,
         // These messages have failed, but are not among the dead letters.
-        delayed: Some(consumer.num_redelivered + target.context.uncollected.as_ref().unwrap_or(&0)),
+        delayed: Some(consumer.num_redelivered + uncollected),
+        backlog: (consumer.num_pending > 0)
+            .then_some(consumer.delivered.stream_seq..target.stream.state.last_seq),
         pending_failure_time: target
             .failure_time()
             .filter(|_| consumer.num_pending + consumer.num_ack_pending > 0),

@@ -15,7 +15,7 @@ use self::begun_groups::BegunGroups;
 use self::leased::LeasedGuard;
 use self::sent_test::SentTest;
 use super::event::{CommandNumber, EngineCommand, ReturnCount};
-use super::options::PendingTest;
+use super::options::{PendingTest, TargetObservation};
 use super::outbox::Outbox;
 use super::pass::Pass;
 use crate::replay::replay_guard::{DepthCheck, ReplayGuard, are_too_many, exceeds, returned};
@@ -55,7 +55,7 @@ enum GuardState {
 /// A test whose messages have moved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct WatchedTest {
-    sent: Duration,
+    delivery: TestDelivery,
     until: Duration,
     /// When the last answered check was requested. Only one from `until` on has seen all returns.
     checked: Duration,
@@ -63,6 +63,44 @@ struct WatchedTest {
     others: u64,
     /// Test messages that a count has found.
     returned: u64,
+}
+
+/// Whether a consumer has received the test messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum TestDelivery {
+    Unchecked,
+    /// They wait in the target, up to this position. Later messages are other traffic.
+    InBacklog(u64),
+    ReceivedBy(Duration),
+}
+
+impl WatchedTest {
+    fn new(sent: Duration, until: Duration) -> Self {
+        Self { delivery: TestDelivery::Unchecked, until, checked: sent, others: 0, returned: 0 }
+    }
+
+    /// The `watch` and the failure time both count from the delivery.
+    fn prolong(&mut self, target: &TargetObservation, watch: Duration, now: Duration) {
+        let earlier = self.delivery;
+        self.delivery = match (earlier, &target.backlog) {
+            (TestDelivery::ReceivedBy(_), _) => earlier,
+            (TestDelivery::Unchecked, Some(backlog)) => TestDelivery::InBacklog(backlog.end),
+            (TestDelivery::InBacklog(last), Some(backlog)) if backlog.start < last => earlier,
+            _ => TestDelivery::ReceivedBy(now),
+        };
+        if matches!(earlier, TestDelivery::InBacklog(_)) {
+            self.until = self.until.max(now + watch.max(WATCH_EXTENSION));
+        }
+        let can_fail = match self.delivery {
+            TestDelivery::ReceivedBy(received) => {
+                target.pending_failure_time.is_some_and(|time| now.saturating_sub(received) <= time)
+            }
+            TestDelivery::Unchecked | TestDelivery::InBacklog(_) => true,
+        };
+        if can_fail {
+            self.until = self.until.max(now + WATCH_EXTENSION);
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -232,8 +270,7 @@ impl GuardStateMachine {
             self.state = GuardState::AwaitingReturns(SentTest::new(now));
         } else if self.is_test_sent() {
             let until = now + guard.canary.after.min(MAX_WATCH);
-            self.state =
-                GuardState::Watching(WatchedTest { sent: now, until, checked: now, others: 0, returned: 0 });
+            self.state = GuardState::Watching(WatchedTest::new(now, until));
         }
     }
 
@@ -292,11 +329,9 @@ impl GuardStateMachine {
     }
 
     /// A test must not pass while its messages can still fail.
-    pub(super) fn prolong_watch(&mut self, failure_time: Option<Duration>, now: Duration) {
-        if let GuardState::Watching(test) = &mut self.state
-            && failure_time.is_some_and(|time| now.saturating_sub(test.sent) <= time)
-        {
-            test.until = test.until.max(now + WATCH_EXTENSION);
+    pub(super) fn prolong_watch(&mut self, target: &TargetObservation, guard: &RunGuard, now: Duration) {
+        if let GuardState::Watching(test) = &mut self.state {
+            test.prolong(target, guard.canary.after.min(MAX_WATCH), now);
         }
     }
 
@@ -431,4 +466,34 @@ impl GuardStateMachine {
 
 fn fails_test(returned: u64, pass: &Pass, guard: &RunGuard) -> bool {
     returned > 0 && exceeds(returned, guard.stop_on_return_percent, pass.counts.acked)
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+    use crate::replay::exits::TargetPermit;
+
+    #[rstest]
+    #[case::failure_time(Some(20), 123)]
+    #[case::unlimited_deliveries(None, 106)]
+    fn watch_counts_from_the_delivery_and_ends_despite_later_traffic(
+        #[case] failure_time: Option<u64>,
+        #[case] end: u64,
+    ) {
+        let watch = Duration::from_secs(5);
+        let mut test = WatchedTest::new(Duration::ZERO, watch);
+        let passed = (1..1_000).find(|&second| {
+            let target = TargetObservation {
+                pending_failure_time: failure_time.map(Duration::from_secs),
+                backlog: Some(second..second + 100),
+                ..TargetObservation::new(TargetPermit::Allows(1), None)
+            };
+            let now = Duration::from_secs(second);
+            test.prolong(&target, watch, now);
+            now >= test.until
+        });
+        assert_eq!(passed, Some(end));
+    }
 }

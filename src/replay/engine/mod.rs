@@ -375,7 +375,7 @@ impl Engine {
         let Some(mut check) = self.checks.on_answer(number, ready) else { return };
         if let Some(observation) = &observation {
             self.checks.record_delayed(observation);
-            self.guard.prolong_watch(observation.pending_failure_time, now);
+            self.guard.prolong_watch(observation, &self.controls.guard, now);
         }
         let permit = observation.map_or(TargetPermit::Allows(u64::MAX), |observation| observation.permit);
         if let TargetPermit::End(why) = &permit {

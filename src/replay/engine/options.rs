@@ -1,5 +1,6 @@
 //! Settings of the engine that follow from the plan, the target and earlier workers.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -48,11 +49,13 @@ pub(crate) struct TargetObservation {
     pub(crate) delayed: Option<u64>,
     /// While the target has unfinished messages: how long one takes to fail, if its settings say so.
     pub(crate) pending_failure_time: Option<Duration>,
+    /// While the target has undelivered messages: the position of its last delivery, up to that of its last message.
+    pub(crate) backlog: Option<Range<u64>>,
 }
 
 impl TargetObservation {
     pub(crate) fn new(permit: TargetPermit, delayed: Option<u64>) -> Self {
-        Self { permit, delayed, pending_failure_time: None }
+        Self { permit, delayed, pending_failure_time: None, backlog: None }
     }
 }
 

@@ -41,6 +41,8 @@ pub(crate) struct StreamContext {
     pub(crate) has_recent_stream: bool,
     /// The total of the failed messages that could not be collected, or why no failure is collected, with the remedy.
     pub(crate) uncollected: Result<u64, String>,
+    /// The failures that wait because the collector has an obstacle, such as a full DLQ.
+    pub(crate) blocked_advisories: u64,
 }
 
 impl ConsumerTarget {

@@ -37,6 +37,7 @@ impl Replay {
             others: Ok(Vec::new()),
             has_recent_stream: false,
             uncollected: Ok(0),
+            blocked_advisories: 0,
         };
         let target = ConsumerTarget {
             name: ConsumerName::from_queue("S/c").unwrap(),

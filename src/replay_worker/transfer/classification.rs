@@ -18,6 +18,7 @@ use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::HeaderValue;
 use crate::replay::message::{Message, Outgoing, Properties};
 use crate::replay::message_groups::GroupKey;
+use crate::replay::nats::NatsView;
 use crate::replay::origin;
 use crate::replay::plan::messages::PlanPosition;
 use crate::replay::returns::ReturnKey;
@@ -176,7 +177,7 @@ impl Classification {
             return_of: None,
             group: None,
         };
-        let name = message.properties.message_id.clone();
+        let name = stable_name(&message.properties);
         let leave = |why| {
             classified(
                 MessageAction::Leave { why, name: name.filter(|_| why == KeptReason::Unmovable) },
@@ -296,6 +297,12 @@ fn audited_part(message: &Message, listed: &[String]) -> Message {
     let message_id = message.properties.message_id.clone();
     let properties = Properties { headers: Some(headers.collect()), message_id, ..Properties::default() };
     Message { exchange, routing_key, properties, ..Message::default() }
+}
+
+/// Unlike the position of a message, this is the same in each pass.
+fn stable_name(properties: &Properties) -> Option<String> {
+    let sequence = || NatsView::of(properties).map(|view| format!("DLQ sequence {}", view.sequence));
+    properties.message_id.clone().or_else(sequence)
 }
 
 fn without_body(message: &Message) -> Message {

@@ -139,7 +139,8 @@ impl DeadLetterLog for NatsSession {
         *lock(&self.delivered) = DeliveredSequences::default();
     }
 
-    /// It collects first, so that the replay guard sees returned messages without an operator.
+    /// It collects first, so that the replay guard sees returned messages without an operator. The check of the target
+    /// counts those that can't be collected.
     fn count_ready<'a>(&'a self, _: Option<&'a StreamClaim>) -> BoxFuture<'a, Result<u64, BrokerError>> {
         let stream = &self.setup.stream;
         Box::pin(async move {

@@ -147,7 +147,7 @@ impl GuardStateMachine {
         } else if matches!(self.state, GuardState::AwaitingReturns(test) if !test.is_in_target)
             && outbox.is_due(until, now)
         {
-            let test = WatchedTest { sent: now, until, checked: now, others: 0, returned: 0 };
+            let test = WatchedTest::new(now, until);
             self.state =
                 GuardState::Counting { arrivals: SuspectArrivals::DuringTest(0, test), request: None };
         }
@@ -180,8 +180,7 @@ impl GuardStateMachine {
         // An incomplete read may have missed returns, which only a current count can show.
         let counted = if self.is_estimate { now + COUNT_DELAY } else { now };
         let until = self.next_batch_counted(now).filter(|_| returned > 0).unwrap_or(counted);
-        self.state =
-            GuardState::Watching(WatchedTest { sent: now, until, checked: now, others: 0, returned });
+        self.state = GuardState::Watching(WatchedTest { returned, ..WatchedTest::new(now, until) });
         None
     }
 

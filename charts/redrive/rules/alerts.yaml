@@ -190,11 +190,15 @@ groups:
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivecollectorstuck
 
       # Compares the counts of all pods, because messages are most likely lost between two leaders.
+      # A count that was unknown a day ago is compared with zero.
       - alert: RedriveMessagesNotCollected
         expr: |
-          max by (resource_namespace, pipeline, owner, reason) (last_over_time(redrive_collector_uncollected_messages[5m]))
-            - min by (resource_namespace, pipeline, owner, reason) (min_over_time(redrive_collector_uncollected_messages[1d]))
-            > 0
+          (
+            max by (resource_namespace, pipeline, owner, reason) (last_over_time(redrive_collector_uncollected_messages[5m]))
+              - min by (resource_namespace, pipeline, owner, reason) (min_over_time(redrive_collector_uncollected_messages[1d]))
+              and max by (resource_namespace, pipeline, owner, reason) (last_over_time(redrive_collector_uncollected_messages[1d] offset 1d))
+            or max by (resource_namespace, pipeline, owner, reason) (last_over_time(redrive_collector_uncollected_messages[5m]))
+          ) > 0
         for: 10m
         labels: {severity: warning}
         annotations:

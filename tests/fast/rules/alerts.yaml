@@ -283,25 +283,30 @@ tests:
           - labels: 'ALERTS{alertname="RedriveCollectorStuck",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",reason="CollectorStuck"}'
             value: 1
 
-  # RedriveMessagesNotCollected: a loss between two leaders (orders), an old loss (bills), and late advisories (carts).
+  # RedriveMessagesNotCollected: a loss between two leaders (orders), an old loss (bills), late advisories (carts),
+  # and a first count above zero (mails).
   - interval: 1m
     input_series:
       - series: 'redrive_collector_uncollected_messages{resource_namespace="shop",pipeline="orders",owner="checkout",reason="gone",pod="a"}'
-        values: '2x4 stale'
+        values: '2x1504 stale'
       - series: 'redrive_collector_uncollected_messages{resource_namespace="shop",pipeline="orders",owner="checkout",reason="gone",pod="b"}'
-        values: '_x10 5x20'
+        values: '_x1510 5x20'
       - series: 'redrive_collector_uncollected_messages{resource_namespace="shop",pipeline="bills",owner="checkout",reason="gone",pod="a"}'
-        values: '7x30'
+        values: '7x1530'
       - series: 'redrive_collector_uncollected_messages{resource_namespace="shop",pipeline="carts",owner="checkout",reason="missed",pod="a"}'
-        values: '0x9 3 0x20'
+        values: '0x1509 3 0x20'
+      - series: 'redrive_collector_uncollected_messages{resource_namespace="shop",pipeline="mails",owner="checkout",reason="missed",pod="b"}'
+        values: '_x1510 4x20'
     promql_expr_test:
       - expr: ALERTS{alertname="RedriveMessagesNotCollected",alertstate="firing"}
-        eval_time: 19m
+        eval_time: 1519m
         exp_samples: []
       - expr: ALERTS{alertname="RedriveMessagesNotCollected",alertstate="firing"}
-        eval_time: 21m
+        eval_time: 1521m
         exp_samples:
           - labels: 'ALERTS{alertname="RedriveMessagesNotCollected",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",reason="gone"}'
+            value: 1
+          - labels: 'ALERTS{alertname="RedriveMessagesNotCollected",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="mails",owner="checkout",reason="missed"}'
             value: 1
 
   # RedriveDeadLettersExpiring: a retention of an hour, until a replay removes the oldest messages (orders);

@@ -191,9 +191,12 @@ spec:
             $labels.pipeline }} were not collected in the last day: {{ $labels.reason
             }}'
         expr: |
-          max by (resource_namespace, pipeline, owner, reason) (last_over_time(redrive_collector_uncollected_messages[5m]))
-            - min by (resource_namespace, pipeline, owner, reason) (min_over_time(redrive_collector_uncollected_messages[1d]))
-            > 0
+          (
+            max by (resource_namespace, pipeline, owner, reason) (last_over_time(redrive_collector_uncollected_messages[5m]))
+              - min by (resource_namespace, pipeline, owner, reason) (min_over_time(redrive_collector_uncollected_messages[1d]))
+              and max by (resource_namespace, pipeline, owner, reason) (last_over_time(redrive_collector_uncollected_messages[1d] offset 1d))
+            or max by (resource_namespace, pipeline, owner, reason) (last_over_time(redrive_collector_uncollected_messages[5m]))
+          ) > 0
         for: 10m
         labels:
           severity: warning

@@ -206,9 +206,10 @@ impl ReadCoverage {
         })
     }
 
-    /// The number of messages that the read has certainly missed.
+    /// The number of messages that the read has certainly missed. Reports of uncollected failures can be repeats.
     pub(crate) fn missed(&self) -> u64 {
-        self.gaps().iter().filter_map(|gap| gap.messages()).sum()
+        let certain = self.gaps().iter().filter(|gap| !matches!(gap, CoverageGap::Uncollected(_)));
+        certain.filter_map(|gap| gap.messages()).sum()
     }
 
     /// The part of [`Self::missed`] that is known to be still in the queue.

@@ -45,7 +45,7 @@ fn check_terminated(
     let loss = format!("stream {stream} deletes a terminated message before Redrive can copy it");
     let republish = format!("make the stream republish \">\" to \"{}\"", republished_subject(name, ">"));
     let lost = |remedy: &str| {
-        let message = format!("{loss}: use nak instead of term, or {remedy}");
+        let message = format!("{loss}: {remedy}");
         PreflightFinding::warning("TerminatedMessagesLost", message)
     };
     Some(match (&config.retention, keep_terminated) {

@@ -34,7 +34,9 @@ async fn user_who_may_only_read_gets_a_partial_result_while_advisories_wait() {
     let orders = create_with_user(json!({"allow": reads})).await;
     orders.dead_letter(&["a", "b"]).await;
 
-    run_limited(&orders, "inspect", &[]).has("up to 2 messages were not read");
+    run_limited(&orders, "inspect", &[])
+        .has(": 0 messages, 0 of them read")
+        .has("up to 2 messages were not read");
     run_limited(&orders, "export", &[]).fails().has("up to 2 messages were not read");
 
     assert_eq!(orders.count_left(), 2);

@@ -64,6 +64,8 @@ pub(crate) struct TransferFacts {
     pub(crate) originals_problem: Option<&'static str>,
     /// The queues that the target reaches now.
     pub(crate) routes: Vec<String>,
+    /// What a plan would report now about the subject of the messages. `None` on a broker without subjects.
+    pub(crate) subject_finding: Option<String>,
     /// The queues of the settings, with the current routes.
     pub(crate) queues: PipelineQueues,
     /// The maximum size of a message's properties and headers, in bytes; 0 for no limit.

@@ -8,7 +8,7 @@ use super::watch::{PolledWatch, TargetReader};
 use crate::brokers::interface::{BrokerError, PlanCheck, PlanFacts, PlanFindings, TransferFacts};
 use crate::replay::exits::OutgoingMessages;
 use crate::replay::plan::counts::SelectionCounts;
-use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
+use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity, TARGET_SUBJECT_CHECK};
 use crate::replay::run::ReplayTarget;
 use crate::replay::setting_names::NamedSetting;
 use crate::replay::settings::RunSettings;
@@ -46,7 +46,10 @@ impl<R: TargetReader> PolledCheck<R> {
     }
 
     pub(in crate::brokers) fn to_transfer_facts(&self, settings: &RunSettings) -> TransferFacts {
+        let findings = self.list_findings(&OutgoingMessages::default());
+        let subject = findings.into_iter().find(|finding| finding.check == TARGET_SUBJECT_CHECK);
         TransferFacts {
+            subject_finding: subject.map(|finding| finding.message),
             refusal: self.refusal(),
             originals_problem: self.originals_problem(),
             routes: self.facts.routes.clone(),

@@ -62,7 +62,7 @@ pub(super) async fn beyond_grants(
     pipeline: &RetryPipeline,
     context: &Context,
 ) -> Result<Option<String>, ResolveError> {
-    let uses = match object.spec.to() {
+    let mut uses = match object.spec.to() {
         ReplayTo::Queue(queue) => vec![UsedName::queue("to.queue.name", &queue.name)],
         ReplayTo::Exchange(exchange) => vec![UsedName::exchange("to.exchange.name", &exchange.name)],
         ReplayTo::Edited(_) => unreachable!("to() returns the target below edited"),
@@ -71,8 +71,17 @@ pub(super) async fn beyond_grants(
         | ReplayTo::Origin {}
         | ReplayTo::Quarantine(_)
         | ReplayTo::ParkingLot {}
-        | ReplayTo::Discard {} => return Ok(None),
+        | ReplayTo::Discard {} => Vec::new(),
     };
+    if let Some(nats) = pipeline.spec.broker.nats().filter(|_| object.spec.allow_fanout) {
+        uses.push(UsedName::queue(
+            "all consumers of the stream, for allowFanout",
+            &format!("{}/", nats.stream),
+        ));
+    }
+    if uses.is_empty() {
+        return Ok(None);
+    }
     match check_also(pipeline, &uses, context).await {
         Ok(()) => Ok(None),
         Err(error) if error.reason() == PipelineReason::NamespaceNotAllowed => Ok(Some(error.to_string())),

@@ -3,7 +3,7 @@
 use super::ConsumerTarget;
 use crate::replay::exits::{ExitKind, ExitQuery, OutgoingSubjects, TargetExits, TargetPermit};
 use crate::replay::plan::exit_findings::exit_findings;
-use crate::replay::plan::preflight::{NO_CONSUMER_CHECK, PreflightFinding};
+use crate::replay::plan::preflight::{NO_CONSUMER_CHECK, PreflightFinding, TARGET_SUBJECT_CHECK};
 use crate::replay::setting_names::NamedSetting;
 use crate::replay::settings::RunSettings;
 use crate::topology::routes::notes::list_names;
@@ -67,7 +67,7 @@ impl ConsumerTarget {
             Some(subject) => format!("the consumer sees the subject {subject:?} instead of the original one"),
             None => "the messages keep their subjects, so core NATS subscribers get them again".to_owned(),
         };
-        PreflightFinding::info("TargetSubject", message)
+        PreflightFinding::info(TARGET_SUBJECT_CHECK, message)
     }
 
     fn check_subjects(&self, subjects: &OutgoingSubjects) -> Option<PreflightFinding> {

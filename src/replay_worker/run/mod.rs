@@ -221,7 +221,8 @@ impl Worker {
             tracing::warn!(why, "the replay does not start");
             return Ok(ControlFlow::Break(WorkResult::Ended(outcome(ReplayReason::PreflightFailed, &why))));
         }
-        let refusal = start::refuse_originals(&self.task.plan, &*transfer);
+        let refusal = start::refuse_originals(&self.task.plan, &*transfer)
+            .or_else(|| start::refuse_other_subject(&self.task.plan, &*transfer));
         if let Some(why) = refusal.or_else(|| start::refuse_other_framework(&self.task.plan)) {
             tracing::warn!(why, "the replay can't continue");
             return Ok(ControlFlow::Break(self.end_early(ReplayOutcome::Failed(why)).await));

@@ -5,7 +5,7 @@ use crate::api::conditions::cut;
 use crate::api::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE, Severity};
 use crate::brokers::interface::Transfer;
 use crate::replay::exits::{ExitKind, ORIGINALS_CHECK};
-use crate::replay::plan::preflight::PreflightSeverity;
+use crate::replay::plan::preflight::{PreflightSeverity, TARGET_SUBJECT_CHECK};
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::plan::findings::{check_originals, check_planned_originals};
 
@@ -20,6 +20,7 @@ pub(super) fn refuse_start(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option
         .refusal
         .clone()
         .or_else(|| refuse_other_framework(plan))
+        .or_else(|| refuse_other_subject(plan, transfer))
         .or_else(|| compare_routes(&facts.routes, &plan.shown.routes))
         .or_else(|| refuse_full_queue(plan, transfer))
         .or_else(dropping_exit)
@@ -56,6 +57,13 @@ pub(super) fn refuse_originals(plan: &WorkerPlan, transfer: &dyn Transfer) -> Op
 pub(super) fn refuse_other_framework(plan: &WorkerPlan) -> Option<String> {
     let why = "the pipeline's frameworkHeaders have changed since the plan was made: make a new replay";
     (plan.shown.framework_hash != plan.run.frameworks.custom_hash()).then(|| why.to_owned())
+}
+
+/// Another subject can reach receivers that no approver has seen. This also ends a run that has started.
+pub(super) fn refuse_other_subject(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
+    let current = transfer.facts().subject_finding.as_deref()?;
+    let why = "the pipeline's replaySubject has changed since the plan was made: make a new replay";
+    (plan.shown.finding(TARGET_SUBJECT_CHECK) != Some(current)).then(|| why.to_owned())
 }
 
 fn compare_routes(current: &[String], planned: &[String]) -> Option<String> {

@@ -66,6 +66,7 @@ impl AmqpTransfer {
             check.watch.current().exits.iter().any(|exit| exit.check == ORIGIN_FILLS_CHECK)
         });
         let facts = TransferFacts {
+            subject_finding: None,
             full_queue: check.full_queue_risk(has_route_back),
             is_safe_from_head: is_safe_from_head(&read_facts, settings.edits_messages()),
             refusal: check

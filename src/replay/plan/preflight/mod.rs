@@ -30,6 +30,9 @@ pub const SCAN_LIMIT_CHECK: &str = "ScanLimit";
 pub const OTHER_QUEUES_CHECK: &str = "OtherQueues";
 
 pub(crate) const NO_CONSUMER_CHECK: &str = "TargetNoConsumers";
+
+/// The finding that names the subject of replayed messages. A run compares its text with the plan's.
+pub(crate) const TARGET_SUBJECT_CHECK: &str = "TargetSubject";
 pub(crate) const FANOUT_CHECK: &str = "TargetFanout";
 const INCOMPATIBLE_CHECK: &str = "Incompatible";
 const UNKNOWN_QUEUE_CHECK: &str = "UnknownQueue";

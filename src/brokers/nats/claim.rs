@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep};
 
-use super::client::NatsError;
+use super::client::{NatsError, NatsErrorKind};
 use super::dead_letters::DeadLetterStream;
 use crate::brokers::interface::{BrokerError, ScanError};
 use crate::brokers::log_session::{CLAIM_LEASE, POLL_INTERVAL};
@@ -108,13 +108,19 @@ impl ClaimHolder {
     }
 
     async fn find_or_create(&self) -> Result<ConsumerInfo, BrokerError> {
-        if let Some(current) = self.find().await? {
-            return Ok(current);
-        }
-        match self.write("create", 0).await {
-            Ok(created) => Ok(created),
-            // Another replay may have been faster.
-            Err(error) => self.find().await?.ok_or(error.into()),
+        let deadline = Instant::now() + CLAIM_LEASE;
+        loop {
+            if let Some(current) = self.find().await? {
+                return Ok(current);
+            }
+            match self.write("create", 0).await {
+                Ok(created) => return Ok(created),
+                // A cluster reserves the name for a faster replay before it shows that replay's consumer.
+                Err(error) if error.kind == NatsErrorKind::NameInUse && Instant::now() < deadline => {
+                    sleep(POLL_INTERVAL).await;
+                }
+                Err(error) => return self.find().await?.ok_or(error.into()),
+            }
         }
     }
 

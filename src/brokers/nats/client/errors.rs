@@ -95,7 +95,7 @@ impl JetStreamRefusal {
             }
             (10071, _) => NatsErrorKind::WrongLastSequence,
             (10060, _) => NatsErrorKind::WrongStream,
-            (10058, _) => NatsErrorKind::NameInUse,
+            (10058 | 10148, _) => NatsErrorKind::NameInUse,
             (10065, _) => NatsErrorKind::SubjectsOverlap,
             (10054 | 10097, _) | (10077, "message too large" | "message to large") => NatsErrorKind::TooLarge,
             (10002 | 10023 | 10026 | 10027 | 10028 | 10047, _) => NatsErrorKind::Full,

@@ -46,6 +46,7 @@ pub(crate) fn assert_golden(name: &str, found: &str) {
 #[case("jitter")]
 #[case("kafka")]
 #[case("native")]
+#[case("nats")]
 #[case("none")]
 #[case("orders")]
 #[case("rabbitkit")]
@@ -77,6 +78,7 @@ fn every_pipeline_example_has_a_test_case() {
             "jitter",
             "kafka",
             "native",
+            "nats",
             "none",
             "orders",
             "rabbitkit",

@@ -195,7 +195,8 @@ pub(crate) fn lossy_settings(config: &StreamConfig) -> Vec<String> {
 }
 
 pub(crate) fn differing_settings(existing: &StreamConfig, desired: &StreamConfig) -> Vec<String> {
-    let (existing, desired) = (json!(existing), json!(desired));
+    let existing = json!(existing);
+    let desired = json!(desired);
     let objects = existing.as_object().into_iter().chain(desired.as_object());
     let settings: BTreeSet<&String> = objects.flat_map(|object| object.keys()).collect();
     settings.into_iter().filter(|setting| existing.get(setting) != desired.get(setting)).cloned().collect()

@@ -93,7 +93,8 @@ pub(crate) enum CollectionOutcome {
 impl CollectorEntry {
     /// The next entry, before its batch. Its cursor is valid for `advisories`.
     pub(crate) fn to_successor(&self, advisories: &StreamInfo) -> Self {
-        let (mut cursor, mut totals) = (self.cursor.clone(), self.totals.clone());
+        let mut cursor = self.cursor.clone();
+        let mut totals = self.totals.clone();
         if cursor.stream_created != advisories.created {
             totals.has_gap |= cursor.stream_created != NatsTime::default();
             cursor.stream_created = advisories.created;

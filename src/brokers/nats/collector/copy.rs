@@ -77,7 +77,8 @@ impl<'a> BatchCopier<'a> {
         let mut advisories = failures.iter();
         let mut result = Ok(());
         while advisories.len() > 0 && !matches!(result, Err(BatchInterruption::Failed(_))) {
-            let (mut fetched, mut bytes) = (Vec::new(), 0);
+            let mut fetched = Vec::new();
+            let mut bytes = 0;
             while bytes < MAX_HELD_BYTES
                 && let Some((advisory, original)) = advisories.next().zip(originals.try_next().await?)
             {
@@ -146,7 +147,8 @@ impl<'a> BatchCopier<'a> {
     ) -> Result<(), BatchInterruption> {
         let source = self.snapshot.identity();
         let mut result = Ok(());
-        let (mut sent, mut confirmations) = (Vec::new(), Vec::new());
+        let mut sent = Vec::new();
+        let mut confirmations = Vec::new();
         for (advisory, original) in fetched {
             match original {
                 FetchedOriginal::NoCopy(outcome) => entry.record(advisory, outcome, source),

@@ -83,7 +83,8 @@ async fn find_dead(
     if filters.is_empty() {
         filters.push(">");
     }
-    let (mut stored, mut copyable) = (0, Vec::new());
+    let mut stored = 0;
+    let mut copyable = Vec::new();
     for filter in filters {
         let mut sequence = 0;
         while stored <= consumer.num_redelivered

@@ -88,7 +88,8 @@ impl DeadLetterCollector for NatsCollector {
         spec: &'a CollectorSpec,
     ) -> BoxFuture<'a, Result<StreamComparison, BrokerError>> {
         Box::pin(async move {
-            let (name, term) = (parse_queue(&spec.queue)?, Term::unlimited());
+            let name = parse_queue(&spec.queue)?;
+            let term = Term::unlimited();
             let streams = self.streams(&name, &term);
             Ok(StreamPlan::read(streams, &streams.read().await?, spec).await?.comparison)
         })
@@ -164,7 +165,8 @@ impl DeadLetterCollector for NatsCollector {
                 Err(error) => return report(Err(error)),
             };
             let streams = self.streams(&name, term);
-            let (forwarder, forwarded) = (forward::AdvisoryForwarder::default(), Notify::new());
+            let forwarder = forward::AdvisoryForwarder::default();
+            let forwarded = Notify::new();
             let collect = async {
                 loop {
                     let result = self.run_pass(streams).await;
@@ -183,7 +185,8 @@ impl DeadLetterCollector for NatsCollector {
 
     fn counts<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<CollectorCounts, BrokerError>> {
         Box::pin(async move {
-            let (name, term) = (parse_queue(queue)?, Term::unlimited());
+            let name = parse_queue(queue)?;
+            let term = Term::unlimited();
             let snapshot = self.streams(&name, &term).read().await?;
             let dead_letters = snapshot.marked(StreamRole::DeadLetters)?.state.messages;
             let advisories = snapshot.marked(StreamRole::Advisories)?;
@@ -213,7 +216,8 @@ impl DeadLetterCollector for NatsCollector {
 
     fn findings<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<Vec<PreflightFinding>, BrokerError>> {
         Box::pin(async move {
-            let (name, term) = (parse_queue(queue)?, Term::unlimited());
+            let name = parse_queue(queue)?;
+            let term = Term::unlimited();
             let streams = self.streams(&name, &term);
             let snapshot = streams.read().await?;
             let (Some(source), Some(consumer)) = (&snapshot.source, &snapshot.consumer) else {

@@ -57,7 +57,8 @@ impl<'a> RecentMessages<'a> {
 
     /// Republished messages are in the order of their originals, with gaps. Guesses alternate with bisection.
     async fn search_republished(&self, advisory: &Advisory) -> Result<RecentLookup, NatsError> {
-        let (mut low, mut high) = (self.stream.state.first_seq.max(1), self.stream.state.last_seq);
+        let mut low = self.stream.state.first_seq.max(1);
+        let mut high = self.stream.state.last_seq;
         let mut guesses = true;
         while low <= high {
             let guess = advisory.sequence.saturating_add_signed(self.offset.load(Relaxed));

@@ -145,7 +145,8 @@ impl StreamsSnapshot {
 
     /// The finding for a snapshot without the application's stream or consumer.
     pub(crate) fn missing_source(&self) -> PreflightFinding {
-        let (stream, consumer) = (self.name.stream(), self.name.consumer());
+        let stream = self.name.stream();
+        let consumer = self.name.consumer();
         let problem = match self.source {
             None => format!("stream {stream} does not exist"),
             Some(_) => format!("stream {stream} has no consumer {consumer}"),

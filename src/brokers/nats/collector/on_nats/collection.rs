@@ -138,7 +138,9 @@ async fn parallel_collectors_on_three_nodes_copy_each_message_once_after_a_full_
 #[tokio::test]
 async fn subscription_supplies_the_advisories_that_the_stream_misses() {
     let stream = CollectedStream::declared("limits", false).await;
-    let (collector, term, passed) = (stream.collector(), Term::unlimited(), Notify::new());
+    let collector = stream.collector();
+    let term = Term::unlimited();
+    let passed = Notify::new();
     let report = |_| passed.notify_one();
     let scenario = async {
         passed.notified().await;

@@ -35,7 +35,7 @@ impl DeadLetterStream {
         })
     }
 
-    /// `None` also for a stream of this name that has no ownership marker.
+    /// `None` if the stream is missing or has no ownership marker.
     pub(super) async fn find(&self) -> Result<Option<StreamInfo>, BrokerError> {
         let info = self.client.stream_info(&self.name).await?;
         Ok(info.filter(|info| info.config.metadata.contains_key(OWNER_KEY)))

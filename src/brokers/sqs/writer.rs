@@ -17,7 +17,7 @@ use crate::replay::sqs::{MAX_MESSAGE_BYTES, NewMessage, SendTarget, SqsView, is_
 const LOSES_OWN_HEADERS: &str = "the message has no room for Redrive's attribute, so it loses its source queue and \
 its replay count: a replay may need --to";
 
-/// Also for a count of zero, which can be a minute old.
+/// Applies even if the queue reports no messages, because its count can be a minute old.
 const FOLLOWS_NEWER_MESSAGES: &str = "if the FIFO queue has newer messages of its group, the message goes behind \
 them, and a replay would deliver that group out of order";
 

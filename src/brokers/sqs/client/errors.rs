@@ -60,7 +60,7 @@ impl AwsError {
     pub(super) fn kind(&self) -> AwsErrorKind {
         match self.code.as_str() {
             code if code.contains("Throttl") || self.status == 429 => AwsErrorKind::Throttled,
-            // The SDK repeats these whatever their status.
+            // The SDK retries these error codes regardless of the HTTP status.
             "TooManyRequests"
             | "RequestLimitExceeded"
             | "BandwidthLimitExceeded"

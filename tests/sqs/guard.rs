@@ -94,9 +94,13 @@ async fn consumers_own_copy_without_attributes_is_a_return() {
     let orders = orders_with(20, 0).await;
     let replay =
         orders.command("replay").args(GUARDED).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let failed =
-        eventually("a test message", async || orders.take_replayed().await.pop().ok_or_else(String::new))
-            .await;
+    // The replay waits while one of them is in the target.
+    eventually("all test messages", async || {
+        let arrived = orders.sqs.counts(orders.queue).await.visible;
+        if arrived == 5 { Ok(()) } else { Err(arrived.to_string()) }
+    })
+    .await;
+    let failed = orders.take_replayed().await.remove(0);
     orders.sqs.send(orders.dlq, &[TestMessage::new(failed)]).await;
     Printed::from_output(replay.wait_with_output().unwrap()).fails().has("1 of 5 test messages came back");
 }

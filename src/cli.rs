@@ -91,13 +91,13 @@ struct Arguments {
 enum Command {
     /// Print the change list: what a RetryPipeline would write to its broker.
     Plan(Box<plan::PlanArguments>),
-    /// Declare pipelines on a broker without an operator, for development.
+    /// Declare pipelines on RabbitMQ or NATS without an operator, for development.
     Apply(Box<plan::apply::ApplyArguments>),
     /// Delete what `redrive apply` has declared.
     Delete(Box<plan::delete::DeleteArguments>),
-    /// Generate RetryPipeline manifests from the queues in a vhost.
+    /// Generate RetryPipeline manifests from the queues in a RabbitMQ vhost.
     Import(Box<import::ImportArguments>),
-    /// Print the code that a client framework needs to work with a pipeline.
+    /// Print the code that a RabbitMQ client needs to work with a pipeline.
     Client(client::ClientArguments),
     /// Check the installation, a pipeline, SQS queues or NATS consumers.
     Check(Box<check::CheckArguments>),

@@ -49,7 +49,7 @@ imagePullSecrets: []
 watchNamespaces: []
 # The cluster id in the ownership markers on the broker, and in the external ids of AWS roles. Empty: the UID of the namespace kube-system. Never change it while pipelines exist.
 clusterId: ""
-# How often the operator compares each vhost with the specs of its pipelines.
+# How often the operator compares each pipeline with its broker.
 pollInterval: 60s
 # The share of each broker's time that polls and surveys may take, in percent. Above this limit they run less often. 100 disables the limit.
 brokerTimePercent: 5
@@ -69,7 +69,7 @@ rabbitmqClusters:
   # Ignore the annotation `redrive.dev/grants`: every namespace that a RabbitmqCluster lists in `rabbitmq.com/topology-allowed-namespaces` may use the whole cluster.
   clusterWideRights: false
 brokerEvents:
-  # Connection Secrets, as `NAMESPACE/NAME`, with which the operator reads broker events, to detect changes immediately. RabbitmqClusters need none. Never use a tenant's Secret: events show all vhosts.
+  # Connection Secrets, as `NAMESPACE/NAME`, with which the operator reads RabbitMQ's events, to detect changes immediately. RabbitmqClusters need none. Never use a tenant's Secret: events show all vhosts.
   secrets: []
   # The vhost of the exchange `amq.rabbitmq.event` on these brokers.
   vhost: /

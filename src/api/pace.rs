@@ -67,11 +67,11 @@ pub struct Guard {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub pause_above_target_depth: Option<i64>,
-    /// Move only while the target has a consumer. Default: true, but false for a quarantine and the
-    /// parking lot, which have no consumers.
+    /// Move only while the target has a consumer. On SQS, the test waits instead while the target is deeper than
+    /// before. Default: true, but false for a quarantine and the parking lot, which have no consumers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub require_consumers: Option<bool>,
-    /// Stop when the target has routed this many messages to no queue, 1 to 100000. Default 1.
+    /// Stop when the target has routed this many messages to no queue, 1 to 100000. Default 1. Not on SQS or NATS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100_000))]
     pub max_unroutable: Option<i32>,

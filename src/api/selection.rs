@@ -32,7 +32,7 @@ pub struct Selection {
     #[schemars(schema_with = "schema::headers")]
     pub headers: BTreeMap<String, String>,
 
-    /// Why the message was last dead-lettered: any of rejected, expired, maxlen, delivery_limit.
+    /// Why the message was last dead-lettered: any of rejected, expired, maxlen, delivery_limit. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4), extend("x-kubernetes-list-type" = "atomic"))]
     pub reasons: Vec<DeathReason>,
@@ -46,7 +46,8 @@ pub struct Selection {
     )]
     pub first_death_queues: Vec<String>,
 
-    /// The routing key: any of these topic patterns, at most 64. On SQS: any of these message group ids, exactly.
+    /// The routing key: any of these topic patterns, at most 64. On SQS: any of these message group ids, exactly. On
+    /// NATS: subjects, with * and >. Not on Kafka.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 64),
@@ -55,7 +56,7 @@ pub struct Selection {
     )]
     pub routing_keys: Vec<String>,
 
-    /// The message id: any of these, at most 500.
+    /// The message id, on Kafka PARTITION:OFFSET: any of these, at most 500.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 500),

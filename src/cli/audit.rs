@@ -35,8 +35,8 @@ pub(super) struct AuditArguments {
     #[arg(add = super::completion::replays(), value_parser = super::names::replay)]
     name: String,
 
-    /// The vhost of the audit stream, or the topic on Kafka. Default: the installed operator's. Without --broker, the
-    /// command uses that operator's audit Secret.
+    /// The vhost of the audit stream, the topic on Kafka, or the stream on NATS. Default: the installed operator's.
+    /// Without --broker, the command uses that operator's audit Secret.
     #[arg(long, visible_alias = "audit-topic", value_name = "VHOST", env = "REDRIVE_AUDIT_VHOST")]
     audit_vhost: Option<String>,
 

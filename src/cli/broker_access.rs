@@ -42,14 +42,14 @@ static TYPED_PASSWORD: OnceLock<Option<String>> = OnceLock::new();
 /// Flags for a broker and a user on it.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(super) struct BrokerAccess {
-    /// The broker: the address of its management UI, such as http://USER@HOST:15672, or an AMQP URL. For
-    /// dead-letter topics: kafka://HOST:PORT. For Amazon SQS: sqs://REGION, or a queue's URL or ARN. For NATS:
-    /// nats://HOST:PORT or tls://HOST:PORT, with commas between servers.
+    /// The broker. For RabbitMQ: the address of its management UI, such as http://USER@HOST:15672, or an AMQP URL. For
+    /// Kafka: kafka://HOST:PORT. For Amazon SQS: sqs://REGION, or a queue's URL or ARN. For NATS: nats://HOST:PORT or
+    /// tls://HOST:PORT, with commas between servers.
     #[arg(long, visible_alias = "broker-uri", value_name = "URI", help_heading = "Broker")]
     broker: Option<String>,
 
-    /// The broker's AMQP address, such as amqp://HOST:5672. Default: the same host, and the port that the broker
-    /// reports or the standard port.
+    /// RabbitMQ's AMQP address, such as amqp://HOST:5672. Default: the same host, and the port that the broker reports
+    /// or the standard port.
     #[arg(long, visible_alias = "amqp-uri", value_name = "URI", help_heading = "Broker")]
     amqp: Option<String>,
 
@@ -62,7 +62,7 @@ pub(super) struct BrokerAccess {
     #[arg(long, value_name = "FILE", help_heading = "Broker")]
     password_file: Option<PathBuf>,
 
-    /// The file with an OAuth 2 access token or a token of NATS, instead of a user and a password.
+    /// The file with an OAuth 2 access token for RabbitMQ or a token of NATS, instead of a user and a password.
     #[arg(long, value_name = "FILE", help_heading = "Broker", conflicts_with_all = ["username", "password_file"])]
     token_file: Option<PathBuf>,
 

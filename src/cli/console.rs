@@ -52,7 +52,7 @@ pub(super) struct ConsoleArguments {
     queue: Option<String>,
 
     /// With --broker: read queues even if Redrive does not know the broker's product or version, their type, or a key
-    /// of their policy. A setting that is known to lose messages still forbids reading.
+    /// of their policy. A setting that is known to lose messages still forbids reading. Only on RabbitMQ.
     #[arg(long)]
     allow_unknown_settings: bool,
 

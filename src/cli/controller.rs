@@ -54,7 +54,7 @@ pub(super) struct ControllerArguments {
     #[arg(long, env = "REDRIVE_CLUSTER_WIDE_RIGHTS", value_parser = FalseyValueParser::new())]
     cluster_wide_rights: bool,
 
-    /// How often the operator compares each vhost with the specs of its pipelines.
+    /// How often the operator compares each pipeline with its broker.
     #[arg(long, value_name = "DURATION", env = "REDRIVE_POLL_INTERVAL", default_value = "60s", value_parser = poll_interval)]
     poll_interval: Duration,
 
@@ -77,9 +77,9 @@ pub(super) struct ControllerArguments {
     #[arg(long, value_name = "DURATION", env = "REDRIVE_STUCK_AFTER", default_value = "5m", value_parser = Duration::from_str)]
     stuck_after: Duration,
 
-    /// Read broker events with this connection Secret, to detect changes immediately instead of at the
-    /// next poll. RabbitmqClusters that pipelines refer to need no Secret here. Repeat the flag for
-    /// several brokers. Never use a tenant's Secret: events show all vhosts.
+    /// Read RabbitMQ's events with this connection Secret, to detect changes immediately instead of at the next poll.
+    /// RabbitmqClusters that pipelines refer to need no Secret here. Repeat the flag for several brokers. Never use a
+    /// tenant's Secret: events show all vhosts.
     #[arg(long, value_name = "NAMESPACE/NAME", env = "REDRIVE_EVENTS_SECRET", value_delimiter = ',', value_parser = secret)]
     events_secret: Vec<Secret>,
 
@@ -146,8 +146,8 @@ struct ControllerReplayArguments {
     #[arg(long, value_name = "TEMPLATE", env = "REDRIVE_REPLAY_POD_TEMPLATE", value_parser = WorkerPodTemplate::from_str)]
     replay_pod_template: Option<WorkerPodTemplate>,
 
-    /// The vhost of the stream redrive.audit, which keeps a record of each moved message.
-    /// With a Secret for Kafka, the name of a topic. Without it, workers write the records to standard output only.
+    /// The vhost of the stream redrive.audit, which keeps a record of each moved message. With a Secret for Kafka or
+    /// NATS, the name of a topic or a stream. Without it, workers write the records to standard output only.
     #[arg(
         long,
         visible_alias = "audit-topic",

@@ -19,10 +19,10 @@ use crate::replay::export::ExportedMessage;
 
 const AFTER_HELP: &str = "\
 The command writes one line for each selected message to standard output, and
-a summary to standard error. It requeues all messages, and RabbitMQ marks them
-as redelivered: see docs/reference/reading.md. On SQS a read hides the messages
-until it ends, raises their receive counts, and is billed. On NATS it first
-collects failed messages.
+a summary to standard error. On RabbitMQ it requeues all messages, which marks
+them as redelivered: see docs/reference/reading.md. On Kafka a read changes
+nothing. On SQS a read hides the messages until it ends, raises their receive
+counts, and is billed. On NATS it first collects failed messages.
 
 With a pipeline, a line has the body only if replayPolicy.allowBody is true. It
 has the headers in replayPolicy.visibleHeaders and auditHeaders, and those that

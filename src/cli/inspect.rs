@@ -28,11 +28,12 @@ use crate::replay::sqs::is_fifo;
 use crate::replay::trace_link::TraceUrl;
 
 const AFTER_HELP: &str = "\
-The command requeues all messages, and RabbitMQ marks them as redelivered. It
-refuses a queue that a read could harm: see docs/reference/reading.md. On SQS a
-read hides the messages until it ends, raises their receive counts, and is
-billed. The output then shows when the next message expires. On NATS it first
-collects failed messages, and shows what it has missed and what can be lost.
+On RabbitMQ the command requeues all messages, which marks them as redelivered.
+It refuses a queue that a read could harm: see docs/reference/reading.md. On
+Kafka a read changes nothing. On SQS a read hides the messages until it ends,
+raises their receive counts, and is billed. The output then shows when the next
+message expires. On NATS it first collects failed messages, and shows what it
+has missed and what can be lost.
 
 The output begins with the causes of their failures, which include error texts.
 Each cause has its variants, what sets its bodies apart, and the values of the

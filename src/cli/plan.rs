@@ -80,7 +80,7 @@ pub(super) struct PlanArguments {
     #[arg(long, value_name = "ID", env = "REDRIVE_CLUSTER_ID")]
     cluster_id: Option<String>,
 
-    /// Estimate memory and disk of the retry queues and the dead-letter queue.
+    /// Estimate memory and disk of the retry queues and the dead-letter queue. Only on RabbitMQ.
     #[arg(long, requires_all = ["rate", "message_size"])]
     capacity: bool,
 
@@ -129,7 +129,7 @@ enum PlanOutput {
     Yaml,
     /// A RabbitMQ definitions file, for a broker without the operator.
     Definitions,
-    /// An AsyncAPI 3 document in JSON, for API catalogues.
+    /// An AsyncAPI 3 document in JSON, for API catalogues. Only on RabbitMQ.
     Asyncapi,
 }
 

@@ -52,11 +52,11 @@ pub(super) struct QueueArguments {
     #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
     pipeline: Option<String>,
 
-    /// Use the quarantine queue of this category instead of the dead-letter queue.
+    /// Use the quarantine queue of this category instead of the dead-letter queue. Only on RabbitMQ.
     #[arg(long, value_name = "CATEGORY", requires = "pipeline", conflicts_with = "parking_lot")]
     quarantine: Option<String>,
 
-    /// Use the parking lot instead of the dead-letter queue.
+    /// Use the parking lot instead of the dead-letter queue. Only on RabbitMQ.
     #[arg(long, requires = "pipeline")]
     parking_lot: bool,
 
@@ -65,7 +65,7 @@ pub(super) struct QueueArguments {
     #[arg(long, alias = "topic", value_name = "QUEUE", conflicts_with_all = ["quarantine", "parking_lot"])]
     queue: Option<String>,
 
-    /// The vhost of --queue. Default: the vhost in the broker's address, or /.
+    /// On RabbitMQ: the vhost of --queue. Default: the vhost in the broker's address, or /.
     #[arg(long, value_name = "VHOST")]
     vhost: Option<String>,
 }
@@ -76,12 +76,12 @@ pub(super) struct QueueAccess {
     source: QueueArguments,
 
     /// If a delivery limit forbids reading the queue, lift it permanently with a policy for this queue. On a terminal
-    /// the command otherwise asks.
+    /// the command otherwise asks. Only on RabbitMQ.
     #[arg(long)]
     lift_delivery_limit: bool,
 
-    /// Read the queue even if Redrive does not know the broker's product or version, the queue's type, or a key of
-    /// its policy. A setting that is known to lose messages still forbids reading.
+    /// Read the queue even if Redrive does not know the broker's product or version, the queue's type, or a key of its
+    /// policy. A setting that is known to lose messages still forbids reading. Only on RabbitMQ.
     #[arg(long)]
     allow_unknown_settings: bool,
 

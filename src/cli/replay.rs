@@ -138,9 +138,10 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "PLACE", help_heading = "Source and target")]
     from: Option<QueueOrExchange>,
 
-    /// The target: work-queue, origin, quarantine:CATEGORY, parking-lot, queue:NAME, exchange:NAME
-    /// or discard. On Kafka, topic:NAME means queue:NAME. On SQS also function:NAME, and without a pipeline a URL or
-    /// an ARN. On NATS only work-queue, which is the consumer, or discard. Default: work-queue.
+    /// The target: work-queue, origin, quarantine:CATEGORY, parking-lot, queue:NAME, exchange:NAME or discard. Kafka
+    /// and SQS have only work-queue, queue:NAME and discard. On Kafka, topic:NAME means queue:NAME. On SQS also
+    /// function:NAME, and without a pipeline a URL or an ARN. On NATS only work-queue, which is the consumer, or
+    /// discard. Default: work-queue.
     #[arg(long, value_name = "PLACE", help_heading = "Source and target")]
     to: Option<QueueOrExchange>,
 
@@ -180,8 +181,8 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "PER-SECOND", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Pace")]
     rate: Option<i32>,
 
-    /// Test each cause with a few messages, speed up to --rate while they succeed, and slow down when they fail
-    /// again. A cause whose messages all fail stays in the queue. Replaces the replay guard's failure check.
+    /// Test each cause with a few messages, speed up to --rate while they succeed, and slow down when they fail again.
+    /// A cause whose messages all fail stays in the queue. Replaces the replay guard's failure check. Not on SQS.
     #[arg(long, help_heading = "Pace")]
     #[arg(conflicts_with_all = ["stop_on_return_percent", "sample", "min_returns", "canary_messages", "canary_after", "canary_tries"])]
     adaptive: bool,
@@ -248,7 +249,7 @@ pub(super) struct ReplayArguments {
     #[arg(long, help_heading = "Replay guard")]
     without_consumers: bool,
 
-    /// Stop after this many unroutable messages. Default: 1.
+    /// Stop after this many messages that RabbitMQ can't route. Default: 1.
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Replay guard")]
     max_unroutable: Option<i32>,
 
@@ -256,12 +257,12 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "DURATION", help_heading = "Replay guard")]
     wait_for_returns: Option<Duration>,
 
-    /// Retry moved messages that fail again. Default: they are dead-lettered immediately, so that the
-    /// replay guard detects them.
+    /// Retry moved messages that fail again. Default: they are dead-lettered immediately, so that the replay guard
+    /// detects them. On SQS and NATS the target's own retries always apply.
     #[arg(long, help_heading = "Messages")]
     retry_failures: bool,
 
-    /// Keep each message's own time to live. Default: remove it.
+    /// Keep each message's own time to live. Default: remove it. Only on RabbitMQ.
     #[arg(long, help_heading = "Messages")]
     keep_expiration: bool,
 

@@ -28,10 +28,11 @@ const AFTER_HELP: &str = "\
 The command checks the whole file, and then adds its messages, in order, to the
 end of the pipeline's dead-letter queue or of --queue. The queue must exist. The
 command refuses an export that lacks lines, bodies or headers, or whose lines
-differ from their fingerprints. It waits for a replay or another reader of the
-queue. If you run it twice, the queue has each message twice. From the archive
-of a killed replay, it restores only the messages that the audit file lists.
-SQS has no lock to wait for, and keeps the order only within FIFO groups.
+differ from their fingerprints. On RabbitMQ it waits for a replay or another
+reader of the queue. If you run it twice, the queue has each message twice. From
+the archive of a killed replay, it restores only the messages that the audit
+file lists.
+SQS keeps the order only within FIFO groups.
 On NATS the messages go to the dead-letter queue of STREAM/CONSUMER.
 
 Exit codes:

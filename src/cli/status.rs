@@ -59,7 +59,7 @@ const BROKER_WAIT: Duration = Duration::from_secs(120);
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct StatusArguments {
-    /// With --broker: list only this vhost. Default: the vhost in the broker's address, or all.
+    /// With --broker: list only this vhost of RabbitMQ. Default: the vhost in the broker's address, or all.
     #[arg(long, value_name = "VHOST")]
     vhost: Option<String>,
 

@@ -101,6 +101,7 @@ fn spec_table(spec: &Value) -> String {
             // The API server accepts other edits of these two fields, but the operator refuses them.
             "source.exchange.type" => "only with the name",
             "source.ownership" => "only to `Shared`",
+            "broker.kafka" | "broker.nats" | "broker.sqs" => "can't be added or removed",
             _ if field.is_fixed(&fixed) => "no",
             _ => "yes",
         };
@@ -126,7 +127,7 @@ fn status_table(status: &Value) -> String {
 /// Whether a validation rule makes fields immutable.
 fn fixes(rule: &Value) -> bool {
     let message = rule["message"].as_str().unwrap_or_default();
-    ["is immutable", "is fixed once declared", " may change: ", "never changes once set"]
+    [" immutable", "is fixed once declared", " may change: ", "never changes once set"]
         .iter()
         .any(|words| message.contains(words))
 }
@@ -197,7 +198,10 @@ impl Field<'_> {
         let ancestors = (1..=parts.len()).map(|length| format!("oldSelf.{}", parts[..length].join(".")));
         let names = |rule: &str, path: &str| {
             rule.match_indices(path).any(|(at, _)| {
-                !rule[at + path.len()..].starts_with(|next: char| next.is_alphanumeric() || next == '.')
+                let is_prefix =
+                    rule[at + path.len()..].starts_with(|next: char| next.is_alphanumeric() || next == '.');
+                // A test for presence fixes no value.
+                !is_prefix && !rule[..at].ends_with("has(")
             })
         };
         ancestors.into_iter().any(|path| rules.iter().any(|rule| names(rule, &path)))

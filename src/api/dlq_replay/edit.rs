@@ -64,11 +64,11 @@ fn removed_headers(generator: &mut schemars::SchemaGenerator) -> schemars::Schem
 pub enum EditedTarget {
     /// The pipeline's work queue.
     WorkQueue {},
-    /// The exchange and routing key that each message was first published with.
+    /// The exchange and routing key that each message was first published with. Only on RabbitMQ.
     Origin {},
-    /// A queue by name.
+    /// A queue by name: on Kafka a topic, on SQS also function:NAME. Not on NATS.
     Queue(TargetQueue),
-    /// An exchange by name.
+    /// An exchange by name. Only on RabbitMQ.
     Exchange(TargetExchange),
 }
 

@@ -89,7 +89,7 @@ pub struct DlqReplaySpec {
 
     /// Test each cause with a few messages, speed up while they succeed, and slow down when they fail again. A cause
     /// whose messages all fail stays in the queue. The pace is the upper limit. Replaces the replay guard's failure
-    /// check. Default false.
+    /// check. Default false. Not on SQS.
     #[serde(default, skip_serializing_if = "is_false")]
     pub adaptive_pace: bool,
 
@@ -97,12 +97,14 @@ pub struct DlqReplaySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guard: Option<Guard>,
 
-    /// What happens to a moved message that fails again: DeadLetter (default) returns it to the
-    /// dead-letter queue immediately, so that the replay guard counts it; Retry retries it first.
+    /// What happens to a moved message that fails again: DeadLetter (default) returns it to the dead-letter queue
+    /// immediately, so that the replay guard counts it; Retry retries it first. On SQS and NATS the target's own
+    /// retries always apply, and DeadLetter is refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_failure: Option<OnFailure>,
 
-    /// What happens to a message's own expiration, including that of its framework: Drop (default) or Keep.
+    /// What happens to a message's own expiration, including that of its framework: Drop (default) or, on RabbitMQ,
+    /// Keep.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expiration: Option<Expiration>,
 
@@ -117,7 +119,8 @@ pub struct DlqReplaySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idempotency: Option<Idempotency>,
 
-    /// Allow a target that routes to more than one queue. Default false.
+    /// Allow a target that routes to more than one queue, or that several consumer groups or NATS consumers read.
+    /// Default false. Not on SQS.
     #[serde(default, skip_serializing_if = "is_false")]
     pub allow_fanout: bool,
 
@@ -338,9 +341,9 @@ pub struct PipelineRef {
 pub enum ReplayFrom {
     /// The pipeline's dead-letter queue.
     DeadLetter {},
-    /// One of its quarantine queues.
+    /// One of its quarantine queues. Only on RabbitMQ.
     Quarantine(Category),
-    /// Its parking lot.
+    /// Its parking lot. Only on RabbitMQ.
     ParkingLot {},
     /// A queue of dead letters that the pipeline's status.queues lists, including one that was removed
     /// from its spec.
@@ -354,20 +357,21 @@ pub enum ReplayFrom {
 pub enum ReplayTo {
     /// The pipeline's work queue.
     WorkQueue {},
-    /// The exchange and routing key that each message was first published with.
+    /// The exchange and routing key that each message was first published with. Only on RabbitMQ.
     Origin {},
-    /// One of the pipeline's quarantine queues.
+    /// One of the pipeline's quarantine queues. Only on RabbitMQ.
     Quarantine(Category),
-    /// The pipeline's parking lot.
+    /// The pipeline's parking lot. Only on RabbitMQ.
     ParkingLot {},
-    /// A queue by name.
+    /// A queue by name: on Kafka a topic, on SQS also function:NAME. Not on NATS.
     Queue(TargetQueue),
-    /// An exchange by name.
+    /// An exchange by name. Only on RabbitMQ.
     Exchange(TargetExchange),
-    /// No target: the messages are deleted, and each is recorded. Always needs approval.
+    /// No target: the messages are deleted, or on Kafka hidden by the ledger, and each is recorded. Always needs
+    /// approval.
     Discard {},
     /// Changes the headers or the JSON body of each message, and then replays it. Needs the pipeline's
-    /// replayPolicy.allowEdit. All users who can read this resource see these values.
+    /// replayPolicy.allowEdit. All users who can read this resource see these values. Not on NATS.
     Edited(ReplayEdit),
 }
 
@@ -405,7 +409,7 @@ pub struct Category {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TargetQueue {
-    /// Its name. It must exist in the pipeline's vhost.
+    /// Its name. It must exist, on RabbitMQ in the pipeline's vhost.
     #[schemars(schema_with = "schema::own_name")]
     pub name: String,
 }
@@ -414,7 +418,7 @@ pub struct TargetQueue {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TargetExchange {
-    /// Its name. It must exist in the pipeline's vhost.
+    /// Its name. It must exist, on RabbitMQ in the pipeline's vhost.
     #[schemars(schema_with = "schema::foreign_name")]
     pub name: String,
     /// The routing key. Default: empty.

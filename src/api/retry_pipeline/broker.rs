@@ -16,8 +16,9 @@ use crate::topology::rights::UsedName;
 pub enum Broker {
     /// A RabbitmqCluster (rabbitmq.com/v1beta1), used with its default user.
     ClusterRef(ClusterRef),
-    /// A Secret in the same namespace with the keys uri, username and password (or token instead of both), and optionally
-    /// amqpUri, ca.crt, tls.crt and tls.key. Its key credentialsSecret can name a second Secret with the credentials.
+    /// For RabbitMQ: a Secret in the same namespace with the keys uri, username and password (or token instead of
+    /// both), and optionally amqpUri, ca.crt, tls.crt and tls.key. Its key credentialsSecret can name a second Secret
+    /// with the credentials.
     SecretRef(SecretRef),
     /// A Kafka cluster. source.queue.name is then the work topic, and deadLetter.name the dead-letter topic. Both need
     /// ownership External.

@@ -13,53 +13,54 @@ use super::ChosenQueueType;
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = rules::dead_letter()))]
 pub struct DeadLetter {
-    /// Who declares the queue and the route to it. Managed (default): Redrive. External: the application;
-    /// Redrive changes neither queue, and adds only an exchange for replays and any parking lot. External needs
-    /// source.ownership External, and has no retries.
+    /// Who declares the queue and the route to it. Managed (default): Redrive. External: the application; Redrive
+    /// changes neither queue, and on RabbitMQ adds only an exchange for replays and any parking lot. External needs
+    /// source.ownership External, and has no retries. Kafka and SQS need External. Not on NATS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ownership: Option<DeadLetterOwnership>,
     /// Whether the operator reads the queue when its depth changes, to report causes and the oldest dead
     /// letter. Default: true if Redrive declared the queue and it has no consumer, and on Kafka and NATS. Not on SQS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub survey: Option<bool>,
-    /// Read the dead letters even if Redrive does not know the broker's product or version, the queue's type, or a
-    /// key of its policy. A setting that is known to lose messages still forbids reading. Default false.
+    /// Read the dead letters even if Redrive does not know the broker's product or version, the queue's type, or a key
+    /// of its policy. A setting that is known to lose messages still forbids reading. Default false. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "is_false")]
     pub allow_unknown_settings: bool,
-    /// The queue's name, with {queue} for the work queue. Default "{queue}.dlq".
+    /// The queue's name, with {queue} for the work queue. Default "{queue}.dlq". Not on NATS, where it is
+    /// STREAM/CONSUMER.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::dead_letter_name")]
     pub name: Option<String>,
-    /// Further queues in which the application keeps dead letters of this work queue, such as
-    /// "{queue}_skipped", at most 8. Each name contains {queue}. A replay reads them with from.queue. Only
-    /// with ownership External.
+    /// Further queues in which the application keeps dead letters of this work queue, such as "{queue}_skipped", at
+    /// most 8. Each name contains {queue}. A replay reads them with from.queue. Only on RabbitMQ, with ownership
+    /// External.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8), inner(length(max = 255)), extend("x-kubernetes-list-type" = "atomic"))]
     pub additional_queues: Vec<String>,
 
-    /// How long a dead letter is kept before the broker deletes it. Default: no limit.
+    /// How long a dead letter is kept before the broker deletes it. Default: no limit. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Duration>,
 
-    /// The type of the dead-letter, quarantine and parking lot queues: quorum (default) or classic.
+    /// The type of the dead-letter, quarantine and parking lot queues: quorum (default) or classic. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue_type: Option<ChosenQueueType>,
 
-    /// Replicas of the dead-letter, quarantine and parking lot queues, if they are quorum queues, 1 to 15.
-    /// Default: the broker's.
+    /// Replicas of the dead-letter, quarantine and parking lot queues, if they are quorum queues, 1 to 15. Default: the
+    /// broker's. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 15))]
     pub group_size: Option<i32>,
 
-    /// The maximum number of dead letters. If the queue is full, new dead letters stay in the queue that
-    /// they come from, and none are dropped. Default: no limit. Not for classic work or retry queues, which
-    /// would lose the new dead letters.
+    /// The maximum number of dead letters. If the queue is full, new dead letters stay in the queue that they come
+    /// from, and none are dropped. Default: no limit. Not for classic work or retry queues, which would lose the new
+    /// dead letters. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub max_length: Option<i64>,
 
-    /// Separate queues for certain dead letters, named "<name>.quarantine.<category>", at most 16. The
-    /// first match applies; all others go to the dead-letter queue.
+    /// Separate queues for certain dead letters, named "<name>.quarantine.<category>", at most 16. The first match
+    /// applies; all others go to the dead-letter queue. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 16),
@@ -68,7 +69,7 @@ pub struct DeadLetter {
     pub quarantine: Vec<Quarantine>,
 
     /// Declare the queue "<name>.parking" for messages that users set aside, and for the originals of edits. With
-    /// ownership External its name is "{queue}.redrive.parking". Default false.
+    /// ownership External its name is "{queue}.redrive.parking". Default false. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "is_false")]
     pub parking_lot: bool,
 }

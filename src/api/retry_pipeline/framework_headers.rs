@@ -30,7 +30,7 @@ pub struct FrameworkHeaders {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "rules::application_header")]
     pub stack_trace: Option<String>,
-    /// The header with the name of the queue in which the message failed.
+    /// The header with the name of the queue in which the message failed. Not on NATS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "rules::application_header")]
     pub work_queue: Option<String>,

@@ -98,6 +98,11 @@ impl RetryPipeline {
         forbidden.map(|(job, _)| job).collect()
     }
 
+    /// The jobs that need an approval with the preset.
+    pub(crate) fn approved_on_call_jobs(&self) -> &'static str {
+        if self.spec.broker.keeps_originals() { "edit and discard" } else { "discard" }
+    }
+
     /// The change that allows all everyday jobs.
     pub(crate) fn missing_on_call_settings(&self) -> Option<MissingSettings> {
         let needs = Vec::from_iter(self.possible_on_call_jobs().flat_map(|(_, needs)| needs).cloned());

@@ -93,7 +93,7 @@ pub struct RetryPipelineSpec {
     /// The connection to the broker. `secretRef` may name another Secret that leads to the same broker.
     pub broker: Broker,
 
-    /// The virtual host, which must exist. Default "/". Immutable.
+    /// The virtual host, which must exist. Default "/". Immutable. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::foreign_name")]
     pub vhost: Option<String>,
@@ -101,8 +101,8 @@ pub struct RetryPipelineSpec {
     /// The work queue, its exchange and its bindings.
     pub source: Source,
 
-    /// How often a failed message is retried, and after which delays. Default: mode Broker with delays
-    /// of 5s, 30s, 2m and 10m.
+    /// How often a failed message is retried, and after which delays. Default: mode Broker with delays of 5s, 30s, 2m
+    /// and 10m. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry: Option<Retry>,
 
@@ -120,12 +120,12 @@ pub struct RetryPipelineSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message_key: Option<MessageKey>,
 
-    /// Where Redrive stores limits and retention times. Default: in a policy with priority 10.
+    /// Where Redrive stores limits and retention times. Default: in a policy with priority 10. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settings: Option<Settings>,
 
-    /// For an External source that has a policy of its own: true merges the keys of that policy into
-    /// Redrive's policy until the pipeline is deleted, false (default) refuses the pipeline.
+    /// For an External source that has a policy of its own: true merges the keys of that policy into Redrive's policy
+    /// until the pipeline is deleted, false (default) refuses the pipeline. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "is_false")]
     pub merge_policy: bool,
 
@@ -138,22 +138,22 @@ pub struct RetryPipelineSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<Recovery>,
 
-    /// What Redrive does if others change the pipeline's objects on the broker: Correct (default)
-    /// repairs and reports, Report only reports.
+    /// What Redrive does if others change the pipeline's objects on the broker: Correct (default) repairs and reports,
+    /// Report only reports. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drift_policy: Option<DriftPolicy>,
 
-    /// What happens on the broker when this resource is deleted: Retain (default) keeps all objects,
-    /// DeleteIfEmpty deletes the objects that Redrive created once all queues are proven empty, Delete
-    /// deletes them with their messages (not on NATS).
+    /// What happens on the broker when this resource is deleted: Retain (default) keeps all objects, DeleteIfEmpty
+    /// deletes the objects that Redrive created once all queues are proven empty, Delete deletes them with their
+    /// messages (not on NATS). Kafka and SQS refuse this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
 
-    /// Take over existing objects that match the spec. Default false: Redrive reports a Conflict.
+    /// Take over existing objects that match the spec. Default false: Redrive reports a Conflict. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "is_false")]
     pub adopt: bool,
 
-    /// Apply the deletion policy to adopted objects as well. Default false.
+    /// Apply the deletion policy to adopted objects as well. Default false. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "is_false")]
     pub delete_adopted: bool,
 

@@ -27,7 +27,7 @@ pub struct Recovery {
     pub select: Option<Selection>,
 
     /// Also replay messages without a time of failure or a timestamp, which were in the dead-letter queue before
-    /// recovery watched it, and may be of any age. Default false.
+    /// recovery watched it, and may be of any age. Default false. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub include_unknown_age: bool,
 
@@ -42,8 +42,8 @@ pub struct Recovery {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure_time: Option<Duration>,
 
-    /// Pauses retries while all deliveries fail, so that rejected messages go straight to the dead-letter
-    /// queue. Only for mode Broker. Default: off.
+    /// Pauses retries while all deliveries fail, so that rejected messages go straight to the dead-letter queue. Only
+    /// on RabbitMQ, in mode Broker. Default: off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub circuit_breaker: Option<CircuitBreakerSpec>,
 }

@@ -40,9 +40,9 @@ fn trace_url(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 #[serde(rename_all = "camelCase", remote = "Self")]
 #[schemars(rename = "ReplayPolicy")]
 pub struct ReplayPolicy {
-    /// OnCall allows search, export, edit and discard: it shows bodies and all headers, and adds a parking lot for the
-    /// originals of edits. Another user must approve each edit and discard. Fields that you set override it. Default:
-    /// none.
+    /// OnCall allows search, export, edit and discard: it shows bodies and all headers, and on RabbitMQ adds a parking
+    /// lot for the originals of edits. On Kafka and SQS, edits need originalsQueue. On NATS, set allowEdit to false.
+    /// Another user must approve each edit and discard. Fields that you set override it. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preset: Option<ReplayPreset>,
 
@@ -62,7 +62,8 @@ pub struct ReplayPolicy {
     #[schemars(range(min = 1, max = 100_000))]
     pub max_rate: Option<i32>,
 
-    /// The targets to which a replay may move messages. Default WorkQueue, Quarantine, ParkingLot.
+    /// The targets to which a replay may move messages. Default WorkQueue, Quarantine, ParkingLot. Kafka and SQS have
+    /// only WorkQueue, Queue and Discard; NATS only WorkQueue and Discard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 7), extend("x-kubernetes-list-type" = "set"))]
     pub allowed_targets: Option<Vec<TargetKind>>,
@@ -72,23 +73,23 @@ pub struct ReplayPolicy {
     pub allow_body: bool,
 
     /// Whether replays may change headers, and with allowBody also bodies. Needs deadLetter.parkingLot or
-    /// originalsQueue. Default false.
+    /// originalsQueue. Default false. Not on NATS.
     #[serde(default, skip_serializing_if = "is_false")]
     pub allow_edit: bool,
 
     /// Whether every replay and discard, including those of recovery, first copies each message to originalsQueue,
-    /// which must be set. Default false.
+    /// which must be set. Default false. Not on NATS.
     #[serde(default, skip_serializing_if = "is_false")]
     pub keep_originals: bool,
 
     /// An existing, durable queue that keeps the originals of edited messages, and with keepOriginals of all replayed
-    /// and discarded messages. Default: the parking lot.
+    /// and discarded messages. Default: the parking lot. Not on NATS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::own_name")]
     pub originals_queue: Option<String>,
 
     /// Whether every replay, including those of recovery, writes all of Redrive's headers as strings, for consumers
-    /// that accept no other type. Default false.
+    /// that accept no other type. Default false. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "is_false")]
     pub string_headers: bool,
 

@@ -10,22 +10,22 @@ use crate::topology::model::BindingSpec;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Source {
-    /// Who declares the queue. Shared: the application, or Redrive if it is missing; Redrive applies
-    /// all settings by policy, so that the queue needs no argument except x-queue-type. Managed
-    /// (default): Redrive, with the dead-letter settings as arguments. External: only the application;
-    /// the queue must exist, and Redrive never declares or deletes it.
+    /// Who declares the queue. Shared: the application, or Redrive if it is missing; Redrive applies all settings by
+    /// policy, so that the queue needs no argument except x-queue-type. Managed (default): Redrive, with the
+    /// dead-letter settings as arguments. External: only the application; the queue must exist, and Redrive never
+    /// declares or deletes it. Kafka, SQS and NATS need External.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ownership: Option<Ownership>,
 
-    /// The work queue. Required, except on NATS.
+    /// The work queue. Required, except on NATS, which refuses it. Kafka and SQS take only its name.
     #[serde(default, skip_serializing_if = "SourceQueue::is_omitted")]
     pub queue: SourceQueue,
 
-    /// The exchange that producers publish to. Redrive declares it. Several pipelines may share one.
+    /// The exchange that producers publish to. Redrive declares it. Several pipelines may share one. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exchange: Option<SourceExchange>,
 
-    /// The bindings of the queue, at most 64.
+    /// The bindings of the queue, at most 64. Only on RabbitMQ.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 64),
@@ -33,13 +33,13 @@ pub struct Source {
     )]
     pub bindings: Vec<SourceBinding>,
 
-    /// True: Redrive treats other bindings of the queue as drift. Default false: applications may add
-    /// bindings.
+    /// True: Redrive treats other bindings of the queue as drift. Default false: applications may add bindings. Only on
+    /// RabbitMQ.
     #[serde(default, skip_serializing_if = "is_false")]
     pub exclusive_bindings: bool,
 
-    /// How many times consumers may crash on or requeue a message before it is dead-lettered as poison, 1 to
-    /// 10000. Default 20. Quorum queues only.
+    /// How many times consumers may crash on or requeue a message before it is dead-lettered as poison, 1 to 10000.
+    /// Default 20. Only for quorum queues of RabbitMQ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 10_000))]
     pub delivery_limit: Option<i32>,

@@ -23,6 +23,8 @@ pub(super) struct OnCallReport {
     has_message_key: bool,
     #[serde(skip)]
     can_edit: bool,
+    #[serde(skip)]
+    approved_jobs: &'static str,
 }
 
 impl OnCallReport {
@@ -31,6 +33,7 @@ impl OnCallReport {
         Self {
             has_message_key: pipeline.spec.message_key.is_some(),
             can_edit: pipeline.spec.broker.keeps_originals(),
+            approved_jobs: pipeline.approved_on_call_jobs(),
             forbidden_jobs: pipeline.forbidden_on_call_jobs(),
             originals_queue: missing
                 .as_ref()
@@ -60,7 +63,10 @@ impl OnCallReport {
         write_finding(
             out,
             "On-call can't: ",
-            &format!("{jobs}. This patch allows them. Another user then approves each edit and discard:"),
+            &format!(
+                "{jobs}. This patch allows them. Another user then approves each {}:",
+                self.approved_jobs
+            ),
         );
         out.extend(["  ", command, "\n"]);
         if let Some(name) = &self.originals_queue {

@@ -68,12 +68,13 @@ const CLUSTER_ARGUMENTS: [&str; 16] = [
     .args(["creds", "nkey", "tls_first", "inbox_prefix"])
     .args(["client_config", "schema_registry", "consumer_group", "ledger_topic", "ledger"])))]
 pub(super) struct DirectArguments {
-    /// Replay this queue of --broker. Each message returns to the queue in which it failed, unless --to is queue:NAME
-    /// or discard. With --to origin, messages that an alternate exchange has collected return to their exchange.
+    /// Replay this queue, topic or STREAM/CONSUMER of --broker. Each message returns to the queue in which it failed,
+    /// unless --to is queue:NAME or discard. With --to origin on RabbitMQ, messages that an alternate exchange has
+    /// collected return to their exchange.
     #[arg(long, alias = "topic", value_name = "QUEUE", group = "direct")]
     queue: Option<String>,
 
-    /// The vhost of --queue. Default: the vhost in the broker's address, or /.
+    /// On RabbitMQ: the vhost of --queue. Default: the vhost in the broker's address, or /.
     #[arg(long, value_name = "VHOST", group = "direct")]
     vhost: Option<String>,
 
@@ -89,11 +90,11 @@ pub(super) struct DirectArguments {
     #[arg(long, group = "direct", conflicts_with = "archive")]
     no_archive: bool,
 
-    /// Allow --to discard for a retry queue, whose messages wait for another attempt.
+    /// Allow --to discard for a retry queue, whose messages wait for another attempt. Only on RabbitMQ.
     #[arg(long, group = "direct")]
     discard_retries: bool,
 
-    /// As for redrive inspect: lift a delivery limit that forbids reading the queue, without asking.
+    /// As for redrive inspect: lift a delivery limit that forbids reading the queue, without asking. Only on RabbitMQ.
     #[arg(long, group = "direct")]
     lift_delivery_limit: bool,
 

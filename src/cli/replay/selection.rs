@@ -40,8 +40,8 @@ pub(in crate::cli) struct SelectionArguments {
     #[arg(long = "header", value_name = "NAME=VALUE", help_heading = "Selection")]
     headers: Vec<Header>,
 
-    /// Select messages that were last dead-lettered for this reason: rejected, expired, maxlen or
-    /// delivery_limit. Repeat the flag to select several reasons.
+    /// Select messages that were last dead-lettered for this reason: rejected, expired, maxlen or delivery_limit.
+    /// Repeat the flag to select several reasons. Only on RabbitMQ.
     #[arg(long = "reason", value_name = "REASON", value_delimiter = ',', help_heading = "Selection")]
     reasons: Vec<Reason>,
 
@@ -49,8 +49,8 @@ pub(in crate::cli) struct SelectionArguments {
     #[arg(long = "first-death-queue", value_name = "QUEUE", help_heading = "Selection")]
     first_death_queues: Vec<String>,
 
-    /// Select messages whose routing key matches this topic pattern; on SQS, those of exactly this message group.
-    /// Repeat the flag for several.
+    /// Select messages whose routing key matches this topic pattern; on SQS, those of exactly this message group; on
+    /// NATS, those whose subject matches, with * and >. Not on Kafka. Repeat the flag for several.
     #[arg(
         long = "routing-key",
         visible_alias = "message-group",

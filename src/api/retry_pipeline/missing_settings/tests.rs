@@ -116,3 +116,11 @@ fn patch_says_if_its_edits_need_no_approval() {
     assert!(pipeline.missing_settings(&[PolicyNeed::Edit]).unwrap().to_string().contains("no more approval"));
     assert_eq!(pipeline.missing_on_call_settings().unwrap().approval_note(), None);
 }
+
+#[test]
+fn approval_of_edits_is_mentioned_only_if_the_pipeline_can_edit() {
+    let nats = json!({"secretRef": {"name": "nats"}, "stream": "ORDERS", "consumer": "billing"});
+    let on_nats = pipeline(&json!({"broker": {"secretRef": null, "nats": nats}}), &json!({}));
+    assert_eq!(on_nats.approved_on_call_jobs(), "discard");
+    assert_eq!(pipeline(&json!({}), &json!({})).approved_on_call_jobs(), "edit and discard");
+}

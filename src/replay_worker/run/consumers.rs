@@ -23,12 +23,12 @@ impl Worker {
         if self.task.is_leased() {
             return self.wait_for_failures(check).await;
         }
-        let at_least = self.supervision.controls.borrow().guard.wait_for_returns;
+        let requested = self.supervision.controls.borrow().guard.wait_for_returns;
         let before = self.progress.update(|progress| progress.target_depth_before);
         // An earlier depth may lack the moved messages.
-        let at_least = if before.is_some() { at_least.max(DEPTH_INTERVAL) } else { at_least };
+        let at_least = if before.is_some() { requested.max(DEPTH_INTERVAL) } else { requested };
         let ends = self.task.read_target_ends().await;
-        self.report_waiting(format!("waiting {} for messages that come back", span(at_least)));
+        self.report_waiting(describe_wait(at_least, requested));
         let mut drain = TargetDrain::new(before.unwrap_or_default().unsigned_abs());
         let began = Instant::now();
         let mut delay = at_least;
@@ -185,5 +185,22 @@ impl Worker {
             progress.rate = None;
             progress.eta = None;
         });
+    }
+}
+
+fn describe_wait(wait: Duration, requested: Duration) -> String {
+    let reason =
+        if wait > requested { ", because an earlier count of the target may be out of date" } else { "" };
+    format!("waiting {} for messages that come back{reason}", span(wait))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wait_has_a_reason_if_it_is_longer_than_requested() {
+        assert_eq!(describe_wait(DEPTH_INTERVAL, DEPTH_INTERVAL), "waiting 6s for messages that come back");
+        assert!(describe_wait(DEPTH_INTERVAL, Duration::from_secs(1)).contains("come back, because"));
     }
 }

@@ -15,11 +15,12 @@ mod supervise;
 mod task;
 
 use std::ops::ControlFlow;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::StreamExt;
 use futures::stream::BoxStream;
+use futures::{FutureExt, StreamExt};
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -38,7 +39,7 @@ use super::report::progress::Progress;
 use super::store::{Directive, ReplayStore, RequestedEnd, StoreError};
 use super::transfer::{RunReport, TransferSteering};
 use crate::api::conditions::{ReplayReason, shortened};
-use crate::api::{ProgressOutcome, ProgressState};
+use crate::api::{ProgressOutcome, ProgressState, ReplayProgress};
 use crate::brokers::interface::{BrokerError, ScanError};
 use crate::replay::adaptive::ReplayRound;
 use crate::replay::outcome::{Activity, ReplayOutcome, RunEnd};
@@ -54,6 +55,9 @@ const RECONNECT_DELAY: Duration = Duration::from_secs(10);
 
 /// How long a worker that has to stop tries to write its outcome.
 const FINAL_WRITE_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// How long opening the queue may take before the progress explains the wait.
+const SILENT_OPENING: Duration = Duration::from_secs(3);
 
 /// How a worker ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -262,10 +266,16 @@ impl Worker {
             run.run(TransferSteering { controls, test_requests, stop: stop.clone(), reports: sender });
         let follow = async {
             let mut first_move = None;
+            let mut silence = pin!(tokio::time::sleep(SILENT_OPENING).fuse());
             loop {
                 tokio::select! {
                     Ok(()) = requested.changed() => {
                         applied.send_replace(controls_of(round, requested.borrow_and_update().clone()));
+                        continue;
+                    }
+                    // With free reads, the plan has taken no lock, so it has reported no wait.
+                    () = &mut silence, if self.task.plan.broker.capabilities().has_free_reads => {
+                        self.progress.update(explain_slow_opening);
                         continue;
                     }
                     changed = reports.changed() => if changed.is_err() { return },
@@ -349,6 +359,15 @@ impl Worker {
     }
 }
 
+/// A run has no state until it has opened its queue or has paused. Both replace the message.
+fn explain_slow_opening(progress: &mut ReplayProgress) {
+    if progress.state.is_none() {
+        progress.message = Some(
+            "waiting for the queue, which another replay may hold, also shortly after a kill".to_owned(),
+        );
+    }
+}
+
 /// Writes changed progress until it is dropped.
 async fn write_periodically<T>(progress: &Arc<Progress>) -> T {
     loop {
@@ -381,4 +400,19 @@ async fn finish(
         }
     }
     Ok(WorkerEnd::Finished)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{ProgressState, ReplayProgress, explain_slow_opening};
+
+    #[test]
+    fn slow_opening_is_explained_only_before_the_first_state() {
+        for state in [None, Some(ProgressState::Running), Some(ProgressState::Paused)] {
+            let mut progress = ReplayProgress { state, ..ReplayProgress::default() };
+            explain_slow_opening(&mut progress);
+            assert_eq!(progress.state, state);
+            assert_eq!(progress.message.is_some(), state.is_none());
+        }
+    }
 }

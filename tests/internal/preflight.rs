@@ -381,3 +381,20 @@ fn plan_with_flags_names_no_field() {
         findings.iter().for_each(|finding| assert_names_no_field(&finding.message));
     }
 }
+
+#[test]
+fn finding_about_missing_error_types_cites_the_page_for_the_broker() {
+    let counts = SelectionCounts { matching: 1, ..SelectionCounts::default() };
+    for (has_subjects, page) in [(true, "reference/nats.md#errors"), (false, "guides/frameworks.md")] {
+        let read = PlannedRead {
+            has_records: false,
+            has_attributes: false,
+            has_subjects,
+            ready: Some(1),
+            max_header_size: 0,
+            is_discard: false,
+        };
+        let findings = with_message_findings(Vec::new(), read, asked(), Some(&counts), SettingNames::Flags);
+        assert!(findings.iter().any(|finding| finding.message.contains(page)), "{findings:?}");
+    }
+}

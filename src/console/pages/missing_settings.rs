@@ -43,7 +43,7 @@ pub(super) fn forbidden_jobs(console: &Console, queue: &ShownQueue) -> Markup {
     let Some(pipeline) = queue.source.pipeline() else { return Markup::default() };
     html! { @if let Some(missing) = pipeline.missing_on_call_settings() { details.card #forbidden-jobs {
         summary { "Jobs that this pipeline forbids: " (pipeline.forbidden_on_call_jobs().join(", ")) }
-        p { "This patch allows them all. Another user then approves each edit and discard." }
+        p { "This patch allows them all. Another user then approves each " (pipeline.approved_on_call_jobs()) "." }
         (patch(console, queue, &missing))
     } } }
 }

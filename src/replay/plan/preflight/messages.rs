@@ -49,7 +49,11 @@ pub(super) fn check(
     }
     let types = &counts.histogram.error_types;
     if counts.matching > 0 && types.values.is_empty() {
-        let message = "no message has an error type, so messages can't be selected by it: docs/guides/frameworks.md shows how a consumer reports one";
+        let page =
+            if read.has_subjects { "docs/reference/nats.md#errors" } else { "docs/guides/frameworks.md" };
+        let message = format!(
+            "no message has an error type, so messages can't be selected by it: {page} shows how a consumer reports one"
+        );
         found.info("NoErrorTypes", message);
     }
 }

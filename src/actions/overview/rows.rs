@@ -264,6 +264,9 @@ impl DeadLetterOverview {
         for UnlistedVhost { vhost, error } in &self.unlisted {
             let why = error.as_ref().map_or_else(|| NO_ANSWER.to_owned(), ToString::to_string);
             match vhost {
+                Some(vhost) if vhost.is_empty() && error.is_none() => {
+                    self.omissions.push("The list from a broker is still being read.".to_owned())
+                }
                 Some(vhost) if vhost.is_empty() => {
                     self.omissions.push(format!("No current list from a broker: {why}."))
                 }

@@ -14,7 +14,7 @@ use super::*;
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::interface::{Broker, OpenOptions};
+use crate::brokers::interface::{Broker, BrokerError, OpenOptions};
 use crate::brokers::memory::MemoryBroker;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::replay::message::{Message, Outgoing, Properties};
@@ -358,4 +358,14 @@ async fn causes_show_their_routing_keys_and_lose_their_shares_when_the_queue_out
     let list = incident.watch(10).await.pipelines.remove(0).causes.unwrap();
     assert_eq!(labels(&list), ["rejected, routing key \"refund\"", "rejected, routing key \"old\""]);
     assert_eq!(list.missing, 20);
+}
+
+#[test]
+fn list_that_is_being_read_is_not_reported_as_a_failure() {
+    let omissions = |error| {
+        let unlisted = vec![rows::UnlistedVhost { vhost: Some(String::new()), error }];
+        DeadLetterOverview { unlisted, ..DeadLetterOverview::default() }.finish().omissions
+    };
+    assert_eq!(omissions(None), ["The list from a broker is still being read."]);
+    assert!(omissions(Some(BrokerError::TermOver))[0].starts_with("No current list"));
 }

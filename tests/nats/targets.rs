@@ -63,7 +63,9 @@ async fn message_outside_the_filter_or_too_large_stays_and_blocks_no_other() {
     assert_eq!(orders.count_left(), 3);
     orders.nats.create_consumer(STREAM, CONSUMER, json!({"filter_subject": SUBJECT})).await;
     orders.nats.update_stream(STREAM, json!({"max_msg_size": 2_000})).await;
-    orders.replay(&[]).fails().has("\"orders.paid\"").has("raise its max_msg_size").has("DLQ sequence 2");
+    let too_large =
+        format!("DLQ sequence {}", orders.nats.initial_sequence("REDRIVE_DLQ_ORDERS_billing").await + 1);
+    orders.replay(&[]).fails().has("\"orders.paid\"").has("raise its max_msg_size").has(&too_large);
     assert_eq!(orders.take_replayed().await, ["fits"]);
     assert_eq!(orders.count_left(), 2);
 }

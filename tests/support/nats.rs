@@ -164,6 +164,11 @@ impl Nats {
         .await;
     }
 
+    /// The sequence of the first message that a DLQ has ever stored.
+    pub async fn initial_sequence(&self, stream: &str) -> u64 {
+        self.stream_info(stream).await["config"]["first_seq"].as_u64().unwrap()
+    }
+
     /// Reads the stored messages without changing anything.
     pub async fn messages(&self, stream: &str) -> Vec<TestMessage> {
         let mut messages: Vec<TestMessage> = Vec::new();

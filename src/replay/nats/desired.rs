@@ -128,6 +128,10 @@ impl DesiredStreams<'_> {
         if let Some(placement) = self.source.config.other.get("placement") {
             config.other.insert("placement".to_owned(), placement.clone());
         }
+        // Replays delete by sequence, so a recreated DLQ must begin above all sequences of its predecessor.
+        if role == StreamRole::DeadLetters {
+            config.other.insert("first_seq".to_owned(), json!(self.source.ts.micros()));
+        }
         config
     }
 

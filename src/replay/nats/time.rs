@@ -16,6 +16,10 @@ impl NatsTime {
         u64::try_from(text.parse::<Timestamp>().ok()?.as_nanosecond().max(0)).ok().map(Self)
     }
 
+    pub(crate) fn micros(self) -> u64 {
+        self.0 / 1_000
+    }
+
     pub(crate) fn millis(self) -> u64 {
         self.0 / 1_000_000
     }

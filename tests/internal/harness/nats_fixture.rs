@@ -47,14 +47,18 @@ impl NatsFixture {
         nats.create_stream(Self::STREAM, json!({"subjects": [ROUTING_KEY], "num_replicas": replicas})).await;
         nats.create_consumer(Self::STREAM, Self::CONSUMER, json!({"max_deliver": 2})).await;
         let fixture = Self { broker: Self::client_at(&nats.url()), nats };
+        fixture.apply_pipeline().await;
+        fixture
+    }
+
+    pub(crate) async fn apply_pipeline(&self) {
         let spec = CollectorSpec {
-            queue: fixture.dlq_name().to_owned(),
+            queue: self.dlq_name().to_owned(),
             owner: "test/shop/orders".to_owned(),
             ..CollectorSpec::default()
         };
-        let declared = fixture.broker.collector().unwrap().declare(&spec, &Term::unlimited()).await.unwrap();
+        let declared = self.broker.collector().unwrap().declare(&spec, &Term::unlimited()).await.unwrap();
         assert_eq!(declared.blockers, []);
-        fixture
     }
 
     pub(crate) fn client_at(url: &str) -> Arc<dyn Broker> {

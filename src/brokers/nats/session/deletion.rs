@@ -1,7 +1,7 @@
 //! Deletes moved messages from the dead-letter queue.
 //!
-//! A recreated stream uses the same sequences again. A collected message has a subject of its own, so it is purged by
-//! that subject, which can't remove another message. For all others, only the check of the claim prevents that.
+//! The server has no conditional delete, so a stream that Redrive declares again never repeats a sequence. One that is
+//! restored from a backup can. The check of the claim finds that, and a collected message is purged by its unique subject.
 
 use futures::future::try_join_all;
 

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::*;
 use crate::internal_tests::harness::{BrokerFixture, NatsFixture, orders};
-use crate::internal_tests::nats::NatsTrio;
+use crate::internal_tests::nats::{NatsTrio, TestMessage};
 
 const DLQ_STREAM: &str = NatsFixture::DLQ_STREAM;
 
@@ -94,18 +94,36 @@ async fn recreated_queue_keeps_its_messages_even_if_the_claim_was_checked_before
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn late_deletion_of_a_consumers_own_copy_spares_a_queue_that_was_declared_again() {
+    let fixture = NatsFixture::new().await;
+    let own_copy = |body: &str| [TestMessage::new("redrive.dlq.ORDERS.billing.failed.orders", body)];
+    fixture.nats.publish(&own_copy("replayed")).await;
+    let session = new_session(&fixture, "replay");
+    let claim = session.take_claim(Duration::ZERO).await.unwrap();
+    let entries = deliver(&session, &claim, 1).await;
+    fixture.nats.delete_stream(DLQ_STREAM).await;
+    fixture.apply_pipeline().await;
+    fixture.nats.publish(&own_copy("new")).await;
+
+    entries[0].delete(&session.setup.stream).await.unwrap();
+
+    assert_eq!(fixture.nats.count(DLQ_STREAM).await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn pass_skips_gaps_and_does_not_end_early_if_another_client_deletes_its_messages() {
     let fixture = NatsFixture::new().await;
     fixture.dead_letter(orders(0..300)).await;
-    let kept = [2, 3, 5, 200, 299];
-    for sequence in (1..=300).filter(|sequence| !kept.contains(sequence)) {
+    let first = fixture.nats.initial_sequence(DLQ_STREAM).await;
+    let kept = [1, 2, 4, 199, 298].map(|position| first + position);
+    for sequence in (first..first + 300).filter(|sequence| !kept.contains(sequence)) {
         delete_directly(&fixture, sequence).await;
     }
     let session = new_session(&fixture, "replay");
     let claim = session.take_claim(Duration::ZERO).await.unwrap();
 
     let mut entries = deliver(&session, &claim, 4).await;
-    delete_directly(&fixture, 3).await;
+    delete_directly(&fixture, kept[1]).await;
     assert_eq!(session.count_ready(None).await.unwrap(), 1);
     entries.extend(deliver(&session, &claim, 1).await);
 

@@ -91,7 +91,8 @@ async fn successor_finishes_the_batch_of_a_killed_collector(
         stream.purge(DLQ).await;
     }
     stream.collect().await;
-    assert_eq!((stream.last_sequence(DLQ).await, stream.totals().await), (2, [2, 0, 0]));
+    let copies = stream.last_sequence(DLQ).await + 1 - stream.nats.initial_sequence(DLQ).await;
+    assert_eq!((copies, stream.totals().await), (2, [2, 0, 0]));
     assert_eq!(stream.nats.count("S").await, 0);
 }
 

@@ -142,7 +142,9 @@ pub(crate) fn nats_headers(input: &[u8]) {
         if let Ok(copy) = NewStreamMessage::restored(&name, &message.properties, Vec::new(), usize::MAX) {
             assert_eq!(copy.into_stored(0, NatsTime(0)).into_message(&name), message);
         }
-        if let Ok(replayed) = NewStreamMessage::replayed(&message.properties, Vec::new(), None, usize::MAX) {
+        if let Ok(replayed) =
+            NewStreamMessage::replayed(&message.properties, Vec::new(), None, NatsTime(0), usize::MAX)
+        {
             assert_eq!(String::from_utf8_lossy(&replayed.headers.to_block()).matches("\nNats-").count(), 1);
         }
     }

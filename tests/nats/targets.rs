@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::nats::{Answer, Nats, TestMessage, sorted_bodies};
 use crate::orders::{CONSUMER, Orders, STREAM, SUBJECT, UNATTENDED};
+use crate::patience::eventually;
 use crate::running_replay::{RunningReplay, add_dead_letters};
 
 #[rstest]
@@ -185,4 +186,35 @@ async fn drift_that_hides_failures_refuses_a_replay_until_it_is_repaired(
     orders.replay(&[]).fails().has("has no working DLQ").has(stream);
     orders.apply(json!({})).succeeds();
     orders.replay(&[]).succeeds();
+}
+
+#[rstest]
+#[case::deleted(None, "does not exist")]
+#[case::narrowed(Some(json!({"filter_subject": "orders.paid"})), "no longer gets all subjects")]
+#[tokio::test(flavor = "multi_thread")]
+async fn no_batch_follows_a_change_of_the_consumer(#[case] change: Option<Value>, #[case] reason: &str) {
+    let orders = Orders::create_with(json!({"retention": "interest"}), json!({}), json!({})).await;
+    let nats = &orders.nats;
+    add_dead_letters(&orders, 100).await;
+    let count_published =
+        async || nats.stream_info(STREAM).await["state"]["last_seq"].as_u64().unwrap() - 100;
+    let flags = ["--accept-loss=rejection", "--rate=20", "--window=1"];
+    let replay = RunningReplay::start(&orders, &UNATTENDED, &flags);
+    eventually("a message moves", async || {
+        (count_published().await > 0).then_some(()).ok_or_else(String::new)
+    })
+    .await;
+
+    match change {
+        Some(config) => nats.create_consumer(STREAM, CONSUMER, config).await,
+        None => nats.delete_consumer(STREAM, CONSUMER).await,
+    }
+
+    let before = count_published().await;
+    replay.wait_for(reason).await;
+    let published = count_published().await;
+    assert!(published <= before + 1, "{before} messages before the change, and {published} in the end");
+    nats.create_consumer(STREAM, CONSUMER, json!({})).await;
+    replay.finish().await.has("not verified");
+    assert_eq!(count_published().await, 100);
 }

@@ -41,6 +41,8 @@ pub(crate) trait DeadLetterLog: Send + Sync + 'static {
     type Entry: Send + Sync;
     /// The state between the reads of one consumer.
     type Reader: Default + Send;
+    /// What a publish must know about the target, because the broker confirms it without checking that.
+    type Target: Send + Sync;
 
     /// Waits for `wait` if another replay is running, and for [`CLAIM_LEASE`] if it was killed.
     fn take_claim(&self, wait: Duration) -> BoxFuture<'_, Result<Self::Claim, ScanError>>;
@@ -70,11 +72,15 @@ pub(crate) trait DeadLetterLog: Send + Sync + 'static {
         entries: Vec<Self::Entry>,
     ) -> BoxFuture<'a, Result<(), ScanError>>;
 
+    /// Precedes each batch of publishes.
+    fn read_target(&self) -> BoxFuture<'_, Result<Self::Target, BrokerError>>;
+
     /// Sends a message after those of earlier calls, and ignores its original.
-    fn start_publish(
-        &self,
+    fn start_publish<'a>(
+        &'a self,
+        target: &'a Self::Target,
         pending: Arc<PendingPublish>,
-    ) -> BoxFuture<'_, Result<PendingAnswer, BrokerError>>;
+    ) -> BoxFuture<'a, Result<PendingAnswer, BrokerError>>;
 
     fn count_queue<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<CountedQueue, BrokerError>>;
 

@@ -36,17 +36,18 @@ pub(super) async fn publish_all(
 
 /// A message is sent only after its original is stored.
 async fn send_batch(log: &impl DeadLetterLog, batch: Vec<QueuedPublish>) -> Result<SentBatch, BrokerError> {
+    let target = log.read_target().await?;
     let mut originals = Vec::new();
     for (_, pending) in &batch {
         originals.push(match &pending.original {
-            Some(original) => log.start_publish(original.clone()).await?,
+            Some(original) => log.start_publish(&target, original.clone()).await?,
             None => Box::pin(ready(Ok(LogAnswer::Stored))),
         });
     }
     let mut sent = SentBatch::new();
     for ((tag, pending), original) in batch.into_iter().zip(originals) {
         let answer: PendingAnswer = match original.await {
-            Ok(LogAnswer::Stored) => log.start_publish(pending).await?,
+            Ok(LogAnswer::Stored) => log.start_publish(&target, pending).await?,
             #[cfg(feature = "nats")]
             Ok(LogAnswer::Deferred(_)) => Box::pin(ready(Ok(LogAnswer::Deferred(pending)))),
             failure => Box::pin(ready(failure)),

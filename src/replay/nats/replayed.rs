@@ -6,6 +6,7 @@ use super::dead_letter::{MESSAGE_ID, ORIGIN_MESSAGE_ID, REPLAY_ID_PREFIX, TERM_R
 use super::headers::{NatsHeaders, PublishRefusal, is_server_header, is_valid_header};
 use super::stored::NewStreamMessage;
 use super::subject::{is_literal_subject, may_be_altered};
+use super::time::NatsTime;
 use super::view::{NatsView, is_collected};
 use crate::replay::message::{HeaderValue, Properties};
 
@@ -15,17 +16,20 @@ const ORIGIN_SUBJECT: &str = "x-redrive-origin-subject";
 const SERVER_SUBJECTS: [&str; 4] = ["$JS.", "$JSC.", "$NRG.", "$SYS."];
 
 impl NewStreamMessage {
-    /// The stream takes it for a duplicate only if the same dead letter has arrived with the same content.
+    /// The stream takes it for a duplicate only if the same dead letter has arrived with the same content, for the
+    /// same consumer. A deleted consumer can take the first copy with it.
     pub(crate) fn replayed(
         properties: &Properties,
         body: Vec<u8>,
         replay_subject: Option<&str>,
+        consumer_created: NatsTime,
         max_bytes: usize,
     ) -> Result<Self, PublishRefusal> {
         let view = NatsView::of(properties).ok_or(PublishRefusal::Subject)?;
         let subject = replay_subject.unwrap_or(view.subject);
         check_subject(subject)?;
-        let headers = to_headers(properties, deduplication_id(view, subject, properties, &body))?;
+        let id = deduplication_id(view, consumer_created, subject, properties, &body);
+        let headers = to_headers(properties, id)?;
         headers.room(body.len(), max_bytes)?;
         Ok(Self { subject: subject.to_owned(), headers, body })
     }
@@ -89,13 +93,20 @@ fn published_headers(properties: &Properties) -> impl Iterator<Item = (&String, 
 
 /// A message that fails again or is restored has a new position, and an edit changes the content. What differs between
 /// runs is left out, so that the stream drops the messages that a run repeats after another was killed.
-fn deduplication_id(view: NatsView<'_>, subject: &str, properties: &Properties, body: &[u8]) -> u128 {
+fn deduplication_id(
+    view: NatsView<'_>,
+    consumer_created: NatsTime,
+    subject: &str,
+    properties: &Properties,
+    body: &[u8],
+) -> u128 {
     let mut digest = Sha256::new();
     let mut add = |part: &[u8]| {
         digest.update((part.len() as u64).to_be_bytes());
         digest.update(part);
     };
     add(view.work_queue.as_bytes());
+    add(&consumer_created.0.to_be_bytes());
     add(&view.sequence.to_be_bytes());
     add(&view.stored_at.0.to_be_bytes());
     add(subject.as_bytes());

@@ -89,7 +89,8 @@ fn replay_in(
     let classifier = ReplayClassifier::new(selection, target, rewriting, wire, Box::new(|| FENCE.time));
     match classifier.with_edit(edit).classify(message.clone(), FENCE) {
         MessageDecision::Publish { message, .. } => {
-            Ok(NewStreamMessage::replayed(&message.properties, message.body, None, MAX_BYTES).unwrap())
+            Ok(NewStreamMessage::replayed(&message.properties, message.body, None, BEFORE, MAX_BYTES)
+                .unwrap())
         }
         MessageDecision::Leave(reason) => Err(reason),
         other => panic!("{other:?}"),
@@ -262,7 +263,9 @@ fn only_a_repeat_of_the_same_replay_has_the_same_id() {
         replay(&restore(&letter).into_stored(2, BEFORE).into_message(&billing())),
         replay_in("first", &letter, set_header("a", "")).unwrap(),
         replay_in("first", &letter, Some(MessageEdit { patch, ..MessageEdit::default() })).unwrap(),
-        NewStreamMessage::replayed(&letter.properties, letter.body.clone(), Some("again"), MAX_BYTES)
+        NewStreamMessage::replayed(&letter.properties, letter.body.clone(), Some("again"), BEFORE, MAX_BYTES)
+            .unwrap(),
+        NewStreamMessage::replayed(&letter.properties, letter.body.clone(), Some("again"), AFTER, MAX_BYTES)
             .unwrap(),
     ];
     assert_eq!(all.len(), BTreeSet::from(all.map(id)).len());

@@ -73,6 +73,8 @@ impl DeadLetterLog for KafkaSession {
     type Claim = LedgerClaim;
     type Entry = RecordIdentity;
     type Reader = PassReader;
+    /// A topic stores a record even if it has no consumer.
+    type Target = ();
 
     fn take_claim(&self, wait: Duration) -> BoxFuture<'_, Result<LedgerClaim, ScanError>> {
         Box::pin(async move {
@@ -151,10 +153,15 @@ impl DeadLetterLog for KafkaSession {
         })
     }
 
-    fn start_publish(
-        &self,
+    fn read_target(&self) -> BoxFuture<'_, Result<Self::Target, BrokerError>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    fn start_publish<'a>(
+        &'a self,
+        _: &'a Self::Target,
         pending: Arc<PendingPublish>,
-    ) -> BoxFuture<'_, Result<PendingAnswer, BrokerError>> {
+    ) -> BoxFuture<'a, Result<PendingAnswer, BrokerError>> {
         Box::pin(async move {
             let partition = self.setup.placement.place(&pending.message).await?;
             let message =

@@ -27,7 +27,7 @@ use crate::brokers::interface::{
 };
 use crate::brokers::log_session::{DeadLetterLog, LogBatch, LogSession, POLL_INTERVAL, PendingAnswer};
 use crate::brokers::mutex::lock;
-use crate::replay::nats::StoredMessage;
+use crate::replay::nats::{ConsumerInfo, StoredMessage};
 use crate::replay::settings::RunSettings;
 
 /// What all sessions of a run share.
@@ -93,6 +93,7 @@ impl DeadLetterLog for NatsSession {
     type Claim = StreamClaim;
     type Entry = StreamEntry;
     type Reader = Option<SequenceReader>;
+    type Target = Option<ConsumerInfo>;
 
     fn take_claim(&self, wait: Duration) -> BoxFuture<'_, Result<StreamClaim, ScanError>> {
         let NatsSessionSetup { stream, replay, .. } = &self.setup;
@@ -171,11 +172,17 @@ impl DeadLetterLog for NatsSession {
         })
     }
 
-    fn start_publish(
-        &self,
+    fn read_target(&self) -> BoxFuture<'_, Result<Self::Target, BrokerError>> {
+        let DeadLetterStream { client, consumer, .. } = &self.setup.stream;
+        Box::pin(async move { Ok(client.consumer_info(consumer.stream(), consumer.consumer()).await?) })
+    }
+
+    fn start_publish<'a>(
+        &'a self,
+        target: &'a Self::Target,
         pending: Arc<PendingPublish>,
-    ) -> BoxFuture<'_, Result<PendingAnswer, BrokerError>> {
-        Box::pin(publisher::start_publish(&self.setup, pending))
+    ) -> BoxFuture<'a, Result<PendingAnswer, BrokerError>> {
+        Box::pin(publisher::start_publish(&self.setup, target.as_ref(), pending))
     }
 
     /// The transfer counts its only target itself.

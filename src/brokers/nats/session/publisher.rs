@@ -11,10 +11,12 @@ use crate::brokers::log_session::{LogAnswer, PendingAnswer};
 use crate::brokers::nats::client::{NatsError, NatsErrorKind, PublishAck};
 use crate::brokers::nats::dead_letters::DeadLetterStream;
 use crate::replay::message::Outgoing;
-use crate::replay::nats::NewStreamMessage;
+use crate::replay::nats::{ConsumerInfo, NewStreamMessage};
 
+/// An interest stream confirms and drops a message that no consumer wants, so such a message is not sent.
 pub(super) async fn start_publish(
     setup: &NatsSessionSetup,
+    target: Option<&ConsumerInfo>,
     pending: Arc<PendingPublish>,
 ) -> Result<PendingAnswer, BrokerError> {
     let DeadLetterStream { client, consumer, .. } = &setup.stream;
@@ -23,12 +25,18 @@ pub(super) async fn start_publish(
     if pending.is_original || *routing_key != consumer.work_queue() {
         return reject(format!("{routing_key:?} is not the consumer of this queue"));
     }
+    let defer = || Ok(ready(Ok(LogAnswer::Deferred(pending.clone()))).boxed());
+    let Some(target) = target else { return defer() };
     let max_bytes = client.max_payload().await?;
     let subject = setup.replay_subject.as_deref();
-    let message = match NewStreamMessage::replayed(properties, body.clone(), subject, max_bytes) {
-        Ok(message) => message,
-        Err(why) => return reject(why.to_string()),
-    };
+    let message =
+        match NewStreamMessage::replayed(properties, body.clone(), subject, target.created, max_bytes) {
+            Ok(message) => message,
+            Err(why) => return reject(why.to_string()),
+        };
+    if !target.config.receives(&message.subject) {
+        return defer();
+    }
     let answer = client.start_publish(&message).await.unwrap_or_else(|error| ready(Err(error)).boxed());
     let stream = consumer.stream().to_owned();
     Ok(answer.map(move |answer| check_answer(answer, &stream, pending)).boxed())

@@ -109,7 +109,11 @@ impl CollectionReport {
             [status.missed, status.gone, status.uncopyable].map(|count| count.map(i64::unsigned_abs));
         let [missed, gone, uncopyable] = counts;
         let mut report = Self { missed, gone, uncopyable, ..Self::default() };
-        report.add_counts(counts.map(Option::unwrap_or_default), &status.uncopyable_sequences);
+        report.add_counts(
+            counts.map(Option::unwrap_or_default),
+            CollectionNoteLevel::Warning,
+            &status.uncopyable_sequences,
+        );
         if counts.contains(&None) {
             report.add_gap("`redrive check PIPELINE` shows why");
         }
@@ -120,7 +124,10 @@ impl CollectionReport {
         let counts = [&all.missed, &all.gone, &all.uncopyable];
         let [missed, gone, uncopyable] = counts.map(Count::complete);
         let mut report = Self { missed, gone, uncopyable, ..Self::default() };
-        report.add_counts(counts.map(Count::at_least), &all.uncopyable_sequences);
+        // A total never falls, so a lasting warning would make `redrive check` fail forever.
+        let level =
+            if all.has_recent_loss { CollectionNoteLevel::Warning } else { CollectionNoteLevel::Info };
+        report.add_counts(counts.map(Count::at_least), level, &all.uncopyable_sequences);
         for why in BTreeSet::from_iter(counts.into_iter().filter_map(Count::gap)) {
             report.add_gap(why);
         }
@@ -131,7 +138,12 @@ impl CollectionReport {
         report
     }
 
-    fn add_counts(&mut self, [missed, gone, uncopyable]: [u64; 3], sequences: &[impl ToString]) {
+    fn add_counts(
+        &mut self,
+        [missed, gone, uncopyable]: [u64; 3],
+        level_of_totals: CollectionNoteLevel,
+        sequences: &[impl ToString],
+    ) {
         let latest = &sequences[sequences.len().saturating_sub(MAX_LISTED_SEQUENCES)..];
         let latest = Vec::from_iter(latest.iter().map(ToString::to_string)).join(", ");
         let not_copied = format!(
@@ -140,12 +152,16 @@ impl CollectionReport {
         let not_reported = "missed: still in the stream, but without an advisory. Such messages may have failed before \
             the pipeline existed. Find their sequences in the consumer's log, and publish them again";
         let groups = [
-            (gone, "lost in total: deleted from the stream before the collector could make a copy"),
-            (missed, not_reported),
-            (uncopyable, not_copied.as_str()),
+            (
+                gone,
+                level_of_totals,
+                "lost in total: deleted from the stream before the collector could make a copy",
+            ),
+            (missed, CollectionNoteLevel::Warning, not_reported),
+            (uncopyable, level_of_totals, not_copied.as_str()),
         ];
-        for (count, state) in groups.into_iter().filter(|(count, _)| *count > 0) {
-            self.add(CollectionNoteLevel::Warning, format!("{} {state}", failed_messages_are(count)));
+        for (count, level, state) in groups.into_iter().filter(|(count, ..)| *count > 0) {
+            self.add(level, format!("{} {state}", failed_messages_are(count)));
         }
     }
 
@@ -160,4 +176,28 @@ impl CollectionReport {
 
 fn failed_messages_are(count: u64) -> String {
     if count == 1 { "1 failed message is".to_owned() } else { format!("{count} failed messages are") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[rstest::rstest]
+    #[case(true, 3)]
+    #[case(false, 1)]
+    fn old_losses_are_reported_without_a_warning(#[case] has_recent_loss: bool, #[case] warnings: usize) {
+        let report = CollectionReport::of_counts(&CollectorCounts {
+            dead_letters: 0,
+            collected: Count::Complete(0),
+            gone: Count::Complete(1),
+            uncopyable: Count::Complete(1),
+            uncopyable_sequences: vec![7],
+            has_recent_loss,
+            missed: Count::Complete(1),
+            waiting_advisories: 0,
+            waiting_since: None,
+        });
+        assert_eq!(report.notes.len(), 3);
+        assert_eq!(report.notes.iter().filter(|note| note.is_warning()).count(), warnings);
+    }
 }

@@ -64,7 +64,8 @@ fn check_terminated(
                 "keepTerminated saves a message that is collected within an hour of its publication"
                     .to_owned();
             if *retention == StreamRetention::WorkQueue {
-                message.push_str(", unless it has a Nats-Expected-* or Nats-Rollup header");
+                message.push_str(", unless it has a Nats-Expected-* or Nats-Rollup header: for those, let the consumer publish \
+                     its own copy to the DLQ instead of calling term");
             }
             PreflightFinding::info("TerminatedMessagesKept", message)
         }

@@ -135,6 +135,8 @@ pub(crate) struct CollectorCounts {
     pub(crate) uncopyable: Count,
     /// The stream sequences of the latest uncopyable messages.
     pub(crate) uncopyable_sequences: Vec<u64>,
+    /// Whether `gone` or `uncopyable` has risen within the last day.
+    pub(crate) has_recent_loss: bool,
     /// The exhausted messages that are in their stream now, and whose advisory was missed. A missed advisory of a
     /// terminated message leaves no trace.
     pub(crate) missed: Count,

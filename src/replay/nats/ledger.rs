@@ -1,6 +1,7 @@
 //! The entries of a collector's ledger. The last entry has the whole state, and the earlier ones identify repeats.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -10,6 +11,8 @@ use super::time::NatsTime;
 use crate::replay::count::Count;
 
 const MAX_LISTED_UNCOPYABLE: usize = 10;
+/// As long as the alert `RedriveMessagesNotCollected` fires.
+const RECENT_LOSS_AGE: Duration = Duration::from_hours(24);
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -57,6 +60,8 @@ pub(crate) struct CollectorTotals {
     /// Whether advisories or earlier totals were deleted or unreadable.
     pub(crate) has_gap: bool,
     untraceable: u64,
+    /// The time of the last batch with a gone or uncopyable message.
+    pub(crate) last_loss: NatsTime,
 }
 
 impl CollectorTotals {
@@ -67,6 +72,14 @@ impl CollectorTotals {
         } else {
             count
         }
+    }
+
+    pub(crate) fn count_losses(&self) -> u64 {
+        self.gone + self.uncopyable
+    }
+
+    pub(crate) fn has_recent_loss(&self, now: NatsTime) -> bool {
+        Duration::from_nanos(now.0.saturating_sub(self.last_loss.0)) < RECENT_LOSS_AGE
     }
 
     pub(crate) fn count_gone(&self) -> Count {
@@ -248,6 +261,13 @@ mod tests {
         let source = SourceIdentity { stream_created: Some(NatsTime(50)), consumer_created: None };
         assert!(source.is_failed_message(&advisory_at(99), NatsTime(100)));
         assert!(!source.is_failed_message(&advisory_at(49), NatsTime(100)));
+    }
+
+    #[test]
+    fn loss_is_recent_for_a_day() {
+        let hours = |count: u64| NatsTime(count * 3_600_000_000_000);
+        let totals = CollectorTotals { last_loss: hours(100), ..CollectorTotals::default() };
+        assert_eq!([99, 123, 124].map(|now| totals.has_recent_loss(hours(now))), [true, true, false]);
     }
 
     #[test]

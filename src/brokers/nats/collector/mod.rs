@@ -205,6 +205,7 @@ impl DeadLetterCollector for NatsCollector {
                 gone: totals.count_gone(),
                 uncopyable: totals.to_count(totals.uncopyable),
                 uncopyable_sequences: totals.uncopyable_sequences.clone(),
+                has_recent_loss: totals.has_recent_loss(advisories.ts),
                 missed: snapshot
                     .last_entry
                     .count_missed(snapshot.consumer.as_ref(), unrecorded.max(waiting_advisories)),

@@ -72,6 +72,9 @@ impl CollectorPass {
                 return Ok(blocker);
             }
             let copied = self.copy_batch(streams, snapshot, &mut entry).await;
+            if entry.totals.count_losses() > snapshot.last_entry.totals.count_losses() {
+                entry.totals.last_loss = advisories.ts;
+            }
             let is_recorded = append_entry(streams, snapshot, &entry).await?;
             match copied {
                 Err(BatchInterruption::Failed(error)) => return Err(error),

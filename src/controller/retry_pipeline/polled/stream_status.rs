@@ -132,6 +132,7 @@ mod tests {
             gone: Count::Complete(0),
             uncopyable: Count::Complete(0),
             uncopyable_sequences: Vec::new(),
+            has_recent_loss: false,
             missed,
             waiting_advisories: waiting_since.is_some().into(),
             waiting_since,

@@ -292,6 +292,7 @@ async fn republished_messages_are_found_between_gaps() {
     stream.fail_messages(&messages, Answer::term("")).await;
     stream.collect().await;
     assert_eq!((stream.dead_letters().await, stream.totals().await), (kept, [20, 10, 0]));
+    assert!(stream.counts().await.has_recent_loss);
 }
 
 async fn miss_two_failures(retention: &str) -> CollectedStream {

@@ -14,7 +14,8 @@ use crate::replay::message::Outgoing;
 use crate::replay::nats::desired::{REPLAY_SUBJECT_KEY, can_follow};
 use crate::replay::nats::{ConsumerName, StreamInfo};
 use crate::replay::nats_target::{
-    ConsumerTarget, OtherReceiver, StreamContext, collection_problem, list_other_receivers,
+    ConsumerTarget, OtherReceiver, StreamContext, StreamContextError, collection_problem,
+    list_other_receivers,
 };
 
 #[derive(Clone)]
@@ -112,7 +113,7 @@ impl NatsTargetReader {
     async fn read_context(&self, stream: &StreamInfo) -> Result<StreamContext, BrokerError> {
         let dead_letters = self.client.stream_info(&self.name.dead_letter_stream()).await?;
         let others = match self.list_others().await {
-            Err(error @ BrokerError::Forbidden { .. }) => Err(error.to_string()),
+            Err(error @ BrokerError::Forbidden { .. }) => Err(StreamContextError::Refused(error.to_string())),
             listed => Ok(listed?),
         };
         let advisories = self.client.stream_info(&self.name.advisory_stream()).await?;
@@ -123,7 +124,7 @@ impl NatsTargetReader {
             Some(why) => Err(why),
             None => match self.count_uncollected().await {
                 Err(error @ (BrokerError::Forbidden { .. } | BrokerError::NotFound { .. })) => {
-                    Err(error.to_string())
+                    Err(StreamContextError::Refused(error.to_string()))
                 }
                 counted => Ok(counted?),
             },

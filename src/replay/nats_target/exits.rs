@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::{ConsumerTarget, to_limit};
+use super::{ConsumerTarget, StreamContextError, to_limit};
 use crate::replay::exits::{ExitBuilder, ExitKind, ExitQuery, OutgoingSubjects, TargetExit, describe_time};
 use crate::replay::nats::desired::{lossy_settings, republished_subject, republishes_to_redrive};
 use crate::replay::nats::{ConsumerAckPolicy, ConsumerName, StreamConfig, StreamRetention, StreamStorage};
@@ -123,8 +123,8 @@ impl ConsumerTarget {
     }
 
     fn check_collection(&self, builder: &ExitBuilder<'_>) -> Option<TargetExit> {
-        let why = self.context.uncollected.as_ref().err()?;
-        Some(builder.refuse("FailuresDropped", "has no working DLQ for a message that fails again", why))
+        let why = self.context.uncollected.as_ref().err()?.to_string();
+        Some(builder.refuse("FailuresDropped", "has no working DLQ for a message that fails again", &why))
     }
 
     fn check_termination(&self, builder: &ExitBuilder<'_>) -> Option<TargetExit> {
@@ -144,12 +144,12 @@ impl ConsumerTarget {
     }
 }
 
-/// Why Redrive's own streams would miss a failure, with the remedy. A full DLQ is no reason: a replay makes room in it.
+/// Why Redrive's own streams would miss a failure. A full DLQ is no reason: a replay makes room in it.
 pub(crate) fn collection_problem(
     name: &ConsumerName,
     dead_letters: &StreamConfig,
     advisories: &StreamConfig,
-) -> Option<String> {
+) -> Option<StreamContextError> {
     let is_captured = |subject: &String| {
         advisories.captures(subject)
             || advisories.sources.iter().any(|source| source.filter_subject == *subject)
@@ -160,7 +160,7 @@ pub(crate) fn collection_problem(
     ];
     let (changed, _) =
         streams.into_iter().find(|(config, captures)| !captures || !lossy_settings(config).is_empty())?;
-    Some(format!("apply the pipeline again, to repair the stream {:?}", changed.name))
+    Some(StreamContextError::Drifted { stream: changed.name.clone() })
 }
 
 fn check_unfit_settings(config: &StreamConfig, builder: &ExitBuilder<'_>) -> Vec<TargetExit> {

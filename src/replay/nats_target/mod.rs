@@ -35,14 +35,23 @@ pub(crate) struct ConsumerTarget {
 pub(crate) struct StreamContext {
     pub(crate) replay_subject: Option<String>,
     pub(crate) max_payload: u64,
-    /// The error names the missing permission.
-    pub(crate) others: Result<Vec<OtherReceiver>, String>,
+    pub(crate) others: Result<Vec<OtherReceiver>, StreamContextError>,
     /// Whether the stream of `keepTerminated` exists, and can follow this stream.
     pub(crate) has_recent_stream: bool,
-    /// The total of the failed messages that could not be collected, or why no failure is collected, with the remedy.
-    pub(crate) uncollected: Result<u64, String>,
+    /// The total of the failed messages that could not be collected, or why no failure is collected.
+    pub(crate) uncollected: Result<u64, StreamContextError>,
     /// The failures that wait because the collector has an obstacle, such as a full DLQ.
     pub(crate) blocked_advisories: u64,
+}
+
+/// Why a fact of a [`StreamContext`] is unknown. The text includes the remedy.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum StreamContextError {
+    /// With the server's refusal, which names the missing permission or stream.
+    #[error("{0}")]
+    Refused(String),
+    #[error("apply the pipeline again, to repair the stream {stream:?}")]
+    Drifted { stream: String },
 }
 
 impl ConsumerTarget {

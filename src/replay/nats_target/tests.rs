@@ -211,6 +211,6 @@ fn client_that_holds_messages_counts_only_while_it_makes_progress() {
 #[test]
 fn replay_is_refused_while_failures_are_not_collected() {
     let mut replay = Replay::new(json!({}), json!({}));
-    replay.context().uncollected = Err("apply the pipeline".to_owned());
+    replay.context().uncollected = Err(StreamContextError::Drifted { stream: "REDRIVE_DLQ_S_c".to_owned() });
     assert_eq!(replay.problems(), "Error FailuresDropped");
 }

@@ -1,4 +1,4 @@
-//! The fields that a broker with leased reads or a collector can't honour, with and without a pipeline.
+//! The fields that a broker without exchanges can't honour, with and without a pipeline.
 
 use super::super::{AcceptedLoss, DlqReplaySpec, OnFailure};
 use crate::replay::capabilities::Capabilities;
@@ -7,11 +7,12 @@ use crate::topology::validate::Problem;
 impl DlqReplaySpec {
     pub(crate) fn problems_with_broker(&self, broker: Capabilities) -> Vec<Problem> {
         let is_leased = broker.has_leased_reads;
-        if !is_leased && !broker.has_collector {
+        if broker.has_exchanges {
             return Vec::new();
         }
         let guard = self.guard.clone().unwrap_or_default();
         let has_no_exit = |loss: &_| matches!(loss, AcceptedLoss::QueueDeletion | AcceptedLoss::DlqOverflow);
+        let is_by_retention = |loss: &_| matches!(loss, AcceptedLoss::Expiry | AcceptedLoss::Overflow);
         let fields = [
             (
                 "adaptivePace",
@@ -29,10 +30,15 @@ impl DlqReplaySpec {
                 broker.has_collector && self.accept_loss.iter().any(has_no_exit),
                 "only a rejection, an expiry or an overflow can be accepted",
             ),
+            (
+                "acceptLoss",
+                broker.has_ledger && !self.accept_loss.iter().all(is_by_retention),
+                "a topic loses records only by expiry or overflow",
+            ),
             ("allowFanout", is_leased && self.allow_fanout, "each message has one target"),
             (
                 "onFailure",
-                self.on_failure == Some(OnFailure::DeadLetter),
+                (is_leased || broker.has_collector) && self.on_failure == Some(OnFailure::DeadLetter),
                 "the target's own retries always apply",
             ),
         ];

@@ -138,6 +138,8 @@ mod tests {
     #[case(json!({"from": {"parkingLot": {}}}), "does not apply to Kafka")]
     #[case(json!({"expiration": "Keep"}), "does not apply to Kafka")]
     #[case(json!({"select": {"routingKeys": ["a"]}}), "recordKey")]
+    #[case(json!({"guard": {"maxUnroutable": 5}}), "it has no exchanges")]
+    #[case(json!({"acceptLoss": ["Rejection"]}), "only by expiry or overflow")]
     fn field_that_does_not_apply_is_refused(#[case] replay: Value, #[case] expected: &str) {
         let error = to_settings(replay).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");

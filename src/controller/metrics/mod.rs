@@ -112,7 +112,12 @@ impl Collector for Resources {
             context.vhosts.reachable().into_iter().chain(context.pipeline_clients.reachable())
         {
             let labels = MetricLabels(vec![("broker", broker), ("vhost", vhost)]);
-            families.add("redrive_broker_up", "Whether the last read of a vhost succeeded", labels, flag(up));
+            families.add(
+                "redrive_broker_up",
+                "Whether the last read of a broker or vhost succeeded",
+                labels,
+                flag(up),
+            );
         }
         for (broker, interval) in context.vhosts.poll_intervals() {
             let labels = MetricLabels(vec![("broker", broker)]);

@@ -107,10 +107,10 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
               adaptivePace:
-                description: Test each cause with a few messages, speed up while they succeed, and slow down when they fail again. A cause whose messages all fail stays in the queue. The pace is the upper limit. Replaces the replay guard's failure check. Default false.
+                description: Test each cause with a few messages, speed up while they succeed, and slow down when they fail again. A cause whose messages all fail stays in the queue. The pace is the upper limit. Replaces the replay guard's failure check. Default false. Not on SQS.
                 type: boolean
               allowFanout:
-                description: Allow a target that routes to more than one queue. Default false.
+                description: Allow a target that routes to more than one queue, or that several consumer groups or NATS consumers read. Default false. Not on SQS.
                 type: boolean
               allowIncompatible:
                 description: Also move the messages of the finding Incompatible, which their consumer may refuse or lose. Default false.
@@ -176,7 +176,7 @@ spec:
                 description: Only make the plan; move no messages. Default false.
                 type: boolean
               expiration:
-                description: 'What happens to a message''s own expiration, including that of its framework: Drop (default) or Keep.'
+                description: 'What happens to a message''s own expiration, including that of its framework: Drop (default) or, on RabbitMQ, Keep.'
                 enum:
                 - Drop
                 - Keep
@@ -188,10 +188,10 @@ spec:
                     description: The pipeline's dead-letter queue.
                     type: object
                   parkingLot:
-                    description: Its parking lot.
+                    description: Its parking lot. Only on RabbitMQ.
                     type: object
                   quarantine:
-                    description: One of its quarantine queues.
+                    description: One of its quarantine queues. Only on RabbitMQ.
                     properties:
                       category:
                         description: The category, or replay-limit for messages that were replayed too often.
@@ -208,7 +208,7 @@ spec:
                     description: A queue of dead letters that the pipeline's status.queues lists, including one that was removed from its spec.
                     properties:
                       name:
-                        description: Its name. It must exist in the pipeline's vhost.
+                        description: Its name. It must exist, on RabbitMQ in the pipeline's vhost.
                         maxLength: 255
                         minLength: 1
                         type: string
@@ -260,7 +260,7 @@ spec:
                         type: integer
                     type: object
                   maxUnroutable:
-                    description: Stop when the target has routed this many messages to no queue, 1 to 100000. Default 1.
+                    description: Stop when the target has routed this many messages to no queue, 1 to 100000. Default 1. Not on SQS or NATS.
                     format: int32
                     maximum: 100000.0
                     minimum: 1.0
@@ -277,7 +277,7 @@ spec:
                     minimum: 1.0
                     type: integer
                   requireConsumers:
-                    description: 'Move only while the target has a consumer. Default: true, but false for a quarantine and the parking lot, which have no consumers.'
+                    description: 'Move only while the target has a consumer. On SQS, the test waits instead while the target is deeper than before. Default: true, but false for a quarantine and the parking lot, which have no consumers.'
                     type: boolean
                   sample:
                     description: The number of recently moved messages over which the percentage is calculated, 1 to 100000. Default 50.
@@ -335,7 +335,7 @@ spec:
                 maxLength: 64
                 type: string
               onFailure:
-                description: 'What happens to a moved message that fails again: DeadLetter (default) returns it to the dead-letter queue immediately, so that the replay guard counts it; Retry retries it first.'
+                description: 'What happens to a moved message that fails again: DeadLetter (default) returns it to the dead-letter queue immediately, so that the replay guard counts it; Retry retries it first. On SQS and NATS the target''s own retries always apply, and DeadLetter is refused.'
                 enum:
                 - DeadLetter
                 - Retry
@@ -561,7 +561,7 @@ spec:
                     nullable: true
                     type: integer
                   messageIds:
-                    description: 'The message id: any of these, at most 500.'
+                    description: 'The message id, on Kafka PARTITION:OFFSET: any of these, at most 500.'
                     items:
                       maxLength: 255
                       minLength: 1
@@ -593,7 +593,7 @@ spec:
                     - message: 'a duration of zero has no meaning here: write 1ms or more'
                       rule: self >= duration('1ms')
                   reasons:
-                    description: 'Why the message was last dead-lettered: any of rejected, expired, maxlen, delivery_limit.'
+                    description: 'Why the message was last dead-lettered: any of rejected, expired, maxlen, delivery_limit. Only on RabbitMQ.'
                     items:
                       description: Why the broker dead-lettered a message.
                       enum:
@@ -607,7 +607,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   routingKeys:
-                    description: 'The routing key: any of these topic patterns, at most 64. On SQS: any of these message group ids, exactly.'
+                    description: 'The routing key: any of these topic patterns, at most 64. On SQS: any of these message group ids, exactly. On NATS: subjects, with * and >. Not on Kafka.'
                     items:
                       maxLength: 255
                       type: string
@@ -641,10 +641,10 @@ spec:
                 description: 'Where messages move to. Default: the work queue.'
                 properties:
                   discard:
-                    description: 'No target: the messages are deleted, and each is recorded. Always needs approval.'
+                    description: 'No target: the messages are deleted, or on Kafka hidden by the ledger, and each is recorded. Always needs approval.'
                     type: object
                   edited:
-                    description: Changes the headers or the JSON body of each message, and then replays it. Needs the pipeline's replayPolicy.allowEdit. All users who can read this resource see these values.
+                    description: Changes the headers or the JSON body of each message, and then replays it. Needs the pipeline's replayPolicy.allowEdit. All users who can read this resource see these values. Not on NATS.
                     properties:
                       patch:
                         description: A JSON Patch (RFC 6902) for the body, with at most 100 operations. It is a string, because the API server would round large numbers. Needs the pipeline's replayPolicy.allowBody.
@@ -695,10 +695,10 @@ spec:
                         description: 'Where the edited messages move to. Default: the work queue.'
                         properties:
                           exchange:
-                            description: An exchange by name.
+                            description: An exchange by name. Only on RabbitMQ.
                             properties:
                               name:
-                                description: Its name. It must exist in the pipeline's vhost.
+                                description: Its name. It must exist, on RabbitMQ in the pipeline's vhost.
                                 maxLength: 255
                                 minLength: 1
                                 type: string
@@ -724,13 +724,13 @@ spec:
                             - name
                             type: object
                           origin:
-                            description: The exchange and routing key that each message was first published with.
+                            description: The exchange and routing key that each message was first published with. Only on RabbitMQ.
                             type: object
                           queue:
-                            description: A queue by name.
+                            description: 'A queue by name: on Kafka a topic, on SQS also function:NAME. Not on NATS.'
                             properties:
                               name:
-                                description: Its name. It must exist in the pipeline's vhost.
+                                description: Its name. It must exist, on RabbitMQ in the pipeline's vhost.
                                 maxLength: 255
                                 minLength: 1
                                 type: string
@@ -762,10 +762,10 @@ spec:
                     - message: 'a header is set or removed twice: name it once'
                       rule: '!has(self.setHeaders) || self.setHeaders.all(one, self.setHeaders.exists_one(other, other.name == one.name) && !(has(self.removeHeaders) && one.name in self.removeHeaders))'
                   exchange:
-                    description: An exchange by name.
+                    description: An exchange by name. Only on RabbitMQ.
                     properties:
                       name:
-                        description: Its name. It must exist in the pipeline's vhost.
+                        description: Its name. It must exist, on RabbitMQ in the pipeline's vhost.
                         maxLength: 255
                         minLength: 1
                         type: string
@@ -791,13 +791,13 @@ spec:
                     - name
                     type: object
                   origin:
-                    description: The exchange and routing key that each message was first published with.
+                    description: The exchange and routing key that each message was first published with. Only on RabbitMQ.
                     type: object
                   parkingLot:
-                    description: The pipeline's parking lot.
+                    description: The pipeline's parking lot. Only on RabbitMQ.
                     type: object
                   quarantine:
-                    description: One of the pipeline's quarantine queues.
+                    description: One of the pipeline's quarantine queues. Only on RabbitMQ.
                     properties:
                       category:
                         description: The category, or replay-limit for messages that were replayed too often.
@@ -811,10 +811,10 @@ spec:
                     - category
                     type: object
                   queue:
-                    description: A queue by name.
+                    description: 'A queue by name: on Kafka a topic, on SQS also function:NAME. Not on NATS.'
                     properties:
                       name:
-                        description: Its name. It must exist in the pipeline's vhost.
+                        description: Its name. It must exist, on RabbitMQ in the pipeline's vhost.
                         maxLength: 255
                         minLength: 1
                         type: string

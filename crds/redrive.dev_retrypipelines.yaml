@@ -82,7 +82,7 @@ spec:
             description: 'A retry pipeline: a work queue, its retries and its dead-letter queue.'
             properties:
               adopt:
-                description: 'Take over existing objects that match the spec. Default false: Redrive reports a Conflict.'
+                description: 'Take over existing objects that match the spec. Default false: Redrive reports a Conflict. Only on RabbitMQ.'
                 type: boolean
               broker:
                 description: The connection to the broker. `secretRef` may name another Secret that leads to the same broker.
@@ -201,7 +201,7 @@ spec:
                     - stream
                     type: object
                   secretRef:
-                    description: A Secret in the same namespace with the keys uri, username and password (or token instead of both), and optionally amqpUri, ca.crt, tls.crt and tls.key. Its key credentialsSecret can name a second Secret with the credentials.
+                    description: 'For RabbitMQ: a Secret in the same namespace with the keys uri, username and password (or token instead of both), and optionally amqpUri, ca.crt, tls.crt and tls.key. Its key credentialsSecret can name a second Secret with the credentials.'
                     properties:
                       name:
                         description: Its name.
@@ -252,7 +252,7 @@ spec:
                 description: 'The queue for messages that failed for good. Default: "{queue}.dlq", without limits.'
                 properties:
                   additionalQueues:
-                    description: Further queues in which the application keeps dead letters of this work queue, such as "{queue}_skipped", at most 8. Each name contains {queue}. A replay reads them with from.queue. Only with ownership External.
+                    description: Further queues in which the application keeps dead letters of this work queue, such as "{queue}_skipped", at most 8. Each name contains {queue}. A replay reads them with from.queue. Only on RabbitMQ, with ownership External.
                     items:
                       maxLength: 255
                       type: string
@@ -260,21 +260,21 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   allowUnknownSettings:
-                    description: Read the dead letters even if Redrive does not know the broker's product or version, the queue's type, or a key of its policy. A setting that is known to lose messages still forbids reading. Default false.
+                    description: Read the dead letters even if Redrive does not know the broker's product or version, the queue's type, or a key of its policy. A setting that is known to lose messages still forbids reading. Default false. Only on RabbitMQ.
                     type: boolean
                   groupSize:
-                    description: 'Replicas of the dead-letter, quarantine and parking lot queues, if they are quorum queues, 1 to 15. Default: the broker''s.'
+                    description: 'Replicas of the dead-letter, quarantine and parking lot queues, if they are quorum queues, 1 to 15. Default: the broker''s. Only on RabbitMQ.'
                     format: int32
                     maximum: 15.0
                     minimum: 1.0
                     type: integer
                   maxLength:
-                    description: 'The maximum number of dead letters. If the queue is full, new dead letters stay in the queue that they come from, and none are dropped. Default: no limit. Not for classic work or retry queues, which would lose the new dead letters.'
+                    description: 'The maximum number of dead letters. If the queue is full, new dead letters stay in the queue that they come from, and none are dropped. Default: no limit. Not for classic work or retry queues, which would lose the new dead letters. Only on RabbitMQ.'
                     format: int64
                     minimum: 1.0
                     type: integer
                   name:
-                    description: The queue's name, with {queue} for the work queue. Default "{queue}.dlq".
+                    description: The queue's name, with {queue} for the work queue. Default "{queue}.dlq". Not on NATS, where it is STREAM/CONSUMER.
                     maxLength: 255
                     minLength: 1
                     type: string
@@ -292,16 +292,16 @@ spec:
                     - message: only {queue} may appear in braces here
                       rule: '!self.replace(''{queue}'', '''').matches(''[{}]'')'
                   ownership:
-                    description: 'Who declares the queue and the route to it. Managed (default): Redrive. External: the application; Redrive changes neither queue, and adds only an exchange for replays and any parking lot. External needs source.ownership External, and has no retries.'
+                    description: 'Who declares the queue and the route to it. Managed (default): Redrive. External: the application; Redrive changes neither queue, and on RabbitMQ adds only an exchange for replays and any parking lot. External needs source.ownership External, and has no retries. Kafka and SQS need External. Not on NATS.'
                     enum:
                     - Managed
                     - External
                     type: string
                   parkingLot:
-                    description: Declare the queue "<name>.parking" for messages that users set aside, and for the originals of edits. With ownership External its name is "{queue}.redrive.parking". Default false.
+                    description: Declare the queue "<name>.parking" for messages that users set aside, and for the originals of edits. With ownership External its name is "{queue}.redrive.parking". Default false. Only on RabbitMQ.
                     type: boolean
                   quarantine:
-                    description: Separate queues for certain dead letters, named "<name>.quarantine.<category>", at most 16. The first match applies; all others go to the dead-letter queue.
+                    description: Separate queues for certain dead letters, named "<name>.quarantine.<category>", at most 16. The first match applies; all others go to the dead-letter queue. Only on RabbitMQ.
                     items:
                       description: 'Selects the dead letters of one quarantine queue: all given conditions must match.'
                       properties:
@@ -353,13 +353,13 @@ spec:
                     - message: 'a category is listed twice in quarantine: give each entry a category of its own'
                       rule: self.all(one, self.exists_one(other, other.category == one.category))
                   queueType:
-                    description: 'The type of the dead-letter, quarantine and parking lot queues: quorum (default) or classic.'
+                    description: 'The type of the dead-letter, quarantine and parking lot queues: quorum (default) or classic. Only on RabbitMQ.'
                     enum:
                     - quorum
                     - classic
                     type: string
                   retention:
-                    description: 'How long a dead letter is kept before the broker deletes it. Default: no limit.'
+                    description: 'How long a dead letter is kept before the broker deletes it. Default: no limit. Only on RabbitMQ.'
                     format: duration
                     maxLength: 32
                     minLength: 2
@@ -380,17 +380,17 @@ spec:
                 - message: 'an additional queue belongs to one work queue: write {queue} in each name of additionalQueues'
                   rule: '!has(self.additionalQueues) || self.additionalQueues.all(name, name.contains(''{queue}''))'
               deleteAdopted:
-                description: Apply the deletion policy to adopted objects as well. Default false.
+                description: Apply the deletion policy to adopted objects as well. Default false. Only on RabbitMQ.
                 type: boolean
               deletionPolicy:
-                description: 'What happens on the broker when this resource is deleted: Retain (default) keeps all objects, DeleteIfEmpty deletes the objects that Redrive created once all queues are proven empty, Delete deletes them with their messages (not on NATS).'
+                description: 'What happens on the broker when this resource is deleted: Retain (default) keeps all objects, DeleteIfEmpty deletes the objects that Redrive created once all queues are proven empty, Delete deletes them with their messages (not on NATS). Kafka and SQS refuse this field.'
                 enum:
                 - Retain
                 - DeleteIfEmpty
                 - Delete
                 type: string
               driftPolicy:
-                description: 'What Redrive does if others change the pipeline''s objects on the broker: Correct (default) repairs and reports, Report only reports.'
+                description: 'What Redrive does if others change the pipeline''s objects on the broker: Correct (default) repairs and reports, Report only reports. Only on RabbitMQ.'
                 enum:
                 - Correct
                 - Report
@@ -459,7 +459,7 @@ spec:
                     - message: 'Redrive or the broker manages this header: leave it out'
                       rule: '!self.matches(''^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$'')'
                   workQueue:
-                    description: The header with the name of the queue in which the message failed.
+                    description: The header with the name of the queue in which the message failed. Not on NATS.
                     maxLength: 127
                     minLength: 1
                     type: string
@@ -475,7 +475,7 @@ spec:
                 - message: 'two fields name the same header: keep one of them'
                   rule: (!has(self.errorType) || !has(self.errorMessage) || self.errorType != self.errorMessage) && (!has(self.errorType) || !has(self.stackTrace) || self.errorType != self.stackTrace) && (!has(self.errorType) || !has(self.workQueue) || self.errorType != self.workQueue) && (!has(self.errorType) || !has(self.failureTime) || self.errorType != self.failureTime) && (!has(self.errorType) || !has(self.retryCount) || self.errorType != self.retryCount) && (!has(self.errorType) || !has(self.partition) || self.errorType != self.partition) && (!has(self.errorMessage) || !has(self.stackTrace) || self.errorMessage != self.stackTrace) && (!has(self.errorMessage) || !has(self.workQueue) || self.errorMessage != self.workQueue) && (!has(self.errorMessage) || !has(self.failureTime) || self.errorMessage != self.failureTime) && (!has(self.errorMessage) || !has(self.retryCount) || self.errorMessage != self.retryCount) && (!has(self.errorMessage) || !has(self.partition) || self.errorMessage != self.partition) && (!has(self.stackTrace) || !has(self.workQueue) || self.stackTrace != self.workQueue) && (!has(self.stackTrace) || !has(self.failureTime) || self.stackTrace != self.failureTime) && (!has(self.stackTrace) || !has(self.retryCount) || self.stackTrace != self.retryCount) && (!has(self.stackTrace) || !has(self.partition) || self.stackTrace != self.partition) && (!has(self.workQueue) || !has(self.failureTime) || self.workQueue != self.failureTime) && (!has(self.workQueue) || !has(self.retryCount) || self.workQueue != self.retryCount) && (!has(self.workQueue) || !has(self.partition) || self.workQueue != self.partition) && (!has(self.failureTime) || !has(self.retryCount) || self.failureTime != self.retryCount) && (!has(self.failureTime) || !has(self.partition) || self.failureTime != self.partition) && (!has(self.retryCount) || !has(self.partition) || self.retryCount != self.partition)
               mergePolicy:
-                description: 'For an External source that has a policy of its own: true merges the keys of that policy into Redrive''s policy until the pipeline is deleted, false (default) refuses the pipeline.'
+                description: 'For an External source that has a policy of its own: true merges the keys of that policy into Redrive''s policy until the pipeline is deleted, false (default) refuses the pipeline. Only on RabbitMQ.'
                 type: boolean
               messageKey:
                 description: 'The value by which your team knows a message, such as {body: /orderId}. Lists and small plans show it, and a search for orderId=4711 matches it exactly. Default: none.'
@@ -521,7 +521,7 @@ spec:
                 description: 'Replays dead letters automatically after an outage; {} enables it with the defaults. Not on SQS or NATS. Default: off.'
                 properties:
                   circuitBreaker:
-                    description: 'Pauses retries while all deliveries fail, so that rejected messages go straight to the dead-letter queue. Only for mode Broker. Default: off.'
+                    description: 'Pauses retries while all deliveries fail, so that rejected messages go straight to the dead-letter queue. Only on RabbitMQ, in mode Broker. Default: off.'
                     properties:
                       closeAfter:
                         description: How long deliveries must succeed before the breaker closes. Default 30s.
@@ -579,7 +579,7 @@ spec:
                     - message: 'a duration of zero has no meaning here: write 1ms or more'
                       rule: self >= duration('1ms')
                   includeUnknownAge:
-                    description: Also replay messages without a time of failure or a timestamp, which were in the dead-letter queue before recovery watched it, and may be of any age. Default false.
+                    description: Also replay messages without a time of failure or a timestamp, which were in the dead-letter queue before recovery watched it, and may be of any age. Default false. Only on RabbitMQ.
                     type: boolean
                   pace:
                     description: 'The upper limit of the adaptive pace, with the fields of a DlqReplay. Default: twice the usual traffic of the work queue, or 10 messages per second without steady traffic. More if consumers were seen to handle more, but at most replayPolicy.maxRate.'
@@ -713,7 +713,7 @@ spec:
                         nullable: true
                         type: integer
                       messageIds:
-                        description: 'The message id: any of these, at most 500.'
+                        description: 'The message id, on Kafka PARTITION:OFFSET: any of these, at most 500.'
                         items:
                           maxLength: 255
                           minLength: 1
@@ -745,7 +745,7 @@ spec:
                         - message: 'a duration of zero has no meaning here: write 1ms or more'
                           rule: self >= duration('1ms')
                       reasons:
-                        description: 'Why the message was last dead-lettered: any of rejected, expired, maxlen, delivery_limit.'
+                        description: 'Why the message was last dead-lettered: any of rejected, expired, maxlen, delivery_limit. Only on RabbitMQ.'
                         items:
                           description: Why the broker dead-lettered a message.
                           enum:
@@ -759,7 +759,7 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                       routingKeys:
-                        description: 'The routing key: any of these topic patterns, at most 64. On SQS: any of these message group ids, exactly.'
+                        description: 'The routing key: any of these topic patterns, at most 64. On SQS: any of these message group ids, exactly. On NATS: subjects, with * and >. Not on Kafka.'
                         items:
                           maxLength: 255
                           type: string
@@ -791,10 +791,10 @@ spec:
                     description: Whether expressions and samples may read bodies. Default false.
                     type: boolean
                   allowEdit:
-                    description: Whether replays may change headers, and with allowBody also bodies. Needs deadLetter.parkingLot or originalsQueue. Default false.
+                    description: Whether replays may change headers, and with allowBody also bodies. Needs deadLetter.parkingLot or originalsQueue. Default false. Not on NATS.
                     type: boolean
                   allowedTargets:
-                    description: The targets to which a replay may move messages. Default WorkQueue, Quarantine, ParkingLot.
+                    description: The targets to which a replay may move messages. Default WorkQueue, Quarantine, ParkingLot. Kafka and SQS have only WorkQueue, Queue and Discard; NATS only WorkQueue and Discard.
                     items:
                       description: Where a replay moves messages to.
                       enum:
@@ -825,7 +825,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   keepOriginals:
-                    description: Whether every replay and discard, including those of recovery, first copies each message to originalsQueue, which must be set. Default false.
+                    description: Whether every replay and discard, including those of recovery, first copies each message to originalsQueue, which must be set. Default false. Not on NATS.
                     type: boolean
                   maxRate:
                     description: The maximum number of messages per second, 1 to 100000. Default 100.
@@ -839,7 +839,7 @@ spec:
                     minimum: 0.0
                     type: integer
                   originalsQueue:
-                    description: 'An existing, durable queue that keeps the originals of edited messages, and with keepOriginals of all replayed and discarded messages. Default: the parking lot.'
+                    description: 'An existing, durable queue that keeps the originals of edited messages, and with keepOriginals of all replayed and discarded messages. Default: the parking lot. Not on NATS.'
                     maxLength: 255
                     minLength: 1
                     type: string
@@ -855,7 +855,7 @@ spec:
                     - message: 'names that start with amq. or redrive. are reserved: choose another name'
                       rule: '!self.startsWith(''amq.'') && !self.startsWith(''redrive.'')'
                   preset:
-                    description: 'OnCall allows search, export, edit and discard: it shows bodies and all headers, and adds a parking lot for the originals of edits. Another user must approve each edit and discard. Fields that you set override it. Default: none.'
+                    description: 'OnCall allows search, export, edit and discard: it shows bodies and all headers, and on RabbitMQ adds a parking lot for the originals of edits. On Kafka and SQS, edits need originalsQueue. On NATS, set allowEdit to false. Another user must approve each edit and discard. Fields that you set override it. Default: none.'
                     enum:
                     - OnCall
                     type: string
@@ -874,7 +874,7 @@ spec:
                     - name
                     type: object
                   stringHeaders:
-                    description: Whether every replay, including those of recovery, writes all of Redrive's headers as strings, for consumers that accept no other type. Default false.
+                    description: Whether every replay, including those of recovery, writes all of Redrive's headers as strings, for consumers that accept no other type. Default false. Only on RabbitMQ.
                     type: boolean
                   traceUrl:
                     description: 'The link to a message''s trace: an http or https URL that contains {traceId}. Default: none.'
@@ -894,7 +894,7 @@ spec:
                     x-kubernetes-list-type: set
                 type: object
               retry:
-                description: 'How often a failed message is retried, and after which delays. Default: mode Broker with delays of 5s, 30s, 2m and 10m.'
+                description: 'How often a failed message is retried, and after which delays. Default: mode Broker with delays of 5s, 30s, 2m and 10m. Only on RabbitMQ.'
                 properties:
                   backoff:
                     description: Exponential backoff, as an alternative to a list of delays.
@@ -1078,7 +1078,7 @@ spec:
                 - message: 'classic queues have no replicas: leave out retry.groupSize, or make the queues quorum'
                   rule: '!has(self.groupSize) || !(has(self.queueType) && self.queueType == ''classic'')'
               settings:
-                description: 'Where Redrive stores limits and retention times. Default: in a policy with priority 10.'
+                description: 'Where Redrive stores limits and retention times. Default: in a policy with priority 10. Only on RabbitMQ.'
                 properties:
                   arguments:
                     description: Store the settings in queue arguments; Redrive creates no policies. Not for an External source.
@@ -1101,7 +1101,7 @@ spec:
                 description: The work queue, its exchange and its bindings.
                 properties:
                   bindings:
-                    description: The bindings of the queue, at most 64.
+                    description: The bindings of the queue, at most 64. Only on RabbitMQ.
                     items:
                       description: A binding that feeds the work queue.
                       properties:
@@ -1160,13 +1160,13 @@ spec:
                     - message: 'RabbitMQ can''t list a binding that has arguments and a ~ in its routing key: remove one of them'
                       rule: self.all(one, !has(one.arguments) || !has(one.routingKey) || !one.routingKey.contains('~'))
                   deliveryLimit:
-                    description: How many times consumers may crash on or requeue a message before it is dead-lettered as poison, 1 to 10000. Default 20. Quorum queues only.
+                    description: How many times consumers may crash on or requeue a message before it is dead-lettered as poison, 1 to 10000. Default 20. Only for quorum queues of RabbitMQ.
                     format: int32
                     maximum: 10000.0
                     minimum: 1.0
                     type: integer
                   exchange:
-                    description: The exchange that producers publish to. Redrive declares it. Several pipelines may share one.
+                    description: The exchange that producers publish to. Redrive declares it. Several pipelines may share one. Only on RabbitMQ.
                     properties:
                       name:
                         description: Its name.
@@ -1197,17 +1197,17 @@ spec:
                     - type
                     type: object
                   exclusiveBindings:
-                    description: 'True: Redrive treats other bindings of the queue as drift. Default false: applications may add bindings.'
+                    description: 'True: Redrive treats other bindings of the queue as drift. Default false: applications may add bindings. Only on RabbitMQ.'
                     type: boolean
                   ownership:
-                    description: 'Who declares the queue. Shared: the application, or Redrive if it is missing; Redrive applies all settings by policy, so that the queue needs no argument except x-queue-type. Managed (default): Redrive, with the dead-letter settings as arguments. External: only the application; the queue must exist, and Redrive never declares or deletes it.'
+                    description: 'Who declares the queue. Shared: the application, or Redrive if it is missing; Redrive applies all settings by policy, so that the queue needs no argument except x-queue-type. Managed (default): Redrive, with the dead-letter settings as arguments. External: only the application; the queue must exist, and Redrive never declares or deletes it. Kafka, SQS and NATS need External.'
                     enum:
                     - Managed
                     - Shared
                     - External
                     type: string
                   queue:
-                    description: The work queue. Required, except on NATS.
+                    description: The work queue. Required, except on NATS, which refuses it. Kafka and SQS take only its name.
                     properties:
                       consumerTimeout:
                         description: 'How long a consumer may take to acknowledge. Default: the broker''s. From RabbitMQ 4.3 on only for quorum queues.'
@@ -1284,7 +1284,7 @@ spec:
                 description: Stop all changes on the broker, including the collector on NATS. Deletion still proceeds. Default false.
                 type: boolean
               vhost:
-                description: The virtual host, which must exist. Default "/". Immutable.
+                description: The virtual host, which must exist. Default "/". Immutable. Only on RabbitMQ.
                 maxLength: 255
                 minLength: 1
                 type: string

@@ -87,7 +87,7 @@ impl ObservedQueue {
 /// Why a quorum queue has no leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Leaderless {
-    /// All its members are in Raft term 0, which ends with the first election.
+    /// All its members have an empty log, whose first entry would be the election.
     NeverElected,
     /// It has a leader that has not received the queue's settings, and no message either. On RabbitMQ 4.0 it would
     /// take messages without applying its message TTL.

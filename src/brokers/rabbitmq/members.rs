@@ -87,7 +87,9 @@ fn from_raft_states(members: &[Value]) -> Option<Leaderless> {
     let has_state = |member: &Value, state: &str| member["Raft State"] == state;
     // A member also reports term 0 while it reads its log, and if that has failed.
     let is_running = |member: &Value| ["follower", "pre_vote"].iter().any(|state| has_state(member, state));
-    let is_new = |member: &Value| is_running(member) && member["Term"] == 0;
+    // A killed node starts a missing member with an empty log, but can keep the term of an earlier queue of that name.
+    let has_no_log = |member: &Value| member["Term"] == 0 || member["Last Log Index"] == 0;
+    let is_new = |member: &Value| is_running(member) && has_no_log(member);
     if let Some(leader) = members.iter().find(|member| has_state(member, "leader")) {
         // The first entry of the log is the election, the second the queue's settings. From 4.1 on, with a later
         // machine version, a queue starts with its settings.
@@ -118,8 +120,22 @@ mod tests {
         assert!(!has_no_leader(&json!({"members": ["a", "b"]}), false));
     }
 
+    #[rstest::rstest]
+    #[case("pre_vote", 0, Leaderless::NotStarted)]
+    #[case("pre_vote", 1, Leaderless::Undecided)]
+    #[case("recover", 0, Leaderless::Undecided)]
+    fn running_member_with_an_empty_log_is_new_in_any_term(
+        #[case] state: &str,
+        #[case] index: u8,
+        #[case] expected: Leaderless,
+    ) {
+        let stopped = json!({"Raft State": "noproc", "Term": "", "Last Log Index": ""});
+        let restarted = json!({"Raft State": state, "Term": 2, "Last Log Index": index, "Commit Index": 3});
+        assert_eq!(from_raft_states(&[stopped.clone(), restarted, stopped]), Some(expected));
+    }
+
     #[test]
-    fn queue_counts_as_never_elected_only_if_all_members_run_in_term_0() {
+    fn queue_counts_as_never_elected_only_if_all_members_are_new() {
         let member = |state: &str, term: Value| json!({"Raft State": state, "Term": term});
         let new = member("follower", json!(0));
         let down = member("noconnection", json!(""));

@@ -2,7 +2,7 @@
 
 use serde::de::MapAccess;
 
-use super::http::{CallDescription, ManagementCall};
+use super::http::{CallDescription, ManagementAnswer, ManagementCall};
 use super::lenient::{Row, Scalar, take};
 use super::management::Management;
 use super::path;
@@ -15,10 +15,8 @@ const DEFAULT_TYPES: &str = "?disable_stats=true&columns=name,default_queue_type
 impl Management {
     /// The vhosts that the user can see.
     pub(crate) async fn list_vhosts(&self) -> Result<Vec<String>, BrokerError> {
-        let about = CallDescription::new("list", "vhosts", "");
-        let call = ManagementCall::get(path::api(&["vhosts"])?, DEFAULT_TYPES, about);
         let mut names = Vec::new();
-        self.send(call, &[]).await?.rows(|row: VhostRow| names.extend(row.name)).await?;
+        self.request_vhosts("").await?.rows(|row: VhostRow| names.extend(row.name)).await?;
         Ok(names)
     }
 
@@ -28,16 +26,26 @@ impl Management {
     /// Connection errors.
     pub async fn default_queue_type(&self, vhost: &str) -> Result<Option<QueueType>, BrokerError> {
         // Only administrators may read a vhost by name; every user may read the list.
-        let about = CallDescription::new("list", "vhosts", vhost);
-        let call = ManagementCall::get(path::api(&["vhosts"])?, DEFAULT_TYPES, about);
         let mut found = None;
         let add = |row: VhostRow| {
             if row.name.as_deref() == Some(vhost) {
                 found = row.default_queue_type.as_deref().filter(|name| *name != "undefined").map(queue_type);
             }
         };
-        self.send(call, &[]).await?.rows(add).await?;
+        self.request_vhosts(vhost).await?.rows(add).await?;
         Ok(found)
+    }
+
+    /// RabbitMQ 4.0 fails if any vhost is deleted while it builds the list, so that request is repeated once.
+    async fn request_vhosts(&self, for_vhost: &str) -> Result<ManagementAnswer, BrokerError> {
+        let new_call = || {
+            let about = CallDescription::new("list", "vhosts", for_vhost);
+            path::api(&["vhosts"]).map(|path| ManagementCall::get(path, DEFAULT_TYPES, about))
+        };
+        match self.send(new_call()?, &[]).await {
+            Err(BrokerError::ServerError { status: 500, .. }) => self.send(new_call()?, &[]).await,
+            answer => answer,
+        }
     }
 
     /// The limit `max-queues` of a vhost, if it has one.

@@ -149,6 +149,16 @@ async fn server_error_is_transient_and_not_retried_by_the_client(#[case] status:
 }
 
 #[tokio::test]
+async fn list_of_vhosts_is_requested_again_after_a_server_error() {
+    let requests = AtomicUsize::new(0);
+    let fake = Fake::rabbit(move |_, _| match requests.fetch_add(1, Ordering::Relaxed) {
+        0 => Answer::json(500, ""),
+        _ => Answer::json(200, r#"[{"name":"shop","default_queue_type":"quorum"}]"#),
+    });
+    assert_eq!(client(fake.address).default_queue_type("shop").await.unwrap(), Some(QueueType::Quorum));
+}
+
+#[tokio::test]
 async fn an_alarm_is_named() {
     let body = r#"{"status":"failed","reason":"There are alarms in effect in the cluster",
         "alarms":[{"node":"rabbit@a","resource":"memory"}]}"#;

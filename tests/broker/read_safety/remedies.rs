@@ -280,8 +280,9 @@ mod alone {
             let on_timeout = "{rabbit_channel, handle_consumer_timed_out, 3}";
             evaluate(V40.series(), &format!("erlang:trace_pattern({on_timeout}, true, [call_count])."));
             assert_succeeds(&replay(&v, "dlq", &format!("--to queue:work --rate 2{ids}")));
-            let timeouts = evaluate(V40.series(), &format!("erlang:trace_info({on_timeout}, call_count)."));
-            assert_eq!(timeouts.trim(), "{call_count,1}");
+            let timeouts =
+                evaluate(V40.series(), &format!("element(2, erlang:trace_info({on_timeout}, call_count))."));
+            assert_eq!(timeouts.trim(), "1");
             assert_eq!(empty(&v, "dlq").await, [0]);
         })
         .await;

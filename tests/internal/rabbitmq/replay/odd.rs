@@ -24,7 +24,7 @@ const PACKED: &[u8] = &[
     0x2b, 0x51, 0xb2, 0x52, 0x30, 0x31, 0xaa, 0x05, 0x00, 0x2d, 0xd7, 0x10, 0x19, 0x0e, 0x00, 0x00, 0x00,
 ];
 
-/// T34: binary bodies match no body filter and are replayed unchanged.
+/// T34: binary bodies match no body filter unless they can be decoded, and all are replayed unchanged.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
 async fn binary_bodies_match_no_body_filter_and_arrive_unchanged(#[values(V43, V40)] version: Version) {
@@ -39,17 +39,18 @@ async fn binary_bodies_match_no_body_filter_and_arrive_unchanged(#[values(V43, V
         let json = Asked::matching(r#"string(body).contains("\"tenant\": 42")"#);
         let (outcome, counts) = json.go(&vhost).finishes().await;
         assert_eq!(outcome, ReplayOutcome::Completed);
-        assert_eq!((counts.examined, counts.matched, counts.replayed), (6, 1, 1));
-        nothing_held(&vhost, DLQ, 5).await;
+        assert_eq!((counts.examined, counts.matched, counts.replayed), (6, 2, 2));
+        nothing_held(&vhost, DLQ, 4).await;
         let moved = take_all(&vhost, WORK).await;
-        assert_eq!((ids(&moved), moved[0].body.as_slice()), (vec!["3"], JSON));
+        assert_eq!(ids(&moved), ["0", "3"]);
+        assert_eq!([moved[0].body.as_slice(), moved[1].body.as_slice()], [PACKED, JSON]);
 
         // A filter on properties selects messages regardless of their bodies.
         let (outcome, counts) = Asked::matching(r#"properties.messageId != "5""#).go(&vhost).finishes().await;
-        assert_eq!((outcome, counts.replayed), (ReplayOutcome::Completed, 4));
+        assert_eq!((outcome, counts.replayed), (ReplayOutcome::Completed, 3));
         let moved = take_all(&vhost, WORK).await;
-        assert_eq!(ids(&moved), ["0", "1", "2", "4"]);
-        let expected = [bodies[0], bodies[1], bodies[2], bodies[4]];
+        assert_eq!(ids(&moved), ["1", "2", "4"]);
+        let expected = [bodies[1], bodies[2], bodies[4]];
         assert_eq!(moved.iter().map(|message| message.body.as_slice()).collect::<Vec<_>>(), expected);
         let left = take_all(&vhost, DLQ).await;
         assert_eq!((ids(&left), left[0].body.as_slice()), (vec!["5"], bodies[5]));

@@ -70,9 +70,12 @@ async fn condition_and_check_each_have_one_patch_and_the_prompt_names_the_approv
     apply_printed_patch(&world, &text_of(&refused, "Succeeded")).await;
     world.replay("allowed", edit()).await;
     world.until_phase("allowed", "Completed").await;
-    let table =
-        Command::new("kubectl").args(["get", "dlqreplay", "allowed", "-n", &world.namespace]).output();
-    assert!(table.unwrap().stdout.ends_with(b" true\n"), "the last column marks an edit");
+    let table = Command::new("kubectl")
+        .args(["get", "dlqreplay", "allowed", "-owide", "-n", &world.namespace])
+        .output();
+    let table = String::from_utf8(table.unwrap().stdout).unwrap();
+    let (header, row) = table.split_once('\n').unwrap();
+    assert!(row[header.find("EDIT").unwrap()..].starts_with("true"), "{table}");
 
     let jobs = "export whole messages, set aside, discard.";
     assert!(redrive(&world, "check").await.1.contains(jobs));

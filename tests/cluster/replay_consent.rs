@@ -52,7 +52,7 @@ async fn pace_change_before_the_approval_creates_a_new_plan() {
     let approval = json!({"approvedBy": "b@example.com", "maxMessages": 60, "planHash": second.hash});
     world.edit_replay("r", json!({"approval": approval, "pace": {"messagesPerSecond": 95}})).await;
     let replay = world.until_phase("r", "ApprovalMismatch").await;
-    assert!(text_of(&replay, "Succeeded").contains("spec.pace"), "{replay:?}");
+    assert!(text_of(&replay, "Succeeded").contains("the pace or the replay guard changed"), "{replay:?}");
     world.until_messages(&[(DLQ, 60), (SOURCE, 0)]).await;
     world.leave().await;
 }

@@ -83,7 +83,7 @@ async fn outage_under_live_traffic_gets_only_tests_and_is_recovered_afterwards()
     };
     let incident = async {
         let is_tested = |status: &Value| status["reason"] == "Outage" && status["replay"].is_string();
-        until_recovery(&scene, "sees the outage", is_tested).await;
+        let mut last = until_recovery(&scene, "sees the outage", is_tested).await;
         for replay in scene.world.replays().list(&ListParams::default()).await.unwrap() {
             assert!(!replay.spec.recovery.unwrap().others_succeed);
             let progress = replay.status.unwrap().progress.unwrap();
@@ -91,6 +91,11 @@ async fn outage_under_live_traffic_gets_only_tests_and_is_recovered_afterwards()
         }
         scene.kafka.leave(&scene.group).await;
         scene.kafka.consume(&scene.group, &scene.work, None).await;
+        // One replay moves the due records, and the next one the failed tests. Each has its own time limit.
+        for _ in 0..2 {
+            let continues = |status: &Value| status["state"] == "Idle" || status["replay"] != last["replay"];
+            last = until_recovery(&scene, "continues", continues).await;
+        }
         until_recovery(&scene, "is idle", |status| status["state"] == "Idle").await;
     };
     tokio::select! {

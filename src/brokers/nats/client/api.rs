@@ -33,24 +33,32 @@ impl NatsClient {
         parse_answer(action, &pending.body().await?)
     }
 
-    /// Repeats a call that changes nothing, to outlast the election of a leader.
+    /// A call that changes nothing, and can therefore be repeated.
     pub(super) async fn read<T: DeserializeOwned>(
         &self,
         action: &str,
         api: &str,
         body: &Value,
     ) -> Result<T, NatsError> {
-        use NatsErrorKind::{NoResponders, Unanswered, Unavailable};
-        for delay in READ_RETRY_DELAYS {
-            match self.call(action, api, body).await {
-                Err(NatsError { kind: Unanswered | NoResponders | Unavailable, error })
-                    if error.is_transient() => {}
-                result => return result,
-            }
-            sleep(delay).await;
-        }
-        self.call(action, api, body).await
+        repeat_read(|| self.call(action, api, body)).await
     }
+}
+
+/// Repeats a read that fails, to outlast the election of a leader.
+pub(super) async fn repeat_read<T, F>(read: impl Fn() -> F) -> Result<T, NatsError>
+where
+    F: Future<Output = Result<T, NatsError>>,
+{
+    use NatsErrorKind::{NoResponders, Unanswered, Unavailable};
+    for delay in READ_RETRY_DELAYS {
+        match read().await {
+            Err(NatsError { kind: Unanswered | NoResponders | Unavailable, error })
+                if error.is_transient() => {}
+            result => return result,
+        }
+        sleep(delay).await;
+    }
+    read().await
 }
 
 /// The error does not quote the answer: any subscriber of a subject can send one.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::NatsClient;
-use super::api::{checked, unless_missing};
+use super::api::{checked, repeat_read, unless_missing};
 use super::errors::NatsError;
 use super::errors::NatsErrorKind::{ConsumerNotFound, Refused, StreamNotFound, Unavailable};
 use crate::replay::nats::{ConsumerInfo, StreamInfo};
@@ -30,7 +30,7 @@ impl NatsClient {
 
     /// With a `subject`, only the streams whose subjects overlap it.
     pub(crate) async fn list_streams(&self, subject: Option<&str>) -> Result<Vec<StreamInfo>, NatsError> {
-        self.list("list the streams", "STREAM.LIST", json!({"subject": subject})).await
+        repeat_read(|| self.list("list the streams", "STREAM.LIST", json!({"subject": subject}))).await
     }
 
     /// `None` if it or its stream does not exist.
@@ -46,7 +46,8 @@ impl NatsClient {
 
     pub(crate) async fn list_consumers(&self, stream: &str) -> Result<Vec<ConsumerInfo>, NatsError> {
         let api = format!("CONSUMER.LIST.{}", checked(stream)?);
-        self.list(&format!("list the consumers of the stream {stream:?}"), &api, json!({})).await
+        let action = format!("list the consumers of the stream {stream:?}");
+        repeat_read(|| self.list(&action, &api, json!({}))).await
     }
 
     pub(crate) async fn create_stream(
@@ -86,7 +87,7 @@ impl NatsClient {
         let mut first_total = None;
         loop {
             query["offset"] = all.len().into();
-            let page: JetStreamPage<T> = self.read(action, api, &query).await?;
+            let page: JetStreamPage<T> = self.call(action, api, &query).await?;
             if let Some(name) = page.missing.iter().flatten().min() {
                 return Err(Unavailable.because(action, &format!("{name:?} is offline or has no leader")));
             }

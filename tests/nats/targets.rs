@@ -215,6 +215,6 @@ async fn no_batch_follows_a_change_of_the_consumer(#[case] change: Option<Value>
     let published = count_published().await;
     assert!(published <= before + 1, "{before} messages before the change, and {published} in the end");
     nats.create_consumer(STREAM, CONSUMER, json!({})).await;
-    replay.finish().await.has("not verified");
+    replay.finish().await.has("not verified").has("moved messages may be lost");
     assert_eq!(count_published().await, 100);
 }

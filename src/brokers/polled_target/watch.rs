@@ -134,7 +134,9 @@ impl<R: TargetReader> PolledWatch<R> {
         let state = &mut *self.state();
         for (name, now) in &lookups {
             if state.lookups.get(name).is_some_and(|before| R::was_deleted(before, now)) {
-                state.unverified.add(format!("{name:?} was deleted during the replay"));
+                state
+                    .unverified
+                    .add(format!("{name:?} was deleted during the replay, so moved messages may be lost"));
             }
         }
         if let Some(name) = &self.target {

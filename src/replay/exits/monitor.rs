@@ -52,7 +52,10 @@ pub(crate) struct UnverifiedExits {
 impl UnverifiedExits {
     /// The exits as one clause, if there are any.
     pub(crate) fn describe(&self) -> Option<String> {
-        let dropped = self.dropped.iter().map(|cause| format!("during the replay, {cause}"));
+        let dropped = self
+            .dropped
+            .iter()
+            .map(|cause| format!("during the replay, {cause}, so moved messages may be lost"));
         let clauses = Vec::from_iter(dropped.chain(self.causes.iter().cloned()));
         (!clauses.is_empty()).then(|| clauses.join("; "))
     }

@@ -59,7 +59,11 @@ fn max_requests(stream_bytes: u64, max_payload: u64) -> u64 {
     if stream_bytes <= BATCH_BYTES {
         return MAX_REQUESTS;
     }
-    (BATCH_BYTES / max_payload.max(1)).clamp(1, MAX_REQUESTS)
+    max_parallel_reads(max_payload)
+}
+
+pub(super) fn max_parallel_reads(message_bytes: u64) -> u64 {
+    (BATCH_BYTES / message_bytes.max(1)).clamp(1, MAX_REQUESTS)
 }
 
 #[cfg(test)]

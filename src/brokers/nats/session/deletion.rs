@@ -1,7 +1,8 @@
 //! Deletes moved messages from the dead-letter queue.
 //!
 //! The server has no conditional delete, so a stream that Redrive declares again never repeats a sequence. One that is
-//! restored from a backup can. The check of the claim finds that, and a collected message is purged by its unique subject.
+//! restored from a backup can, and may even contain the claim. A collected message is therefore purged by its unique
+//! subject, and any other is deleted only if its sequence still has the same time.
 
 use futures::future::try_join_all;
 
@@ -9,28 +10,35 @@ use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::claim::StreamClaim;
 use crate::brokers::nats::client::NatsError;
 use crate::brokers::nats::dead_letters::DeadLetterStream;
-use crate::replay::nats::{ConsumerName, StoredMessage, is_literal_subject};
-
-/// The deletions that follow one check of the claim.
-const PARALLEL_DELETIONS: usize = 128;
+use crate::brokers::nats::reader::max_parallel_reads;
+use crate::replay::nats::{ConsumerName, NatsTime, StoredMessage, is_literal_subject};
 
 pub(super) struct StreamEntry {
     pub(super) sequence: u64,
+    time: NatsTime,
+    bytes: u64,
     own_subject: Option<String>,
 }
 
 impl StreamEntry {
     pub(super) fn of(stored: &StoredMessage, consumer: &ConsumerName) -> Self {
         let is_unique = stored.is_collected(consumer) && is_literal_subject(&stored.subject);
-        Self { sequence: stored.sequence, own_subject: is_unique.then(|| stored.subject.clone()) }
+        Self {
+            sequence: stored.sequence,
+            time: stored.time,
+            bytes: (stored.headers.len() + stored.body.len()) as u64,
+            own_subject: is_unique.then(|| stored.subject.clone()),
+        }
     }
 
     pub(super) async fn delete(&self, stream: &DeadLetterStream) -> Result<(), NatsError> {
         let DeadLetterStream { client, name, .. } = stream;
-        match &self.own_subject {
-            Some(subject) => client.purge(name, subject, Some(self.sequence + 1)).await.map(drop),
-            None => client.delete_message(name, self.sequence).await.map(drop),
+        if let Some(subject) = &self.own_subject {
+            client.purge(name, subject, Some(self.sequence + 1)).await?;
+        } else if client.get_message(name, self.sequence).await?.is_some_and(|now| now.time == self.time) {
+            client.delete_message(name, self.sequence).await?;
         }
+        Ok(())
     }
 }
 
@@ -39,7 +47,8 @@ pub(super) async fn delete_all(
     claim: &StreamClaim,
     entries: &[StreamEntry],
 ) -> Result<(), BrokerError> {
-    for chunk in entries.chunks(PARALLEL_DELETIONS) {
+    let largest = entries.iter().map(|entry| entry.bytes).max().unwrap_or_default();
+    for chunk in entries.chunks(max_parallel_reads(largest) as usize) {
         claim.check().await?;
         try_join_all(chunk.iter().map(|entry| entry.delete(stream))).await?;
     }

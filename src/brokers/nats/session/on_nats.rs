@@ -93,16 +93,24 @@ async fn recreated_queue_keeps_its_messages_even_if_the_claim_was_checked_before
     assert_eq!(fixture.nats.count(DLQ_STREAM).await, 5);
 }
 
+#[rstest::rstest]
+#[case::declared_again(false)]
+#[case::with_the_same_sequences(true)]
 #[tokio::test(flavor = "multi_thread")]
-async fn late_deletion_of_a_consumers_own_copy_spares_a_queue_that_was_declared_again() {
+async fn late_deletion_of_a_consumers_own_copy_spares_a_recreated_queue(#[case] repeats_sequences: bool) {
     let fixture = NatsFixture::new().await;
     let own_copy = |body: &str| [TestMessage::new("redrive.dlq.ORDERS.billing.failed.orders", body)];
     fixture.nats.publish(&own_copy("replayed")).await;
     let session = new_session(&fixture, "replay");
     let claim = session.take_claim(Duration::ZERO).await.unwrap();
     let entries = deliver(&session, &claim, 1).await;
+    let config = fixture.nats.stream_info(DLQ_STREAM).await["config"].take();
     fixture.nats.delete_stream(DLQ_STREAM).await;
-    fixture.apply_pipeline().await;
+    if repeats_sequences {
+        fixture.nats.create_stream(DLQ_STREAM, config).await;
+    } else {
+        fixture.apply_pipeline().await;
+    }
     fixture.nats.publish(&own_copy("new")).await;
 
     entries[0].delete(&session.setup.stream).await.unwrap();

@@ -122,6 +122,9 @@ fn audited(progress: Option<&ReplayProgress>, reason: ReplayReason) -> (&'static
         Some(_) => {
             ("True", reason, "each message that has moved has a record in the audit stream".to_owned())
         }
+        None if progress.is_none_or(|progress| progress.replayed + progress.quarantined == 0) => {
+            ("Unknown", reason, "no moved message has been reported".to_owned())
+        }
         None => {
             ("Unknown", reason, "not every message that has moved was written to an audit stream".to_owned())
         }
@@ -176,6 +179,14 @@ mod tests {
         assert!(bad.contains(&"Succeeded False Stopped".to_owned()), "{bad:?}");
         assert!(bad.contains(&"Stalled True Stopped".to_owned()), "{bad:?}");
         assert!(bad.contains(&"Suspended False Stopped".to_owned()), "{bad:?}");
+    }
+
+    #[test]
+    fn replay_that_has_moved_nothing_reports_no_missing_audit_records() {
+        for progress in [None, Some(&ReplayProgress::default())] {
+            let (state, _, text) = audited(progress, ReplayReason::ApprovalMismatch);
+            assert_eq!((state, text.as_str()), ("Unknown", "no moved message has been reported"));
+        }
     }
 
     #[test]

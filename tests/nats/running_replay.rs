@@ -1,7 +1,7 @@
 //! A replay in the background, whose output a test follows.
 
 use std::fs;
-use std::process::{Child, Output};
+use std::process::{Child, Command, Output};
 
 use tempfile::NamedTempFile;
 
@@ -37,6 +37,12 @@ impl RunningReplay {
             if text.contains(wanted) { Ok(()) } else { Err(text) }
         })
         .await;
+    }
+
+    pub(crate) fn interrupt(&self) {
+        assert!(
+            Command::new("kill").args(["-INT", &self.child.id().to_string()]).status().unwrap().success()
+        );
     }
 
     pub(crate) async fn finish(mut self) -> Printed {

@@ -195,15 +195,17 @@ async fn drift_that_hides_failures_refuses_a_replay_until_it_is_repaired(
 async fn no_batch_follows_a_change_of_the_consumer(#[case] change: Option<Value>, #[case] reason: &str) {
     let orders = Orders::create_with(json!({"retention": "interest"}), json!({}), json!({})).await;
     let nats = &orders.nats;
-    add_dead_letters(&orders, 100).await;
+    // So many that the replay runs until the test interrupts it.
+    let total = add_dead_letters(&orders, 600).await.len() as u64;
     let count_published =
-        async || nats.stream_info(STREAM).await["state"]["last_seq"].as_u64().unwrap() - 100;
-    let flags = ["--accept-loss=rejection", "--rate=20", "--window=1"];
+        async || nats.stream_info(STREAM).await["state"]["last_seq"].as_u64().unwrap() - total;
+    let wait_for_more_than = async |count: u64| {
+        let has_moved = async || (count_published().await > count).then_some(()).ok_or_else(String::new);
+        eventually("a message moves", has_moved).await;
+    };
+    let flags = ["--accept-loss=rejection", "--rate=10", "--window=1"];
     let replay = RunningReplay::start(&orders, &UNATTENDED, &flags);
-    eventually("a message moves", async || {
-        (count_published().await > 0).then_some(()).ok_or_else(String::new)
-    })
-    .await;
+    wait_for_more_than(0).await;
 
     match change {
         Some(config) => nats.create_consumer(STREAM, CONSUMER, config).await,
@@ -215,6 +217,8 @@ async fn no_batch_follows_a_change_of_the_consumer(#[case] change: Option<Value>
     let published = count_published().await;
     assert!(published <= before + 1, "{before} messages before the change, and {published} in the end");
     nats.create_consumer(STREAM, CONSUMER, json!({})).await;
+    wait_for_more_than(published).await;
+    replay.interrupt();
     replay.finish().await.has("not verified").has("moved messages may be lost");
-    assert_eq!(count_published().await, 100);
+    assert_eq!(count_published().await + orders.count_left() as u64, total);
 }

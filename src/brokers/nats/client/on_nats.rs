@@ -88,6 +88,26 @@ async fn lists_have_all_pages() {
 }
 
 #[tokio::test]
+async fn incomplete_list_is_read_again() {
+    let config = r#"mappings { "$JS.API.STREAM.LIST": "lists" }"#;
+    let nats = Nats::start_with(config, ConnectOptions::new()).await;
+    let mut requests = nats.client.subscribe("lists").await.unwrap();
+    nats.create_stream("S", json!({})).await;
+    let complete = json!({"total": 1, "streams": [nats.stream_info("S").await]});
+    let responder = nats.client.clone();
+    tokio::spawn(async move {
+        for page in [json!({"total": 0, "missing": ["S"]}), complete] {
+            let reply = requests.next().await.unwrap().reply.unwrap();
+            responder.publish(reply, page.to_string().into()).await.unwrap();
+        }
+    });
+
+    let streams = NatsClient::for_test(&nats.url()).list_streams(None).await.unwrap();
+
+    assert_eq!(streams.len(), 1);
+}
+
+#[tokio::test]
 async fn violation_fails_only_the_calls_with_its_subject() {
     let config = r#"authorization { users: [{user: ann, password: hidden, permissions: {
         publish: {allow: ["$JS.API.>", "s.open"]}, subscribe: {allow: ["_INBOX.>", "s.open"]}}}] }"#;

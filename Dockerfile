@@ -9,7 +9,7 @@ RUN case $BUILDARCH-$TARGETARCH in \
 WORKDIR /src
 COPY . .
 ENV CARGO_TARGET_DIR=/target
-RUN program=$(hack/release-binary "$TARGETARCH") && install -D "$program" /out/redrive
+RUN program=$(hack/release-binary "$TARGETARCH" --quick) && install -D "$program" /out/redrive
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt

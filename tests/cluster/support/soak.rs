@@ -219,36 +219,47 @@ async fn consent(pipelines: Api<RetryPipeline>) {
     }
 }
 
+async fn check_markers(world: &World) -> Result<(), String> {
+    let bindings = world.broker.bindings(&world.vhost).await;
+    let mut objects = world.broker.names("queues", &world.vhost).await;
+    let inventory = world.get("orders").await.status.unwrap_or_default().inventory;
+    let exchanges = world.broker.names("exchanges", &world.vhost).await;
+    objects.extend(
+        exchanges.into_iter().filter(|name| inventory.iter().any(|entry| entry.names.contains(name))),
+    );
+    let has_marker = |name: &String| {
+        let marker = format!("binding redrive.owner -> {name} [");
+        bindings.iter().any(|binding| binding.starts_with(&marker))
+    };
+    let is_marked = objects.iter().any(|name| name == SOURCE) && objects.iter().all(has_marker);
+    if is_marked {
+        Ok(())
+    } else {
+        Err(format!("{}\n{}", describe(&world.get("orders").await), bindings.join("\n")))
+    }
+}
+
+/// Without a marker and without a status, a queue has no known owner: a new pipeline would report a conflict until it
+/// may adopt the queue. A running operator could declare one right after the check.
+async fn stop_with_all_markers(world: &mut World) {
+    loop {
+        eventually("the ownership markers exist", async || check_markers(world).await).await;
+        world.stop().await;
+        if check_markers(world).await.is_ok() {
+            return;
+        }
+        world.start();
+    }
+}
+
 async fn take(world: &mut World, step: Step) {
     match step {
         Step::Edit(number) => drop(world.edit("orders", edits()[number].clone()).await),
         Step::DeleteAndCreate => {
             let spec = world.get("orders").await.spec;
-            // Without ownership markers and without a status, the queues have no known owner: the new pipeline would
-            // report a conflict until it may adopt them.
-            eventually("the ownership markers exist", async || {
-                let bindings = world.broker.bindings(&world.vhost).await;
-                let mut objects = world.broker.names("queues", &world.vhost).await;
-                let inventory = world.get("orders").await.status.unwrap_or_default().inventory;
-                let exchanges = world.broker.names("exchanges", &world.vhost).await;
-                objects.extend(
-                    exchanges
-                        .into_iter()
-                        .filter(|name| inventory.iter().any(|entry| entry.names.contains(name))),
-                );
-                let has_marker = |name: &String| {
-                    let marker = format!("binding redrive.owner -> {name} [");
-                    bindings.iter().any(|binding| binding.starts_with(&marker))
-                };
-                let is_marked = objects.iter().any(|name| name == SOURCE) && objects.iter().all(has_marker);
-                if is_marked {
-                    Ok(())
-                } else {
-                    Err(format!("{}\n{}", describe(&world.get("orders").await), bindings.join("\n")))
-                }
-            })
-            .await;
+            stop_with_all_markers(world).await;
             world.delete("orders").await;
+            world.start();
             world.until_gone("orders").await;
             let mut manifest = world.manifest("orders", json!({}));
             manifest["spec"] = json!(spec);

@@ -19,7 +19,7 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: rustup toolchain install
-      - run: hack/lib/install-packages umoci=umoci skopeo=skopeo
+      - run: hack/lib/install-packages umoci=umoci skopeo=skopeo zstd=zstd
       - run: .ci/run
       - if: failure()
         uses: actions/upload-artifact@v4

@@ -134,12 +134,12 @@ pub(crate) fn nats_headers(input: &[u8]) {
         assert_eq!(NatsHeaders::parse(&headers.to_block()), Ok(headers));
     }
     let name = ConsumerName::new("ORDERS", "billing").expect("a name");
-    for writer in ["restored", "failed.orders"] {
+    for writer in ["restored.1", "failed.1.on.orders"] {
         let subject = format!("redrive.dlq.ORDERS.billing.{writer}");
         let message = StoredMessage { subject, headers: input.to_vec(), ..StoredMessage::default() }
             .into_message(&name);
         check_dead_letter(&message);
-        if let Ok(copy) = NewStreamMessage::restored(&name, &message.properties, Vec::new(), usize::MAX) {
+        if let Ok(copy) = NewStreamMessage::restored(&name, 1, &message.properties, Vec::new(), usize::MAX) {
             assert_eq!(copy.into_stored(0, NatsTime(0)).into_message(&name), message);
         }
         if let Ok(replayed) =

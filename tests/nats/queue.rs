@@ -60,9 +60,9 @@ async fn replay_that_may_not_claim_or_delete_publishes_nothing(#[case] denied: &
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn replay_keeps_the_other_copies_on_the_same_subject() {
+async fn replay_keeps_the_other_copies_with_the_same_id() {
     let orders = Orders::create().await;
-    let to_copy = |body| TestMessage::new("redrive.dlq.ORDERS.billing.failed.orders.created", body);
+    let to_copy = |body| TestMessage::new("redrive.dlq.ORDERS.billing.failed.1.on.orders.created", body);
     orders.nats.publish(&[r#"{"n":1}"#, r#"{"n":2}"#, r#"{"n":3}"#].map(to_copy)).await;
 
     orders.replay(&["--expression", "body.n == 2"]).succeeds();

@@ -2,6 +2,8 @@
 
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used, reason = "each test binary uses its own part")]
 
+#[path = "nats/backup.rs"]
+mod backup;
 #[path = "nats/consumer.rs"]
 mod consumer;
 #[path = "nats/message.rs"]

@@ -28,13 +28,23 @@ impl NatsWriter {
         Ok(Self { state: info.state, max_bytes, user: stream.client.endpoint().user(), stream })
     }
 
-    fn prepare(&self, message: &AppendedMessage) -> Result<NewStreamMessage, ContentRefusal> {
+    fn prepare(
+        &self,
+        message: &AppendedMessage,
+        random_id: u128,
+    ) -> Result<NewStreamMessage, ContentRefusal> {
         let AppendedMessage { properties, body } = message;
-        Ok(NewStreamMessage::restored(&self.stream.consumer, properties, body.clone(), self.max_bytes)?)
+        Ok(NewStreamMessage::restored(
+            &self.stream.consumer,
+            random_id,
+            properties,
+            body.clone(),
+            self.max_bytes,
+        )?)
     }
 
     async fn start_publish(&self, message: &AppendedMessage) -> Result<PendingAck, QueueWriteError> {
-        let message = self.prepare(message)?;
+        let message = self.prepare(message, random_id().map_err(BrokerError::from)?)?;
         Ok(self.stream.client.start_publish(&message).await.map_err(BrokerError::from)?)
     }
 
@@ -45,6 +55,13 @@ impl NatsWriter {
         }
         Ok(())
     }
+}
+
+fn random_id() -> Result<u128, NatsError> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes)
+        .map_err(|error| NatsErrorKind::Invalid.because("choose a random subject", &error.to_string()))?;
+    Ok(u128::from_le_bytes(bytes))
 }
 
 fn to_failure(error: NatsError) -> FailedWrite {
@@ -59,7 +76,7 @@ impl QueueWriter for NatsWriter {
     }
 
     fn check_content(&self, message: &AppendedMessage) -> Result<Option<&'static str>, ContentRefusal> {
-        self.prepare(message).map(|_| None)
+        self.prepare(message, 0).map(|_| None)
     }
 
     fn warning(&self, exported: &Message) -> Option<&'static str> {

@@ -1,14 +1,6 @@
 //! The messages of the dead-letter stream, and their conversion to [`Message`].
 //!
-//! The subject after `redrive.dlq.STREAM.CONSUMER.` tells the writer:
-//!
-//! | subject | writer |
-//! |---|---|
-//! | `collected.SEQUENCE.NANOSECONDS` | the collector |
-//! | `restored` | a restore |
-//! | `failed.SUBJECT` | the consumer |
-//!
-//! Redrive's record of the failure is read only on the first two subjects. There, a producer's headers that begin with
+//! Redrive's record of the failure is read only on its own subjects. There, a producer's headers that begin with
 //! `Redrive-` or `Nats-` are renamed, so they can neither forge the record nor instruct the server.
 
 use std::borrow::Cow;
@@ -17,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::advisory::{Advisory, AdvisoryKind};
+use super::dead_letter_subject::DeadLetterAuthor;
 use super::headers::{NatsHeaders, PublishRefusal, is_server_header, line_overhead};
 use super::names::ConsumerName;
 use super::stored::{NewStreamMessage, StoredMessage};
@@ -36,10 +29,6 @@ pub(super) const MESSAGE_ID: &str = "Nats-Msg-Id";
 pub(super) const REPLAY_ID_PREFIX: &str = "redrive-";
 /// On a replayed message: the producer's [`MESSAGE_ID`].
 pub(super) const ORIGIN_MESSAGE_ID: &str = "x-redrive-origin-message-id";
-
-const COLLECTED: &str = "collected.";
-const RESTORED: &str = "restored";
-const OWN_COPY: &str = "failed.";
 
 /// A [`StoredFailure`] as JSON.
 const FAILURE_HEADER: &str = "Redrive-Failure";
@@ -78,6 +67,7 @@ impl NewStreamMessage {
         for (name, value) in NatsHeaders::parse(&original.headers)?.iter() {
             headers.push(&to_stored_name(name), value)?;
         }
+        let subject = name.collected_subject(&original);
         let failure = StoredFailure {
             subject: original.subject,
             failed_at: advisory.time,
@@ -86,8 +76,6 @@ impl NewStreamMessage {
             published_at: Some(original.time),
             deliveries: Some(advisory.deliveries).filter(|count| *count > 0),
         };
-        let subject =
-            format!("{}{COLLECTED}{}.{}", name.dead_letter_prefix(), original.sequence, original.time.0);
         Self { subject, headers, body: original.body }.with_failure(
             &failure,
             advisory.reason.as_deref(),
@@ -95,9 +83,10 @@ impl NewStreamMessage {
         )
     }
 
-    /// A dead letter that is appended again. It has no id, so the stream never drops it as a duplicate.
+    /// A dead letter that is appended again. It has no [`MESSAGE_ID`], so the stream never drops it as a duplicate.
     pub(crate) fn restored(
         name: &ConsumerName,
+        random_id: u128,
         properties: &Properties,
         body: Vec<u8>,
         max_bytes: usize,
@@ -119,7 +108,7 @@ impl NewStreamMessage {
             published_at: view.published_at,
             deliveries: view.deliveries,
         };
-        Self { subject: name.dead_letter_prefix() + RESTORED, headers, body }
+        Self { subject: name.restored_subject(random_id), headers, body }
             .with_failure(&failure, reason, max_bytes)
     }
 
@@ -179,23 +168,20 @@ fn to_original_name(stored: &str) -> Option<String> {
 }
 
 impl StoredMessage {
-    /// Whether it is the collector's copy, which shares its subject with no other message.
-    pub(crate) fn is_collected(&self, name: &ConsumerName) -> bool {
-        self.subject.starts_with(&(name.dead_letter_prefix() + COLLECTED))
-    }
-
     /// Reads a message of the dead-letter stream of `name`.
     pub(crate) fn into_message(self, name: &ConsumerName) -> Message {
-        let writer = self.subject.strip_prefix(&name.dead_letter_prefix()).unwrap_or_default();
-        let is_by_redrive = writer.starts_with(COLLECTED) || writer == RESTORED;
+        let author = name.find_author(&self.subject);
         let parsed = NatsHeaders::parse(&self.headers).ok();
-        let recorded = parsed.as_ref().filter(|_| is_by_redrive).and_then(read_record);
+        let recorded = parsed.as_ref().filter(|_| author == DeadLetterAuthor::Redrive).and_then(read_record);
         let (failure, headers) = recorded.unwrap_or_else(|| {
             let headers = match parsed {
                 Some(headers) => to_table(&headers, |name| Some(name.to_owned())),
                 None => [(UNREADABLE_BLOCK.to_owned(), HeaderValue::Text(self.headers))].into(),
             };
-            let subject = writer.strip_prefix(OWN_COPY).unwrap_or_default().to_owned();
+            let subject = match author {
+                DeadLetterAuthor::Consumer { subject, .. } => subject.to_owned(),
+                DeadLetterAuthor::Redrive | DeadLetterAuthor::Unknown => String::new(),
+            };
             (StoredFailure { subject, failed_at: self.time, ..StoredFailure::default() }, headers)
         });
         let view = NatsView {

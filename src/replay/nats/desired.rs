@@ -104,7 +104,7 @@ impl DesiredStreams<'_> {
                 config.max_msgs = LEDGER_ENTRIES.into();
             }
             StreamRole::DeadLetters => {
-                config.subjects = vec![self.name.dead_letter_subjects()];
+                config.subjects = self.name.dead_letter_subjects();
                 config.duplicate_window = config.duplicate_window.max(to_nanos(DUPLICATE_WINDOW));
                 match self.replay_subject {
                     Some(subject) => {
@@ -128,7 +128,7 @@ impl DesiredStreams<'_> {
         if let Some(placement) = self.source.config.other.get("placement") {
             config.other.insert("placement".to_owned(), placement.clone());
         }
-        // Replays delete by sequence, so a recreated DLQ must begin above all sequences of its predecessor.
+        // A consumer's copy with a reused id is deleted by its sequence, which a recreated DLQ must not repeat.
         if role == StreamRole::DeadLetters {
             config.other.insert("first_seq".to_owned(), json!(self.source.ts.micros()));
         }

@@ -25,6 +25,8 @@ pub(crate) struct CollectorEntry {
     pub(crate) unacknowledged: Vec<u64>,
     /// Identifies the consumer to which `unacknowledged` refers.
     pub(crate) consumer_created: NatsTime,
+    /// When the originals were read, by the clock of their stream.
+    pub(crate) read_at: NatsTime,
 }
 
 /// The last handled message of the advisory stream.
@@ -33,6 +35,7 @@ pub(crate) struct CollectorEntry {
 pub(crate) struct AdvisoryCursor {
     pub(crate) stream_created: NatsTime,
     pub(crate) sequence: u64,
+    pub(crate) stored_at: NatsTime,
     /// For each kind of advisory that comes from another stream: its last sequence there, and the latest time.
     sourced: BTreeMap<String, (u64, NatsTime)>,
 }
@@ -219,14 +222,18 @@ impl HandledFailures {
         self.0.insert(self.0.partition_point(|earlier| *earlier < failure), failure);
     }
 
-    /// One message can cause several advisories, for example if a slow handler terminates it after its last delivery.
-    pub(crate) fn contains(&self, advisory: &Advisory, source: SourceIdentity) -> bool {
+    /// The time of the latest advisory with the same sequence. One message can cause several advisories, for example
+    /// if a slow handler terminates it after its last delivery.
+    pub(crate) fn find_latest(&self, advisory: &Advisory, source: SourceIdentity) -> Option<NatsTime> {
         if self.0.last().is_none_or(|(highest, _)| *highest < advisory.sequence) {
-            return false;
+            return None;
         }
         let start = self.0.partition_point(|(sequence, _)| *sequence < advisory.sequence);
-        let mut failures = self.0[start..].iter().take_while(|(sequence, _)| *sequence == advisory.sequence);
-        failures.any(|(_, time)| source.is_same_consumer(NatsTime(*time), advisory.time))
+        let failures = self.0[start..].iter().take_while(|(sequence, _)| *sequence == advisory.sequence);
+        failures
+            .map(|(_, time)| NatsTime(*time))
+            .filter(|time| source.is_same_consumer(*time, advisory.time))
+            .max()
     }
 }
 

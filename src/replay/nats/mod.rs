@@ -5,6 +5,7 @@
 
 mod advisory;
 mod dead_letter;
+mod dead_letter_subject;
 pub(crate) mod desired;
 mod headers;
 pub(crate) mod ledger;
@@ -21,6 +22,7 @@ mod view;
 pub(crate) use self::advisory::{Advisory, AdvisoryKind};
 pub(crate) use self::dead_letter::TERM_REASON;
 pub(super) use self::dead_letter::to_message;
+pub(crate) use self::dead_letter_subject::DeadLetterAuthor;
 pub(crate) use self::headers::{NatsHeaders, PublishRefusal};
 pub(crate) use self::names::{ConsumerName, check_name};
 pub(crate) use self::replayed::replayed_size;

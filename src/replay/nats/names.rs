@@ -103,14 +103,6 @@ impl ConsumerName {
         format!("redrive.{role}.{}.{}", self.stream, self.consumer)
     }
 
-    pub(super) fn dead_letter_prefix(&self) -> String {
-        self.own_subject("dlq") + "."
-    }
-
-    pub(crate) fn dead_letter_subjects(&self) -> String {
-        self.dead_letter_prefix() + ">"
-    }
-
     pub(crate) fn advisory_subjects(&self) -> [String; 2] {
         ["MAX_DELIVERIES", "MSG_TERMINATED"]
             .map(|kind| format!("$JS.EVENT.ADVISORY.CONSUMER.{kind}.{}.{}", self.stream, self.consumer))

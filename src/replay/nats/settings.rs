@@ -69,6 +69,10 @@ impl StreamConfig {
     pub(crate) fn captures(&self, subject: &str) -> bool {
         self.subjects.iter().any(|filter| subject_matches(filter, subject))
     }
+
+    pub(crate) fn captures_all(&self, subjects: &[String]) -> bool {
+        subjects.iter().all(|subject| self.captures(subject))
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -64,7 +64,7 @@ fn terminate(failed: NewStreamMessage, reason: &str) -> Message {
 }
 
 fn own_copy(failed: NewStreamMessage, time: NatsTime) -> Message {
-    let subject = format!("redrive.dlq.ORDERS.billing.failed.{}", failed.subject);
+    let subject = format!("redrive.dlq.ORDERS.billing.failed.1.on.{}", failed.subject);
     read(NewStreamMessage { subject, ..failed }, time)
 }
 
@@ -117,7 +117,7 @@ fn export(message: &Message, headers: Option<Vec<String>>) -> String {
 fn restore(message: &Message) -> NewStreamMessage {
     let parsed = ExportReader::new(1, false).read_line(export(message, None).as_bytes()).unwrap().message;
     let properties = relocate::restore(&parsed, "ORDERS/billing", "user");
-    NewStreamMessage::restored(&billing(), &properties, parsed.body, MAX_BYTES).unwrap()
+    NewStreamMessage::restored(&billing(), 1, &properties, parsed.body, MAX_BYTES).unwrap()
 }
 
 fn summary(message: &Message) -> String {
@@ -302,7 +302,7 @@ fn message_without_room_for_the_added_headers_stays() {
 #[case(b"NATS/1.0\r\n: 1\r\n\r\n")]
 #[case(b"NATS/1.0 503\r\n\r\n")]
 fn message_with_an_unreadable_block_is_neither_copied_nor_replayed(#[case] block: &[u8]) {
-    let subject = "redrive.dlq.ORDERS.billing.failed.orders.created".to_owned();
+    let subject = "redrive.dlq.ORDERS.billing.failed.1.on.orders.created".to_owned();
     let stored = StoredMessage { subject, headers: block.to_vec(), ..StoredMessage::default() };
     let advisory = Advisory::parse(EXHAUSTED).unwrap();
     let copy = NewStreamMessage::collected(&billing(), stored.clone(), &advisory, MAX_BYTES);

@@ -155,7 +155,7 @@ pub(crate) fn collection_problem(
             || advisories.sources.iter().any(|source| source.filter_subject == *subject)
     };
     let streams = [
-        (dead_letters, dead_letters.captures(&name.dead_letter_subjects())),
+        (dead_letters, dead_letters.captures_all(&name.dead_letter_subjects())),
         (advisories, name.advisory_subjects().iter().all(is_captured)),
     ];
     let (changed, _) =

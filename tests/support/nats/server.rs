@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::net::Ipv4Addr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::sync::{LazyLock, Mutex};
 
@@ -79,6 +79,18 @@ impl Server {
 
     pub fn log(&self) -> String {
         String::from_utf8_lossy(&std::fs::read(self.directory.path().join(LOG_FILE)).unwrap()).into_owned()
+    }
+
+    pub(super) fn stream_directory(&self, stream: &str) -> PathBuf {
+        self.directory.path().join("jetstream/$G/streams").join(stream)
+    }
+
+    /// Lets the server write its state first.
+    pub(super) fn stop(&self) {
+        let mut process = self.process.lock().unwrap();
+        let signal = format!("quit={}", process.id());
+        assert!(Command::new(&*BINARY).args(["--signal", &signal]).status().unwrap().success());
+        process.wait().unwrap();
     }
 
     pub fn kill(&self) {

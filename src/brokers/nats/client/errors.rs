@@ -45,7 +45,7 @@ impl NatsErrorKind {
         NatsError { kind: self, error }
     }
 
-    pub(super) fn because(self, action: &str, reason: &str) -> NatsError {
+    pub(in crate::brokers::nats) fn because(self, action: &str, reason: &str) -> NatsError {
         self.with_status(action, NO_STATUS, reason)
     }
 

@@ -7,7 +7,7 @@ use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 use crate::replay::nats::desired::StreamRole;
 use crate::replay::nats::ledger::{AdvisoryCursor, HandledFailures};
-use crate::replay::nats::{Advisory, NatsHeaders, StoredMessage};
+use crate::replay::nats::{Advisory, NatsHeaders, NatsTime, StoredMessage};
 
 /// Limits the advisories of a batch, and the copies that wait for a confirmation.
 pub(super) const MAX_HELD_BYTES: usize = 2 << 20;
@@ -22,8 +22,21 @@ pub(super) fn parallel_reads(max_payload: usize) -> usize {
     (MAX_REQUESTED_BYTES / max_payload.max(1)).clamp(1, MAX_PARALLEL_READS)
 }
 
+pub(super) struct ReportedFailure {
+    pub(super) advisory: Advisory,
+    /// The time of an earlier advisory with the same sequence.
+    earlier_report: Option<NatsTime>,
+}
+
+impl ReportedFailure {
+    /// A message that is newer than the earlier advisory is another one: its stream has returned from a backup.
+    pub(super) fn is_repeat(&self, original: Option<&StoredMessage>) -> bool {
+        self.earlier_report.is_some_and(|earlier| original.is_none_or(|original| original.time <= earlier))
+    }
+}
+
 pub(super) struct AdvisoryBatch {
-    pub(super) failures: Vec<Advisory>,
+    pub(super) failures: Vec<ReportedFailure>,
     pub(super) end: AdvisoryCursor,
     /// Whether an advisory was deleted or is unreadable.
     pub(super) has_gap: bool,
@@ -56,6 +69,7 @@ impl AdvisoryBatch {
                 batch.has_gap = true;
                 continue;
             };
+            batch.end.stored_at = message.time;
             bytes += message.body.len();
             let sourced = source_sequence(&message);
             for line in message.body.split(|byte| *byte == b'\n') {
@@ -63,13 +77,15 @@ impl AdvisoryBatch {
                     batch.has_gap = true;
                     continue;
                 };
+                let earlier_report = included
+                    .find_latest(&advisory, source)
+                    .or_else(|| history.find_latest(&advisory, source));
                 if advisory.is_of(streams.name)
                     && sourced.is_none_or(|sequence| batch.end.advance_source(&advisory, sequence))
-                    && !included.contains(&advisory, source)
-                    && !history.contains(&advisory, source)
+                    && earlier_report.is_none_or(|earlier| earlier < advisory.time)
                 {
                     included.insert(&advisory);
-                    batch.failures.push(advisory);
+                    batch.failures.push(ReportedFailure { advisory, earlier_report });
                 }
             }
         }

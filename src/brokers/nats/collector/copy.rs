@@ -5,7 +5,7 @@ use std::time::Instant;
 use futures::future::join_all;
 use futures::{StreamExt, TryStreamExt};
 
-use super::batch::{MAX_HELD_BYTES, parallel_reads};
+use super::batch::{MAX_HELD_BYTES, ReportedFailure, parallel_reads};
 use super::recent::{RecentLookup, RecentMessages};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::client::{NatsError, NatsErrorKind, PendingAck};
@@ -40,6 +40,8 @@ enum FetchedOriginal {
     NoCopy(CollectionOutcome),
     /// The stream of recent messages may still receive it.
     Late,
+    /// An earlier advisory has reported the same message.
+    Repeat,
 }
 
 pub(super) struct BatchCopier<'a> {
@@ -69,34 +71,36 @@ impl<'a> BatchCopier<'a> {
     /// record all copies of a killed collector.
     pub(super) async fn copy(
         &self,
-        failures: &[Advisory],
+        failures: &[ReportedFailure],
         entry: &mut CollectorEntry,
     ) -> Result<(), BatchInterruption> {
-        let reads = failures.iter().map(|advisory| self.fetch(advisory));
+        let reads = failures.iter().map(|failure| self.fetch(failure));
         let mut originals = futures::stream::iter(reads).buffered(parallel_reads(self.max_payload)).boxed();
-        let mut advisories = failures.iter();
+        let mut remaining = failures.iter();
         let mut result = Ok(());
-        while advisories.len() > 0 && !matches!(result, Err(BatchInterruption::Failed(_))) {
+        while remaining.len() > 0 && !matches!(result, Err(BatchInterruption::Failed(_))) {
             let mut fetched = Vec::new();
             let mut bytes = 0;
             while bytes < MAX_HELD_BYTES
-                && let Some((advisory, original)) = advisories.next().zip(originals.try_next().await?)
+                && let Some((failure, original)) = remaining.next().zip(originals.try_next().await?)
             {
                 if let FetchedOriginal::Copy(copy) = &original {
                     bytes += copy.size();
                 }
-                fetched.push((advisory, original));
+                fetched.push((&failure.advisory, original));
             }
             let (stream, consumer) = self.streams.read_source().await?;
             if SourceIdentity::of(stream.as_ref(), consumer.as_ref()) != self.snapshot.identity() {
                 return Err(BatchInterruption::Retry);
             }
+            entry.read_at = stream.map(|stream| stream.ts).unwrap_or_default();
             result = self.store(fetched, entry).await.and(result);
         }
         result
     }
 
-    async fn fetch(&self, advisory: &Advisory) -> Result<FetchedOriginal, NatsError> {
+    async fn fetch(&self, failure: &ReportedFailure) -> Result<FetchedOriginal, NatsError> {
+        let advisory = &failure.advisory;
         let PipelineStreams { client, name, .. } = self.streams;
         let source = self.snapshot.identity();
         let stored = match self.snapshot.source {
@@ -105,6 +109,7 @@ impl<'a> BatchCopier<'a> {
         };
         let mut original = stored.filter(|message| source.is_failed_message(advisory, message.time));
         if self.snapshot.is_work_queue()
+            && !failure.is_repeat(original.as_ref())
             && advisory.kind == AdvisoryKind::Exhausted
             && source.is_current_stream(advisory.time)
             && !source.is_current_consumer(advisory.time)
@@ -120,6 +125,9 @@ impl<'a> BatchCopier<'a> {
                 RecentLookup::Late => return Ok(FetchedOriginal::Late),
                 RecentLookup::Missing => {}
             }
+        }
+        if failure.is_repeat(original.as_ref()) {
+            return Ok(FetchedOriginal::Repeat);
         }
         Ok(match original {
             Some(original) => NewStreamMessage::collected(name, original, advisory, self.max_payload)
@@ -151,6 +159,7 @@ impl<'a> BatchCopier<'a> {
         let mut confirmations = Vec::new();
         for (advisory, original) in fetched {
             match original {
+                FetchedOriginal::Repeat => {}
                 FetchedOriginal::NoCopy(outcome) => entry.record(advisory, outcome, source),
                 FetchedOriginal::Copy(copy) if Instant::now() < self.deadline => {
                     match self.streams.writer()?.start_publish(&copy).await {

@@ -41,7 +41,7 @@ impl FailureHistory {
         Ok(())
     }
 
-    pub(super) fn contains(&self, advisory: &Advisory, source: SourceIdentity) -> bool {
-        self.entries.iter().any(|handled| handled.contains(advisory, source))
+    pub(super) fn find_latest(&self, advisory: &Advisory, source: SourceIdentity) -> Option<NatsTime> {
+        self.entries.iter().find_map(|handled| handled.find_latest(advisory, source))
     }
 }

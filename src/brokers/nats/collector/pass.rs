@@ -52,6 +52,8 @@ impl CollectorPass {
         let end = snapshot.marked(StreamRole::Advisories)?.state.last_seq;
         let mut progressed = Instant::now();
         let mut is_full = false;
+        let inherited = snapshot.last_entry.clone();
+        let replaced = find_replaced_originals(streams, snapshot).await?;
         while progressed.elapsed() < STALL_TIMEOUT {
             snapshot.marked(StreamRole::DeadLetters)?;
             let entries = snapshot.marked(StreamRole::Ledger)?.state.last_seq;
@@ -63,7 +65,8 @@ impl CollectorPass {
                     .purge(&advisories.config.name, ">", Some(entry.cursor.sequence + 1))
                     .await?;
             }
-            acknowledge_originals(streams, &snapshot.last_entry).await?;
+            let spared = if snapshot.last_entry == inherited { &replaced[..] } else { &[] };
+            acknowledge_originals(streams, &snapshot.last_entry, spared).await?;
 
             let is_drained = entry.cursor.sequence >= end.min(advisories.state.last_seq);
             let blocker = if is_drained { None } else { find_blocker(streams.name, snapshot, is_full) };
@@ -130,7 +133,7 @@ fn find_blocker(name: &ConsumerName, snapshot: &StreamsSnapshot, is_full: bool) 
 pub(super) fn check_drift(name: &ConsumerName, snapshot: &StreamsSnapshot) -> Option<PreflightFinding> {
     let config = &snapshot.marked(StreamRole::DeadLetters).ok()?.config;
     let mut settings = lossy_settings(config);
-    if !config.subjects.contains(&name.dead_letter_subjects()) {
+    if !config.captures_all(&name.dead_letter_subjects()) {
         settings.push("subjects".to_owned());
     }
     (!settings.is_empty()).then(|| {
@@ -143,12 +146,34 @@ pub(super) fn check_drift(name: &ConsumerName, snapshot: &StreamsSnapshot) -> Op
     })
 }
 
+/// The entry of an interrupted pass can be of any age. Meanwhile, the stream may have returned from a backup, and
+/// have given the sequences of the originals to healthy messages.
+async fn find_replaced_originals(
+    streams: PipelineStreams<'_>,
+    snapshot: &StreamsSnapshot,
+) -> Result<Vec<u64>, BrokerError> {
+    let entry = &snapshot.last_entry;
+    let mut replaced = Vec::new();
+    if snapshot.source.is_none() {
+        return Ok(replaced);
+    }
+    for &sequence in &entry.unacknowledged {
+        let stored = streams.client.get_message(streams.name.stream(), sequence).await?;
+        if stored.is_some_and(|stored| stored.time > entry.read_at) {
+            replaced.push(sequence);
+        }
+    }
+    Ok(replaced)
+}
+
 /// An acknowledgement names only a sequence, which is a healthy message for a recreated consumer.
 async fn acknowledge_originals(
     streams: PipelineStreams<'_>,
     entry: &CollectorEntry,
+    spared: &[u64],
 ) -> Result<(), BrokerError> {
     let mut sequences = entry.unacknowledged.clone();
+    sequences.retain(|sequence| !spared.contains(sequence));
     let mut patience = FIRST_ACK_TIMEOUT;
     while !sequences.is_empty()
         && let Some(consumer) = streams.read_consumer().await?

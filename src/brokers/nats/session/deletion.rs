@@ -1,8 +1,7 @@
 //! Deletes moved messages from the dead-letter queue.
 //!
-//! The server has no conditional delete, so a stream that Redrive declares again never repeats a sequence. One that is
-//! restored from a backup can, and may even contain the claim. A collected message is therefore purged by its unique
-//! subject, and any other is deleted only if its sequence still has the same time.
+//! The server has no conditional delete, and a stream that returns from a backup gives its sequences to other messages.
+//! A message is therefore purged by its unique subject, which is safe however late the request arrives.
 
 use futures::future::try_join_all;
 
@@ -11,34 +10,51 @@ use crate::brokers::nats::claim::StreamClaim;
 use crate::brokers::nats::client::NatsError;
 use crate::brokers::nats::dead_letters::DeadLetterStream;
 use crate::brokers::nats::reader::max_parallel_reads;
-use crate::replay::nats::{ConsumerName, NatsTime, StoredMessage, is_literal_subject};
+use crate::replay::nats::{DeadLetterAuthor, NatsTime, StoredMessage};
 
 pub(super) struct StreamEntry {
     pub(super) sequence: u64,
     time: NatsTime,
     bytes: u64,
-    own_subject: Option<String>,
+    subject: String,
 }
 
 impl StreamEntry {
-    pub(super) fn of(stored: &StoredMessage, consumer: &ConsumerName) -> Self {
-        let is_unique = stored.is_collected(consumer) && is_literal_subject(&stored.subject);
+    pub(super) fn of(stored: &StoredMessage) -> Self {
         Self {
             sequence: stored.sequence,
             time: stored.time,
             bytes: (stored.headers.len() + stored.body.len()) as u64,
-            own_subject: is_unique.then(|| stored.subject.clone()),
+            subject: stored.subject.clone(),
         }
     }
 
     pub(super) async fn delete(&self, stream: &DeadLetterStream) -> Result<(), NatsError> {
         let DeadLetterStream { client, name, .. } = stream;
-        if let Some(subject) = &self.own_subject {
-            client.purge(name, subject, Some(self.sequence + 1)).await?;
-        } else if client.get_message(name, self.sequence).await?.is_some_and(|now| now.time == self.time) {
+        if let Some(filter) = self.find_filter(stream).await? {
+            client.purge(name, &filter, Some(self.sequence + 1)).await?;
+        } else if client.get_message(name, self.sequence).await?.is_some_and(|stored| self.is(&stored)) {
             client.delete_message(name, self.sequence).await?;
         }
         Ok(())
+    }
+
+    /// A filter that matches no earlier message. A copy has none if its consumer has reused an id.
+    async fn find_filter(&self, stream: &DeadLetterStream) -> Result<Option<String>, NatsError> {
+        let DeadLetterStream { client, name, consumer, .. } = stream;
+        match consumer.find_author(&self.subject) {
+            DeadLetterAuthor::Redrive => Ok(Some(self.subject.clone())),
+            DeadLetterAuthor::Consumer { id, .. } => {
+                let Some(filter) = consumer.own_copy_filter(id) else { return Ok(None) };
+                let first = client.next_message(name, 1, &filter).await?;
+                Ok(first.is_some_and(|first| self.is(&first)).then_some(filter))
+            }
+            DeadLetterAuthor::Unknown => Ok(None),
+        }
+    }
+
+    fn is(&self, stored: &StoredMessage) -> bool {
+        stored.sequence == self.sequence && stored.time == self.time
     }
 }
 

@@ -130,7 +130,7 @@ impl DeadLetterLog for NatsSession {
             let deliver = |stored: StoredMessage| {
                 delivered.on_delivered(stored.sequence);
                 let consumer = &self.setup.stream.consumer;
-                (StreamEntry::of(&stored, consumer), stored.into_message(consumer))
+                (StreamEntry::of(&stored), stored.into_message(consumer))
             };
             Ok(batch.into_iter().map(deliver).collect())
         })

@@ -1,8 +1,11 @@
 //! Claims, counts and deletions on a real server.
 
+use futures::{FutureExt, StreamExt};
 use serde_json::json;
 
 use super::*;
+use crate::brokers::interface::{AppendedMessage, QueueWriter};
+use crate::brokers::nats::writer::NatsWriter;
 use crate::internal_tests::harness::{BrokerFixture, NatsFixture, orders};
 use crate::internal_tests::nats::{NatsTrio, TestMessage};
 
@@ -97,9 +100,9 @@ async fn recreated_queue_keeps_its_messages_even_if_the_claim_was_checked_before
 #[case::declared_again(false)]
 #[case::with_the_same_sequences(true)]
 #[tokio::test(flavor = "multi_thread")]
-async fn late_deletion_of_a_consumers_own_copy_spares_a_recreated_queue(#[case] repeats_sequences: bool) {
+async fn late_deletion_of_a_copy_with_a_reused_id_spares_a_recreated_queue(#[case] repeats_sequences: bool) {
     let fixture = NatsFixture::new().await;
-    let own_copy = |body: &str| [TestMessage::new("redrive.dlq.ORDERS.billing.failed.orders", body)];
+    let own_copy = |body: &str| [TestMessage::new("redrive.dlq.ORDERS.billing.failed.1.on.orders", body)];
     fixture.nats.publish(&own_copy("replayed")).await;
     let session = new_session(&fixture, "replay");
     let claim = session.take_claim(Duration::ZERO).await.unwrap();
@@ -116,6 +119,52 @@ async fn late_deletion_of_a_consumers_own_copy_spares_a_recreated_queue(#[case] 
     entries[0].delete(&session.setup.stream).await.unwrap();
 
     assert_eq!(fixture.nats.count(DLQ_STREAM).await, 1);
+}
+
+async fn add_dead_letter(fixture: &NatsFixture, writer: &str, id: &str) {
+    let subject = format!("redrive.dlq.ORDERS.billing.failed.{id}.on.orders");
+    if writer == "consumer" {
+        fixture.nats.publish(&[TestMessage::new(&subject, "body")]).await;
+        return;
+    }
+    let stream = new_session(fixture, "restore").setup.stream.clone();
+    let exported = StoredMessage { subject, ..Default::default() }.into_message(&stream.consumer);
+    let batch = [AppendedMessage { properties: exported.properties, body: exported.body }];
+    NatsWriter::open(stream).await.unwrap().append(&batch).await;
+}
+
+#[rstest::rstest]
+#[tokio::test(flavor = "multi_thread")]
+async fn delayed_requests_of_a_deletion_spare_a_queue_from_a_backup(
+    #[values("consumer", "restore")] writer: &str,
+) {
+    let fixture = NatsFixture::new().await;
+    let backup = fixture.nats.back_up(DLQ_STREAM).await;
+    add_dead_letter(&fixture, writer, "first").await;
+    let session = new_session(&fixture, "replay");
+    let claim = session.take_claim(Duration::ZERO).await.unwrap();
+    let entries = deliver(&session, &claim, 1).await;
+    let mut requests = fixture.nats.client.subscribe("$JS.API.STREAM.>").await.unwrap();
+    assert_eq!(fixture.nats.count(DLQ_STREAM).await, 1);
+    session.settle(&claim, entries).await.unwrap();
+    assert_eq!(fixture.nats.count(DLQ_STREAM).await, 0);
+    let delayed = Vec::from_iter(std::iter::from_fn(|| requests.next().now_or_never().flatten()));
+    fixture.nats.restore(&backup).await;
+    add_dead_letter(&fixture, writer, "second").await;
+
+    for request in delayed {
+        fixture.nats.client.request(request.subject, request.payload).await.unwrap();
+    }
+
+    assert_eq!(fixture.nats.count(DLQ_STREAM).await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn copy_without_an_id_is_not_confirmed() {
+    let fixture = NatsFixture::new().await;
+    let subject = "redrive.dlq.ORDERS.billing.failed.orders.eu.created";
+
+    fixture.nats.jetstream.publish(subject, "body".into()).await.unwrap().await.unwrap_err();
 }
 
 #[tokio::test(flavor = "multi_thread")]

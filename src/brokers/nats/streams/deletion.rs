@@ -55,7 +55,7 @@ async fn close_if_empty(
     }
     let refusal = close_and_count(streams, config).await;
     if !matches!(refusal, Ok(None)) {
-        set_subject(streams, config, streams.name.dead_letter_subjects()).await?;
+        set_subjects(streams, config, streams.name.dead_letter_subjects()).await?;
     }
     refusal
 }
@@ -66,7 +66,7 @@ async fn close_and_count(
 ) -> Result<Option<StreamDeletion>, BrokerError> {
     let subject = closed_subject(streams);
     let in_use = || BrokerError::InUse { action: format!("delete stream {}", config.name) };
-    set_subject(streams, config, subject.clone()).await?;
+    set_subjects(streams, config, vec![subject.clone()]).await?;
 
     // Two writes without an effect wait for the messages that the stream has already received: a refused message
     // passes its input queue, and an empty purge its replication log.
@@ -94,7 +94,7 @@ pub(crate) async fn reopen(
         Some(queue)
             if queue.config.subjects == [closed_subject(streams)] && check_empty(snapshot).is_some() =>
         {
-            set_subject(streams, &queue.config, streams.name.dead_letter_subjects()).await
+            set_subjects(streams, &queue.config, streams.name.dead_letter_subjects()).await
         }
         _ => Ok(()),
     }
@@ -104,12 +104,12 @@ fn closed_subject(streams: PipelineStreams<'_>) -> String {
     streams.name.own_subject("closed")
 }
 
-async fn set_subject(
+async fn set_subjects(
     streams: PipelineStreams<'_>,
     config: &StreamConfig,
-    subject: String,
+    subjects: Vec<String>,
 ) -> Result<(), BrokerError> {
-    let config = StreamConfig { subjects: vec![subject], ..config.clone() };
+    let config = StreamConfig { subjects, ..config.clone() };
     streams.writer()?.update_stream(&config.name, &config).await?;
     Ok(())
 }

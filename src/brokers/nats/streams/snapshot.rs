@@ -6,7 +6,7 @@ use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::client::{NatsClient, NatsError};
 use crate::ops::term::Term;
 use crate::replay::nats::desired::{OWNER_KEY, StreamRole};
-use crate::replay::nats::ledger::{CollectorEntry, SourceIdentity};
+use crate::replay::nats::ledger::{AdvisoryCursor, CollectorEntry, SourceIdentity};
 use crate::replay::nats::{ConsumerInfo, ConsumerName, StreamInfo, StreamRetention};
 use crate::replay::plan::preflight::PreflightFinding;
 
@@ -69,7 +69,7 @@ impl<'a> PipelineStreams<'a> {
             self.read_stream(StreamRole::Advisories),
             self.read_stream(StreamRole::Recent),
         )?;
-        let last_entry = entry.unwrap_or_else(|| {
+        let mut last_entry = entry.unwrap_or_else(|| {
             let mut first = CollectorEntry::default();
             let streams = ledger.as_ref().zip(dead_letters.as_ref());
             first.totals.has_gap = streams.is_none_or(|(ledger, dead_letters)| {
@@ -77,6 +77,12 @@ impl<'a> PipelineStreams<'a> {
             });
             first
         });
+        if let Some(advisories) = &advisories
+            && self.is_rewound(advisories, &last_entry.cursor).await?
+        {
+            last_entry.cursor.sequence = 0;
+            last_entry.totals.has_gap = true;
+        }
         let name = self.name.clone();
         Ok(StreamsSnapshot {
             name,
@@ -89,6 +95,18 @@ impl<'a> PipelineStreams<'a> {
             advisories,
             recent,
         })
+    }
+
+    /// Whether the stream has lost the advisory at the cursor, for example because it has returned from a backup.
+    async fn is_rewound(self, advisories: &StreamInfo, cursor: &AdvisoryCursor) -> Result<bool, NatsError> {
+        if cursor.sequence > advisories.state.last_seq {
+            return Ok(true);
+        }
+        if cursor.sequence < advisories.state.first_seq.max(1) {
+            return Ok(false);
+        }
+        let stored = self.client.get_message(&advisories.config.name, cursor.sequence).await?;
+        Ok(stored.is_some_and(|stored| stored.time != cursor.stored_at))
     }
 
     /// Whether the stream of recent messages is a mirror whose consumer was deleted.

@@ -62,7 +62,7 @@ async fn repeated_advisory_of_a_deleted_dead_letter_changes_nothing(
 }
 
 /// Copies one batch after `meanwhile`, from a snapshot before it. Returns whether an entry was written.
-async fn copy_one_batch(
+pub(super) async fn copy_one_batch(
     stream: &CollectedStream,
     meanwhile: impl Future<Output = ()>,
     records: bool,

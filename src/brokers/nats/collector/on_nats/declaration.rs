@@ -137,7 +137,7 @@ async fn dead_letter_that_is_confirmed_during_a_deletion_is_kept() {
             for _ in 0..round_trips {
                 stream.nats.count("S").await;
             }
-            let pending = stream.nats.jetstream.publish("redrive.dlq.S.c.failed.in.a", "a".into()).await;
+            let pending = stream.nats.jetstream.publish("redrive.dlq.S.c.failed.1.on.in.a", "a".into()).await;
             pending.unwrap().await.is_ok()
         };
         let (deletion, is_confirmed) = tokio::join!(delete(&stream), publish);

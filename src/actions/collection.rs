@@ -166,7 +166,10 @@ impl CollectionReport {
     }
 
     fn add_gap(&mut self, why: &str) {
-        self.add(CollectionNoteLevel::Unknown, format!("missed messages can't all be counted: {why}"));
+        self.add(
+            CollectionNoteLevel::Unknown,
+            format!("the failures outside the DLQ can't all be counted: {why}"),
+        );
     }
 
     pub(super) fn add(&mut self, level: CollectionNoteLevel, text: String) {

@@ -2,20 +2,30 @@
 
 use super::nats::desired::{republished_subject, republishes_to_redrive};
 use super::nats::{
-    ConsumerAckPolicy, ConsumerConfig, ConsumerName, StreamConfig, StreamDiscard, StreamRetention,
-    StreamStorage,
+    ConsumerAckPolicy, ConsumerConfig, ConsumerName, NatsVersion, StreamConfig, StreamDiscard,
+    StreamRetention, StreamStorage,
 };
 use crate::replay::plan::preflight::PreflightFinding;
 
 /// The server's default, in nanoseconds.
 const DEFAULT_ACK_WAIT: i64 = 30_000_000_000;
+const OWN_COPY_REMEDY: &str = "let the consumer publish its own copy to the DLQ instead of calling term";
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum KeepTerminated {
+    /// With the server's version, on which the remedy depends.
+    Off(NatsVersion),
+    On,
+    /// Its stream exists, but no longer receives messages.
+    Interrupted,
+}
 
 /// The texts depend only on settings, so they are fit for conditions.
 pub(crate) fn loss_findings(
     name: &ConsumerName,
     stream: &StreamConfig,
     consumer: &ConsumerConfig,
-    keep_terminated: bool,
+    keep_terminated: KeepTerminated,
 ) -> Vec<PreflightFinding> {
     let findings = [
         check_ack_policy(name, consumer),
@@ -36,10 +46,21 @@ pub(crate) fn check_ack_policy(name: &ConsumerName, consumer: &ConsumerConfig) -
     })
 }
 
+/// `keepTerminated` finds messages by their sequences, so it would miss some after an unnoticed restore.
+pub(crate) fn check_version(version: NatsVersion) -> Option<PreflightFinding> {
+    (version < NatsVersion::SHOWS_RESTORES).then(|| {
+        let message = format!(
+            "keepTerminated needs NATS {}, but the server runs {version}: upgrade it, or remove keepTerminated and {OWN_COPY_REMEDY}",
+            NatsVersion::SHOWS_RESTORES
+        );
+        PreflightFinding::error("ServerTooOld", message)
+    })
+}
+
 fn check_terminated(
     name: &ConsumerName,
     config: &StreamConfig,
-    keep_terminated: bool,
+    keep_terminated: KeepTerminated,
 ) -> Option<PreflightFinding> {
     let stream = name.stream();
     let loss = format!("stream {stream} deletes a terminated message before Redrive can copy it");
@@ -49,23 +70,27 @@ fn check_terminated(
         PreflightFinding::warning("TerminatedMessagesLost", message)
     };
     Some(match (&config.retention, keep_terminated) {
-        (StreamRetention::Limits, false) => return None,
-        (StreamRetention::Limits, true) => PreflightFinding::info(
+        (StreamRetention::Limits, KeepTerminated::Off(_) | KeepTerminated::Interrupted) => return None,
+        (StreamRetention::Limits, KeepTerminated::On) => PreflightFinding::info(
             "KeepTerminatedUnneeded",
             format!("stream {stream} keeps terminated messages itself, so keepTerminated adds no stream"),
         ),
-        (StreamRetention::Interest, false) => lost("set keepTerminated"),
-        (StreamRetention::WorkQueue, false) => lost(&format!("set keepTerminated and {republish}")),
-        (StreamRetention::WorkQueue, true) if !republishes_to_redrive(name, config) => {
+        (_, KeepTerminated::Interrupted) => lost("apply the pipeline again, to reconnect keepTerminated"),
+        (_, KeepTerminated::Off(version)) if version < NatsVersion::SHOWS_RESTORES => lost(OWN_COPY_REMEDY),
+        (StreamRetention::Interest, KeepTerminated::Off(_)) => lost("set keepTerminated"),
+        (StreamRetention::WorkQueue, KeepTerminated::Off(_)) => {
+            lost(&format!("set keepTerminated and {republish}"))
+        }
+        (StreamRetention::WorkQueue, KeepTerminated::On) if !republishes_to_redrive(name, config) => {
             PreflightFinding::warning("RepublishMissing", format!("{loss}: for keepTerminated, {republish}"))
         }
-        (retention, true) => {
+        (retention, KeepTerminated::On) => {
             let mut message =
                 "keepTerminated saves a message that is collected within an hour of its publication"
                     .to_owned();
             if *retention == StreamRetention::WorkQueue {
-                message.push_str(", unless it has a Nats-Expected-* or Nats-Rollup header: for those, let the consumer publish \
-                     its own copy to the DLQ instead of calling term");
+                message.push_str(", unless it has a Nats-Expected-* or Nats-Rollup header: for those, ");
+                message.push_str(OWN_COPY_REMEDY);
             }
             PreflightFinding::info("TerminatedMessagesKept", message)
         }
@@ -121,7 +146,9 @@ mod tests {
 
     use super::*;
 
-    fn checks(stream: Value, consumer: Value, keep_terminated: bool) -> Vec<&'static str> {
+    const OFF: KeepTerminated = KeepTerminated::Off(NatsVersion::SHOWS_RESTORES);
+
+    fn checks(stream: Value, consumer: Value, keep_terminated: KeepTerminated) -> Vec<&'static str> {
         let name = ConsumerName::from_queue("S/c").unwrap();
         let findings = loss_findings(
             &name,
@@ -137,25 +164,41 @@ mod tests {
     }
 
     #[rstest]
-    #[case(json!({"max_msgs": 5, "discard": "new"}), false, None)]
-    #[case(json!({"max_msgs": 5, "discard": "old"}), false, Some("StreamLimits"))]
-    #[case(json!({"retention": "interest"}), false, Some("TerminatedMessagesLost"))]
-    #[case(json!({"retention": "workqueue"}), false, Some("TerminatedMessagesLost"))]
-    #[case(republishing("other.>", false), true, Some("RepublishMissing"))]
-    #[case(republishing("redrive.recent.S.>", true), true, Some("RepublishMissing"))]
-    #[case(republishing("redrive.recent.S.>", false), true, Some("TerminatedMessagesKept"))]
+    #[case(json!({"max_msgs": 5, "discard": "new"}), OFF, None)]
+    #[case(json!({"max_msgs": 5, "discard": "old"}), OFF, Some("StreamLimits"))]
+    #[case(json!({"retention": "interest"}), OFF, Some("TerminatedMessagesLost"))]
+    #[case(json!({"retention": "workqueue"}), OFF, Some("TerminatedMessagesLost"))]
+    #[case(republishing("other.>", false), KeepTerminated::On, Some("RepublishMissing"))]
+    #[case(republishing("redrive.recent.S.>", true), KeepTerminated::On, Some("RepublishMissing"))]
+    #[case(republishing("redrive.recent.S.>", false), KeepTerminated::On, Some("TerminatedMessagesKept"))]
     fn stream_that_can_lose_messages_is_reported(
         #[case] stream: Value,
-        #[case] keep_terminated: bool,
+        #[case] keep_terminated: KeepTerminated,
         #[case] expected: Option<&str>,
     ) {
         let consumer = json!({"ack_policy": "explicit", "max_deliver": 3});
         assert_eq!(checks(stream, consumer, keep_terminated), Vec::from_iter(expected));
     }
 
+    #[rstest]
+    #[case(OFF, "set keepTerminated")]
+    #[case(KeepTerminated::Off(NatsVersion::MINIMUM), "its own copy")]
+    #[case(KeepTerminated::Interrupted, "apply the pipeline again")]
+    fn remedy_for_terminated_messages_is_one_that_works(#[case] keep: KeepTerminated, #[case] remedy: &str) {
+        let stream = from_value(json!({"retention": "interest"})).unwrap();
+        let finding = check_terminated(&ConsumerName::from_queue("S/c").unwrap(), &stream, keep).unwrap();
+        assert!(finding.message.contains(remedy), "{}", finding.message);
+    }
+
+    #[test]
+    fn keep_terminated_is_refused_on_a_server_that_hides_restores() {
+        let is_refused = |version| check_version(NatsVersion::parse(version).unwrap()).is_some();
+        assert_eq!(["2.14.11", "2.15.0-RC.1", "3.0.0"].map(is_refused), [true, false, false]);
+    }
+
     #[test]
     fn each_mistake_of_a_consumer_is_reported() {
         let consumer = json!({"ack_policy": "all", "max_deliver": -1, "backoff": [1_000_000_000]});
-        assert_eq!(checks(json!({}), consumer, false), ["AckPolicy", "UnlimitedDeliveries", "ShortBackOff"]);
+        assert_eq!(checks(json!({}), consumer, OFF), ["AckPolicy", "UnlimitedDeliveries", "ShortBackOff"]);
     }
 }

@@ -89,7 +89,7 @@ impl CollectorTotals {
         let count = self.to_count(self.gone);
         match self.untraceable {
             0 => count,
-            _ => count.with_gap("failed messages left the stream after their consumer was recreated"),
+            _ => count.with_gap("failed messages have left the stream, and may have been handled before"),
         }
     }
 }
@@ -102,7 +102,7 @@ pub(crate) enum CollectionOutcome {
     Uncopyable,
     /// The consumer was deleted, so the work queue delivers the message to its successor.
     Requeued,
-    /// As `Requeued`, but the message has left the stream. The successor may have handled it.
+    /// The message has left the stream. A successor of the consumer may have handled it, or the advisory is a repeat.
     Untraceable,
 }
 

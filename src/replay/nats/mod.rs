@@ -17,6 +17,7 @@ mod subject;
 #[cfg(test)]
 mod tests;
 mod time;
+mod version;
 mod view;
 
 pub(crate) use self::advisory::{Advisory, AdvisoryKind};
@@ -31,5 +32,6 @@ pub(crate) use self::settings::*;
 pub(crate) use self::stored::{NewStreamMessage, StoredMessage};
 pub(crate) use self::subject::{is_literal_subject, subject_matches, subjects_overlap};
 pub(crate) use self::time::NatsTime;
+pub(crate) use self::version::NatsVersion;
 pub(super) use self::view::is_collected;
 pub(crate) use self::view::{NatsView, is_nats_message};

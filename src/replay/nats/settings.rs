@@ -47,8 +47,6 @@ pub(crate) struct StreamConfig {
     pub(crate) allow_direct: bool,
     pub(crate) allow_rollup_hdrs: bool,
     pub(crate) allow_msg_ttl: bool,
-    /// Servers before 2.12 don't know this field.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) allow_msg_counter: bool,
     pub(crate) discard_new_per_subject: bool,
     #[serde(skip_serializing_if = "Option::is_none")]

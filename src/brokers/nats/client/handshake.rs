@@ -26,8 +26,8 @@ use crate::brokers::nats::credentials::NatsCredentials;
 use crate::brokers::nats::endpoint::NatsEndpoint;
 use crate::brokers::rabbitmq::connection::BrokerAddress;
 use crate::brokers::rabbitmq::tls;
+use crate::replay::nats::NatsVersion;
 
-const MIN_VERSION: (u32, u32) = (2, 11);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay between the starts of two attempts, so that a silent server does not block the others.
 const ATTEMPT_INTERVAL: Duration = Duration::from_millis(100);
@@ -191,13 +191,11 @@ fn refused_user(credentials: &NatsCredentials) -> &str {
 }
 
 fn check_version(server: &BrokerAddress, version: &str) -> Result<(), BrokerError> {
-    let mut numbers = version.split('.').map_while(|number| number.parse::<u32>().ok());
-    let found = match numbers.next().zip(numbers.next()) {
-        Some(version) if version >= MIN_VERSION => return Ok(()),
-        Some((major, minor)) => format!("it runs NATS {major}.{minor}"),
+    let found = match NatsVersion::parse(version) {
+        Some(version) if version >= NatsVersion::MINIMUM => return Ok(()),
+        Some(version) => format!("it runs NATS {version}"),
         None => "its version is unknown".to_owned(),
     };
-    let (major, minor) = MIN_VERSION;
-    let reason = format!("{found}: upgrade it to {major}.{minor} or later");
+    let reason = format!("{found}: upgrade it to {} or later", NatsVersion::MINIMUM);
     Err(BrokerError::Refused { action: format!("use {server}"), status: NO_STATUS, reason })
 }

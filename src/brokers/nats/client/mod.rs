@@ -23,6 +23,7 @@ pub(crate) use self::errors::{NatsError, NatsErrorKind};
 pub(crate) use self::messages::{PendingAck, PublishAck};
 use super::endpoint::NatsEndpoint;
 use crate::brokers::address_guard::AddressGuard;
+use crate::replay::nats::NatsVersion;
 
 /// Clones share one connection. The first call opens it, and so does the first call after its loss.
 #[derive(Clone)]
@@ -54,6 +55,10 @@ impl NatsClient {
     /// The server's limit for the header block and the body together.
     pub(crate) async fn max_payload(&self) -> Result<usize, NatsError> {
         Ok(self.connection().await?.client.max_payload())
+    }
+
+    pub(crate) async fn version(&self) -> Result<NatsVersion, NatsError> {
+        Ok(NatsVersion::parse(&self.connection().await?.client.server_info().version).unwrap_or_default())
     }
 
     /// Calls that wait for the same attempt share its result.

@@ -158,7 +158,7 @@ async fn guard_checks_each_new_connection() {
 }
 
 #[rstest::rstest]
-#[case("INFO {\"version\": \"2.9.25-hidden\"}\r\nPONG\r\n", "it runs NATS 2.9: upgrade it to 2.11")]
+#[case("INFO {\"version\": \"2.9.25-hidden\"}\r\nPONG\r\n", "it runs NATS 2.9: upgrade it to 2.12")]
 #[case("220 hidden\r\n", "does not answer like a NATS server")]
 #[tokio::test]
 async fn old_or_foreign_server_is_refused_without_its_text(#[case] greeting: &str, #[case] expected: &str) {

@@ -12,7 +12,7 @@ use crate::brokers::nats::client::{NatsError, NatsErrorKind, PendingAck};
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 use crate::replay::nats::desired::DUPLICATE_WINDOW;
 use crate::replay::nats::ledger::{CollectionOutcome, CollectorEntry, SourceIdentity};
-use crate::replay::nats::{Advisory, AdvisoryKind, NatsTime, NewStreamMessage};
+use crate::replay::nats::{Advisory, AdvisoryKind, NatsTime, NatsVersion, NewStreamMessage};
 
 /// Why a batch is incomplete.
 #[derive(Debug)]
@@ -127,7 +127,12 @@ impl<'a> BatchCopier<'a> {
             }
         }
         if failure.is_repeat(original.as_ref()) {
-            return Ok(FetchedOriginal::Repeat);
+            let is_certain = original.is_some() || client.version().await? >= NatsVersion::SHOWS_RESTORES;
+            return Ok(if is_certain {
+                FetchedOriginal::Repeat
+            } else {
+                FetchedOriginal::NoCopy(CollectionOutcome::Untraceable)
+            });
         }
         Ok(match original {
             Some(original) => NewStreamMessage::collected(name, original, advisory, self.max_payload)

@@ -38,7 +38,7 @@ use crate::brokers::interface::{
 use crate::ops::term::Term;
 use crate::replay::nats::ConsumerName;
 use crate::replay::nats::desired::{StreamRole, can_follow};
-use crate::replay::nats_losses::loss_findings;
+use crate::replay::nats_losses::{KeepTerminated, loss_findings};
 use crate::replay::plan::preflight::PreflightFinding;
 
 /// The time between passes while the subscription reports no failure.
@@ -224,11 +224,14 @@ impl DeadLetterCollector for NatsCollector {
             let (Some(source), Some(consumer)) = (&snapshot.source, &snapshot.consumer) else {
                 return Ok(vec![snapshot.missing_source()]);
             };
-            let keeps_recent = match snapshot.marked(StreamRole::Recent) {
-                Ok(recent) => can_follow(recent, source) && !streams.lacks_consumer(recent).await?,
-                Err(_) => false,
+            let keep = match snapshot.marked(StreamRole::Recent) {
+                Ok(recent) if can_follow(recent, source) && !streams.lacks_consumer(recent).await? => {
+                    KeepTerminated::On
+                }
+                Ok(_) => KeepTerminated::Interrupted,
+                Err(_) => KeepTerminated::Off(self.client.version().await?),
             };
-            let mut findings = loss_findings(&name, &source.config, &consumer.config, keeps_recent);
+            let mut findings = loss_findings(&name, &source.config, &consumer.config, keep);
             findings.extend(pass::check_drift(&name, &snapshot));
             Ok(findings)
         })

@@ -7,7 +7,7 @@ use crate::replay::nats::desired::{
     DesiredStreams, StreamRole, can_follow, differing_settings, immutable_setting, stream_names,
 };
 use crate::replay::nats::{StreamConfig, StreamInfo, StreamRetention};
-use crate::replay::nats_losses::{check_ack_policy, loss_findings};
+use crate::replay::nats_losses::{KeepTerminated, check_ack_policy, check_version, loss_findings};
 use crate::replay::plan::preflight::PreflightFinding;
 
 #[derive(Default)]
@@ -39,7 +39,10 @@ impl StreamPlan {
         };
         let consumer = &consumer.config;
         let capturing = find_capturing_streams(streams, snapshot).await?;
-        comparison.findings = loss_findings(name, &source.config, consumer, spec.keep_terminated);
+        let version = streams.client.version().await?;
+        let keep = if spec.keep_terminated { KeepTerminated::On } else { KeepTerminated::Off(version) };
+        comparison.blockers.extend(check_version(version).filter(|_| keeps_recent));
+        comparison.findings = loss_findings(name, &source.config, consumer, keep);
         comparison.blockers.extend(check_ack_policy(name, consumer));
         comparison.blockers.extend(capturing.iter().find_map(check_capturing_stream));
         if !comparison.blockers.is_empty() {

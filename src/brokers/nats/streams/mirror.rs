@@ -19,7 +19,7 @@ pub(super) async fn declare_consumer(
 ) -> Result<(), BrokerError> {
     if config.mirror.is_some() {
         let source = streams.name.stream();
-        let action = format!("mirror stream {source} for keepTerminated (needs NATS 2.14 or later)");
+        let action = format!("mirror stream {source} for keepTerminated");
         let api = format!("CONSUMER.CREATE.{source}.{}", config.name);
         let request = json!({"stream_name": source, "config": mirror_consumer(streams.name, config)});
         streams.writer()?.call::<IgnoredAny>(&action, &api, &request).await?;

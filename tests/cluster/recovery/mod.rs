@@ -38,6 +38,16 @@ impl World {
         self.until_recovery(reason, |status| status.reason == reason).await
     }
 
+    /// Several reads of the DLQ precede the first message, so each phase of a replay counts as progress.
+    async fn until_replay_is_handled(&self, service: &Service) {
+        eventually("the consumer handles a replayed message", async || {
+            let replays = self.replays().list(&ListParams::default()).await.unwrap().items;
+            let phases = Vec::from_iter(replays.iter().map(DlqReplay::describe_phase));
+            service.has_handled_a_replay().then_some(()).ok_or_else(|| format!("{phases:?}"))
+        })
+        .await;
+    }
+
     /// Waits until an automatic replay that has not ended has moved a message.
     async fn until_recovering(&self) -> String {
         eventually("an automatic replay moves messages", async || {
@@ -80,7 +90,7 @@ async fn outage_is_recovered_automatically_despite_an_operator_kill_in_each_stat
     operator = start();
 
     service.set_down(false);
-    service.until_replayed(|delivery| delivery.succeeds).await;
+    world.until_replay_is_handled(&service).await;
     operator.kill();
     let replay = world.get("orders").await.recovery_status().unwrap().replay.clone().unwrap();
     operator = start();

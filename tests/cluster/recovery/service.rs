@@ -81,6 +81,10 @@ impl Service {
         self.state.lock().unwrap().failed.iter().filter(|id| *id == POISON).count()
     }
 
+    pub(super) fn has_handled_a_replay(&self) -> bool {
+        self.state.lock().unwrap().replayed.iter().any(|delivery| delivery.succeeds)
+    }
+
     pub(super) async fn until_replayed(
         &self,
         matches: impl Fn(&ReplayedDelivery) -> bool,

@@ -7,11 +7,8 @@ use serde::Deserialize;
 
 use crate::topology::Topology;
 
-/// How early it may seem to come back: what consumers print is read a moment later.
-const EARLY: Duration = Duration::from_millis(200);
-
-/// How late it may come back on a busy machine.
-const LATE: Duration = Duration::from_secs(3);
+/// The broker measures delays with its own clock.
+const CLOCK_TOLERANCE: Duration = Duration::from_millis(200);
 
 /// How the payment of an order goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,7 +61,8 @@ pub(crate) struct Delivery {
 pub(crate) struct Order {
     pub(crate) name: String,
     pub(crate) kind: Kind,
-    pub(crate) published: bool,
+    /// Taken before the broker gets the order.
+    pub(crate) published: Option<Instant>,
     pub(crate) deliveries: Vec<Delivery>,
 }
 
@@ -81,18 +79,18 @@ pub(crate) enum Place {
 impl Order {
     pub(crate) fn new(kind: Kind, number: u32) -> Self {
         let name = format!("{}-{number}", kind.word().replace(' ', "-"));
-        Self { name, kind, published: false, deliveries: Vec::new() }
+        Self { name, kind, published: None, deliveries: Vec::new() }
     }
 
     /// One of many that fail always, and that the story of the retries knows nothing of.
     pub(crate) fn declined(lot: &str, number: usize) -> Self {
         let name = format!("{lot}-{number}");
-        Self { name, kind: Kind::FailsAlways, published: false, deliveries: Vec::new() }
+        Self { name, kind: Kind::FailsAlways, published: None, deliveries: Vec::new() }
     }
 
     pub(crate) fn place(&self, tiers: usize) -> Place {
         match self.deliveries.last().map(|delivery| delivery.report.result) {
-            None if !self.published => Place::NotPublished,
+            None if self.published.is_none() => Place::NotPublished,
             // A crash puts the message back, or into quarantine: only the broker knows.
             None | Some(Outcome::Crashed) => Place::Source,
             Some(Outcome::Processed) => Place::Processed,
@@ -141,20 +139,21 @@ impl Order {
         if self.kind == Kind::Crashes { None } else { self.problem_of_the_way(topology) }
     }
 
+    /// A busy machine can delay each delivery and each report, so only an early return is wrong.
     fn problem_of_the_way(&self, topology: &Topology) -> Option<String> {
         let first = self.deliveries.first()?;
         if first.report.exchange != topology.exchange {
             return Some(format!("its first delivery came by {}", first.report.exchange));
         }
-        for ((delivery, waited), tier) in
-            self.deliveries.iter().skip(1).zip(self.waits()).zip(&topology.tiers)
-        {
+        let mut due = self.published?;
+        for (delivery, tier) in self.deliveries.iter().skip(1).zip(&topology.tiers) {
             if delivery.report.exchange != tier.way_back {
                 return Some(format!("it came back by {}, not {}", delivery.report.exchange, tier.way_back));
             }
-            if waited + EARLY < tier.delay || waited > tier.delay + LATE {
-                let waited = waited.as_secs_f64();
-                return Some(format!("it waited {waited:.3} s in {}, not {}", tier.queue, tier.wanted));
+            due += tier.delay;
+            if delivery.at + CLOCK_TOLERANCE < due {
+                let early = (due - delivery.at).as_secs_f64();
+                return Some(format!("it came back from {} at least {early:.3} s too early", tier.queue));
             }
         }
         None
@@ -220,7 +219,7 @@ impl Book {
 
     /// How many orders will end where.
     pub(crate) fn expected(&self, kind: Kind) -> usize {
-        self.of(kind).filter(|order| order.published).count()
+        self.of(kind).filter(|order| order.published.is_some()).count()
     }
 
     /// What is not as it should be at the end, a sentence for each order.

@@ -223,7 +223,7 @@ impl Screen {
             crashes.len(),
             topology.poison
         );
-        println!("Every wait was as long as the pipeline says, and until a consumer was free:");
+        println!("No order came back before it was due. The waits, until a consumer was free:");
         for (number, tier) in topology.tiers.iter().enumerate() {
             let patient = book.orders.iter().filter(|order| order.kind != Kind::Crashes);
             let waits: Vec<Duration> = patient.filter_map(|order| order.waits().nth(number)).collect();

@@ -54,8 +54,8 @@ impl Show {
                     News::Delivery(report, at) => { self.book.record(report, at); }
                 },
                 _ = pace.tick(), if next < self.book.orders.len() => {
+                    self.book.orders[next].published = Some(Instant::now());
                     self.broker.publish(&self.book.orders[next], &self.topology).await?;
-                    self.book.orders[next].published = true;
                     next += 1;
                 }
                 _ = look.tick() => {

@@ -5,10 +5,10 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::NatsClient;
-use super::connection::NatsRequest;
+use super::connection::{NatsRequest, REQUEST_TIMEOUT};
 use super::errors::{JetStreamRefusal, NatsError, NatsErrorKind};
 use crate::replay::nats::check_name;
 
@@ -40,7 +40,24 @@ impl NatsClient {
         api: &str,
         body: &Value,
     ) -> Result<T, NatsError> {
-        repeat_read(|| self.call(action, api, body)).await
+        repeat_read(|| self.read_current(action, api, body)).await
+    }
+
+    /// Reads decide on deletions and acknowledgements, for which the server has no conditions. An answer that has
+    /// waited for a frozen process is too old for that.
+    async fn read_current<T: DeserializeOwned>(
+        &self,
+        action: &str,
+        api: &str,
+        body: &Value,
+    ) -> Result<T, NatsError> {
+        loop {
+            let started = Instant::now();
+            let answer = self.call(action, api, body).await?;
+            if started.elapsed() <= REQUEST_TIMEOUT {
+                return Ok(answer);
+            }
+        }
     }
 }
 

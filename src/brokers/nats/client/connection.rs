@@ -24,7 +24,7 @@ use crate::brokers::interface::BrokerError;
 use crate::brokers::mutex::lock;
 use crate::brokers::nats::endpoint::NatsEndpoint;
 
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// A violation names only the subject, and can overtake the answer to an earlier request that was still permitted.
 const DENIAL_DELAY: Duration = Duration::from_millis(100);
 /// For the subject and the reply subject. The server closes a connection whose control line exceeds 4,096 bytes.

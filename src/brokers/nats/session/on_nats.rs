@@ -189,3 +189,27 @@ async fn pass_skips_gaps_and_does_not_end_early_if_another_client_deletes_its_me
     session.forget_deliveries();
     assert_eq!(session.count_ready(None).await.unwrap(), 4);
 }
+
+#[tokio::test]
+async fn deletion_that_was_frozen_during_a_restore_checks_its_message_again() {
+    let fixture = NatsFixture::new().await;
+    add_dead_letter(&fixture, "consumer", "reused").await;
+    let session = new_session(&fixture, "replay");
+    let claim = session.take_claim(Duration::ZERO).await.unwrap();
+    let entries = deliver(&session, &claim, 1).await;
+    let mut answers = fixture.nats.client.subscribe("_INBOX.>").await.unwrap();
+    let config = fixture.nats.stream_info(DLQ_STREAM).await["config"].take();
+    let mut deletion = entries[0].delete(&session.setup.stream).boxed();
+    assert!(futures::poll!(&mut deletion).is_pending());
+    while !String::from_utf8_lossy(&answers.next().await.unwrap().payload).contains("failed.reused") {}
+
+    fixture.nats.delete_stream(DLQ_STREAM).await;
+    fixture.nats.create_stream(DLQ_STREAM, config).await;
+    add_dead_letter(&fixture, "consumer", "reused").await;
+    tokio::time::pause();
+    tokio::time::advance(Duration::from_secs(6)).await;
+    tokio::time::resume();
+    deletion.await.unwrap();
+
+    assert_eq!(fixture.nats.count(DLQ_STREAM).await, 1);
+}

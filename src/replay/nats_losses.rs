@@ -90,8 +90,10 @@ fn check_terminated(
                     .to_owned();
             if *retention == StreamRetention::WorkQueue {
                 message.push_str(", unless it has a Nats-Expected-* or Nats-Rollup header: for those, ");
-                message.push_str(OWN_COPY_REMEDY);
+            } else {
+                message.push_str(", unless it has a sequence that the stream reuses after a crash or a restore: for those, ");
             }
+            message.push_str(OWN_COPY_REMEDY);
             PreflightFinding::info("TerminatedMessagesKept", message)
         }
     })

@@ -7,11 +7,12 @@ use tokio::time::Instant;
 
 use super::client::NatsClient;
 use super::collector::NatsCollector;
+use super::streams::mirror::is_following;
 use crate::brokers::interface::{BrokerError, DeadLetterCollector};
 use crate::brokers::polled_target::{REFRESH_INTERVAL, TargetReader};
 use crate::replay::exits::{ExitBuilder, ExitQuery, OutgoingSubjects, TargetExit, subject_and_size};
 use crate::replay::message::Outgoing;
-use crate::replay::nats::desired::{REPLAY_SUBJECT_KEY, can_follow};
+use crate::replay::nats::desired::REPLAY_SUBJECT_KEY;
 use crate::replay::nats::{ConsumerName, StreamInfo};
 use crate::replay::nats_target::{
     ConsumerTarget, OtherReceiver, StreamContext, StreamContextError, collection_problem,
@@ -133,6 +134,7 @@ impl NatsTargetReader {
             replay_subject: dead_letters
                 .and_then(|mut found| found.config.metadata.remove(REPLAY_SUBJECT_KEY)),
             max_payload: self.client.max_payload().await? as u64,
+            version: self.client.version().await?,
             others,
             has_recent_stream: self.has_recent_stream(stream).await?,
             blocked_advisories: counted.as_ref().map_or(0, |failures| failures.blocked),
@@ -141,12 +143,10 @@ impl NatsTargetReader {
     }
 
     async fn has_recent_stream(&self, stream: &StreamInfo) -> Result<bool, BrokerError> {
-        let name = self.name.recent_stream();
-        let recent = self.client.stream_info(&name).await?;
-        let Some(recent) = recent.filter(|recent| can_follow(recent, stream)) else { return Ok(false) };
-        // A mirror reads through a consumer with its own name.
-        Ok(recent.config.mirror.is_none()
-            || self.client.consumer_info(self.name.stream(), &name).await?.is_some())
+        let Some(recent) = self.client.stream_info(&self.name.recent_stream()).await? else {
+            return Ok(false);
+        };
+        Ok(is_following(&self.client, &recent, stream).await?)
     }
 
     async fn list_others(&self) -> Result<Vec<OtherReceiver>, BrokerError> {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::advisory::{Advisory, AdvisoryKind};
+use super::rewinds::SourceRewinds;
 use super::settings::{ConsumerInfo, StreamInfo};
 use super::time::NatsTime;
 use crate::replay::count::Count;
@@ -19,6 +20,7 @@ const RECENT_LOSS_AGE: Duration = Duration::from_hours(24);
 pub(crate) struct CollectorEntry {
     pub(crate) cursor: AdvisoryCursor,
     pub(crate) totals: CollectorTotals,
+    pub(crate) rewinds: SourceRewinds,
     /// The failures of this entry's batch.
     pub(crate) handled: HandledFailures,
     /// The originals to acknowledge before the next entry is written.
@@ -62,6 +64,8 @@ pub(crate) struct CollectorTotals {
     pub(crate) uncopyable_sequences: Vec<u64>,
     /// Whether advisories or earlier totals were deleted or unreadable.
     pub(crate) has_gap: bool,
+    /// Whether failures were collected while the mirror of `keepTerminated` ignored new messages.
+    pub(crate) has_mirror_gap: bool,
     untraceable: u64,
     /// The time of the last batch with a gone or uncopyable message.
     pub(crate) last_loss: NatsTime,
@@ -87,6 +91,10 @@ impl CollectorTotals {
 
     pub(crate) fn count_gone(&self) -> Count {
         let count = self.to_count(self.gone);
+        if self.has_mirror_gap {
+            return count
+                .with_gap("the stream has reused sequences, whose messages keepTerminated has missed");
+        }
         match self.untraceable {
             0 => count,
             _ => count.with_gap("failed messages have left the stream, and may have been handled before"),
@@ -119,13 +127,14 @@ impl CollectorEntry {
         let last_deleted = advisories.state.first_seq.saturating_sub(1);
         totals.has_gap |= last_deleted > cursor.sequence;
         cursor.sequence = cursor.sequence.max(last_deleted);
-        Self { cursor, totals, ..Self::default() }
+        Self { cursor, totals, rewinds: self.rewinds.clone(), ..Self::default() }
     }
 
     /// Whether this successor of `last` is worth a write.
     pub(crate) fn changes(&self, last: &Self) -> bool {
         self.cursor != last.cursor
             || self.totals != last.totals
+            || self.rewinds.is_worth_saving(&last.rewinds)
             || !self.handled.0.is_empty()
             || !last.unacknowledged.is_empty()
     }

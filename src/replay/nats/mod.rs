@@ -11,6 +11,7 @@ mod headers;
 pub(crate) mod ledger;
 mod names;
 mod replayed;
+pub(crate) mod rewinds;
 mod settings;
 mod stored;
 mod subject;

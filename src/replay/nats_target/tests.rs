@@ -34,6 +34,7 @@ impl Replay {
         let context = StreamContext {
             replay_subject: None,
             max_payload: 1_000,
+            version: NatsVersion::SHOWS_RESTORES,
             others: Ok(Vec::new()),
             has_recent_stream: false,
             uncollected: Ok(0),
@@ -213,4 +214,20 @@ fn replay_is_refused_while_failures_are_not_collected() {
     let mut replay = Replay::new(json!({}), json!({}));
     replay.context().uncollected = Err(StreamContextError::Drifted { stream: "REDRIVE_DLQ_S_c".to_owned() });
     assert_eq!(replay.problems(), "Error FailuresDropped");
+}
+
+#[rstest]
+#[case(NatsVersion::MINIMUM, 2)]
+#[case(NatsVersion::SHOWS_RESTORES, 0)]
+fn remedies_name_the_upgrade_that_keep_terminated_needs(
+    #[case] version: NatsVersion,
+    #[case] upgrades: usize,
+) {
+    let mut replay = Replay::new(json!({"retention": "interest"}), json!({}));
+    replay.context().version = version;
+    replay.request.is_adaptive = true;
+
+    let findings = replay.target.findings(&replay.query, replay.request, &replay.subjects);
+
+    assert_eq!(findings.iter().filter(|finding| finding.message.contains("NATS to 2.15")).count(), upgrades);
 }

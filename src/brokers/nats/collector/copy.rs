@@ -57,11 +57,12 @@ impl<'a> BatchCopier<'a> {
     pub(super) async fn new(
         streams: PipelineStreams<'a>,
         snapshot: &'a StreamsSnapshot,
+        recent: Option<RecentMessages<'a>>,
     ) -> Result<Self, NatsError> {
         Ok(Self {
             streams,
             snapshot,
-            recent: RecentMessages::of(streams, snapshot),
+            recent,
             max_payload: streams.client.max_payload().await?,
             deadline: snapshot.started + DUPLICATE_WINDOW / 2,
         })
@@ -107,7 +108,10 @@ impl<'a> BatchCopier<'a> {
             Some(_) => client.get_message(name.stream(), advisory.sequence).await?,
             None => None,
         };
-        let mut original = stored.filter(|message| source.is_failed_message(advisory, message.time));
+        let mut original = stored.filter(|message| {
+            source.is_failed_message(advisory, message.time)
+                && !self.recent.as_ref().is_some_and(|recent| recent.is_replacement(message, advisory))
+        });
         if self.snapshot.is_work_queue()
             && !failure.is_repeat(original.as_ref())
             && advisory.kind == AdvisoryKind::Exhausted

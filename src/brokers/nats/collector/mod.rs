@@ -18,6 +18,7 @@ mod missed;
 mod on_nats;
 mod pass;
 mod recent;
+mod republished;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -30,6 +31,7 @@ use self::pass::CollectorPass;
 use super::client::NatsClient;
 use super::streams::declaration::{StreamPlan, write_change};
 use super::streams::deletion::{delete_streams, reopen};
+use super::streams::mirror::is_following;
 use super::streams::snapshot::PipelineStreams;
 use crate::brokers::interface::{
     BrokerError, CollectorCounts, CollectorReport, CollectorSpec, DeadLetterCollector, StreamAction,
@@ -37,7 +39,7 @@ use crate::brokers::interface::{
 };
 use crate::ops::term::Term;
 use crate::replay::nats::ConsumerName;
-use crate::replay::nats::desired::{StreamRole, can_follow};
+use crate::replay::nats::desired::StreamRole;
 use crate::replay::nats_losses::{KeepTerminated, loss_findings};
 use crate::replay::plan::preflight::PreflightFinding;
 
@@ -225,9 +227,7 @@ impl DeadLetterCollector for NatsCollector {
                 return Ok(vec![snapshot.missing_source()]);
             };
             let keep = match snapshot.marked(StreamRole::Recent) {
-                Ok(recent) if can_follow(recent, source) && !streams.lacks_consumer(recent).await? => {
-                    KeepTerminated::On
-                }
+                Ok(recent) if is_following(&self.client, recent, source).await? => KeepTerminated::On,
                 Ok(_) => KeepTerminated::Interrupted,
                 Err(_) => KeepTerminated::Off(self.client.version().await?),
             };

@@ -9,6 +9,7 @@ use super::batch::AdvisoryBatch;
 use super::copy::{BatchCopier, BatchInterruption};
 use super::history::FailureHistory;
 use super::missed::MissedSearch;
+use super::recent::RecentMessages;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::client::NatsErrorKind;
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
@@ -105,7 +106,8 @@ impl CollectorPass {
     ) -> Result<(), BatchInterruption> {
         self.history.update(streams, snapshot.marked(StreamRole::Ledger)?).await?;
         let batch = AdvisoryBatch::read(streams, snapshot, &self.history, entry.cursor.clone()).await?;
-        BatchCopier::new(streams, snapshot).await?.copy(&batch.failures, entry).await?;
+        let recent = RecentMessages::open(streams, snapshot, entry).await?;
+        BatchCopier::new(streams, snapshot, recent).await?.copy(&batch.failures, entry).await?;
         entry.cursor = batch.end;
         entry.totals.has_gap |= batch.has_gap;
         Ok(())

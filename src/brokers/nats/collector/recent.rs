@@ -5,11 +5,14 @@ use std::sync::atomic::AtomicI64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use super::republished::RepublishedStream;
 use crate::brokers::nats::client::NatsError;
+use crate::brokers::nats::streams::mirror::has_diverged;
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 use crate::replay::nats::desired::{StreamRole, can_follow, republishes_to_redrive};
-use crate::replay::nats::ledger::SourceIdentity;
-use crate::replay::nats::{Advisory, NatsTime, StoredMessage, StreamInfo};
+use crate::replay::nats::ledger::{CollectorEntry, SourceIdentity};
+use crate::replay::nats::rewinds::SourceRewinds;
+use crate::replay::nats::{Advisory, StoredMessage, StreamInfo};
 
 /// How long after its advisory a message can still reach the stream.
 const MAX_LAG: Duration = Duration::from_secs(5);
@@ -24,25 +27,44 @@ pub(super) struct RecentMessages<'a> {
     streams: PipelineStreams<'a>,
     stream: &'a StreamInfo,
     source: SourceIdentity,
+    rewinds: SourceRewinds,
     receives_messages: bool,
     /// The last seen difference between a republished message's sequence and that of its original.
     offset: AtomicI64,
 }
 
 impl<'a> RecentMessages<'a> {
-    pub(super) fn of(streams: PipelineStreams<'a>, snapshot: &'a StreamsSnapshot) -> Option<Self> {
-        let stream = snapshot.marked(StreamRole::Recent).ok()?;
+    /// Records in `entry` whether the source has reused sequences.
+    pub(super) async fn open(
+        streams: PipelineStreams<'a>,
+        snapshot: &'a StreamsSnapshot,
+        entry: &mut CollectorEntry,
+    ) -> Result<Option<Self>, NatsError> {
+        let Ok(stream) = snapshot.marked(StreamRole::Recent) else { return Ok(None) };
+        let client = streams.client;
+        if stream.config.mirror.is_none() {
+            RepublishedStream { client, stream }.find_rewinds(&mut entry.rewinds).await?;
+        } else {
+            entry.rewinds = SourceRewinds::default();
+            entry.totals.has_mirror_gap |= has_diverged(client, stream).await?;
+        }
         let receives_messages = snapshot.source.as_ref().is_some_and(|source| {
             can_follow(stream, source)
                 && (stream.config.mirror.is_some() || republishes_to_redrive(streams.name, &source.config))
         });
-        Some(Self {
+        Ok(Some(Self {
             streams,
             stream,
             source: snapshot.identity(),
+            rewinds: entry.rewinds.clone(),
             receives_messages,
             offset: AtomicI64::new(0),
-        })
+        }))
+    }
+
+    /// Whether `stored` has got the advisory's sequence only after the failure.
+    pub(super) fn is_replacement(&self, stored: &StoredMessage, advisory: &Advisory) -> bool {
+        self.rewinds.epoch_at(stored.time) > self.rewinds.epoch_at(advisory.time)
     }
 
     pub(super) async fn find(&self, advisory: &Advisory) -> Result<RecentLookup, NatsError> {
@@ -57,6 +79,7 @@ impl<'a> RecentMessages<'a> {
 
     /// Republished messages are in the order of their originals, with gaps. Guesses alternate with bisection.
     async fn search_republished(&self, advisory: &Advisory) -> Result<RecentLookup, NatsError> {
+        let republished = RepublishedStream { client: self.streams.client, stream: self.stream };
         let mut low = self.stream.state.first_seq.max(1);
         let mut high = self.stream.state.last_seq;
         let mut guesses = true;
@@ -64,7 +87,7 @@ impl<'a> RecentMessages<'a> {
             let guess = advisory.sequence.saturating_add_signed(self.offset.load(Relaxed));
             let probe = if guesses { guess.clamp(low, high) } else { low.midpoint(high) };
             guesses = !guesses;
-            let Some((position, original)) = self.next_original(probe, high).await? else {
+            let Some((position, original)) = republished.next_original(probe, high).await? else {
                 high = probe - 1;
                 continue;
             };
@@ -78,27 +101,17 @@ impl<'a> RecentMessages<'a> {
         Ok(self.to_absence(advisory, low))
     }
 
-    async fn next_original(&self, mut from: u64, to: u64) -> Result<Option<(u64, StoredMessage)>, NatsError> {
-        while let Some(message) =
-            self.streams.client.next_message(&self.stream.config.name, from, ">").await?
-            && message.sequence <= to
-        {
-            let position = message.sequence;
-            match to_original(message) {
-                Some(original) => return Ok(Some((position, original))),
-                None => from = position + 1,
-            }
-        }
-        Ok(None)
-    }
-
-    /// Whether `original` was published before or after the failed message, even if the source was recreated.
+    /// Whether `original` was published before or after the failed message, even if the source has reused sequences.
     fn compare(&self, original: &StoredMessage, advisory: &Advisory) -> Ordering {
         if !self.source.is_failed_message(advisory, original.time) {
             return Ordering::Greater;
         }
-        let failed = (self.source.is_current_stream(advisory.time), advisory.sequence);
-        (self.source.is_current_stream(original.time), original.sequence).cmp(&failed)
+        let is_current = |time| self.source.is_current_stream(time);
+        let failed_epoch = self.rewinds.epoch_of_failure(advisory.sequence, advisory.time);
+        is_current(original.time)
+            .cmp(&is_current(advisory.time))
+            .then(self.rewinds.epoch_at(original.time).cmp(&failed_epoch))
+            .then(original.sequence.cmp(&advisory.sequence))
     }
 
     /// The result for a message that would be at `position`.
@@ -110,21 +123,4 @@ impl<'a> RecentMessages<'a> {
             RecentLookup::Missing
         }
     }
-}
-
-/// Removes the headers that the server has appended. The publisher's own headers can have the same names.
-fn to_original(republished: StoredMessage) -> Option<StoredMessage> {
-    const FIRST_APPENDED: &[u8] = b"\r\nNats-Stream: ";
-    let StoredMessage { mut headers, body, .. } = republished;
-    let start = headers.windows(FIRST_APPENDED.len()).rposition(|window| window == FIRST_APPENDED)?;
-    let appended = String::from_utf8(headers.split_off(start)).ok()?;
-    headers.extend_from_slice(b"\r\n\r\n");
-    let value = |prefix: &str| appended.lines().find_map(|line| line.strip_prefix(prefix));
-    Some(StoredMessage {
-        subject: value("Nats-Subject: ")?.to_owned(),
-        sequence: value("Nats-Sequence: ")?.parse().ok()?,
-        time: NatsTime::parse(value("Nats-Time-Stamp: ")?)?,
-        headers,
-        body,
-    })
 }

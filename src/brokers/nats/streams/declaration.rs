@@ -62,11 +62,16 @@ impl StreamPlan {
             plan.compare_stream(&desired, role, snapshot.stream(role));
         }
         let mut recent = snapshot.stream(StreamRole::Recent);
-        if let Some(obsolete) = recent.take_if(|recent| !keeps_recent || !can_follow(recent, source)) {
-            plan.add_change(StreamAction::Delete, obsolete.config.clone());
+        if let Some(existing) = recent
+            && (!keeps_recent
+                || !can_follow(existing, source)
+                || mirror::has_diverged(streams.client, existing).await?)
+        {
+            plan.add_change(StreamAction::Delete, existing.config.clone());
+            recent = None;
         }
         if let Some(recent) = recent
-            && streams.lacks_consumer(recent).await?
+            && mirror::lacks_consumer(streams.client, recent).await?
         {
             let config = desired.config(StreamRole::Recent, Some(&recent.config));
             plan.add_change(StreamAction::Update(vec!["the mirror's consumer".to_owned()]), config);

@@ -1,4 +1,4 @@
-//! The consumer through which the mirror of `keepTerminated` reads an interest stream. It has the mirror's name.
+//! The mirror of `keepTerminated`, which reads an interest stream through a consumer with the mirror's name.
 //!
 //! An ordinary mirror reconnects to a recreated source, and consumes its live messages if that is a work queue. This
 //! consumer is deleted with its stream, and the mirror can't create it again.
@@ -9,8 +9,41 @@ use serde_json::{Value, json};
 use super::snapshot::PipelineStreams;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::client::NatsErrorKind::{ConsumerNotFound, StreamNotFound};
-use crate::replay::nats::StreamConfig;
-use crate::replay::nats::desired::mirror_consumer;
+use crate::brokers::nats::client::{NatsClient, NatsError};
+use crate::replay::nats::desired::{can_follow, mirror_consumer};
+use crate::replay::nats::{StreamConfig, StreamInfo};
+
+/// Whether the stream of recent messages, which need not be a mirror, is fit for the new messages of `source`.
+pub(crate) async fn is_following(
+    client: &NatsClient,
+    recent: &StreamInfo,
+    source: &StreamInfo,
+) -> Result<bool, NatsError> {
+    Ok(can_follow(recent, source)
+        && !lacks_consumer(client, recent).await?
+        && !has_diverged(client, recent).await?)
+}
+
+/// Whether `recent` is a mirror whose consumer was deleted.
+pub(super) async fn lacks_consumer(client: &NatsClient, recent: &StreamInfo) -> Result<bool, NatsError> {
+    let Some(origin) = &recent.config.mirror else { return Ok(false) };
+    Ok(client.consumer_info(&origin.name, &recent.config.name).await?.is_none())
+}
+
+/// Whether `recent` is a mirror whose source reuses sequences without a new creation time. The server does not mirror
+/// those messages. It shows until the source has caught up, and while one of them is the source's oldest.
+pub(crate) async fn has_diverged(client: &NatsClient, recent: &StreamInfo) -> Result<bool, NatsError> {
+    let Some(origin) = &recent.config.mirror else { return Ok(false) };
+    // A healthy mirror can be ahead of an earlier read.
+    let source = client.stream_info(&origin.name).await?;
+    let Some(source) = source.filter(|source| can_follow(recent, source)) else { return Ok(false) };
+    if source.has_leader() && recent.state.last_seq > source.state.last_seq {
+        return Ok(true);
+    }
+    let Some(oldest) = client.next_message(&origin.name, 1, ">").await? else { return Ok(false) };
+    let mirrored = client.get_message(&recent.config.name, oldest.sequence).await?;
+    Ok(mirrored.is_some_and(|mirrored| mirrored.time != oldest.time))
+}
 
 /// Does nothing unless `config` is a mirror.
 pub(super) async fn declare_consumer(

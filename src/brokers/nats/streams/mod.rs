@@ -2,5 +2,5 @@
 
 pub(super) mod declaration;
 pub(super) mod deletion;
-mod mirror;
+pub(super) mod mirror;
 pub(super) mod snapshot;

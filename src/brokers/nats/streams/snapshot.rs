@@ -108,12 +108,6 @@ impl<'a> PipelineStreams<'a> {
         let stored = self.client.get_message(&advisories.config.name, cursor.sequence).await?;
         Ok(stored.is_some_and(|stored| stored.time != cursor.stored_at))
     }
-
-    /// Whether the stream of recent messages is a mirror whose consumer was deleted.
-    pub(crate) async fn lacks_consumer(self, recent: &StreamInfo) -> Result<bool, NatsError> {
-        Ok(recent.config.mirror.is_some()
-            && self.client.consumer_info(self.name.stream(), &recent.config.name).await?.is_none())
-    }
 }
 
 impl StreamsSnapshot {

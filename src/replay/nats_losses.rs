@@ -2,8 +2,8 @@
 
 use super::nats::desired::{republished_subject, republishes_to_redrive};
 use super::nats::{
-    ConsumerAckPolicy, ConsumerConfig, ConsumerName, NatsVersion, StreamConfig, StreamDiscard,
-    StreamRetention, StreamStorage,
+    ConsumerAckPolicy, ConsumerConfig, ConsumerName, StreamConfig, StreamDiscard, StreamRetention,
+    StreamStorage,
 };
 use crate::replay::plan::preflight::PreflightFinding;
 
@@ -13,8 +13,7 @@ const OWN_COPY_REMEDY: &str = "let the consumer publish its own copy to the DLQ 
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum KeepTerminated {
-    /// With the server's version, on which the remedy depends.
-    Off(NatsVersion),
+    Off,
     On,
     /// Its stream exists, but no longer receives messages.
     Interrupted,
@@ -46,17 +45,6 @@ pub(crate) fn check_ack_policy(name: &ConsumerName, consumer: &ConsumerConfig) -
     })
 }
 
-/// `keepTerminated` finds messages by their sequences, so it would miss some after an unnoticed restore.
-pub(crate) fn check_version(version: NatsVersion) -> Option<PreflightFinding> {
-    (version < NatsVersion::SHOWS_RESTORES).then(|| {
-        let message = format!(
-            "keepTerminated needs NATS {}, but the server runs {version}: upgrade it, or remove keepTerminated and {OWN_COPY_REMEDY}",
-            NatsVersion::SHOWS_RESTORES
-        );
-        PreflightFinding::error("ServerTooOld", message)
-    })
-}
-
 fn check_terminated(
     name: &ConsumerName,
     config: &StreamConfig,
@@ -70,30 +58,22 @@ fn check_terminated(
         PreflightFinding::warning("TerminatedMessagesLost", message)
     };
     Some(match (&config.retention, keep_terminated) {
-        (StreamRetention::Limits, KeepTerminated::Off(_) | KeepTerminated::Interrupted) => return None,
+        (StreamRetention::Limits, KeepTerminated::Off | KeepTerminated::Interrupted) => return None,
         (StreamRetention::Limits, KeepTerminated::On) => PreflightFinding::info(
             "KeepTerminatedUnneeded",
             format!("stream {stream} keeps terminated messages itself, so keepTerminated adds no stream"),
         ),
         (_, KeepTerminated::Interrupted) => lost("apply the pipeline again, to reconnect keepTerminated"),
-        (_, KeepTerminated::Off(version)) if version < NatsVersion::SHOWS_RESTORES => lost(OWN_COPY_REMEDY),
-        (StreamRetention::Interest, KeepTerminated::Off(_)) => lost("set keepTerminated"),
-        (StreamRetention::WorkQueue, KeepTerminated::Off(_)) => {
-            lost(&format!("set keepTerminated and {republish}"))
-        }
-        (StreamRetention::WorkQueue, KeepTerminated::On) if !republishes_to_redrive(name, config) => {
+        (_, KeepTerminated::Off) if republishes_to_redrive(name, config) => lost("set keepTerminated"),
+        (_, KeepTerminated::Off) => lost(&format!("set keepTerminated and {republish}")),
+        (_, KeepTerminated::On) if !republishes_to_redrive(name, config) => {
             PreflightFinding::warning("RepublishMissing", format!("{loss}: for keepTerminated, {republish}"))
         }
-        (retention, KeepTerminated::On) => {
-            let mut message =
-                "keepTerminated saves a message that is collected within an hour of its publication"
-                    .to_owned();
-            if *retention == StreamRetention::WorkQueue {
-                message.push_str(", unless it has a Nats-Expected-* or Nats-Rollup header: for those, ");
-            } else {
-                message.push_str(", unless it has a sequence that the stream reuses after a crash or a restore: for those, ");
-            }
-            message.push_str(OWN_COPY_REMEDY);
+        (_, KeepTerminated::On) => {
+            let message = format!(
+                "keepTerminated saves a message that is collected within an hour of its publication, unless it has a \
+                 Nats-Expected-* or Nats-Rollup header: for those, {OWN_COPY_REMEDY}"
+            );
             PreflightFinding::info("TerminatedMessagesKept", message)
         }
     })
@@ -148,7 +128,7 @@ mod tests {
 
     use super::*;
 
-    const OFF: KeepTerminated = KeepTerminated::Off(NatsVersion::SHOWS_RESTORES);
+    const OFF: KeepTerminated = KeepTerminated::Off;
 
     fn checks(stream: Value, consumer: Value, keep_terminated: KeepTerminated) -> Vec<&'static str> {
         let name = ConsumerName::from_queue("S/c").unwrap();
@@ -184,18 +164,12 @@ mod tests {
 
     #[rstest]
     #[case(OFF, "set keepTerminated")]
-    #[case(KeepTerminated::Off(NatsVersion::MINIMUM), "its own copy")]
+    #[case(KeepTerminated::On, "make the stream republish")]
     #[case(KeepTerminated::Interrupted, "apply the pipeline again")]
     fn remedy_for_terminated_messages_is_one_that_works(#[case] keep: KeepTerminated, #[case] remedy: &str) {
         let stream = from_value(json!({"retention": "interest"})).unwrap();
         let finding = check_terminated(&ConsumerName::from_queue("S/c").unwrap(), &stream, keep).unwrap();
         assert!(finding.message.contains(remedy), "{}", finding.message);
-    }
-
-    #[test]
-    fn keep_terminated_is_refused_on_a_server_that_hides_restores() {
-        let is_refused = |version| check_version(NatsVersion::parse(version).unwrap()).is_some();
-        assert_eq!(["2.14.11", "2.15.0-RC.1", "3.0.0"].map(is_refused), [true, false, false]);
     }
 
     #[test]

@@ -57,7 +57,8 @@ async fn only_the_failed_consumer_and_discard_are_targets() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn message_outside_the_filter_or_too_large_stays_and_blocks_no_other() {
-    let stream = json!({"retention": "interest"});
+    let stream =
+        json!({"retention": "interest", "republish": {"src": ">", "dest": "redrive.recent.ORDERS.>"}});
     let orders = Orders::create_with(stream, json!({}), json!({"keepTerminated": true})).await;
     orders.fail(&[TestMessage::new("orders.paid", "unwanted")], Answer::Nak).await;
     orders.dead_letter(&["x".repeat(2_000).as_str(), "fits"]).await;

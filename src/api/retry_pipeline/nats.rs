@@ -26,7 +26,7 @@ pub struct NatsBroker {
     pub consumer: String,
 
     /// Keep a copy of the last hour of the stream's messages, because interest and work queue streams delete a terminated
-    /// message immediately. A work queue stream must republish its messages for this. Default false.
+    /// message immediately. The stream must republish its messages for this. Default false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub keep_terminated: bool,
 

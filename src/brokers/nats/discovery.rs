@@ -83,9 +83,7 @@ async fn discover_consumers(
         }
         consumers => consumers?,
     };
-    let is_listed = |one: &&ConsumerInfo| {
-        !one.config.durable_name.is_empty() && !one.config.metadata.contains_key(OWNER_KEY)
-    };
+    let is_listed = |one: &&ConsumerInfo| !one.config.durable_name.is_empty();
     let to_queue =
         |one: &ConsumerInfo| Some(to_work_queue(&ConsumerName::new(&one.stream_name, &one.name).ok()?, one));
     Ok(consumers.iter().filter(is_listed).filter_map(to_queue).collect())

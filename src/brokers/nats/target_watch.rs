@@ -7,12 +7,11 @@ use tokio::time::Instant;
 
 use super::client::NatsClient;
 use super::collector::NatsCollector;
-use super::streams::mirror::is_following;
 use crate::brokers::interface::{BrokerError, DeadLetterCollector};
 use crate::brokers::polled_target::{REFRESH_INTERVAL, TargetReader};
 use crate::replay::exits::{ExitBuilder, ExitQuery, OutgoingSubjects, TargetExit, subject_and_size};
 use crate::replay::message::Outgoing;
-use crate::replay::nats::desired::REPLAY_SUBJECT_KEY;
+use crate::replay::nats::desired::{REPLAY_SUBJECT_KEY, captures_republished};
 use crate::replay::nats::{ConsumerName, StreamInfo};
 use crate::replay::nats_target::{
     ConsumerTarget, OtherReceiver, StreamContext, StreamContextError, collection_problem,
@@ -105,13 +104,13 @@ impl NatsTargetReader {
         {
             return Ok(last.context.clone());
         }
-        let context = Arc::new(self.read_context(stream).await?);
+        let context = Arc::new(self.read_context().await?);
         *cached =
             Some(CachedStreamContext { context: context.clone(), read_at: Instant::now(), consumer_count });
         Ok(context)
     }
 
-    async fn read_context(&self, stream: &StreamInfo) -> Result<StreamContext, BrokerError> {
+    async fn read_context(&self) -> Result<StreamContext, BrokerError> {
         let dead_letters = self.client.stream_info(&self.name.dead_letter_stream()).await?;
         let others = match self.list_others().await {
             Err(error @ BrokerError::Forbidden { .. }) => Err(StreamContextError::Refused(error.to_string())),
@@ -134,19 +133,16 @@ impl NatsTargetReader {
             replay_subject: dead_letters
                 .and_then(|mut found| found.config.metadata.remove(REPLAY_SUBJECT_KEY)),
             max_payload: self.client.max_payload().await? as u64,
-            version: self.client.version().await?,
             others,
-            has_recent_stream: self.has_recent_stream(stream).await?,
+            has_recent_stream: self.has_recent_stream().await?,
             blocked_advisories: counted.as_ref().map_or(0, |failures| failures.blocked),
             uncollected: counted.map(|failures| failures.given_up),
         })
     }
 
-    async fn has_recent_stream(&self, stream: &StreamInfo) -> Result<bool, BrokerError> {
-        let Some(recent) = self.client.stream_info(&self.name.recent_stream()).await? else {
-            return Ok(false);
-        };
-        Ok(is_following(&self.client, &recent, stream).await?)
+    async fn has_recent_stream(&self) -> Result<bool, BrokerError> {
+        let recent = self.client.stream_info(&self.name.recent_stream()).await?;
+        Ok(recent.is_some_and(|recent| captures_republished(&self.name, &recent.config)))
     }
 
     async fn list_others(&self) -> Result<Vec<OtherReceiver>, BrokerError> {

@@ -7,11 +7,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::names::ConsumerName;
 use super::settings::{
-    ConsumerConfig, StreamConfig, StreamDiscard, StreamInfo, StreamRetention, StreamSource, StreamStorage,
+    StreamConfig, StreamDiscard, StreamInfo, StreamRetention, StreamSource, StreamStorage,
 };
 
 /// The ownership marker, in the metadata of each stream.
@@ -19,6 +19,10 @@ pub(crate) const OWNER_KEY: &str = "redrive.dev/owner";
 pub(crate) const QUEUE_KEY: &str = "redrive.dev/queue";
 /// Only in the metadata of the DLQ.
 pub(crate) const REPLAY_SUBJECT_KEY: &str = "redrive.dev/replay-subject";
+/// Only in the metadata of the advisory stream.
+const KEEP_TERMINATED_KEY: &str = "redrive.dev/keep-terminated";
+/// The marker of the stream of recent messages.
+pub(crate) const SHARED_OWNER: &str = "shared";
 
 /// How long the DLQ refuses a second copy of a dead letter that was deleted in the meantime.
 pub(crate) const DUPLICATE_WINDOW: Duration = Duration::from_secs(120);
@@ -34,7 +38,11 @@ pub(crate) enum StreamRole {
     Ledger,
     DeadLetters,
     Advisories,
-    /// The last hour of the application's messages, for `keepTerminated`.
+    /// The last hour of the application's messages, for `keepTerminated`. The pipelines of a stream share it, because
+    /// the server allows one stream for each subject.
+    ///
+    /// It is never a mirror, whose acknowledgements delete live messages: those of a work queue, and those of an
+    /// interest stream while a starting server has yet to load the other consumers.
     Recent,
 }
 
@@ -66,7 +74,7 @@ pub(crate) fn forwarding_subject(name: &ConsumerName) -> String {
     name.own_subject("advisories")
 }
 
-/// The subject to which a work queue republishes. It omits the consumer, because a stream has only one `republish`.
+/// The subject to which the source republishes. It omits the consumer, because a stream has only one `republish`.
 pub(crate) fn republished_subject(name: &ConsumerName, subject: &str) -> String {
     format!("redrive.recent.{}.{subject}", name.stream())
 }
@@ -84,7 +92,7 @@ pub(crate) struct DesiredStreams<'a> {
     pub(crate) owner: &'a str,
     pub(crate) replay_subject: Option<&'a str>,
     pub(crate) source: &'a StreamInfo,
-    pub(crate) consumer: &'a ConsumerConfig,
+    pub(crate) keeps_recent: bool,
     /// Other streams that capture advisories of the consumer. The server allows one stream for each subject.
     pub(crate) capturing: &'a [StreamInfo],
 }
@@ -136,6 +144,11 @@ impl DesiredStreams<'_> {
     }
 
     fn capture_advisories(&self, config: &mut StreamConfig, earlier_sources: &[StreamSource]) {
+        if self.keeps_recent {
+            config.metadata.insert(KEEP_TERMINATED_KEY.to_owned(), "true".to_owned());
+        } else {
+            config.metadata.remove(KEEP_TERMINATED_KEY);
+        }
         config.subjects = vec![forwarding_subject(self.name)];
         for subject in self.name.advisory_subjects() {
             let Some(other) = self.capturing.iter().find(|other| other.config.captures(&subject)) else {
@@ -157,19 +170,9 @@ impl DesiredStreams<'_> {
     fn capture_recent_messages(&self, config: &mut StreamConfig, existing: Option<&StreamConfig>) {
         config.discard = StreamDiscard::Old;
         config.max_age = existing.map_or(0, |existing| existing.max_age).max(to_nanos(RECENT_AGE));
-        if self.source.config.retention == StreamRetention::Interest {
-            let mut mirror = StreamSource { name: self.name.stream().to_owned(), ..StreamSource::default() };
-            let consumer = json!({"name": config.name, "deliver_subject": mirror_subject(self.name)});
-            mirror.other.insert("consumer".to_owned(), consumer);
-            config.mirror = Some(mirror);
-            return;
-        }
-        // The filters of a work queue's consumers never overlap, so each consumer can have its own stream.
-        let mut filters = self.consumer.filters();
-        if filters.is_empty() {
-            filters.push(">");
-        }
-        config.subjects = filters.into_iter().map(|filter| republished_subject(self.name, filter)).collect();
+        config.metadata.insert(OWNER_KEY.to_owned(), SHARED_OWNER.to_owned());
+        config.metadata.remove(QUEUE_KEY);
+        config.subjects = vec![republished_subject(self.name, ">")];
         config.duplicate_window = to_nanos(RECENT_DUPLICATE_WINDOW);
         config.allow_msg_ttl |= self.source.config.allow_msg_ttl;
     }
@@ -218,29 +221,11 @@ pub(crate) fn immutable_setting(config: &StreamConfig) -> Option<&'static str> {
     settings.into_iter().find_map(|(is_set, setting)| is_set.then_some(setting))
 }
 
-/// Whether the stream of recent messages can follow this source. A mirror can't follow a recreated stream.
-pub(crate) fn can_follow(recent: &StreamInfo, source: &StreamInfo) -> bool {
-    match source.config.retention {
-        StreamRetention::Limits => false,
-        StreamRetention::Interest => recent.config.mirror.is_some() && recent.created >= source.created,
-        StreamRetention::WorkQueue => recent.config.mirror.is_none(),
-    }
+pub(crate) fn captures_republished(name: &ConsumerName, recent: &StreamConfig) -> bool {
+    recent.captures(&republished_subject(name, ">"))
 }
 
-fn mirror_subject(name: &ConsumerName) -> String {
-    name.own_subject("mirror")
-}
-
-/// The configuration of the consumer that feeds a mirror.
-pub(crate) fn mirror_consumer(name: &ConsumerName, mirror: &StreamConfig) -> Value {
-    json!({
-        "durable_name": mirror.name,
-        "deliver_subject": mirror_subject(name),
-        "ack_policy": "flow_control",
-        // This delivers all messages, but a work queue refuses it.
-        "deliver_policy": "by_start_sequence",
-        "opt_start_seq": 1,
-        "inactive_threshold": to_nanos(RECENT_AGE),
-        "metadata": {OWNER_KEY: mirror.metadata.get(OWNER_KEY)},
-    })
+/// Whether the pipeline of this advisory stream needs the stream of recent messages.
+pub(crate) fn needs_recent(advisories: &StreamInfo) -> bool {
+    advisories.config.metadata.contains_key(KEEP_TERMINATED_KEY) || advisories.state.messages > 0
 }

@@ -64,8 +64,6 @@ pub(crate) struct CollectorTotals {
     pub(crate) uncopyable_sequences: Vec<u64>,
     /// Whether advisories or earlier totals were deleted or unreadable.
     pub(crate) has_gap: bool,
-    /// Whether failures were collected while the mirror of `keepTerminated` ignored new messages.
-    pub(crate) has_mirror_gap: bool,
     untraceable: u64,
     /// The time of the last batch with a gone or uncopyable message.
     pub(crate) last_loss: NatsTime,
@@ -91,10 +89,6 @@ impl CollectorTotals {
 
     pub(crate) fn count_gone(&self) -> Count {
         let count = self.to_count(self.gone);
-        if self.has_mirror_gap {
-            return count
-                .with_gap("the stream has reused sequences, whose messages keepTerminated has missed");
-        }
         match self.untraceable {
             0 => count,
             _ => count.with_gap("failed messages have left the stream, and may have been handled before"),

@@ -83,20 +83,13 @@ impl ConsumerName {
         self.own_stream("ADVISORIES")
     }
 
-    /// The stream of `keepTerminated`.
+    /// The stream of `keepTerminated`, which is the same for all consumers of a stream.
     pub(crate) fn recent_stream(&self) -> String {
-        self.own_stream("RECENT")
+        to_stream_name("RECENT", &[self.stream()])
     }
 
-    /// `REDRIVE_ROLE_STREAM_CONSUMER`. A hash follows if an underscore or a shortened name would make that ambiguous.
     pub(crate) fn own_stream(&self, role: &str) -> String {
-        let names = [self.stream(), self.consumer()];
-        let [stream, consumer] = names.map(|name| &name[..name.floor_char_boundary(MAX_PART_BYTES)]);
-        let plain = format!("REDRIVE_{role}_{stream}_{consumer}");
-        if names.iter().all(|name| name.len() <= MAX_PART_BYTES && !name.contains('_')) {
-            return plain;
-        }
-        format!("{plain}_{:.12x}", Sha256::digest(self.queue()))
+        to_stream_name(role, &[self.stream(), self.consumer()])
     }
 
     pub(crate) fn own_subject(&self, role: &str) -> String {
@@ -112,6 +105,16 @@ impl ConsumerName {
     pub(crate) fn ack_subject(&self, sequence: u64) -> String {
         format!("$JS.ACK.{}.{}.1.{sequence}.1.0.0", self.stream, self.consumer)
     }
+}
+
+/// `REDRIVE_ROLE_STREAM_CONSUMER`. A hash follows if an underscore or a shortened name would make that ambiguous.
+fn to_stream_name(role: &str, names: &[&str]) -> String {
+    let parts = Vec::from_iter(names.iter().map(|name| &name[..name.floor_char_boundary(MAX_PART_BYTES)]));
+    let plain = format!("REDRIVE_{role}_{}", parts.join("_"));
+    if names.iter().all(|name| name.len() <= MAX_PART_BYTES && !name.contains('_')) {
+        return plain;
+    }
+    format!("{plain}_{:.12x}", Sha256::digest(names.join("/")))
 }
 
 impl fmt::Display for ConsumerName {

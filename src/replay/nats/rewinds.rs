@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::settings::StreamInfo;
 use super::time::NatsTime;
 
 /// A stream is assumed to take no messages for this time while it is restored or recovered.
@@ -28,11 +29,24 @@ pub(crate) struct SourceRewinds {
     /// The time and sequence of the first message after each rewind, sorted.
     starts: Vec<(NatsTime, u64)>,
     checked_until: NatsTime,
+    /// The creation time of the last source that was seen to come from a snapshot.
+    restored: Option<NatsTime>,
 }
 
 impl SourceRewinds {
-    /// Whether an unknown rewind can lie between two messages. Rising sequences don't disprove it, because those of
-    /// other consumers' messages are missing.
+    /// A stream from a snapshot differs from a recreated one only while it has messages that are older than itself.
+    pub(crate) fn observe(&mut self, source: &StreamInfo) {
+        if source.state.messages > 0 && source.state.first_ts < source.created {
+            self.restored = Some(source.created);
+        }
+    }
+
+    pub(crate) fn is_restored(&self, source: &StreamInfo) -> bool {
+        self.restored == Some(source.created)
+    }
+
+    /// Whether an unknown rewind can lie between two messages. Rising sequences don't disprove it, because the server
+    /// does not republish every message.
     pub(crate) fn may_lie_between(&self, first: RepublishedMessage, last: RepublishedMessage) -> bool {
         let lacks_sequences =
             last.sequence.saturating_sub(first.sequence) < last.position.saturating_sub(first.position);
@@ -63,7 +77,8 @@ impl SourceRewinds {
 
     /// Whether the progress since `saved` alone justifies a ledger entry.
     pub(crate) fn is_worth_saving(&self, saved: &Self) -> bool {
-        Duration::from_nanos(self.checked_until.0.saturating_sub(saved.checked_until.0)) >= MIN_SAVED_PROGRESS
+        let progress = Duration::from_nanos(self.checked_until.0.saturating_sub(saved.checked_until.0));
+        self.restored != saved.restored || progress >= MIN_SAVED_PROGRESS
     }
 
     pub(crate) fn epoch_at(&self, published: NatsTime) -> usize {
@@ -102,7 +117,7 @@ mod tests {
     #[rstest]
     #[case::no_time_for_a_restore(message(11, 11, 500), false)]
     #[case::too_few_sequences(message(11, 10, 500), true)]
-    #[case::hidden_by_other_consumers(message(11, 90, 1_500), true)]
+    #[case::hidden_by_missing_messages(message(11, 90, 1_500), true)]
     fn range_is_searched_once_if_it_can_hide_a_rewind(#[case] last: RepublishedMessage, #[case] may: bool) {
         let first = message(1, 1, 1);
         let mut rewinds = SourceRewinds::default();

@@ -20,19 +20,6 @@ pub(crate) struct StreamInfo {
     /// The server's time of this answer.
     #[serde(default)]
     pub(crate) ts: NatsTime,
-    pub(crate) cluster: Option<StreamCluster>,
-}
-
-impl StreamInfo {
-    /// While a stream has no leader, any replica answers, even one that is behind.
-    pub(crate) fn has_leader(&self) -> bool {
-        self.cluster.as_ref().is_none_or(|cluster| cluster.leader.is_some())
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct StreamCluster {
-    leader: Option<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,9 +7,7 @@ use serde_json::Value;
 use super::{ConsumerTarget, StreamContextError, to_limit};
 use crate::replay::exits::{ExitBuilder, ExitKind, ExitQuery, OutgoingSubjects, TargetExit, describe_time};
 use crate::replay::nats::desired::{lossy_settings, republished_subject, republishes_to_redrive};
-use crate::replay::nats::{
-    ConsumerAckPolicy, ConsumerName, NatsVersion, StreamConfig, StreamRetention, StreamStorage,
-};
+use crate::replay::nats::{ConsumerAckPolicy, ConsumerName, StreamConfig, StreamRetention, StreamStorage};
 use crate::topology::routes::notes::list_names;
 
 /// Settings without a field in [`StreamConfig`] that permit a replay. Some act only on `Nats-*` headers, which a replay
@@ -117,8 +115,7 @@ impl ConsumerTarget {
         let config = &self.stream.config;
         match config.retention {
             StreamRetention::Limits => true,
-            StreamRetention::Interest => self.context.has_recent_stream,
-            StreamRetention::WorkQueue => {
+            StreamRetention::Interest | StreamRetention::WorkQueue => {
                 self.context.has_recent_stream && republishes_to_redrive(&self.name, config)
             }
         }
@@ -133,23 +130,16 @@ impl ConsumerTarget {
         if self.keeps_terminated() {
             return None;
         }
-        let cause = "loses a replayed message if the consumer calls term";
-        let exit = builder.refuse("FailuresDropped", cause, &self.termination_remedy());
-        Some(builder.unless_accepted(exit, ExitKind::Rejection))
-    }
-
-    pub(super) fn termination_remedy(&self) -> String {
         let mut repair = "set the pipeline's broker.nats.keepTerminated".to_owned();
-        if self.context.version < NatsVersion::SHOWS_RESTORES {
-            repair = format!("upgrade NATS to {}, then {repair}", NatsVersion::SHOWS_RESTORES);
-        }
-        if self.stream.config.retention == StreamRetention::WorkQueue {
+        if !republishes_to_redrive(&self.name, &self.stream.config) {
             repair += &format!(
                 ", and make the stream republish \">\" to {:?}",
                 republished_subject(&self.name, ">")
             );
         }
-        repair
+        let exit =
+            builder.refuse("FailuresDropped", "loses a replayed message if the consumer calls term", &repair);
+        Some(builder.unless_accepted(exit, ExitKind::Rejection))
     }
 }
 

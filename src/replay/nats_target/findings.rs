@@ -127,13 +127,9 @@ impl ConsumerTarget {
     fn check_returns(&self, request: ConsumerRequest) -> Option<PreflightFinding> {
         let is_unlimited = self.failure_time().is_none();
         if request.is_adaptive && (is_unlimited || !self.keeps_terminated()) {
-            let remedy = if is_unlimited {
-                "set the consumer's max_deliver".to_owned()
-            } else {
-                self.termination_remedy()
-            };
+            let setting = if is_unlimited { "the consumer's max_deliver" } else { "keepTerminated" };
             let message = format!(
-                "an adaptive replay must see every message that fails again: {remedy}, or use a fixed pace"
+                "an adaptive replay must see every message that fails again: set {setting}, or use a fixed pace"
             );
             return Some(PreflightFinding::error("ReturnsUnseen", message));
         }

@@ -19,7 +19,7 @@ pub(crate) use self::exits::collection_problem;
 pub(crate) use self::findings::ConsumerRequest;
 pub(crate) use self::receivers::{OtherReceiver, list_other_receivers};
 use super::exits::{ExitBuilder, ExitQuery};
-use super::nats::{ConsumerInfo, ConsumerName, NatsVersion, StreamInfo};
+use super::nats::{ConsumerInfo, ConsumerName, StreamInfo};
 
 /// One read of a consumer and its stream.
 #[derive(Clone, Debug)]
@@ -35,7 +35,6 @@ pub(crate) struct ConsumerTarget {
 pub(crate) struct StreamContext {
     pub(crate) replay_subject: Option<String>,
     pub(crate) max_payload: u64,
-    pub(crate) version: NatsVersion,
     pub(crate) others: Result<Vec<OtherReceiver>, StreamContextError>,
     /// Whether the stream of `keepTerminated` exists, and can follow this stream.
     pub(crate) has_recent_stream: bool,

@@ -2,7 +2,7 @@
 
 use super::ConsumerTarget;
 use crate::replay::exits::{ExitQuery, OutgoingSubjects, TargetExit};
-use crate::replay::nats::desired::{OWNER_KEY, republishes_to_redrive};
+use crate::replay::nats::desired::republishes_to_redrive;
 use crate::replay::nats::{ConsumerInfo, ConsumerName, StreamInfo, is_literal_subject, subjects_overlap};
 use crate::replay::plan::preflight::FANOUT_CHECK;
 use crate::replay::setting_names::NamedSetting;
@@ -29,7 +29,7 @@ impl OtherReceiver {
     }
 }
 
-/// `consumers` are those of the target's stream, and `streams` those of its account. Redrive's own don't count.
+/// `consumers` are those of the target's stream, and `streams` those of its account.
 pub(crate) fn list_other_receivers(
     name: &ConsumerName,
     consumers: &[ConsumerInfo],
@@ -37,12 +37,9 @@ pub(crate) fn list_other_receivers(
 ) -> Vec<OtherReceiver> {
     let mut others = Vec::new();
     for consumer in consumers.iter().filter(|consumer| consumer.name != name.consumer()) {
-        if !consumer.config.metadata.contains_key(OWNER_KEY) {
-            others.push(OtherReceiver::new("consumer", &consumer.name, consumer.config.filters()));
-        }
+        others.push(OtherReceiver::new("consumer", &consumer.name, consumer.config.filters()));
     }
-    let configs = streams.iter().map(|stream| &stream.config);
-    for stream in configs.filter(|config| !config.metadata.contains_key(OWNER_KEY)) {
+    for stream in streams.iter().map(|stream| &stream.config) {
         for source in
             stream.mirror.iter().chain(&stream.sources).filter(|source| source.name == name.stream())
         {

@@ -4,7 +4,6 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::replay::exits::{ExitKind, OutgoingSubjects, TargetPermit};
-use crate::replay::nats::desired::OWNER_KEY;
 use crate::replay::plan::preflight::PreflightSeverity;
 
 fn patched<T: DeserializeOwned>(mut config: Value, patch: Value) -> T {
@@ -34,7 +33,6 @@ impl Replay {
         let context = StreamContext {
             replay_subject: None,
             max_payload: 1_000,
-            version: NatsVersion::SHOWS_RESTORES,
             others: Ok(Vec::new()),
             has_recent_stream: false,
             uncollected: Ok(0),
@@ -103,7 +101,7 @@ fn consumer_must_receive_and_acknowledge_each_message(#[case] config: Value, #[c
 }
 
 #[rstest]
-#[case(json!({"retention": "interest"}), "")]
+#[case(json!({"retention": "interest"}), "Error FailuresDropped")]
 #[case(json!({"retention": "workqueue"}), "Error FailuresDropped")]
 #[case(json!({"retention": "workqueue", "republish": {"src": ">", "dest": "redrive.recent.S.>"}}), "")]
 fn keep_terminated_counts_only_if_it_gets_the_messages(#[case] config: Value, #[case] wanted: &str) {
@@ -117,11 +115,6 @@ fn keep_terminated_counts_only_if_it_gets_the_messages(#[case] config: Value, #[
 #[case(json!({"filter_subject": "o.*"}), json!({}), true)]
 #[case(json!({"filter_subject": "o.b"}), json!({"mirror": {"name": "S"}}), true)]
 #[case(json!({"filter_subject": "o.b"}), json!({"sources": [{"name": "S", "filter_subject": "o.b"}]}), false)]
-#[case(
-    json!({"metadata": {OWNER_KEY: "x"}}),
-    json!({"name": "R", "mirror": {"name": "S"}, "metadata": {OWNER_KEY: "x"}}),
-    false
-)]
 fn other_receiver_needs_allow_fanout(
     #[case] other: Value,
     #[case] follower: Value,
@@ -214,20 +207,4 @@ fn replay_is_refused_while_failures_are_not_collected() {
     let mut replay = Replay::new(json!({}), json!({}));
     replay.context().uncollected = Err(StreamContextError::Drifted { stream: "REDRIVE_DLQ_S_c".to_owned() });
     assert_eq!(replay.problems(), "Error FailuresDropped");
-}
-
-#[rstest]
-#[case(NatsVersion::MINIMUM, 2)]
-#[case(NatsVersion::SHOWS_RESTORES, 0)]
-fn remedies_name_the_upgrade_that_keep_terminated_needs(
-    #[case] version: NatsVersion,
-    #[case] upgrades: usize,
-) {
-    let mut replay = Replay::new(json!({"retention": "interest"}), json!({}));
-    replay.context().version = version;
-    replay.request.is_adaptive = true;
-
-    let findings = replay.target.findings(&replay.query, replay.request, &replay.subjects);
-
-    assert_eq!(findings.iter().filter(|finding| finding.message.contains("NATS to 2.15")).count(), upgrades);
 }

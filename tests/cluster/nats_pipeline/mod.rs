@@ -82,6 +82,8 @@ async fn lost_and_missed_messages_are_counted_and_the_remedy_of_the_condition_wo
         world.until_scraped(&line).await;
     }
 
+    let republish = json!({"src": ">", "dest": format!("redrive.recent.{STREAM}.>")});
+    scene.nats.update_stream(STREAM, json!({"republish": republish})).await;
     world.edit("orders", json!({"broker": {"nats": {"keepTerminated": true}}})).await;
     assert_eq!(scene.until_verdict(LOSSES, "True Healthy").await.status.unwrap().drift, None);
     scene.fail(&numbered("kept", 2), Answer::term("invalid")).await;

@@ -1,9 +1,10 @@
-//! Copies of a stream's files. They keep its creation time, like the snapshots of older servers.
+//! Backups of a stream. Copies of its files keep its creation time, like the snapshots of older servers.
 
 use std::path::Path;
 use std::process::Command;
 
-use serde_json::Value;
+use futures::StreamExt;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::{Nats, eventually};
@@ -30,6 +31,26 @@ impl Nats {
             copy_directory(backup.files.path(), directory);
         })
         .await;
+    }
+
+    pub async fn replace_by_snapshot(&self, stream: &str) {
+        let mut delivered = self.client.subscribe("snapshot").await.unwrap();
+        let snapshot =
+            self.api(&format!("STREAM.SNAPSHOT.{stream}"), json!({"deliver_subject": "snapshot"})).await;
+        let mut content = Vec::new();
+        while let Some(chunk) = delivered.next().await.filter(|chunk| !chunk.payload.is_empty()) {
+            content.extend(chunk.payload);
+            if let Some(reply) = chunk.reply {
+                self.client.publish(reply, "".into()).await.unwrap();
+            }
+        }
+        self.delete_stream(stream).await;
+        let request = json!({"config": snapshot["config"], "state": snapshot["state"]});
+        let restore = self.api(&format!("STREAM.RESTORE.{stream}"), request).await;
+        for chunk in [content, Vec::new()] {
+            let subject = restore["deliver_subject"].as_str().unwrap().to_owned();
+            self.client.request(subject, chunk.into()).await.unwrap();
+        }
     }
 
     async fn while_stopped(&self, stream: &str, use_files: impl FnOnce(&Path)) {

@@ -174,7 +174,7 @@ spec:
                         maxLength: 100
                         type: string
                       keepTerminated:
-                        description: Keep a copy of the last hour of the stream's messages, because interest and work queue streams delete a terminated message immediately. A work queue stream must republish its messages for this. Default false.
+                        description: Keep a copy of the last hour of the stream's messages, because interest and work queue streams delete a terminated message immediately. The stream must republish its messages for this. Default false.
                         type: boolean
                       replaySubject:
                         description: 'A subject of the stream that only this consumer receives, and to which replays publish. Default: the original subject of each message.'

@@ -1,11 +1,13 @@
 //! Reads the next advisories, without the repeated ones.
 
+use std::time::Duration;
+
 use futures::{StreamExt, TryStreamExt};
 
 use super::history::FailureHistory;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
-use crate::replay::nats::desired::StreamRole;
+use crate::replay::nats::desired::{DUPLICATE_WINDOW, StreamRole};
 use crate::replay::nats::ledger::{AdvisoryCursor, HandledFailures};
 use crate::replay::nats::{Advisory, NatsHeaders, NatsTime, StoredMessage};
 
@@ -30,8 +32,12 @@ pub(super) struct ReportedFailure {
 
 impl ReportedFailure {
     /// A message that is newer than the earlier advisory is another one: its stream has returned from a backup.
+    /// A much later advisory is a new failure, after a restore or a reset of the consumer.
     pub(super) fn is_repeat(&self, original: Option<&StoredMessage>) -> bool {
-        self.earlier_report.is_some_and(|earlier| original.is_none_or(|original| original.time <= earlier))
+        self.earlier_report.is_some_and(|earlier| {
+            let elapsed = Duration::from_nanos(self.advisory.time.0.saturating_sub(earlier.0));
+            elapsed < DUPLICATE_WINDOW && original.is_none_or(|original| original.time <= earlier)
+        })
     }
 }
 
@@ -97,4 +103,28 @@ impl AdvisoryBatch {
 fn source_sequence(message: &StoredMessage) -> Option<u64> {
     let headers = NatsHeaders::parse(&message.headers).ok()?;
     headers.get("Nats-Stream-Source")?.split(' ').nth(1)?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replay::nats::AdvisoryKind;
+
+    #[test]
+    fn much_later_advisory_of_the_same_message_is_a_new_failure() {
+        let is_repeat = |seconds: u64| {
+            let advisory = Advisory {
+                kind: AdvisoryKind::Exhausted,
+                stream: "S".to_owned(),
+                consumer: "c".to_owned(),
+                sequence: 1,
+                deliveries: 1,
+                time: NatsTime(seconds * 1_000_000_000),
+                reason: None,
+            };
+            let failure = ReportedFailure { advisory, earlier_report: Some(NatsTime(1)) };
+            failure.is_repeat(Some(&StoredMessage::default()))
+        };
+        assert_eq!([30, 300].map(is_repeat), [true, false]);
+    }
 }

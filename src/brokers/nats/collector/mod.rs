@@ -31,7 +31,6 @@ use self::pass::CollectorPass;
 use super::client::NatsClient;
 use super::streams::declaration::{StreamPlan, write_change};
 use super::streams::deletion::{delete_streams, reopen};
-use super::streams::mirror::is_following;
 use super::streams::snapshot::PipelineStreams;
 use crate::brokers::interface::{
     BrokerError, CollectorCounts, CollectorReport, CollectorSpec, DeadLetterCollector, StreamAction,
@@ -39,7 +38,7 @@ use crate::brokers::interface::{
 };
 use crate::ops::term::Term;
 use crate::replay::nats::ConsumerName;
-use crate::replay::nats::desired::StreamRole;
+use crate::replay::nats::desired::{StreamRole, captures_republished};
 use crate::replay::nats_losses::{KeepTerminated, loss_findings};
 use crate::replay::plan::preflight::PreflightFinding;
 
@@ -227,9 +226,9 @@ impl DeadLetterCollector for NatsCollector {
                 return Ok(vec![snapshot.missing_source()]);
             };
             let keep = match snapshot.marked(StreamRole::Recent) {
-                Ok(recent) if is_following(&self.client, recent, source).await? => KeepTerminated::On,
+                Ok(recent) if captures_republished(&name, &recent.config) => KeepTerminated::On,
                 Ok(_) => KeepTerminated::Interrupted,
-                Err(_) => KeepTerminated::Off(self.client.version().await?),
+                Err(_) => KeepTerminated::Off,
             };
             let mut findings = loss_findings(&name, &source.config, &consumer.config, keep);
             findings.extend(pass::check_drift(&name, &snapshot));

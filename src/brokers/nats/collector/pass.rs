@@ -60,6 +60,9 @@ impl CollectorPass {
             let entries = snapshot.marked(StreamRole::Ledger)?.state.last_seq;
             let advisories = snapshot.marked(StreamRole::Advisories)?;
             let mut entry = snapshot.last_entry.to_successor(advisories);
+            if let Some(source) = &snapshot.source {
+                entry.rewinds.observe(source);
+            }
             if advisories.state.messages > 0 && advisories.state.first_seq <= entry.cursor.sequence {
                 streams
                     .writer()?
@@ -106,7 +109,7 @@ impl CollectorPass {
     ) -> Result<(), BatchInterruption> {
         self.history.update(streams, snapshot.marked(StreamRole::Ledger)?).await?;
         let batch = AdvisoryBatch::read(streams, snapshot, &self.history, entry.cursor.clone()).await?;
-        let recent = RecentMessages::open(streams, snapshot, entry).await?;
+        let recent = RecentMessages::open(streams, snapshot, &mut entry.rewinds).await?;
         BatchCopier::new(streams, snapshot, recent).await?.copy(&batch.failures, entry).await?;
         entry.cursor = batch.end;
         entry.totals.has_gap |= batch.has_gap;

@@ -7,10 +7,9 @@ use std::time::Duration;
 
 use super::republished::RepublishedStream;
 use crate::brokers::nats::client::NatsError;
-use crate::brokers::nats::streams::mirror::has_diverged;
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
-use crate::replay::nats::desired::{StreamRole, can_follow, republishes_to_redrive};
-use crate::replay::nats::ledger::{CollectorEntry, SourceIdentity};
+use crate::replay::nats::desired::{StreamRole, captures_republished, republishes_to_redrive};
+use crate::replay::nats::ledger::SourceIdentity;
 use crate::replay::nats::rewinds::SourceRewinds;
 use crate::replay::nats::{Advisory, StoredMessage, StreamInfo};
 
@@ -28,35 +27,31 @@ pub(super) struct RecentMessages<'a> {
     stream: &'a StreamInfo,
     source: SourceIdentity,
     rewinds: SourceRewinds,
+    /// Whether messages that are older than the source can fail in it.
+    is_restored: bool,
     receives_messages: bool,
     /// The last seen difference between a republished message's sequence and that of its original.
     offset: AtomicI64,
 }
 
 impl<'a> RecentMessages<'a> {
-    /// Records in `entry` whether the source has reused sequences.
+    /// Brings `rewinds` up to date.
     pub(super) async fn open(
         streams: PipelineStreams<'a>,
         snapshot: &'a StreamsSnapshot,
-        entry: &mut CollectorEntry,
+        rewinds: &mut SourceRewinds,
     ) -> Result<Option<Self>, NatsError> {
         let Ok(stream) = snapshot.marked(StreamRole::Recent) else { return Ok(None) };
-        let client = streams.client;
-        if stream.config.mirror.is_none() {
-            RepublishedStream { client, stream }.find_rewinds(&mut entry.rewinds).await?;
-        } else {
-            entry.rewinds = SourceRewinds::default();
-            entry.totals.has_mirror_gap |= has_diverged(client, stream).await?;
-        }
-        let receives_messages = snapshot.source.as_ref().is_some_and(|source| {
-            can_follow(stream, source)
-                && (stream.config.mirror.is_some() || republishes_to_redrive(streams.name, &source.config))
-        });
+        RepublishedStream { client: streams.client, stream }.find_rewinds(rewinds).await?;
+        let source = snapshot.source.as_ref();
+        let receives_messages = captures_republished(streams.name, &stream.config)
+            && source.is_some_and(|source| republishes_to_redrive(streams.name, &source.config));
         Ok(Some(Self {
             streams,
             stream,
             source: snapshot.identity(),
-            rewinds: entry.rewinds.clone(),
+            rewinds: rewinds.clone(),
+            is_restored: source.is_some_and(|source| rewinds.is_restored(source)),
             receives_messages,
             offset: AtomicI64::new(0),
         }))
@@ -67,18 +62,8 @@ impl<'a> RecentMessages<'a> {
         self.rewinds.epoch_at(stored.time) > self.rewinds.epoch_at(advisory.time)
     }
 
-    pub(super) async fn find(&self, advisory: &Advisory) -> Result<RecentLookup, NatsError> {
-        if self.stream.config.mirror.is_none() {
-            return self.search_republished(advisory).await;
-        }
-        Ok(match self.streams.client.get_message(&self.stream.config.name, advisory.sequence).await? {
-            Some(message) if self.compare(&message, advisory).is_eq() => RecentLookup::Found(message),
-            _ => self.to_absence(advisory, advisory.sequence),
-        })
-    }
-
     /// Republished messages are in the order of their originals, with gaps. Guesses alternate with bisection.
-    async fn search_republished(&self, advisory: &Advisory) -> Result<RecentLookup, NatsError> {
+    pub(super) async fn find(&self, advisory: &Advisory) -> Result<RecentLookup, NatsError> {
         let republished = RepublishedStream { client: self.streams.client, stream: self.stream };
         let mut low = self.stream.state.first_seq.max(1);
         let mut high = self.stream.state.last_seq;
@@ -106,7 +91,7 @@ impl<'a> RecentMessages<'a> {
         if !self.source.is_failed_message(advisory, original.time) {
             return Ordering::Greater;
         }
-        let is_current = |time| self.source.is_current_stream(time);
+        let is_current = |time| self.is_restored || self.source.is_current_stream(time);
         let failed_epoch = self.rewinds.epoch_of_failure(advisory.sequence, advisory.time);
         is_current(original.time)
             .cmp(&is_current(advisory.time))

@@ -1,4 +1,4 @@
-//! Reads the messages that a work queue has republished for `keepTerminated`.
+//! Reads the messages that the application's stream has republished for `keepTerminated`.
 
 use futures::future::try_join_all;
 

@@ -1,13 +1,12 @@
 //! Compares a pipeline's streams with its spec, and writes the differences.
 
-use super::mirror;
 use super::snapshot::{PipelineStreams, StreamsSnapshot};
 use crate::brokers::interface::{BrokerError, CollectorSpec, StreamAction, StreamChange, StreamComparison};
 use crate::replay::nats::desired::{
-    DesiredStreams, StreamRole, can_follow, differing_settings, immutable_setting, stream_names,
+    DesiredStreams, StreamRole, differing_settings, immutable_setting, stream_names,
 };
 use crate::replay::nats::{StreamConfig, StreamInfo, StreamRetention};
-use crate::replay::nats_losses::{KeepTerminated, check_ack_policy, check_version, loss_findings};
+use crate::replay::nats_losses::{KeepTerminated, check_ack_policy, loss_findings};
 use crate::replay::plan::preflight::PreflightFinding;
 
 #[derive(Default)]
@@ -39,9 +38,7 @@ impl StreamPlan {
         };
         let consumer = &consumer.config;
         let capturing = find_capturing_streams(streams, snapshot).await?;
-        let version = streams.client.version().await?;
-        let keep = if spec.keep_terminated { KeepTerminated::On } else { KeepTerminated::Off(version) };
-        comparison.blockers.extend(check_version(version).filter(|_| keeps_recent));
+        let keep = if spec.keep_terminated { KeepTerminated::On } else { KeepTerminated::Off };
         comparison.findings = loss_findings(name, &source.config, consumer, keep);
         comparison.blockers.extend(check_ack_policy(name, consumer));
         comparison.blockers.extend(capturing.iter().find_map(check_capturing_stream));
@@ -55,28 +52,19 @@ impl StreamPlan {
             owner: &spec.owner,
             replay_subject,
             source,
-            consumer,
+            keeps_recent,
             capturing: &capturing,
         };
         for role in StreamRole::ALL.into_iter().filter(|role| *role != StreamRole::Recent) {
             plan.compare_stream(&desired, role, snapshot.stream(role));
         }
-        let mut recent = snapshot.stream(StreamRole::Recent);
-        if let Some(existing) = recent
-            && (!keeps_recent
-                || !can_follow(existing, source)
-                || mirror::has_diverged(streams.client, existing).await?)
-        {
-            plan.add_change(StreamAction::Delete, existing.config.clone());
-            recent = None;
-        }
-        if let Some(recent) = recent
-            && mirror::lacks_consumer(streams.client, recent).await?
-        {
-            let config = desired.config(StreamRole::Recent, Some(&recent.config));
-            plan.add_change(StreamAction::Update(vec!["the mirror's consumer".to_owned()]), config);
-        } else if keeps_recent {
+        let recent = snapshot.stream(StreamRole::Recent);
+        if keeps_recent {
             plan.compare_stream(&desired, StreamRole::Recent, recent);
+        } else if let Some(obsolete) = recent
+            && !streams.is_recent_shared().await?
+        {
+            plan.add_change(StreamAction::Delete, obsolete.config.clone());
         }
         Ok(plan)
     }
@@ -161,22 +149,11 @@ pub(crate) async fn write_change(
     action: &StreamAction,
     config: &StreamConfig,
 ) -> Result<(), BrokerError> {
-    match action {
-        StreamAction::Create => {
-            mirror::declare_consumer(streams, config).await?;
-            if let Err(error) = streams.writer()?.create_stream(&config.name, config).await {
-                mirror::delete_consumer(streams, config).await?;
-                return Err(error.into());
-            }
-        }
-        StreamAction::Update(_) => {
-            mirror::declare_consumer(streams, config).await?;
-            streams.writer()?.update_stream(&config.name, config).await?;
-        }
-        StreamAction::Delete => {
-            mirror::delete_consumer(streams, config).await?;
-            streams.writer()?.delete_stream(&config.name).await?;
-        }
-    }
-    Ok(())
+    let client = streams.writer()?;
+    let result = match action {
+        StreamAction::Create => client.create_stream(&config.name, config).await.map(drop),
+        StreamAction::Update(_) => client.update_stream(&config.name, config).await.map(drop),
+        StreamAction::Delete => client.delete_stream(&config.name).await.map(drop),
+    };
+    Ok(result?)
 }

@@ -7,7 +7,8 @@ use crate::brokers::nats::client::NatsErrorKind;
 use crate::replay::nats::desired::StreamRole;
 use crate::replay::nats::{NatsHeaders, NewStreamMessage, StreamConfig};
 
-/// The DLQ is last, so that an interrupted deletion stays visible.
+/// The DLQ is last, so that an interrupted deletion stays visible. The advisories are first, so that one of two
+/// parallel deletions sees that the recent messages are no longer shared.
 const DELETION_ORDER: [StreamRole; 4] =
     [StreamRole::Advisories, StreamRole::Recent, StreamRole::Ledger, StreamRole::DeadLetters];
 
@@ -29,6 +30,9 @@ pub(crate) async fn delete_streams(
     let mut deleted = Vec::new();
     for role in DELETION_ORDER {
         let Some(stream) = snapshot.stream(role) else { continue };
+        if role == StreamRole::Recent && streams.is_recent_shared().await? {
+            continue;
+        }
         if !mode.dry_run {
             write_change(streams, &StreamAction::Delete, &stream.config).await?;
         }

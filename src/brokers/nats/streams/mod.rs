@@ -2,5 +2,4 @@
 
 pub(super) mod declaration;
 pub(super) mod deletion;
-pub(super) mod mirror;
 pub(super) mod snapshot;

@@ -5,7 +5,7 @@ use std::time::Instant;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::client::{NatsClient, NatsError};
 use crate::ops::term::Term;
-use crate::replay::nats::desired::{OWNER_KEY, StreamRole};
+use crate::replay::nats::desired::{OWNER_KEY, SHARED_OWNER, StreamRole, needs_recent};
 use crate::replay::nats::ledger::{AdvisoryCursor, CollectorEntry, SourceIdentity};
 use crate::replay::nats::{ConsumerInfo, ConsumerName, StreamInfo, StreamRetention};
 use crate::replay::plan::preflight::PreflightFinding;
@@ -97,6 +97,13 @@ impl<'a> PipelineStreams<'a> {
         })
     }
 
+    /// Whether the pipeline of another consumer needs the stream of recent messages.
+    pub(crate) async fn is_recent_shared(self) -> Result<bool, NatsError> {
+        let subjects = format!("redrive.advisories.{}.*", self.name.stream());
+        let all = self.client.list_streams(Some(&subjects)).await?;
+        Ok(all.iter().any(|other| other.config.name != self.name.advisory_stream() && needs_recent(other)))
+    }
+
     /// Whether the stream has lost the advisory at the cursor, for example because it has returned from a backup.
     async fn is_rewound(self, advisories: &StreamInfo, cursor: &AdvisoryCursor) -> Result<bool, NatsError> {
         if cursor.sequence > advisories.state.last_seq {
@@ -132,13 +139,15 @@ impl StreamsSnapshot {
         })
     }
 
-    /// The name and the marker of the first stream that belongs to none of `owners`.
+    /// The name and the marker of the first stream that is not shared and belongs to none of `owners`.
     pub(crate) fn find_foreign(&self, owners: &[&str]) -> Option<(String, Option<String>)> {
         StreamRole::ALL
             .into_iter()
             .filter_map(|role| self.stream(role))
             .map(|stream| (stream.config.name.clone(), stream.config.metadata.get(OWNER_KEY).cloned()))
-            .find(|(_, owner)| owner.as_deref().is_none_or(|owner| !owners.contains(&owner)))
+            .find(|(_, owner)| {
+                owner.as_deref().is_none_or(|owner| owner != SHARED_OWNER && !owners.contains(&owner))
+            })
     }
 
     pub(crate) fn identity(&self) -> SourceIdentity {

@@ -3,10 +3,8 @@
 use rstest::rstest;
 
 use super::collection::copy_one_batch;
-use super::fixture::{ADVISORIES, CollectedStream, QUEUE, RECENT, numbered, to_messages};
-use crate::brokers::interface::DeadLetterCollector;
-use crate::internal_tests::nats::{Answer, sorted_bodies};
-use crate::internal_tests::patience::eventually;
+use super::fixture::{ADVISORIES, CollectedStream, RECENT, numbered, to_messages};
+use crate::internal_tests::nats::Answer;
 
 #[rstest]
 #[tokio::test]
@@ -57,10 +55,11 @@ async fn successor_does_not_acknowledge_a_healthy_message_with_a_reused_sequence
 
 #[rstest]
 #[tokio::test]
-async fn terminated_messages_of_a_work_queue_are_kept_across_restores(
+async fn terminated_messages_are_kept_across_restores(
+    #[values("interest", "workqueue")] retention: &str,
     #[values(false, true)] collects_between: bool,
 ) {
-    let stream = CollectedStream::declared("workqueue", true).await;
+    let stream = CollectedStream::declared(retention, true).await;
     let bodies = numbered(12);
     let backup = stream.nats.back_up("S").await;
 
@@ -72,65 +71,23 @@ async fn terminated_messages_of_a_work_queue_are_kept_across_restores(
         stream.nats.restore(&backup).await;
     }
     stream.nats.publish(&to_messages(&["healthy"])).await;
+    stream.nats.wait_for_count(RECENT, 13).await;
     stream.collect().await;
 
     assert_eq!(stream.dead_letters().await, bodies);
     assert_eq!(stream.totals().await, [12, 0, 0]);
 }
 
-/// The mirror has two messages that its source has forgotten.
-async fn with_mirror_ahead() -> CollectedStream {
-    let stream = CollectedStream::declared("interest", true).await;
-    let backup = stream.nats.back_up("S").await;
-    stream.fail(&["a", "b"], Answer::term("")).await;
-    wait_for_mirror(&stream, 2).await;
+#[tokio::test]
+async fn terminated_message_from_a_snapshot_is_kept() {
+    let stream = CollectedStream::declared("workqueue", true).await;
+    stream.nats.publish(&to_messages(&["backlog"])).await;
+    stream.nats.replace_by_snapshot("S").await;
     stream.collect().await;
-    stream.nats.restore(&backup).await;
-    stream
-}
-
-async fn wait_for_mirror(stream: &CollectedStream, sequence: u64) {
-    eventually("the mirror has caught up", async || {
-        let last = stream.last_sequence(RECENT).await;
-        if last >= sequence { Ok(()) } else { Err(last.to_string()) }
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn mirror_of_a_restored_stream_is_reported_and_replaced() {
-    let stream = with_mirror_ahead().await;
-    let findings = stream.collector().findings(QUEUE).await.unwrap();
-    assert_eq!(findings[0].check, "TerminatedMessagesLost");
-
-    stream.declare().await;
-    stream.fail(&["c"], Answer::term("")).await;
-    stream.collect().await;
-
-    assert_eq!(stream.dead_letters().await, ["a", "b", "c"]);
-    assert_eq!(stream.totals().await, [3, 0, 0]);
-    assert_eq!(stream.declare().await.changes, []);
-}
-
-#[tokio::test]
-async fn mirror_is_replaced_even_if_the_restored_stream_has_overtaken_it() {
-    let stream = with_mirror_ahead().await;
-    stream.nats.publish(&to_messages(&["c", "d", "e"])).await;
-    wait_for_mirror(&stream, 3).await;
-
-    stream.declare().await;
-
-    wait_for_mirror(&stream, 3).await;
-    assert_eq!(sorted_bodies(&stream.nats.messages(RECENT).await), ["c", "d", "e"]);
-}
-
-#[tokio::test]
-async fn failure_before_the_mirror_is_replaced_makes_the_losses_a_minimum() {
-    let stream = with_mirror_ahead().await;
-    stream.fail(&["c"], Answer::term("")).await;
-    stream.purge("S").await;
+    stream.fail(&["new"], Answer::term("")).await;
+    stream.nats.wait_for_count(ADVISORIES, 2).await;
 
     stream.collect().await;
 
-    assert_eq!(stream.counts().await.gone.complete(), None);
+    assert_eq!(stream.dead_letters().await, ["backlog", "new"]);
 }

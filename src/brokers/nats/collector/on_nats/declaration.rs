@@ -4,13 +4,15 @@ use rstest::rstest;
 use serde_json::json;
 
 use super::fixture::{ADVISORIES, CollectedStream, DLQ, OWNER, QUEUE, RECENT, to_messages};
-use crate::brokers::interface::{BrokerError, DeadLetterCollector, StreamDeletion, StreamDeletionMode};
+use crate::brokers::interface::{
+    BrokerError, CollectorSpec, DeadLetterCollector, StreamDeletion, StreamDeletionMode,
+};
 use crate::internal_tests::nats::{Answer, Nats};
 use crate::ops::term::Term;
 
 async fn delete(stream: &CollectedStream) -> StreamDeletion {
     let mode = StreamDeletionMode { with_messages: false, dry_run: false };
-    stream.collector().delete(QUEUE, &stream.spec.owner, mode, &Term::unlimited()).await.unwrap()
+    stream.collector().delete(&stream.spec.queue, &stream.spec.owner, mode, &Term::unlimited()).await.unwrap()
 }
 
 async fn assert_blocked(stream: &CollectedStream, check: &str) {
@@ -94,25 +96,53 @@ async fn work_queue_that_captures_the_advisories_is_refused() {
     assert_blocked(&stream, "AdvisoriesCaptured").await;
 }
 
+#[rstest]
 #[tokio::test]
-async fn mirror_cannot_read_a_source_that_is_recreated_as_a_work_queue() {
-    let stream = CollectedStream::declared("interest", true).await;
-    stream.fail(&["a"], Answer::term("")).await;
+async fn keep_terminated_consumes_nothing_from_the_source(
+    #[values("interest", "workqueue")] retention: &str,
+) {
+    let stream = CollectedStream::declared(retention, true).await;
+    stream.nats.publish(&to_messages(&["live"])).await;
     stream.nats.wait_for_count(RECENT, 1).await;
-    let consumer = stream.nats.consumer_info("S", RECENT).await["config"].take();
-    stream.nats.delete_stream("S").await;
-    stream.create_source(json!({"retention": "workqueue"})).await;
-    stream.nats.publish(&to_messages(&["live", "live"])).await;
 
-    assert_eq!(stream.nats.stream_info(RECENT).await["config"]["mirror"]["consumer"]["name"], RECENT);
-    let request = json!({"stream_name": "S", "config": consumer});
-    let refusal = stream.nats.try_api(&format!("CONSUMER.CREATE.S.{RECENT}"), request).await.unwrap_err();
-    assert!(refusal.to_string().contains("must be deliver all"), "{refusal}");
-    assert_eq!((stream.nats.count("S").await, stream.nats.count(RECENT).await), (2, 1));
+    let recent = stream.nats.stream_info(RECENT).await;
+    assert!(recent["mirror"].is_null() && recent["sources"].is_null(), "{recent}");
+    assert_eq!(stream.nats.stream_info("S").await["state"]["consumer_count"], 1);
+}
 
-    stream.declare().await;
-    assert_eq!(stream.dead_letters().await, ["a"]);
-    assert_eq!(stream.nats.stream_info(RECENT).await["config"]["subjects"], json!(["redrive.recent.S.>"]));
+/// Adds a consumer `d` with the same subjects, and its pipeline.
+async fn declare_neighbour(stream: &CollectedStream, keep_terminated: bool) -> CollectedStream {
+    stream.nats.create_consumer("S", "d", json!({})).await;
+    let spec = CollectorSpec {
+        queue: "S/d".to_owned(),
+        owner: "cluster/shop/other".to_owned(),
+        keep_terminated,
+        ..CollectorSpec::default()
+    };
+    let neighbour = CollectedStream { nats: stream.nats.clone(), spec };
+    assert_eq!(neighbour.declare().await.changes.len(), 3);
+    neighbour
+}
+
+#[rstest]
+#[tokio::test]
+async fn other_pipeline_leaves_the_recent_messages(#[values(false, true)] keep_terminated: bool) {
+    let stream = CollectedStream::declared("interest", true).await;
+    let neighbour = declare_neighbour(&stream, keep_terminated).await;
+
+    assert!(matches!(delete(&neighbour).await, StreamDeletion::Deleted(names) if names.len() == 3));
+
+    assert_eq!(stream.declare().await.changes, []);
+}
+
+#[tokio::test]
+async fn parallel_deletions_leave_no_shared_stream() {
+    let stream = CollectedStream::declared("interest", true).await;
+    let neighbour = declare_neighbour(&stream, true).await;
+
+    tokio::join!(delete(&stream), delete(&neighbour));
+
+    assert_eq!(stream.nats.stream_names().await, ["S"]);
 }
 
 #[tokio::test]
@@ -148,9 +178,9 @@ async fn dead_letter_that_is_confirmed_during_a_deletion_is_kept() {
 }
 
 #[tokio::test]
-async fn deleted_consumer_of_a_mirror_is_reported_and_repaired() {
+async fn drift_of_the_recent_messages_is_reported_and_repaired() {
     let stream = CollectedStream::declared("interest", true).await;
-    stream.nats.delete_consumer("S", RECENT).await;
+    stream.nats.update_stream(RECENT, json!({"subjects": ["other"]})).await;
     assert_eq!(stream.collector().findings(QUEUE).await.unwrap()[0].check, "TerminatedMessagesLost");
     stream.declare().await;
     stream.fail(&["a"], Answer::term("")).await;
@@ -159,12 +189,10 @@ async fn deleted_consumer_of_a_mirror_is_reported_and_repaired() {
 }
 
 #[tokio::test]
-async fn removed_mirror_is_collected_first_and_holds_no_later_message() {
+async fn recent_messages_are_collected_before_their_stream_is_removed() {
     let mut stream = CollectedStream::declared("interest", true).await;
     stream.fail(&["a"], Answer::term("")).await;
     stream.spec.keep_terminated = false;
-    assert_eq!(stream.declare().await.changes[0].to_string(), format!("delete stream {RECENT}"));
+    assert_eq!(stream.declare().await.changes[1].to_string(), format!("delete stream {RECENT}"));
     assert_eq!(stream.dead_letters().await, ["a"]);
-    stream.nats.fail("S", "c", &to_messages(&["handled"]), Answer::Ack).await;
-    stream.nats.wait_for_count("S", 0).await;
 }

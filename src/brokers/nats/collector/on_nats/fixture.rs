@@ -14,7 +14,7 @@ pub(super) const OWNER: &str = "cluster/shop/orders";
 pub(super) const DLQ: &str = "REDRIVE_DLQ_S_c";
 pub(super) const ADVISORIES: &str = "REDRIVE_ADVISORIES_S_c";
 pub(super) const LEDGER: &str = "REDRIVE_LEDGER_S_c";
-pub(super) const RECENT: &str = "REDRIVE_RECENT_S_c";
+pub(super) const RECENT: &str = "REDRIVE_RECENT_S";
 
 pub(super) struct CollectedStream {
     pub(super) nats: Nats,

@@ -51,7 +51,10 @@ fn check_terminated(
     keep_terminated: KeepTerminated,
 ) -> Option<PreflightFinding> {
     let stream = name.stream();
-    let loss = format!("stream {stream} deletes a terminated message before Redrive can copy it");
+    let mut loss = format!("stream {stream} deletes a terminated message before Redrive can copy it");
+    if config.deletes_exhausted() {
+        loss.push_str(", and within minutes also one that has used up its deliveries");
+    }
     let republish = format!("make the stream republish \">\" to \"{}\"", republished_subject(name, ">"));
     let lost = |remedy: &str| {
         let message = format!("{loss}: {remedy}");
@@ -170,6 +173,16 @@ mod tests {
         let stream = from_value(json!({"retention": "interest"})).unwrap();
         let finding = check_terminated(&ConsumerName::from_queue("S/c").unwrap(), &stream, keep).unwrap();
         assert!(finding.message.contains(remedy), "{}", finding.message);
+    }
+
+    #[test]
+    fn only_a_replicated_interest_stream_is_said_to_delete_exhausted_messages() {
+        let is_said = |(retention, replicas)| {
+            let stream = from_value(json!({"retention": retention, "num_replicas": replicas})).unwrap();
+            let finding = check_terminated(&ConsumerName::from_queue("S/c").unwrap(), &stream, OFF).unwrap();
+            finding.message.contains("used up its deliveries")
+        };
+        assert_eq!([("interest", 3), ("interest", 1), ("workqueue", 3)].map(is_said), [true, false, false]);
     }
 
     #[test]

@@ -180,6 +180,16 @@ impl CollectorEntry {
     }
 }
 
+/// A stream that deletes exhausted messages can have missed more than its consumer counts, and have fewer left.
+pub(crate) fn bound_missed(missed: Count, source: Option<&StreamInfo>) -> Count {
+    match source.filter(|source| source.config.deletes_exhausted()) {
+        Some(source) => Count::Complete(missed.at_least().min(source.state.messages)).with_gap(
+            "a replicated interest stream deletes exhausted messages, so a lost advisory leaves no trace",
+        ),
+        None => missed,
+    }
+}
+
 /// The creation times of the application's stream and consumer, if they exist. Sequences repeat after a recreation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct SourceIdentity {
@@ -243,6 +253,7 @@ impl HandledFailures {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::replay::nats::StreamRetention;
 
     fn advisory_at(time: u64) -> Advisory {
         Advisory {
@@ -271,6 +282,17 @@ mod tests {
         let source = SourceIdentity { stream_created: Some(NatsTime(50)), consumer_created: None };
         assert!(source.is_failed_message(&advisory_at(99), NatsTime(100)));
         assert!(!source.is_failed_message(&advisory_at(49), NatsTime(100)));
+    }
+
+    #[test]
+    fn missed_messages_of_a_replicated_interest_stream_are_a_minimum() {
+        let mut source = StreamInfo::default();
+        source.config.retention = StreamRetention::Interest;
+        source.state.messages = 2;
+        assert_eq!(bound_missed(Count::Complete(0), Some(&source)).complete(), Some(0));
+        source.config.num_replicas = 3;
+        assert_eq!(bound_missed(Count::Complete(0), Some(&source)).complete(), None);
+        assert_eq!(bound_missed(Count::Complete(10), Some(&source)).at_least(), 2);
     }
 
     #[test]

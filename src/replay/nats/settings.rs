@@ -68,6 +68,11 @@ impl StreamConfig {
         self.subjects.iter().any(|filter| subject_matches(filter, subject))
     }
 
+    /// The periodic cleanup of a replicated interest stream takes exhausted messages for acknowledged ones.
+    pub(crate) fn deletes_exhausted(&self) -> bool {
+        self.retention == StreamRetention::Interest && self.num_replicas > 1
+    }
+
     pub(crate) fn captures_all(&self, subjects: &[String]) -> bool {
         subjects.iter().all(|subject| self.captures(subject))
     }

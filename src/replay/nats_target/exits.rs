@@ -137,8 +137,12 @@ impl ConsumerTarget {
                 republished_subject(&self.name, ">")
             );
         }
-        let exit =
-            builder.refuse("FailuresDropped", "loses a replayed message if the consumer calls term", &repair);
+        let cause = if self.stream.config.deletes_exhausted() {
+            "can lose a replayed message that fails again"
+        } else {
+            "loses a replayed message if the consumer calls term"
+        };
+        let exit = builder.refuse("FailuresDropped", cause, &repair);
         Some(builder.unless_accepted(exit, ExitKind::Rejection))
     }
 }

@@ -39,6 +39,7 @@ use crate::brokers::interface::{
 use crate::ops::term::Term;
 use crate::replay::nats::ConsumerName;
 use crate::replay::nats::desired::{StreamRole, captures_republished};
+use crate::replay::nats::ledger::bound_missed;
 use crate::replay::nats_losses::{KeepTerminated, loss_findings};
 use crate::replay::plan::preflight::PreflightFinding;
 
@@ -200,6 +201,9 @@ impl DeadLetterCollector for NatsCollector {
             // Only an entry proves a gap: another collector may just have handled the advisories that are missing.
             let totals = &snapshot.last_entry.totals;
             let unrecorded = advisories.state.last_seq.saturating_sub(snapshot.last_entry.cursor.sequence);
+            let missed = snapshot
+                .last_entry
+                .count_missed(snapshot.consumer.as_ref(), unrecorded.max(waiting_advisories));
             Ok(CollectorCounts {
                 dead_letters,
                 collected: totals.to_count(totals.collected),
@@ -207,9 +211,7 @@ impl DeadLetterCollector for NatsCollector {
                 uncopyable: totals.to_count(totals.uncopyable),
                 uncopyable_sequences: totals.uncopyable_sequences.clone(),
                 has_recent_loss: totals.has_recent_loss(advisories.ts),
-                missed: snapshot
-                    .last_entry
-                    .count_missed(snapshot.consumer.as_ref(), unrecorded.max(waiting_advisories)),
+                missed: bound_missed(missed, snapshot.source.as_ref()),
                 waiting_advisories,
                 waiting_since: oldest.map(|oldest| Duration::from_nanos(oldest.time.0).as_secs()),
             })

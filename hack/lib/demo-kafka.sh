@@ -52,7 +52,7 @@ work_through_kafka_incident() {
     show_command 0 status
     show_command 0 inspect --queue "$DEAD_LETTER_TOPIC"
     cause=$(largest_cause)
-    replay=(replay --queue "$DEAD_LETTER_TOPIC" --cause "$cause" --newer-than 1h --wait-for-returns 3s --yes)
+    replay=(replay --queue "$DEAD_LETTER_TOPIC" --cause "$cause" --newer-than 1h --yes)
 
     narrate "Somebody replays the largest cause while the database is still down. The replay guard stops that."
     show_command 4 "${replay[@]}" --canary-after 3s --canary-tries 1

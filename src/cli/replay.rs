@@ -245,7 +245,7 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..), help_heading = "Replay guard")]
     pause_above_target_depth: Option<i64>,
 
-    /// Don't require a consumer on the target queue.
+    /// Don't require a consumer on the target queue, and don't wait for results before moving more.
     #[arg(long, help_heading = "Replay guard")]
     without_consumers: bool,
 
@@ -253,7 +253,7 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Replay guard")]
     max_unroutable: Option<i32>,
 
-    /// How long to wait after the last message before counting those that failed again. Default: 10s.
+    /// The shortest wait for failures after the last message. 0s waits for no results at all. Default: 1s.
     #[arg(long, value_name = "DURATION", help_heading = "Replay guard")]
     wait_for_returns: Option<Duration>,
 

@@ -15,9 +15,9 @@ pub use crate::topology::warnings::ineffective_setting;
 
 /// The replay guard.
 pub mod breaker {
+    pub use crate::released::circuit_breaker::CircuitBreaker;
     pub use crate::replay::replay_guard::{
-        DepthCheck, DepthCheck as OriginQueueCheck, ReplayGuard as CircuitBreaker, are_too_many, exceeds,
-        returned,
+        DepthCheck, DepthCheck as OriginQueueCheck, are_too_many, exceeds, returned,
     };
 }
 

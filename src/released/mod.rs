@@ -5,6 +5,8 @@
 pub(crate) mod aliases;
 pub mod broker;
 pub(crate) mod built_in_frameworks;
+mod circuit_breaker;
+pub mod drain;
 pub(crate) mod drift;
 mod engine;
 pub(crate) mod preflight;

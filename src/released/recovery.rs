@@ -6,6 +6,7 @@ use crate::replay::adaptive::{AdaptivePace, AdaptiveStep, TargetCounts, TargetSa
 use crate::replay::classifier::ReplayClassifier;
 use crate::replay::framework::FrameworkTable;
 use crate::replay::message::Message;
+use crate::replay::progress::FinishedMessages;
 use crate::replay::recovery::count::{DeadLetterCensus, RecoveryCount};
 use crate::replay::recovery::timing::{AttemptResult, RecoveryTiming};
 use crate::replay::recovery::usual_traffic::UsualTraffic;
@@ -95,6 +96,12 @@ impl AdaptivePace {
     #[deprecated = "can't tell the messages that consumers hold from those in retry queues"]
     pub fn decide(&mut self, target: TargetCounts, pace: &RunPace, now: Duration) -> AdaptiveStep {
         let held = target.depth.unwrap_or_default().saturating_sub(target.ready);
-        self.next_step(TargetSample { counts: target, held }, pace, now)
+        let depth = target.depth.unwrap_or(u64::MAX);
+        let growth = depth.saturating_sub(self.lowest_depth.unwrap_or_default());
+        let finished = FinishedMessages {
+            certain: self.moved.saturating_sub(depth),
+            presumed: self.moved.saturating_sub(growth),
+        };
+        self.next_step(TargetSample { counts: target, held, finished }, pace, now)
     }
 }

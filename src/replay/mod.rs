@@ -22,7 +22,6 @@ pub(crate) mod count;
 pub(crate) mod coverage;
 pub mod death;
 pub(crate) mod depth_trend;
-pub mod drain;
 pub mod edit;
 mod edit_failure;
 pub(crate) mod end_offsets;
@@ -41,7 +40,6 @@ pub(crate) mod fuzz;
 pub(crate) mod header_spread;
 pub(crate) mod header_types;
 pub mod id;
-pub(crate) mod joint_guard;
 pub(crate) mod json_difference;
 pub(crate) mod key;
 pub mod message;
@@ -55,6 +53,7 @@ pub mod origin;
 pub mod outcome;
 pub mod pipeline_queues;
 pub mod plan;
+pub(crate) mod progress;
 pub mod rate;
 #[cfg_attr(not(feature = "kafka"), allow(dead_code, unused_imports))]
 pub(crate) mod record;
@@ -87,3 +86,5 @@ pub mod vhost_routes;
 
 #[doc(hidden)]
 pub use crate::released::aliases::breaker;
+#[doc(hidden)]
+pub use crate::released::drain;

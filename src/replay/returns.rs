@@ -1,13 +1,18 @@
 //! Recognises the messages of a run that are dead letters again, even if a framework has dropped Redrive's headers.
 
+mod causes;
+mod released_queue;
 mod sent;
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
+pub(crate) use self::causes::ReturnCauses;
+pub(crate) use self::released_queue::ReleasedQueue;
 pub(crate) use self::sent::SentMessage;
 use self::sent::SentMessages;
+use super::cause::Cause;
 use super::classifier::was_moved_by;
 use super::count::Count;
 use super::end_offsets::EndOffsets;
@@ -117,6 +122,7 @@ pub(crate) struct EarlierMessages {
 pub(crate) struct ReturnObservation {
     /// The moved messages that are dead letters again.
     pub(crate) returned: Count,
+    pub(crate) causes: ReturnCauses,
     /// The numbers of their publishes, if the broker has answered those with ids.
     pub(crate) publishes: HashSet<u64>,
     /// Dead letters that resemble moved messages. They can pause a run, but don't prove that it has failed.
@@ -132,6 +138,7 @@ impl ReturnObservation {
     pub(crate) fn unknown(why: String) -> Self {
         Self {
             returned: Count::unknown(why),
+            causes: ReturnCauses::default(),
             publishes: HashSet::new(),
             suspected: 0,
             unidentified: 0,
@@ -169,6 +176,7 @@ pub(crate) struct ReturnCounter {
     /// The publishes among `sent` that were found.
     publishes: HashSet<u64>,
     pub(crate) returned: u64,
+    causes: ReturnCauses,
     /// The unidentified dead letters with a repeated key. They can pause a run, but don't prove that it has failed.
     pub(crate) suspected: u64,
     /// Dead letters that are neither recognised as returns, nor known to be other messages.
@@ -205,6 +213,7 @@ impl ReturnCounter {
             publishes: HashSet::new(),
             suspected: Default::default(),
             returned: Default::default(),
+            causes: ReturnCauses::default(),
             unidentified: Default::default(),
             with_other_id: Default::default(),
             remembered,
@@ -217,6 +226,7 @@ impl ReturnCounter {
         let returned = gap.into_iter().fold(Count::Complete(self.returned), Count::with_gap);
         ReturnObservation {
             returned,
+            causes: self.causes.clone(),
             publishes: self.publishes.clone(),
             suspected,
             unidentified,
@@ -235,7 +245,14 @@ impl ReturnCounter {
         envelope::expose_replay_headers(&mut message);
         let (key, has_id) = ReturnKey::identify(&message);
         let letter = IdentifiedMessage { message: &message, key, has_id, has_replay_headers };
-        counters.iter_mut().for_each(|counter| counter.count(letter));
+        for counter in counters {
+            let before = counter.returned;
+            counter.count(letter);
+            if counter.returned > before {
+                let ReturnCriteria { queues, frameworks, .. } = &counter.criteria;
+                counter.causes.add(Cause::read(&message, FailureContext { queues, frameworks }), 1);
+            }
+        }
     }
 
     /// Counts a message of a leased queue, whose position means nothing.

@@ -121,8 +121,15 @@ pub struct RunGuard {
     pub require_consumers: bool,
     /// Stop once this many messages were unroutable.
     pub max_unroutable: u32,
-    /// How long to wait after the last message before counting returned messages.
+    /// The shortest wait after the last message before counting returned messages.
     pub wait_for_returns: Duration,
+}
+
+impl RunGuard {
+    /// Whether the results of moved messages decide when further ones may move.
+    pub(crate) fn waits_for_evidence(&self) -> bool {
+        self.require_consumers && !self.wait_for_returns.is_zero() && self.min_returns != u32::MAX
+    }
 }
 
 /// A few messages that test, after a pause, whether the failures are over.

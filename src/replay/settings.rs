@@ -3,7 +3,6 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
-use super::adaptive::FailureTime;
 use super::compatibility::CompatibilityRules;
 use super::edit::MessageEdit;
 use super::end_offsets::EndOffsets;
@@ -12,6 +11,7 @@ use super::fingerprint::Fingerprint;
 use super::framework::FrameworkTable;
 use super::plan::messages::PlannedMessages;
 use super::plan::preflight::RequestedRun;
+use super::progress::FailureTime;
 use super::run::{Limits, ReplayControls, ReplayTarget, Rewriting, RunGuard, RunPace};
 use super::selection::Criteria;
 use super::selection::schedule::RecoveryContext;

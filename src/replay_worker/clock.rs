@@ -21,6 +21,10 @@ pub(crate) fn now() -> Timestamp {
     ORIGIN.0 + now.saturating_duration_since(ORIGIN.1) - ORIGIN.1.saturating_duration_since(now)
 }
 
+pub(super) fn elapsed_since(time: Timestamp) -> Duration {
+    now().duration_since(time).try_into().unwrap_or_default()
+}
+
 /// Milliseconds since 1970.
 pub(crate) fn epoch_millis() -> u64 {
     to_epoch_millis(now())

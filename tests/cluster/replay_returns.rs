@@ -158,7 +158,7 @@ async fn quarantine_with_a_delivery_limit_is_not_searched_for_returns() {
     world.broker.put(&["policies", &world.vhost, "limit"], policy).await;
     world.broker.effective_policy(&world.vhost, QUARANTINE, "limit").await;
     world.start();
-    let text = text_of(&world.until_phase("r", "CompletedWithFailures").await, "Succeeded");
+    let text = text_of(&world.until_phase("r", "Completed").await, "Succeeded");
     assert!(text.contains("reading could delete them"), "{text}");
     world.until_messages(&[(QUARANTINE, 2)]).await;
     world.leave().await;

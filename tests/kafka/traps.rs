@@ -289,7 +289,10 @@ async fn replay_does_not_report_success_while_records_wait_in_a_retry_topic() {
     orders.dead_letter(&["a", "b"]).await;
 
     let flags = ["--yes", "--wait-for-returns=1s", "--deadline=1m"];
-    orders.run("replay", &flags).has("2 records wait in the retry topics").lacks("none came back");
+    orders
+        .run("replay", &flags)
+        .has("up to 2 may still be in the target or its retry topics")
+        .lacks("none came back");
 }
 
 #[tokio::test]

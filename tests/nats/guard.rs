@@ -1,7 +1,7 @@
 //! The replay guard, the adaptive pace, and the count of the messages that come back.
 
 use rstest::rstest;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::nats::Answer;
 use crate::orders::{Orders, STREAM, UNATTENDED};
@@ -19,16 +19,33 @@ async fn working_consumer_gets_all_messages_and_none_comes_back() {
     assert_eq!(ledger.handled(), bodies);
 }
 
-#[rstest]
-#[case::terminated(Answer::term("broken"), json!({}))]
-#[case::endless_redeliveries(Answer::Hold, json!({"max_deliver": -1, "ack_wait": 500_000_000}))]
 #[tokio::test(flavor = "multi_thread")]
-async fn broken_consumer_stops_the_replay(#[case] answer: Answer, #[case] consumer: Value) {
+async fn broken_consumer_stops_the_replay() {
     let orders = Orders::create().await;
     add_dead_letters(&orders, 300).await;
-    orders.nats.create_consumer(STREAM, "billing", consumer).await;
-    let _ledger = orders.consume(move |_| answer.clone()).await;
+    let _ledger = orders.consume(|_| Answer::term("broken")).await;
     orders.run("replay", &GUARDED).fails().has("after 1 test");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn consumer_with_endless_redeliveries_gets_one_sample() {
+    let orders = Orders::create().await;
+    add_dead_letters(&orders, 300).await;
+    orders.nats.create_consumer(STREAM, "billing", json!({"max_deliver": -1, "ack_wait": 500_000_000})).await;
+    let _ledger = orders.consume(|_| Answer::Hold).await;
+    let replay = RunningReplay::start(&orders, &GUARDED, &[]);
+    replay.wait_for("have not finished the moved messages").await;
+    assert_eq!(orders.count_left(), 250);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn replay_without_consumers_waits_for_no_client() {
+    let orders = Orders::create().await;
+    add_dead_letters(&orders, 3).await;
+    orders
+        .run("replay", &["--yes", "--no-archive", "--without-consumers"])
+        .succeeds()
+        .has("is unknown: the target has no");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -36,8 +53,8 @@ async fn test_does_not_pass_while_its_messages_can_still_time_out() {
     let orders = Orders::create_with(json!({}), json!({"ack_wait": 5_000_000_000_u64}), json!({})).await;
     add_dead_letters(&orders, 300).await;
     let first = orders.consume(|_| Answer::term("broken")).await;
-    let flags = ["--canary-tries=1", "--canary-after=2s", "--rate=20"];
-    let replay = RunningReplay::start(&orders, &UNATTENDED, &flags);
+    let flags = ["--canary-after=2s", "--rate=20"];
+    let replay = RunningReplay::start(&orders, &GUARDED[..4], &flags);
     replay.wait_for("came back, the limit is").await;
     drop(first);
     let hanging = orders.consume(|_| Answer::Hold).await;

@@ -141,7 +141,7 @@ async fn other_groups_follow_a_passed_test() {
     let orders = with_groups(&[("a", 7), ("b", 7), ("c", 7)]).await;
     let _consumer = orders.sqs.consume(orders.queue, |_| true);
 
-    orders.run("replay", &GUARDED).succeeds().has("the test messages have moved").has("Moved 21");
+    orders.run("replay", &GUARDED).succeeds().has("Moved 21");
 
     assert_has(&orders, orders.dlq, &[]).await;
 }

@@ -34,7 +34,6 @@ async fn broken_consumer_gets_only_the_test_messages(#[case] attributes: u32) {
     orders
         .run("replay", &GUARDED)
         .fails()
-        .has("the test messages have moved: waiting until")
         .has("5 of 5 test messages came back")
         .has("5 of 30 planned messages");
     assert_eq!(orders.take_left().await.len(), 30);
@@ -44,8 +43,9 @@ async fn broken_consumer_gets_only_the_test_messages(#[case] attributes: u32) {
 async fn working_consumer_gets_all_messages_after_the_test() {
     let orders = orders_with(30, 0).await;
     orders.sqs.set_faults(Faults::USUAL).await;
+    orders.sqs.set_attributes(orders.queue, &[("VisibilityTimeout", "7200")]).await;
     let _consumer = orders.sqs.consume(orders.queue, |_| true);
-    orders.run("replay", &GUARDED).succeeds().has("because a failure takes 1s").has("none came back within");
+    orders.run("replay", &GUARDED).succeeds().has("none came back within");
     assert!(orders.take_left().await.is_empty());
 }
 
@@ -141,25 +141,24 @@ async fn new_envelope_of_a_function_is_a_return() {
 
 #[tokio::test]
 async fn test_messages_that_no_consumer_receives_do_not_pass() {
-    let orders = orders_with(20, 0).await;
-    orders
-        .run("replay", &[&GUARDED[..], &["--deadline=9s"]].concat())
-        .fails()
-        .has("no consumer may have received them");
+    let orders = orders_with(200, 0).await;
+    // At this rate the replay can't meet its deadline, so it has no reason to skip the test.
+    let flags = [&GUARDED[..], &["--deadline=90s", "--rate=2"]].concat();
+    orders.run("replay", &flags).fails().has("consumers have not finished");
     assert_eq!(orders.take_replayed().await.len(), 5);
-    orders
-        .run("replay", &[&GUARDED[..], &["--without-consumers"]].concat())
-        .succeeds()
-        .has("unknown: about 15 messages are still in the target");
+    let flags = [&GUARDED[..], &["--without-consumers", "--limit=15"]].concat();
+    orders.run("replay", &flags).succeeds().has("up to 15 may still be in the target");
 }
 
 #[tokio::test]
-async fn wait_beyond_the_deadline_is_refused_and_can_be_skipped() {
+async fn deadline_that_leaves_no_time_for_the_test_is_met_and_reported() {
     let orders = orders_with(8, 0).await;
-    orders.sqs.set_attributes(orders.queue, &[("VisibilityTimeout", "7200")]).await;
-    orders.run("replay", &GUARDED).fails().has("--deadline").has("--wait-for-returns");
-    assert!(orders.take_replayed().await.is_empty());
-    orders.replay(&[]).succeeds().has("whether some came back is unknown");
+    let flags = [&GUARDED[..], &["--deadline=30s"]].concat();
+    orders
+        .run("replay", &flags)
+        .succeeds()
+        .has("3 moved without waiting for results")
+        .lacks("none came back");
     assert_eq!(orders.take_replayed().await.len(), 8);
 }
 

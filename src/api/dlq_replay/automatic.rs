@@ -14,7 +14,7 @@ use crate::api::{
     Duration, Guard, OnFailure, Pace, QueueRole, RecoveryOverload, ReplayFrom, ReplayOperation, RetryMode,
     RetryPipeline, RetryPipelineSpec,
 };
-use crate::replay::adaptive::FailureTime;
+use crate::replay::progress::FailureTime;
 use crate::replay::recovery::undated;
 use crate::replay::settings::RunSettings;
 use crate::topology::pipeline::Pipeline;
@@ -127,7 +127,7 @@ impl RetryPipeline {
     pub(crate) fn retry_queues_of(&self, replay: &DlqReplaySpec) -> Option<Vec<String>> {
         let has_retries = match self.spec.mode() {
             RetryMode::None => false,
-            RetryMode::Broker => !replay.is_adaptive() || replay.on_failure == Some(OnFailure::Retry),
+            RetryMode::Broker => replay.on_failure == Some(OnFailure::Retry),
             _ => true,
         };
         let queues = self.status.iter().flat_map(|status| &status.queues);

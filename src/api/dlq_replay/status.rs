@@ -418,7 +418,7 @@ pub struct ReplayProgress {
     /// of an adaptive pace, and at the end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<i64>,
-    /// Moved messages whose result an adaptive replay does not know, because they can still fail.
+    /// Moved messages whose result is not known, because they may still fail. An upper bound.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unfinished: Option<i64>,
     /// The rate at which an adaptive replay has made messages fail, in messages per second. It stays at half of that.
@@ -450,8 +450,7 @@ pub struct ReplayProgress {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "audit_records")]
     pub audit_records: Option<ByteString>,
-    /// Messages in the target and its retry queues before the first message moved. At its end the replay waits until
-    /// consumers have reduced them to this number.
+    /// Messages in the target and its retry queues before the first message moved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target_depth_before: Option<i64>,
     /// A compressed bit for each message of an exact plan, set if it has moved. A worker that continues the

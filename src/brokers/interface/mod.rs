@@ -60,10 +60,11 @@ pub(crate) use self::session::{
     CountedQueue, Delivered, PendingPublish, Published, ReadCommand, Requeue, SessionEnded, SessionOutput,
     SessionSignal, TransferSession,
 };
-pub(crate) use self::topics::{PartitionEnds, TopicCheck};
+pub(crate) use self::topics::TopicCheck;
 pub(crate) use self::transfer::{ExitWatch, TargetCheck, TargetReport, Transfer, TransferFacts};
 pub(crate) use crate::replay::capabilities::Capabilities;
 use crate::replay::plan::preflight::PreflightFinding;
+use crate::replay::progress::QueuePosition;
 use crate::replay::settings::RunSettings;
 use crate::replay::sqs::queue_settings::QueueSettings;
 use crate::topology::routes::roles::QueueRoutes;
@@ -193,11 +194,19 @@ pub(crate) trait Broker: QueueObserver {
     /// False only if the queue is known to exist without a consumer.
     fn may_have_consumers<'a>(
         &'a self,
-        _vhost: &'a str,
-        _queue: &'a str,
-    ) -> BoxFuture<'a, Result<bool, BrokerError>> {
-        Box::pin(async { Ok(true) })
-    }
+        vhost: &'a str,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<bool, BrokerError>>;
+
+    /// How far the consumers of a queue have got. `None` if it can't be counted for now.
+    ///
+    /// # Errors
+    /// [`BrokerError::NotFound`] for a missing queue.
+    fn read_position<'a>(
+        &'a self,
+        vhost: &'a str,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<Option<QueuePosition>, BrokerError>>;
 
     /// The ready messages of a queue that no replay reads, or 0 if it was deleted. Waits some seconds for `expected`
     /// messages, which a reader may just have requeued.

@@ -4,14 +4,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use tokio_util::sync::CancellationToken;
 
 use super::error::BrokerError;
+use super::scan_error::ScanError;
 use super::session::{SessionOutput, TransferSession};
+use crate::replay::count::Count;
 use crate::replay::engine::{TargetObservation, TargetQueueState};
 use crate::replay::exits::{RunDepth, TargetExits, UnverifiedExits};
 use crate::replay::message::Outgoing;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::full_queue::FullQueueRisk;
+use crate::replay::run::RunFence;
 
 /// A checked route from the replayed queue to the target. It outlasts lost connections.
 pub(crate) trait Transfer: TargetCheck {
@@ -42,6 +46,15 @@ pub(crate) trait TargetCheck: Send + Sync {
         session: &'a dyn TransferSession,
         run: RunDepth,
     ) -> BoxFuture<'a, Result<TargetReport, BrokerError>>;
+
+    /// The run's own messages among the arrivals that this check has reported outside the replayed queue.
+    fn count_returns_elsewhere<'a>(
+        &'a self,
+        _fence: RunFence,
+        _stop: &'a CancellationToken,
+    ) -> BoxFuture<'a, Result<Count, ScanError>> {
+        Box::pin(async { Ok(Count::Complete(0)) })
+    }
 }
 
 #[derive(Default)]

@@ -9,7 +9,7 @@ use jiff::Timestamp;
 
 use super::KafkaOptions;
 use super::audit_topic::AuditTopic;
-use super::client::{KafkaClient, OffsetAt};
+use super::client::KafkaClient;
 use super::cluster_view::ClusterView;
 use super::config::KafkaEndpoint;
 use super::context::OtherTopics;
@@ -22,11 +22,12 @@ use super::writer::{TopicWriter, open_room};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::{
     Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, LedgerState,
-    ListedQueue, OpenOptions, PartitionEnds, QueueLock, QueueObserver, QueueWriter, ScanError, TopicCheck,
-    Transfer, unless_missing,
+    ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, TopicCheck, Transfer,
+    unless_missing,
 };
 use crate::brokers::unneeded_lock::without_lock;
 use crate::replay::plan::preflight::PreflightFinding;
+use crate::replay::progress::QueuePosition;
 use crate::replay::settings::RunSettings;
 use crate::replay::topic::{
     TopicLookup, check_dead_letter_topic, check_own_group, missing_topic_finding, unknown_expiry_finding,
@@ -184,6 +185,17 @@ impl Broker for Kafka {
         })
     }
 
+    fn read_position<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<Option<QueuePosition>, BrokerError>> {
+        Box::pin(async move {
+            let group = self.cluster.read_watched_group(queue).await?;
+            Ok(Some(group.map(|group| group.position.into()).unwrap_or_default()))
+        })
+    }
+
     fn count_remaining<'a>(
         &'a self,
         _: &'a str,
@@ -251,21 +263,6 @@ impl TopicCheck for Kafka {
         Box::pin(
             async move { Ok(self.cluster.read_watched_group(topic).await?.and_then(|group| group.members)) },
         )
-    }
-
-    fn read_ends<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<PartitionEnds, BrokerError>> {
-        let client = &self.cluster.client;
-        Box::pin(async move {
-            client.offsets(&client.describe_topic(topic).await?, OffsetAt::HighWatermark).await
-        })
-    }
-
-    fn is_consumed_until<'a>(
-        &'a self,
-        topic: &'a str,
-        ends: &'a PartitionEnds,
-    ) -> BoxFuture<'a, Result<bool, BrokerError>> {
-        Box::pin(self.cluster.is_consumed_until(topic, ends))
     }
 }
 

@@ -11,7 +11,7 @@ use super::client::{KafkaClient, Operation};
 use super::groups::GroupFinder;
 use super::ledger::{DeadLetterTopic, DeadLetterTopics, LEDGER_SUFFIX};
 use super::registry::SchemaReader;
-use crate::brokers::interface::{BrokerError, ClientActivity, PartitionEnds};
+use crate::brokers::interface::{BrokerError, ClientActivity};
 use crate::replay::topic::{
     ReadingGroup, ReadingGroups, TopicFacts, TopicLookup, TopicSettings, is_dead_letter_name,
 };
@@ -115,20 +115,6 @@ impl ClusterView {
         let ranges = self.client.offset_ranges(&topic).await?;
         self.update_rate(name, ranges.values().map(|range| range.end.unsigned_abs()).sum());
         self.groups.read_watched(self.options.consumer_group.as_deref(), &topic, &ranges).await
-    }
-
-    pub(super) async fn is_consumed_until(
-        &self,
-        name: &str,
-        ends: &PartitionEnds,
-    ) -> Result<bool, BrokerError> {
-        let topic = self.client.describe_topic(name).await?;
-        let mut ranges = self.client.offset_ranges(&topic).await?;
-        for (partition, range) in &mut ranges {
-            range.end = ends.get(partition).copied().unwrap_or_default();
-        }
-        let group = self.groups.read_watched(self.options.consumer_group.as_deref(), &topic, &ranges).await?;
-        Ok(group.is_some_and(|group| group.position.lag == 0))
     }
 
     pub(super) async fn count(&self, name: &str) -> Result<Option<u64>, BrokerError> {

@@ -9,7 +9,6 @@ use tokio::time::Instant;
 
 use super::cluster_view::ClusterView;
 use super::context::OtherTopics;
-use super::discovery::count_topics;
 use super::placement::RecordedPartitions;
 use super::plan_check::KafkaPlanCheck;
 use super::session::{KafkaSession, SessionSetup};
@@ -49,8 +48,6 @@ struct LagSample {
     moved: u64,
     /// `None` if ACLs hide the group. The plan has reported that the run then waits for no consumer.
     target: Option<TargetQueueState>,
-    /// The lag of the retry topics.
-    delayed: Option<u64>,
 }
 
 impl KafkaTransfer {
@@ -80,12 +77,7 @@ impl KafkaTransfer {
         })
     }
 
-    async fn sample_lag(
-        &self,
-        session: &dyn TransferSession,
-        watch: &TopicWatch,
-        moved: u64,
-    ) -> Result<LagSample, BrokerError> {
+    async fn sample_lag(&self, session: &dyn TransferSession, moved: u64) -> Result<LagSample, BrokerError> {
         let mut last = self.last_lag.lock().await;
         if let Some(recent) = last.filter(|last| last.read_at.elapsed() < LAG_INTERVAL) {
             return Ok(recent);
@@ -97,10 +89,7 @@ impl KafkaTransfer {
                 counted => Some(counted.into_target_state(name)),
             };
         }
-        let retry_topics = Vec::from_iter(watch.current().delay_queues);
-        let lags = count_topics(&self.cluster, retry_topics.clone()).await?;
-        let delayed = retry_topics.iter().map(|topic| lags.get(topic).copied()).sum();
-        Ok(*last.insert(LagSample { read_at: Instant::now(), moved, target, delayed }))
+        Ok(*last.insert(LagSample { read_at: Instant::now(), moved, target }))
     }
 }
 
@@ -112,13 +101,12 @@ impl TargetCheck for KafkaTransfer {
     ) -> BoxFuture<'a, Result<TargetReport, BrokerError>> {
         Box::pin(async move {
             let Some(watch) = &self.watch else { return Ok(TargetReport::default()) };
-            let LagSample { mut target, moved, delayed, .. } =
-                self.sample_lag(session, watch, run.moved).await?;
+            let LagSample { mut target, moved, .. } = self.sample_lag(session, run.moved).await?;
             if let Some(target) = &mut target {
                 target.ready = target.ready.saturating_add(run.moved.saturating_sub(moved));
             }
             let permit = watch.current_permit().await?;
-            Ok(TargetReport { target, observation: Some(TargetObservation::new(permit, delayed)) })
+            Ok(TargetReport { target, observation: Some(TargetObservation::new(permit)) })
         })
     }
 }

@@ -26,6 +26,7 @@ use super::interface::{
     Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, OpenOptions,
     QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
 };
+use crate::replay::progress::QueuePosition;
 use crate::replay::settings::RunSettings;
 use crate::topology::routes::roles::{QueueRoutes, RouteRole};
 
@@ -102,6 +103,17 @@ impl Broker for MemoryBroker {
         Box::pin(async move {
             self.connect()?
                 .read(|state| Ok(state.queues.get(queue).is_none_or(|queue| !queue.consumers.is_empty())))
+        })
+    }
+
+    fn read_position<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<Option<QueuePosition>, BrokerError>> {
+        Box::pin(async move {
+            let reported = self.read_activity("", queue).await?;
+            self.connect()?.read(|state| Ok(Some(state.queue(queue)?.to_position(reported))))
         })
     }
 

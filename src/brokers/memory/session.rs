@@ -62,10 +62,7 @@ impl TargetCheck for MemoryTransfer {
             let target = session.count_queue(name).await?.into_target_state(name);
             let state = self.broker.state.0.borrow();
             let permit = state.queues.get(name).map_or(TargetPermit::Allows(0), |queue| queue.permit(name));
-            Ok(TargetReport {
-                target: Some(target),
-                observation: Some(TargetObservation::new(permit, Some(0))),
-            })
+            Ok(TargetReport { target: Some(target), observation: Some(TargetObservation::new(permit)) })
         })
     }
 }

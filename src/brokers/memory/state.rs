@@ -11,6 +11,8 @@ use super::USER;
 use crate::brokers::interface::{BrokerError, ClientActivity};
 use crate::replay::exits::TargetPermit;
 use crate::replay::message::{Message, Outgoing};
+use crate::replay::progress::{QueueOrder, QueuePosition};
+use crate::replay::thresholds::STATISTICS_DELAY;
 
 pub(super) type ConnectionId = u64;
 
@@ -78,6 +80,16 @@ impl MemoryQueue {
         }
         let ready = self.ready();
         ClientActivity { ready, held: self.depth() - ready, ..self.counters }
+    }
+
+    pub(super) fn to_position(&self, reported: ClientActivity) -> QueuePosition {
+        let ClientActivity { ready, held, delivered, .. } = reported;
+        let order = match self.offsets_per_message {
+            Some(_) => QueueOrder::Offsets([(0, delivered..delivered + ready)].into()),
+            None => QueueOrder::Deliveries(Some(delivered)),
+        };
+        let delay = if self.statistics.is_some() { STATISTICS_DELAY } else { Duration::ZERO };
+        QueuePosition { ready, held, delay, order }
     }
 
     /// Delivers at most `limit` ready messages, the oldest first.

@@ -9,6 +9,7 @@ use super::collector::NatsCollector;
 use super::dead_letters::DeadLetterStream;
 use super::discovery::{discover_queue, discover_queues, read_activity};
 use super::endpoint::NatsEndpoint;
+use super::position::{has_client, read_position};
 use super::queue::NatsQueue;
 use super::room::open_room;
 use super::transfer::NatsTransfer;
@@ -19,6 +20,7 @@ use crate::brokers::interface::{
     OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer, unless_missing,
 };
 use crate::brokers::unneeded_lock::without_lock;
+use crate::replay::progress::QueuePosition;
 use crate::replay::settings::RunSettings;
 
 pub(crate) struct Nats {
@@ -65,6 +67,22 @@ impl Broker for Nats {
 
     fn has_queue<'a>(&'a self, _: &'a str, queue: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
         Box::pin(async move { Ok(unless_missing(read_activity(&self.collector, queue).await)?.is_some()) })
+    }
+
+    fn may_have_consumers<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<bool, BrokerError>> {
+        Box::pin(has_client(&self.collector.client, queue))
+    }
+
+    fn read_position<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<Option<QueuePosition>, BrokerError>> {
+        Box::pin(async move { read_position(&self.collector.client, queue).await.map(Some) })
     }
 
     fn count_remaining<'a>(

@@ -49,7 +49,10 @@ pub(super) async fn read_activity(
     })
 }
 
-async fn describe_consumer(client: &NatsClient, name: &ConsumerName) -> Result<ConsumerInfo, BrokerError> {
+pub(super) async fn describe_consumer(
+    client: &NatsClient,
+    name: &ConsumerName,
+) -> Result<ConsumerInfo, BrokerError> {
     client.consumer_info(name.stream(), name.consumer()).await?.ok_or_else(|| BrokerError::NotFound {
         action: format!("find the consumer {:?} of the stream {:?}", name.consumer(), name.stream()),
         reason: "it does not exist".to_owned(),

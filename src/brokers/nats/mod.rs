@@ -13,6 +13,7 @@ mod dead_letters;
 mod discovery;
 pub(crate) mod endpoint;
 mod plan_check;
+mod position;
 mod queue;
 mod reader;
 mod room;

@@ -62,18 +62,8 @@ fn observe_consumer(watch: &PolledWatch<NatsTargetReader>, target: &ConsumerTarg
         (TargetPermit::Allows(_), Some(why)) => TargetPermit::Unsafe(why),
         (refusal, _) => refusal,
     };
-    let consumer = &target.consumer;
     let uncollected = target.context.blocked_advisories + target.context.uncollected.as_ref().unwrap_or(&0);
-    TargetObservation {
-        permit,
-        // These messages have failed, but are not among the dead letters.
-        delayed: Some(consumer.num_redelivered + uncollected),
-        backlog: (consumer.num_pending > 0)
-            .then_some(consumer.delivered.stream_seq..target.stream.state.last_seq),
-        pending_failure_time: target
-            .failure_time()
-            .filter(|_| consumer.num_pending + consumer.num_ack_pending > 0),
-    }
+    TargetObservation { uncollected: Some(uncollected), ..TargetObservation::new(permit) }
 }
 
 impl TargetCheck for NatsTransfer {
@@ -93,10 +83,7 @@ impl TargetCheck for NatsTransfer {
                     true => watch.current().to_permit(),
                     false => TargetPermit::End(self.facts.refusal.clone().unwrap_or_default()),
                 };
-                return Ok(TargetReport {
-                    target: None,
-                    observation: Some(TargetObservation::new(permit, None)),
-                });
+                return Ok(TargetReport { target: None, observation: Some(TargetObservation::new(permit)) });
             };
             let overflow = target.describe_overflow(&watch.reader.subjects());
             if let Some(cause) = overflow.filter(|_| run.moved > 0) {

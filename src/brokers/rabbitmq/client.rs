@@ -14,6 +14,7 @@ use crate::brokers::interface::{
     Broker, BrokerError, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth, ListedQueue,
     OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
 };
+use crate::replay::progress::QueuePosition;
 use crate::replay::settings::RunSettings;
 use crate::topology::names::is_replay_lock;
 
@@ -103,6 +104,14 @@ impl Broker for RabbitMq {
             let declared = amqp::declared(&connection, &self.endpoint, vhost, queue).await?;
             Ok(declared.is_none_or(|declared| declared.consumers > 0))
         })
+    }
+
+    fn read_position<'a>(
+        &'a self,
+        vhost: &'a str,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<Option<QueuePosition>, BrokerError>> {
+        Box::pin(async move { self.management()?.read_position(vhost, queue).await })
     }
 
     fn count_remaining<'a>(

@@ -316,7 +316,7 @@ impl Management {
         Ok(self.totals_row(vhost, queue).await?.totals())
     }
 
-    async fn totals_row(&self, vhost: &str, queue: &str) -> Result<QueueRow, BrokerError> {
+    pub(super) async fn totals_row(&self, vhost: &str, queue: &str) -> Result<QueueRow, BrokerError> {
         let mut row = self.queue_row(vhost, queue, TOTALS).await?;
         self.complete_rows(vhost, std::slice::from_mut(&mut row)).await?;
         Ok(row)

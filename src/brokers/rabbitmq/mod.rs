@@ -36,6 +36,7 @@ mod meter;
 pub mod moving;
 mod objects;
 mod path;
+mod position;
 mod queue_writer;
 mod reading;
 mod refusal;

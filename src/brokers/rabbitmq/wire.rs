@@ -13,7 +13,7 @@ use crate::topology::observed::{Observed, ObservedExchange, ObservedQueue, Total
 #[derive(Default)]
 pub(crate) struct QueueRow {
     pub(crate) name: Option<String>,
-    kind: Option<String>,
+    pub(super) kind: Option<String>,
     durable: Option<bool>,
     auto_delete: Option<bool>,
     exclusive: Option<bool>,

@@ -19,6 +19,7 @@ use crate::brokers::interface::{
 };
 use crate::brokers::unneeded_lock::without_lock;
 use crate::replay::plan::preflight::PreflightFinding;
+use crate::replay::progress::{LEASED_COUNT_DELAY, QueueOrder, QueuePosition};
 use crate::replay::settings::RunSettings;
 use crate::replay::sqs::function_name;
 use crate::replay::sqs::queue_settings::{QueueCounts, QueueSettings};
@@ -123,6 +124,27 @@ impl Broker for Sqs {
     }
 
     /// It includes hidden messages, because released ones can count as hidden for another minute.
+    /// SQS does not count consumers.
+    fn may_have_consumers<'a>(&'a self, _: &'a str, _: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
+        Box::pin(async { Ok(true) })
+    }
+
+    fn read_position<'a>(
+        &'a self,
+        _: &'a str,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<Option<QueuePosition>, BrokerError>> {
+        Box::pin(async move {
+            let to_position = |counts: QueueCounts| QueuePosition {
+                ready: counts.visible,
+                held: counts.hidden + counts.delayed,
+                delay: LEASED_COUNT_DELAY,
+                order: QueueOrder::Unordered,
+            };
+            Ok(Some(self.read_counts(queue).await?.map(to_position).unwrap_or_default()))
+        })
+    }
+
     fn count_remaining<'a>(
         &'a self,
         _: &'a str,

@@ -64,7 +64,7 @@ impl TargetCheck for SqsTransfer {
                 ready: counts.visible.saturating_add(uncounted),
                 consumers: 1,
             });
-            Ok(TargetReport { target, observation: Some(TargetObservation::new(permit, Some(0))) })
+            Ok(TargetReport { target, observation: Some(TargetObservation::new(permit)) })
         })
     }
 }

@@ -141,12 +141,8 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
     ];
     let end = match wait_for_returns.is_zero() {
         true if is_leased => "sends no test first, and does not check for failures at its end".to_owned(),
-        false if is_leased => format!(
-            "after a first test and at its end, waits as long as a failure takes, plus {}",
-            span(*wait_for_returns)
-        ),
         true => "does not check for failures at its end".to_owned(),
-        false => format!("waits at least {} for failures at its end", span(*wait_for_returns)),
+        false => format!("waits for the results at its end, at least {}", span(*wait_for_returns)),
     };
     match spec.operation() {
         ReplayOperation::Replay if spec.is_adaptive() => {

@@ -5,9 +5,9 @@
 
 mod causes;
 mod commits;
-mod evidence;
 mod groups;
 mod live_failures;
+mod load;
 mod rate;
 mod tally;
 #[cfg(test)]
@@ -17,13 +17,14 @@ use std::time::Duration;
 
 pub(crate) use self::causes::RemainingCauses;
 use self::commits::UncommittedRecords;
-use self::evidence::RoundEvidence;
-pub use self::evidence::TargetCounts;
-pub(crate) use self::evidence::{FailureTime, TargetSample};
 use self::groups::{AttemptKind, GroupState, MessageGroup, MessageGroups, WaitingMessage, shuffle};
 pub use self::groups::{GroupKey, PacedMessage};
 use self::live_failures::LiveFailures;
+use self::load::RoundLoad;
+pub use self::load::TargetCounts;
+pub(crate) use self::load::TargetSample;
 use self::rate::{AdaptiveRate, RoundPace};
+use super::progress::{FailureTime, FinishedMessages};
 use super::rate::RateLimit;
 use super::run::RunPace;
 use super::thresholds::{
@@ -80,7 +81,7 @@ pub struct ReplayRound {
 struct OpenRound {
     messages: Vec<WaitingMessage>,
     ended: Duration,
-    evidence: RoundEvidence,
+    load: RoundLoad,
     /// The maximum number of failures in any read. A later read can show fewer, because retry queues drain.
     failed: u64,
 }
@@ -99,10 +100,10 @@ pub struct AdaptivePace {
     kind: AttemptKind,
     read_began: Duration,
     search_began: Option<Duration>,
-    lowest_depth: Option<u64>,
+    pub(crate) lowest_depth: Option<u64>,
     /// `None` if the broker counts ready messages.
     uncommitted: Option<UncommittedRecords>,
-    moved: u64,
+    pub(crate) moved: u64,
     empty_rounds: u64,
     /// The messages of a round whose result has stayed unknown. No further round follows it.
     unfinished: u64,
@@ -241,8 +242,7 @@ impl AdaptivePace {
             is_test,
         };
         self.live_failures.begin_round();
-        self.round =
-            Some(OpenRound { messages, ended: now, evidence: RoundEvidence::new(target), failed: 0 });
+        self.round = Some(OpenRound { messages, ended: now, load: RoundLoad::new(target), failed: 0 });
         AdaptiveStep::Move(round)
     }
 
@@ -252,7 +252,7 @@ impl AdaptivePace {
         if let Some(round) = &mut self.round {
             round.messages.truncate(usize::try_from(count).unwrap_or(usize::MAX));
             round.ended = now;
-            round.evidence.sent = count;
+            round.load.sent = count;
             self.groups.on_moved(&round.messages);
         }
         self.moved += count;
@@ -281,16 +281,17 @@ impl AdaptivePace {
             rest => rest,
         };
         let mut result = self.groups.round_result();
-        let failed = result.failed + round.evidence.new_retries(target) + self.live_failures.excess();
+        let failed = result.failed + round.load.new_retries(target) + self.live_failures.excess();
         round.failed = round.failed.max(failed);
         // Only returns can show that no message has succeeded.
         result.failed = result.failed.max(round.failed.min(result.sent.saturating_sub(1)));
         let outstanding = self.groups.outstanding();
         let is_overload = self.rate.is_overload(result);
-        let is_behind = 2 * round.evidence.in_target(target.counts) > outstanding;
+        let is_behind = 2 * round.load.in_target(target.counts) > outstanding;
         let mut unfinished = Some(0);
         if outstanding > 0 && (needs_evidence || is_behind || is_overload) {
-            unfinished = round.evidence.unfinished(target, outstanding, self.failure_time, waited);
+            unfinished = count_unfinished(target.finished, self.moved, outstanding)
+                .filter(|_| target.counts.depth.is_some() && waited >= STATISTICS_DELAY);
         }
         match unfinished {
             None if waited < MAX_WAIT.saturating_add(self.failure_time.duration()) => return Some(next_read),
@@ -359,4 +360,12 @@ impl AdaptivePace {
         }
         self.rate.next_round(limit)
     }
+}
+
+/// Once few of a round's `outstanding` messages can still fail: their maximum number.
+fn count_unfinished(finished: FinishedMessages, moved: u64, outstanding: u64) -> Option<u64> {
+    if finished.presumed >= moved {
+        return Some(0);
+    }
+    Some(moved - finished.certain).filter(|count| *count < outstanding.min(TEST_MESSAGES))
 }

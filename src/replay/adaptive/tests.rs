@@ -61,7 +61,9 @@ impl TestQueue {
             self.read(&mut pace, &returns, now);
             let in_target = if self.is_consumer_stuck { moved.len() as u64 } else { 0 };
             let target = TargetCounts { depth: Some(in_target), ready: in_target, delivered: 0 };
-            match pace.next_step(TargetSample { counts: target, held: 0 }, &LIMIT, now) {
+            let certain = moved.len() as u64 - in_target;
+            let finished = FinishedMessages { certain, presumed: certain };
+            match pace.next_step(TargetSample { counts: target, held: 0, finished }, &LIMIT, now) {
                 AdaptiveStep::Wait(time) => now += time,
                 AdaptiveStep::Move(round) => {
                     for mut message in self.messages.extract_if(.., |one| round.messages.contains(&one.id)) {

@@ -2,40 +2,43 @@
 //!
 //! The replay guard sees only how many messages arrive in the replayed queue. If too many arrive, the run pauses and
 //! counts its own messages among them. If too many of its own have returned, it waits, and then tests with a few
-//! messages (canary).
+//! messages (canary). It also holds the run while consumers have not finished enough of its messages.
 
+mod arrivals;
 mod begun_groups;
 mod leased;
-mod sent_test;
 
-use std::collections::VecDeque;
 use std::time::Duration;
 
+use self::arrivals::DeadLetterArrivals;
 use self::begun_groups::BegunGroups;
 use self::leased::LeasedGuard;
-use self::sent_test::SentTest;
 use super::event::{CommandNumber, EngineCommand, ReturnCount};
-use super::options::{PendingTest, TargetObservation};
+use super::options::{ConsumerEvidence, PendingTest, TargetObservation};
 use super::outbox::Outbox;
 use super::pass::Pass;
-use crate::replay::replay_guard::{DepthCheck, ReplayGuard, are_too_many, exceeds, returned};
+use crate::replay::progress::LEASED_COUNT_DELAY;
+use crate::replay::replay_guard::{DepthCheck, FailedSample, GuardCheck, ReplayGuard, exceeds, returned};
 use crate::replay::run::{RunFence, RunGuard};
 
-/// The maximum time to wait for test messages to return, unless the target reports that they can still fail.
+/// How long a run that waits for no evidence watches its test messages at most.
 const MAX_WATCH: Duration = Duration::from_secs(30);
 
-/// Two periodic checks: the first finds that the target has finished its messages, and the second sees their returns.
-const WATCH_EXTENSION: Duration = Duration::from_secs(2);
+/// How long a run waits for its consumers before it reports a pause and releases its queue. A broker's statistics show a
+/// healthy consumer within this time.
+pub(crate) const MAX_SILENT_WAIT: Duration = Duration::from_secs(20);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum GuardState {
     /// Messages move normally.
     Open,
-    /// The replay guard has tripped on so many arrivals. Only the groups that have begun still move, before the count.
-    CompletingGroups(u64),
-    /// Arrivals suggest failures. `request` is the count of returned messages, and its time.
+    /// A whole sample is outstanding, and the run has released its queue.
+    AwaitingConsumers,
+    /// The replay guard has tripped. Only the groups that have begun still move, before the count.
+    CompletingGroups,
+    /// `request` is the count of returned messages, and its time.
     Counting {
-        arrivals: SuspectArrivals,
+        subject: CountSubject,
         request: Option<(CommandNumber, Duration)>,
     },
     /// The run waits for its next test.
@@ -48,65 +51,35 @@ enum GuardState {
         unsent: u32,
     },
     Watching(WatchedTest),
-    /// The test messages from a leased queue have moved, and can still fail.
-    AwaitingReturns(SentTest),
+    /// An incomplete read of a leased queue may have missed test messages, which its count shows from this time on.
+    AwaitingDepth(Duration),
+}
+
+impl GuardState {
+    fn counting(subject: CountSubject) -> Self {
+        Self::Counting { subject, request: None }
+    }
 }
 
 /// A test whose messages have moved.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct WatchedTest {
-    delivery: TestDelivery,
+    sent: Duration,
+    /// Its end, if the run waits for no evidence.
     until: Duration,
-    /// When the last answered check was requested. Only one from `until` on has seen all returns.
-    checked: Duration,
-    /// Arrivals that a count has shown to be other dead letters.
+    /// Whether its messages can no longer fail.
+    is_over: bool,
+    was_counted: bool,
+    /// The unusual arrivals since it began.
+    arrived: u64,
+    /// The arrivals that a count has shown to be other dead letters.
     others: u64,
-    /// Test messages that a count has found.
-    returned: u64,
-}
-
-/// Whether a consumer has received the test messages.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum TestDelivery {
-    Unchecked,
-    /// They wait in the target, up to this position. Later messages are other traffic.
-    InBacklog(u64),
-    ReceivedBy(Duration),
-}
-
-impl WatchedTest {
-    fn new(sent: Duration, until: Duration) -> Self {
-        Self { delivery: TestDelivery::Unchecked, until, checked: sent, others: 0, returned: 0 }
-    }
-
-    /// The `watch` and the failure time both count from the delivery.
-    fn prolong(&mut self, target: &TargetObservation, watch: Duration, now: Duration) {
-        let earlier = self.delivery;
-        self.delivery = match (earlier, &target.backlog) {
-            (TestDelivery::ReceivedBy(_), _) => earlier,
-            (TestDelivery::Unchecked, Some(backlog)) => TestDelivery::InBacklog(backlog.end),
-            (TestDelivery::InBacklog(last), Some(backlog)) if backlog.start < last => earlier,
-            _ => TestDelivery::ReceivedBy(now),
-        };
-        if matches!(earlier, TestDelivery::InBacklog(_)) {
-            self.until = self.until.max(now + watch.max(WATCH_EXTENSION));
-        }
-        let can_fail = match self.delivery {
-            TestDelivery::ReceivedBy(received) => {
-                target.pending_failure_time.is_some_and(|time| now.saturating_sub(received) <= time)
-            }
-            TestDelivery::Unchecked | TestDelivery::InBacklog(_) => true,
-        };
-        if can_fail {
-            self.until = self.until.max(now + WATCH_EXTENSION);
-        }
-    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum SuspectArrivals {
-    DuringSample(u64),
-    DuringTest(u64, WatchedTest),
+enum CountSubject {
+    Sample,
+    Test(WatchedTest),
 }
 
 /// What the replay guard requires of a run that holds no messages.
@@ -116,7 +89,7 @@ pub(super) enum GuardDemand {
     Move,
     /// Keep the lock for a count, now or later.
     Count,
-    /// Keep the lock, and check the depth of the queue.
+    /// Check the queues.
     Watch,
     Wait,
 }
@@ -134,7 +107,20 @@ pub(super) enum CountVerdict {
 #[derive(Debug)]
 pub(super) struct GuardStateMachine {
     state: GuardState,
-    replay_guard: ReplayGuard,
+    /// `None` until the first check, and again after a successful test.
+    replay_guard: Option<ReplayGuard>,
+    /// Dead letters per second before the run.
+    usual: f64,
+    arrivals: DeadLetterArrivals,
+    /// The totals when the current pass began.
+    pass_start: GuardCheck,
+    evidence: Option<ConsumerEvidence>,
+    /// Since when the run has had messages to move, and too little evidence.
+    held_since: Option<Duration>,
+    /// Whether messages may have returned while no worker had the queue.
+    has_unseen_returns: bool,
+    /// The failures that earlier samples and tests have judged.
+    judged_failures: u64,
     /// The number of consecutive failed tests.
     failed_tests: u32,
     /// Returned messages at the last count.
@@ -144,11 +130,6 @@ pub(super) struct GuardStateMachine {
     /// Only messages that moved from this time on are counted. Earlier ones may have been taken by other replays while
     /// the run waited for a test.
     count_since: Duration,
-    /// For the counts within the last sample: the moved messages, and the newly returned ones.
-    recent_counts: VecDeque<(u64, u64)>,
-    /// The number of moved messages and the time that must both be reached before the next count. Otherwise a steady
-    /// flow of other dead letters would leave the run no time to move.
-    next_count: (u64, Duration),
     /// Whether the last count includes messages that may be other failures.
     is_estimate: bool,
     leased: Option<LeasedGuard>,
@@ -159,13 +140,18 @@ impl GuardStateMachine {
     pub(super) fn new() -> Self {
         Self {
             state: GuardState::Open,
-            replay_guard: ReplayGuard::new(0.0),
+            replay_guard: None,
+            usual: 0.0,
+            arrivals: DeadLetterArrivals::default(),
+            pass_start: GuardCheck::default(),
+            evidence: None,
+            held_since: None,
+            has_unseen_returns: true,
+            judged_failures: 0,
             failed_tests: 0,
             returned: 0,
             total_returned: 0,
             count_since: Duration::ZERO,
-            recent_counts: VecDeque::new(),
-            next_count: (0, Duration::ZERO),
             is_estimate: false,
             leased: None,
             begun_groups: BegunGroups::default(),
@@ -177,14 +163,14 @@ impl GuardStateMachine {
         let arrived = fence.count.saturating_sub(planned.count);
         let millis = fence.time.saturating_sub(planned.time);
         if millis > 0 {
-            self.replay_guard = ReplayGuard::new(arrived as f64 * 1_000.0 / millis as f64);
+            self.usual = arrived as f64 * 1_000.0 / millis as f64;
         }
     }
 
     /// Why the replay guard pauses the run.
     pub(super) fn pause(&self) -> Option<&str> {
         match &self.state {
-            GuardState::Counting { .. } if !self.is_judging_leased_test() => {
+            GuardState::Counting { subject: CountSubject::Sample, .. } => {
                 Some("the replay counts the messages that came back")
             }
             GuardState::Waiting { why, .. } => Some(why),
@@ -197,6 +183,7 @@ impl GuardStateMachine {
         self.state = GuardState::Waiting { until: at.as_duration().unsigned_abs(), why };
         self.count_since = now;
         self.total_returned = returned;
+        self.has_unseen_returns = false;
         self.on_failures();
     }
 
@@ -211,8 +198,41 @@ impl GuardStateMachine {
     }
 
     pub(super) fn is_testing(&self) -> bool {
-        matches!(self.state, GuardState::Testing { .. } | GuardState::Watching(_))
-            || self.is_judging_leased_test()
+        matches!(
+            self.state,
+            GuardState::Testing { .. }
+                | GuardState::Watching(_)
+                | GuardState::AwaitingDepth(_)
+                | GuardState::Counting { subject: CountSubject::Test(_), .. }
+        )
+    }
+
+    /// Whether the run has waited for its consumers for longer than healthy ones take.
+    pub(super) fn awaits_consumers(&self, now: Duration) -> bool {
+        let delay = if self.leased.is_some() { LEASED_COUNT_DELAY } else { Duration::ZERO };
+        match self.state {
+            GuardState::AwaitingConsumers => true,
+            GuardState::Watching(test) => {
+                self.evidence.is_some() && now >= test.sent + delay + MAX_SILENT_WAIT
+            }
+            _ => false,
+        }
+    }
+
+    /// The number of replayed messages up to which the evidence permits the run.
+    pub(super) fn permitted(&self, guard: &RunGuard) -> u64 {
+        let is_limited = !self.is_testing() && self.evidence.is_some_and(|evidence| !evidence.is_out_of_time);
+        self.replay_guard.as_ref().filter(|_| is_limited).map_or(u64::MAX, |judge| judge.permitted(guard))
+    }
+
+    /// Returns whether a run that `is_held` for lack of evidence must end its pass now.
+    pub(super) fn has_held_too_long(&mut self, is_held: bool, now: Duration) -> bool {
+        self.held_since = is_held.then(|| self.held_since.unwrap_or(now));
+        let is_overdue = self.held_since.is_some_and(|since| now >= since + MAX_SILENT_WAIT);
+        if is_overdue {
+            self.state = GuardState::AwaitingConsumers;
+        }
+        is_overdue
     }
 
     pub(super) fn is_test_sent(&self) -> bool {
@@ -224,14 +244,36 @@ impl GuardStateMachine {
         matches!(self.state, GuardState::Counting { request: Some(_), .. })
     }
 
-    pub(super) fn begin_pass(&mut self, moved: u64, now: Duration) {
+    /// `since_last_pass` compares the queue with the numbers of the previous pass.
+    pub(super) fn begin_pass(&mut self, since_last_pass: Option<DepthCheck>, moved: u64, now: Duration) {
         if let Some(leased) = &mut self.leased {
             leased.begin_pass();
             self.begun_groups.begin_pass();
             // Late counts show no usual rate of arrivals, and can't be compared between passes.
-            self.replay_guard = ReplayGuard::new(0.0);
+            self.usual = 0.0;
+        } else if let Some(check) = since_last_pass {
+            self.arrivals.record_depth(check);
         }
-        self.replay_guard.begin_pass(moved, now);
+        self.arrivals.begin_pass();
+        self.held_since = None;
+        self.pass_start = GuardCheck { moved, finished: None, arrived: self.arrivals.total(), time: now };
+    }
+
+    pub(super) fn observe_target(&mut self, target: &TargetObservation) {
+        self.arrivals.record_target(target);
+        self.evidence = target.consumers;
+    }
+
+    /// Returns whether the replay guard needs a count.
+    fn record_check(&mut self, check: DepthCheck, guard: &RunGuard) -> bool {
+        self.arrivals.record_depth(check);
+        // The evidence from a leased queue is so late that only tests wait for it.
+        let finished = self.evidence.filter(|_| self.leased.is_none()).map(|evidence| evidence.finished);
+        let start = GuardCheck { finished, ..self.pass_start };
+        let judge = self.replay_guard.get_or_insert_with(|| ReplayGuard::new(start, self.usual));
+        let arrived = self.arrivals.total();
+        judge.record_check(GuardCheck { moved: check.moved, finished, arrived, time: check.time }, guard);
+        judge.needs_count(guard)
     }
 
     pub(super) fn on_publish(&mut self) {
@@ -244,39 +286,55 @@ impl GuardStateMachine {
     }
 
     /// Evaluates a check while messages move, and returns whether the run must pause for a count.
-    pub(super) fn trips(&mut self, check: DepthCheck, guard: &RunGuard, now: Duration) -> bool {
-        self.replay_guard.record_check(check);
-        let (moved, time) = self.next_count;
-        // No more messages can have returned than have moved.
-        let is_due = check.moved >= moved.max(guard.min_returns.into()) && now >= time;
-        if self.state == GuardState::Open
-            && is_due
-            && let Some(arrivals) = self.replay_guard.trips(guard)
-        {
-            self.state = match self.moves_groups() {
-                true => GuardState::CompletingGroups(arrivals),
-                false => {
-                    GuardState::Counting { arrivals: SuspectArrivals::DuringSample(arrivals), request: None }
-                }
-            };
-            return true;
+    pub(super) fn trips(&mut self, check: DepthCheck, guard: &RunGuard) -> bool {
+        let resumes = std::mem::take(&mut self.has_unseen_returns) && self.pass_start.moved > 0;
+        // A run that has moved more has passed its first sample.
+        let resumes_first_sample = resumes
+            && self.evidence.is_some()
+            && self.leased.is_none()
+            && check.moved < 2 * u64::from(guard.sample);
+        if resumes_first_sample {
+            self.replay_guard =
+                Some(ReplayGuard::new(GuardCheck { moved: 0, ..self.pass_start }, self.usual));
+        } else if resumes {
+            self.count_since = self.pass_start.time;
         }
-        false
+        let trips =
+            (self.record_check(check, guard) || resumes_first_sample) && self.state == GuardState::Open;
+        if trips {
+            self.state = match self.moves_groups() {
+                true => GuardState::CompletingGroups,
+                false => GuardState::counting(CountSubject::Sample),
+            };
+        }
+        trips
     }
 
     /// Begins to watch a test whose messages have all moved.
     pub(super) fn end_pass(&mut self, guard: &RunGuard, now: Duration) {
-        if self.is_test_sent() && self.leased.is_some() {
-            self.state = GuardState::AwaitingReturns(SentTest::new(now));
-        } else if self.is_test_sent() {
-            let until = now + guard.canary.after.min(MAX_WATCH);
-            self.state = GuardState::Watching(WatchedTest::new(now, until));
+        if self.is_test_sent() {
+            let watch = match self.leased.as_ref().and_then(|leased| leased.failure_time) {
+                Some(time) => time + guard.wait_for_returns,
+                None => guard.canary.after.min(MAX_WATCH),
+            };
+            self.state =
+                GuardState::Watching(WatchedTest { sent: now, until: now + watch, ..WatchedTest::default() });
         }
     }
 
-    /// Repeats a test that can't be evaluated, because the run has lost its connection or released its lock.
-    pub(super) fn interrupt_test(&mut self, now: Duration) {
-        if self.is_testing() && !self.is_scanning() {
+    /// Only a new pass connects again, so a test is repeated.
+    pub(super) fn on_connection_lost(&mut self, now: Duration) {
+        if self.state == GuardState::AwaitingConsumers {
+            self.state = GuardState::Open;
+        } else if self.is_testing() && !self.is_scanning() {
+            self.repeat_test(now);
+        }
+    }
+
+    /// Repeats a test that is not sent yet, or that only the depth of the released queue would judge.
+    pub(super) fn on_suspended(&mut self, now: Duration) {
+        let ends_with_count = self.evidence.is_some() && matches!(self.state, GuardState::Watching(_));
+        if self.is_testing() && !ends_with_count {
             self.repeat_test(now);
         }
     }
@@ -285,6 +343,7 @@ impl GuardStateMachine {
         self.state = GuardState::Waiting { until: now + guard.canary.after, why };
         self.count_since = now;
         self.returned = 0;
+        self.judged_failures = self.arrivals.uncollected;
         self.on_failures();
     }
 
@@ -295,12 +354,12 @@ impl GuardStateMachine {
 
     /// Takes the next step while the run holds no messages.
     pub(super) fn advance(&mut self, guard: &RunGuard, outbox: &mut Outbox, now: Duration) -> GuardDemand {
-        self.await_returns(guard, outbox, now);
         let since = self.count_since;
         match &mut self.state {
-            GuardState::Open | GuardState::CompletingGroups(_) | GuardState::Testing { .. } => {}
-            GuardState::AwaitingReturns(test) if test.needs_checks => return GuardDemand::Watch,
-            GuardState::AwaitingReturns(_) => return GuardDemand::Count,
+            GuardState::Open | GuardState::CompletingGroups | GuardState::Testing { .. } => {}
+            GuardState::AwaitingConsumers | GuardState::Watching(_) | GuardState::AwaitingDepth(_) => {
+                return GuardDemand::Watch;
+            }
             GuardState::Counting { request, .. } => {
                 request.get_or_insert_with(|| {
                     (outbox.request(|number| EngineCommand::CountReturns { number, since }), now)
@@ -315,123 +374,125 @@ impl GuardStateMachine {
                 self.leased.iter_mut().for_each(LeasedGuard::begin_test);
                 self.begun_groups.begin_test();
             }
-            GuardState::Watching(test) => {
-                if test.checked < test.until {
-                    return GuardDemand::Watch;
-                }
-                self.state = GuardState::Open;
-                self.failed_tests = 0;
-                self.replay_guard.forget();
-                self.recent_counts.clear();
-            }
         }
         GuardDemand::Move
     }
 
-    /// A test must not pass while its messages can still fail.
-    pub(super) fn prolong_watch(&mut self, target: &TargetObservation, guard: &RunGuard, now: Duration) {
-        if let GuardState::Watching(test) = &mut self.state {
-            test.prolong(target, guard.canary.after.min(MAX_WATCH), now);
-        }
-    }
-
-    /// Evaluates a check while a test is watched, by the arrivals since its pass began.
+    /// Evaluates a check while the run holds no messages.
     pub(super) fn watch(&mut self, check: DepthCheck, pass: &Pass, guard: &RunGuard, now: Duration) {
-        let GuardState::Watching(test) = &mut self.state else { return };
-        test.checked = check.time;
-        let test = *test;
-        let arrived = check.ready.saturating_sub(check.expected);
-        let unusual = returned(arrived, self.replay_guard.usual(), now.saturating_sub(pass.began));
-        let suspect = unusual.saturating_sub(test.others);
-        if fails_test(suspect, pass, guard) {
-            self.state =
-                GuardState::Counting { arrivals: SuspectArrivals::DuringTest(suspect, test), request: None };
+        if self.state != GuardState::AwaitingConsumers {
+            self.arrivals.record_depth(check);
+            return self.watch_test(check, pass, guard, now);
+        }
+        let needs_count = self.record_check(check, guard);
+        // Each pass reads the queue again, so it waits for room for half a sample. Another replay may have changed the
+        // depth meanwhile, so a count precedes it.
+        if needs_count || self.permitted(guard) >= check.moved + u64::from(guard.sample.div_ceil(2)) {
+            self.state = GuardState::counting(CountSubject::Sample);
         }
     }
 
-    /// `delayed` messages have reached the application's delay queues, where they can't be identified.
+    fn watch_test(&mut self, check: DepthCheck, pass: &Pass, guard: &RunGuard, now: Duration) {
+        let GuardState::Watching(mut test) = self.state else { return };
+        let arrived = self.arrivals.total() - self.pass_start.arrived;
+        test.arrived = returned(arrived, self.usual, now.saturating_sub(pass.began));
+        test.is_over = self.is_test_over(test, check);
+        let is_suspect = fails_test(test.arrived.saturating_sub(test.others), pass, guard);
+        let needs_count = match self.evidence {
+            Some(_) => test.is_over || (is_suspect && !test.was_counted),
+            None => is_suspect,
+        };
+        if needs_count {
+            self.state = GuardState::counting(CountSubject::Test(test));
+        } else if test.is_over {
+            self.on_test_passed();
+        }
+    }
+
+    fn is_test_over(&self, test: WatchedTest, check: DepthCheck) -> bool {
+        self.evidence.map_or(check.time >= test.until, |evidence| evidence.finished >= check.moved)
+    }
+
     pub(super) fn on_counted(
         &mut self,
         (number, count): (CommandNumber, ReturnCount),
-        delayed: u64,
         moved: u64,
         pass: &Pass,
         guard: &RunGuard,
         now: Duration,
     ) -> Option<CountVerdict> {
-        let GuardState::Counting { arrivals, request: Some((requested, since)) } = self.state else {
+        let GuardState::Counting { subject, request: Some((requested, since)) } = self.state else {
             return None;
         };
         if requested != number {
             return None;
         }
-        if self.leased.is_some() && count != ReturnCount::Lost {
-            self.is_estimate = count == ReturnCount::TooMany;
-            return match arrivals {
-                SuspectArrivals::DuringSample(arrived) => {
-                    self.judge_sample_by_read(arrived, moved, guard, now.saturating_sub(since), now)
-                }
-                SuspectArrivals::DuringTest(..) => self.judge_test_by_read(pass, guard, now),
-            };
-        }
-        let new = match count {
-            ReturnCount::Returned(total) => {
-                let new = total.saturating_sub(std::mem::replace(&mut self.returned, total));
-                self.total_returned = self.total_returned.saturating_add(new);
-                new + delayed
-            }
-            ReturnCount::TooMany | ReturnCount::Lost => u64::MAX,
-        };
-        self.is_estimate = delayed > 0 || count == ReturnCount::TooMany;
-        match arrivals {
+        // The run moves for at least as long as it has counted.
+        let next_count = now + now.saturating_sub(since);
+        self.is_estimate = count == ReturnCount::TooMany || self.arrivals.uncollected > 0;
+        match subject {
             // The same arrivals trip the replay guard again over the next connection.
-            SuspectArrivals::DuringSample(_) if count == ReturnCount::Lost => self.state = GuardState::Open,
-            SuspectArrivals::DuringTest(..) if count == ReturnCount::Lost => self.repeat_test(now),
-            SuspectArrivals::DuringSample(arrived) => {
-                return self.evaluate_sample(new.min(arrived), moved, guard, now.saturating_sub(since), now);
+            CountSubject::Sample if count == ReturnCount::Lost => self.state = GuardState::Open,
+            CountSubject::Test(_) if count == ReturnCount::Lost => self.repeat_test(now),
+            CountSubject::Sample if self.leased.is_some() => {
+                return self.judge_sample_by_read(moved, guard, next_count, now);
             }
-            SuspectArrivals::DuringTest(arrived, test) => {
-                let returned = arrived.min(test.returned.saturating_add(new));
+            CountSubject::Test(test) if self.leased.is_some() => {
+                return self.judge_test_by_read(test, pass, guard, now);
+            }
+            CountSubject::Sample => {
+                let failures = self.record_count(count);
+                let judge = self.replay_guard.as_mut();
+                let failed = judge.and_then(|judge| judge.on_counted(failures, guard, next_count));
+                return self.on_sample_judged(failed, guard, now);
+            }
+            CountSubject::Test(test) => {
+                let returned = self.record_count(count).unwrap_or(test.arrived).min(pass.counts.acked);
                 if fails_test(returned, pass, guard) {
                     return self.on_test_failed(returned, pass, guard, now);
                 }
-                let others = test.others + arrived - returned;
-                self.state = GuardState::Watching(WatchedTest { others, returned, ..test });
+                let others = test.arrived.saturating_sub(returned);
+                self.state = GuardState::Watching(WatchedTest { others, was_counted: true, ..test });
+                if test.is_over {
+                    self.on_test_passed();
+                }
             }
         }
         None
     }
 
-    fn evaluate_sample(
+    /// The failures that are not judged yet, if the count is complete.
+    fn record_count(&mut self, count: ReturnCount) -> Option<u64> {
+        let ReturnCount::Returned(total) = count else { return None };
+        let new = total.saturating_sub(std::mem::replace(&mut self.returned, total));
+        self.total_returned = self.total_returned.saturating_add(new);
+        Some(total.saturating_add(self.arrivals.uncollected).saturating_sub(self.judged_failures))
+    }
+
+    fn on_sample_judged(
         &mut self,
-        new: u64,
-        moved: u64,
+        failed: Option<FailedSample>,
         guard: &RunGuard,
-        took: Duration,
         now: Duration,
     ) -> Option<CountVerdict> {
-        let RunGuard { sample, stop_on_return_percent: percent, .. } = *guard;
-        self.recent_counts.push_back((moved, new));
-        self.recent_counts.retain(|(at, _)| at + u64::from(sample) > moved);
-        let returned = self.recent_counts.iter().map(|(_, new)| new).sum();
-        if are_too_many(returned, guard) {
-            let returned = if self.is_estimate { returned.min(moved) } else { returned };
-            let sample = moved.min(sample.into()).max(returned);
-            let why = match self.is_estimate {
-                true => format!("up to {returned} of the last {sample} messages have failed again"),
-                false => format!("{returned} of the last {sample} messages came back"),
-            };
-            let why = format!("{why}, the limit is {percent} %");
-            self.failed_tests = 0;
-            self.wait_for_test(why, guard, now);
-            return None;
-        }
+        let Some(FailedSample { failed, size }) = failed else {
+            self.state = GuardState::Open;
+            return Some(CountVerdict::FalseAlarm);
+        };
+        let why = match self.is_estimate {
+            true => format!("up to {failed} of the last {size} messages have failed again"),
+            false => format!("{failed} of the last {size} messages came back"),
+        };
+        self.failed_tests = 0;
+        self.wait_for_test(format!("{why}, the limit is {} %", guard.stop_on_return_percent), guard, now);
+        None
+    }
+
+    fn on_test_passed(&mut self) {
         self.state = GuardState::Open;
-        self.replay_guard.forget();
-        // The run moves for at least as long as it has counted.
-        let messages = if new == 0 { sample } else { guard.min_returns };
-        self.next_count = (moved + u64::from(messages), now + took);
-        Some(CountVerdict::FalseAlarm)
+        self.failed_tests = 0;
+        self.replay_guard = None;
+        self.judged_failures = self.returned.saturating_add(self.arrivals.uncollected);
     }
 
     fn on_test_failed(
@@ -466,34 +527,4 @@ impl GuardStateMachine {
 
 fn fails_test(returned: u64, pass: &Pass, guard: &RunGuard) -> bool {
     returned > 0 && exceeds(returned, guard.stop_on_return_percent, pass.counts.acked)
-}
-
-#[cfg(test)]
-mod tests {
-    use rstest::rstest;
-
-    use super::*;
-    use crate::replay::exits::TargetPermit;
-
-    #[rstest]
-    #[case::failure_time(Some(20), 123)]
-    #[case::unlimited_deliveries(None, 106)]
-    fn watch_counts_from_the_delivery_and_ends_despite_later_traffic(
-        #[case] failure_time: Option<u64>,
-        #[case] end: u64,
-    ) {
-        let watch = Duration::from_secs(5);
-        let mut test = WatchedTest::new(Duration::ZERO, watch);
-        let passed = (1..1_000).find(|&second| {
-            let target = TargetObservation {
-                pending_failure_time: failure_time.map(Duration::from_secs),
-                backlog: Some(second..second + 100),
-                ..TargetObservation::new(TargetPermit::Allows(1), None)
-            };
-            let now = Duration::from_secs(second);
-            test.prolong(&target, watch, now);
-            now >= test.until
-        });
-        assert_eq!(passed, Some(end));
-    }
 }

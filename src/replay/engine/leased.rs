@@ -5,15 +5,12 @@
 
 use std::time::Duration;
 
-use jiff::Timestamp;
-
 use super::Engine;
-use super::event::{Tag, TargetQueueState};
+use super::event::Tag;
 use super::options::DrainedRead;
 use super::phase::{AfterPass, EnginePhase};
 use crate::replay::message_groups::GroupKey;
 use crate::replay::replay_guard::{DepthCheck, are_too_many};
-use crate::replay::run::{from_epoch_millis, millis};
 
 impl Engine {
     pub(super) fn is_leased(&self) -> bool {
@@ -41,24 +38,6 @@ impl Engine {
         self.checkpoints.revoke();
     }
 
-    /// Until when the run waits for its test messages to fail.
-    pub(crate) fn test_end(&self) -> Option<Timestamp> {
-        self.guard.test_end(&self.controls.guard).map(|end| from_epoch_millis(millis(end)))
-    }
-
-    pub(super) fn describe_wait_for_consumer(&self) -> String {
-        if self.guard.moves_groups() {
-            return format!(
-                "the target is deeper than before the test messages: their groups are slow, fail batch after batch, or have no consumer. Check the consumers, or use {}",
-                self.options.names.without_consumers()
-            );
-        }
-        format!(
-            "the target is deeper than before the test messages, so no consumer may have received them: start one, or use {}",
-            self.options.names.without_consumers()
-        )
-    }
-
     /// The window from which the prefetch follows. A test leases few messages, because each lease has a price.
     pub(super) fn read_window(&self) -> u32 {
         let window = self.controls.pace.window;
@@ -68,16 +47,10 @@ impl Engine {
         window
     }
 
-    pub(super) fn on_depth_estimated(
-        &mut self,
-        check: DepthCheck,
-        target: Option<TargetQueueState>,
-        now: Duration,
-    ) {
+    pub(super) fn on_depth_estimated(&mut self, check: DepthCheck, now: Duration) {
         let guard = &self.controls.guard;
-        self.guard.on_target_counted(target.map(|target| target.ready), guard, check.time);
         if self.phase == EnginePhase::Idle {
-            let verdict = self.guard.judge_test_by_depth(check, &self.pass, guard, now);
+            let verdict = self.guard.watch_leased(check, &self.pass, guard, now);
             self.apply_verdict(verdict);
         } else if self.phase == EnginePhase::Moving
             && self.guard.trips_on_leases(check, &self.pass, guard, now)

@@ -34,7 +34,10 @@ pub use event::{
     CommandNumber, EngineCommand, EngineEvent, MessageAction, ReturnCount, Setup, Tag, TargetQueueState,
 };
 pub use flow::CONFIRM_TIMEOUT;
-pub(crate) use options::{DrainedRead, EngineOptions, LeasedRun, PendingTest, ReadExtent, TargetObservation};
+pub(crate) use guard::MAX_SILENT_WAIT;
+pub(crate) use options::{
+    ConsumerEvidence, DrainedRead, EngineOptions, LeasedRun, PendingTest, ReadExtent, TargetObservation,
+};
 
 use std::time::Duration;
 
@@ -210,8 +213,8 @@ impl Engine {
             .or(self.flags.connection_problem.as_deref());
         match pause {
             Some(why) => Activity::Paused(why.to_owned()),
-            None if self.guard.awaits_consumer(&self.controls.guard, now) => {
-                Activity::Paused(self.describe_wait_for_consumer())
+            None if self.guard.awaits_consumers(now) => {
+                Activity::Paused(self.options.describe_wait_for_consumers())
             }
             None if self.guard.is_testing() => Activity::Canary,
             None => Activity::Running,
@@ -327,11 +330,16 @@ impl Engine {
             // A late count may lack messages that the plan has seen.
             ready = ready.max(fence.count.saturating_sub(self.progress.moved()));
         }
+        let since_last_pass = DepthCheck { ready, ..self.depth_state(now) };
+        self.guard.begin_pass(
+            self.has_connected().then_some(since_last_pass),
+            self.progress.counts.replayed,
+            now,
+        );
         self.pass = self.pass.next(ready, &mut self.progress, now);
         self.flow.reset();
         self.checkpoints.backoff.reset();
         self.checks = QueueChecks::default();
-        self.guard.begin_pass(self.progress.moved(), now);
         if !std::mem::take(&mut self.flags.keeps_rate) {
             self.rate.restart(now);
         }
@@ -372,27 +380,27 @@ impl Engine {
         now: Duration,
     ) {
         let observation = self.flags.observation.take();
-        let Some(mut check) = self.checks.on_answer(number, ready) else { return };
+        let Some(check) = self.checks.on_answer(number, ready) else { return };
         if let Some(observation) = &observation {
-            self.checks.record_delayed(observation);
-            self.guard.prolong_watch(observation, &self.controls.guard, now);
+            self.guard.observe_target(observation);
         }
         let permit = observation.map_or(TargetPermit::Allows(u64::MAX), |observation| observation.permit);
         if let TargetPermit::End(why) = &permit {
             self.flags.target_end = Some(why.clone());
         }
         self.checks.check_target(target, &self.controls.guard, permit, &self.options, check.moved, now);
+        // No consumer gets the messages that were replayed too often.
+        let check =
+            DepthCheck { moved: check.moved.saturating_sub(self.progress.counts.quarantined), ..check };
         if self.is_leased() {
-            return self.on_depth_estimated(check, target, now);
+            return self.on_depth_estimated(check, now);
         }
-        // To the replay guard, a message in a delay queue has failed like one in the replayed queue.
-        check.ready += self.checks.newly_delayed;
         if self.checks.is_queue_drained(ready, self.pass.counts.received, now) {
             self.pass.cancel(&mut self.outbox);
         }
         if self.phase == EnginePhase::Idle {
             self.guard.watch(check, &self.pass, &self.controls.guard, now);
-        } else if self.phase == EnginePhase::Moving && self.guard.trips(check, &self.controls.guard, now) {
+        } else if self.phase == EnginePhase::Moving && self.guard.trips(check, &self.controls.guard) {
             self.begin_settling(AfterPass::Idle, now);
         }
     }
@@ -403,8 +411,7 @@ impl Engine {
         }
         let verdict = self.guard.on_counted(
             (number, count),
-            self.checks.newly_delayed,
-            self.progress.moved(),
+            self.progress.counts.replayed,
             &self.pass,
             &self.controls.guard,
             now,
@@ -434,7 +441,7 @@ impl Engine {
     fn on_connection_lost(&mut self, now: Duration) {
         self.flags.has_lock = false;
         self.checks = QueueChecks::default();
-        self.guard.interrupt_test(now);
+        self.guard.on_connection_lost(now);
         let next = match &self.phase {
             EnginePhase::Moving | EnginePhase::Settling(AfterPass::Finish, _) => AfterPass::Idle,
             EnginePhase::Settling(next, _) | EnginePhase::Requeueing(next, _) => next.clone(),
@@ -510,14 +517,19 @@ impl Engine {
     fn wait_or_open(&mut self, now: Duration) {
         if self.controls.pause.is_some() {
             if !self.guard.is_scanning() {
-                self.guard.interrupt_test(now);
+                self.guard.on_suspended(now);
                 self.unlock();
             }
             return;
         }
         match self.guard.advance(&self.controls.guard, &mut self.outbox, now) {
             GuardDemand::Count => self.flags.has_lock = true,
-            GuardDemand::Watch => self.check_queues(now),
+            GuardDemand::Watch => {
+                if self.guard.awaits_consumers(now) {
+                    self.unlock();
+                }
+                self.check_queues(now);
+            }
             GuardDemand::Wait => self.unlock(),
             GuardDemand::Move if self.checks.target_problem.is_some() => {
                 self.unlock();
@@ -555,8 +567,11 @@ impl Engine {
         }
         let window = self.read_window();
         self.pass.advance_consumer(false, &self.progress, window, &mut self.outbox);
+        let is_held = !self.flow.waiting.is_empty() && !self.has_evidence();
         if let Some(next) = self.reason_to_end_pass() {
             self.begin_settling(next, now);
+        } else if self.guard.has_held_too_long(is_held, now) {
+            self.begin_settling(AfterPass::Idle, now);
         }
     }
 
@@ -575,6 +590,11 @@ impl Engine {
 
     fn has_permit(&self) -> bool {
         !self.options.needs_permit || self.progress.moved() + self.flow.unsettled < self.checks.permitted
+    }
+
+    /// Whether the results of the moved messages permit another one.
+    fn has_evidence(&self) -> bool {
+        self.progress.counts.replayed + self.flow.unsettled < self.guard.permitted(&self.controls.guard)
     }
 
     fn advance_flow(&mut self, now: Duration) {
@@ -604,6 +624,7 @@ impl Engine {
             && !self.flow.is_blocked
             && self.checks.target_problem.is_none()
             && self.has_permit()
+            && self.has_evidence()
             && !self.flow.waiting.is_empty()
             && self.flow.unsettled < self.checkpoints.window(&self.controls.pace)
             && !self.progress.is_limit_reached(self.flow.unsettled)

@@ -1,12 +1,11 @@
 //! Settings of the engine that follow from the plan, the target and earlier workers.
 
-use std::ops::Range;
 use std::time::Duration;
 
 use jiff::Timestamp;
 
 use crate::replay::exits::TargetPermit;
-use crate::replay::setting_names::SettingNames;
+use crate::replay::setting_names::{NamedSetting, SettingNames};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct EngineOptions {
@@ -31,6 +30,13 @@ pub(crate) struct EngineOptions {
 }
 
 impl EngineOptions {
+    pub(super) fn describe_wait_for_consumers(&self) -> String {
+        format!(
+            "consumers have not finished the moved messages, and the replay continues when they have: check the consumers, or set {} to 0s to move without their results",
+            self.names.name(NamedSetting::WAIT_FOR_RETURNS)
+        )
+    }
+
     /// Why the run waits after a refused publish.
     pub(super) fn describe_refusal(&self) -> String {
         let by_target = "the target refuses messages; they are published again";
@@ -41,22 +47,30 @@ impl EngineOptions {
     }
 }
 
-/// What a check of the queues has found out about the exits of the target.
+/// What a check of the queues has found out about the target.
 #[derive(Clone, Debug)]
 pub(crate) struct TargetObservation {
     pub(crate) permit: TargetPermit,
-    /// The messages in the application's delay queues, if they were counted.
-    pub(crate) delayed: Option<u64>,
-    /// While the target has unfinished messages: how long one takes to fail, if its settings say so.
-    pub(crate) pending_failure_time: Option<Duration>,
-    /// While the target has undelivered messages: the position of its last delivery, up to that of its last message.
-    pub(crate) backlog: Option<Range<u64>>,
+    /// The messages that have failed for good, and that no read of a queue finds. Only the growth matters.
+    pub(crate) uncollected: Option<u64>,
+    /// `None` if the run waits for no evidence.
+    pub(crate) consumers: Option<ConsumerEvidence>,
 }
 
 impl TargetObservation {
-    pub(crate) fn new(permit: TargetPermit, delayed: Option<u64>) -> Self {
-        Self { permit, delayed, pending_failure_time: None, backlog: None }
+    pub(crate) fn new(permit: TargetPermit) -> Self {
+        Self { permit, uncollected: None, consumers: None }
     }
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ConsumerEvidence {
+    /// The replayed messages that need no further wait.
+    pub(crate) finished: u64,
+    /// The new dead letters outside the replayed queue.
+    pub(crate) arrived_elsewhere: u64,
+    /// Whether the deadline leaves no time to wait for more evidence.
+    pub(crate) is_out_of_time: bool,
 }
 
 /// A session's report that a leased queue delivers no more messages.

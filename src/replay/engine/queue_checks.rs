@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::event::{CommandNumber, EngineCommand, TargetQueueState};
-use super::options::{EngineOptions, TargetObservation};
+use super::options::EngineOptions;
 use super::outbox::Outbox;
 use crate::replay::exits::TargetPermit;
 use crate::replay::replay_guard::DepthCheck;
@@ -41,10 +41,6 @@ pub(super) struct QueueChecks {
     pub(super) permitted: u64,
     /// Since when the target has no room.
     waiting_since: Option<Duration>,
-    /// The fewest messages that the application's delay queues had in this pass.
-    fewest_delayed: Option<u64>,
-    /// By how many messages they have grown since. These may be moved messages that have failed again.
-    pub(super) newly_delayed: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -143,13 +139,6 @@ impl QueueChecks {
             TargetPermit::Unsafe(why) | TargetPermit::End(why) => Some(why),
         };
         self.target_problem = problem.map(|why| (why, since));
-    }
-
-    pub(super) fn record_delayed(&mut self, observation: &TargetObservation) {
-        let Some(delayed) = observation.delayed else { return };
-        let fewest = self.fewest_delayed.map_or(delayed, |fewest| fewest.min(delayed));
-        self.fewest_delayed = Some(fewest);
-        self.newly_delayed = delayed - fewest;
     }
 
     /// Whether the queue has run empty before the fence, because messages expired or another client took them.

@@ -6,7 +6,7 @@
 
 mod builder;
 mod dead_letters;
-mod delay_queues;
+mod departures;
 mod duplicates;
 mod monitor;
 mod outgoing;
@@ -24,7 +24,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub(crate) use self::builder::ExitBuilder;
-pub(crate) use self::delay_queues::DelayQueueCounts;
 pub(crate) use self::monitor::{RunDepth, TargetMonitor, TargetPermit, UnverifiedExits};
 pub(crate) use self::outgoing::{MessageSize, OutgoingMessages};
 pub(crate) use self::outgoing_records::OutgoingRecords;

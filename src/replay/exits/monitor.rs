@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use super::departures::SeenDepartures;
 use super::outgoing::OutgoingMessages;
 use super::pace::{PaceHold, PaceMeasurements, PaceRule, QueueDepths, describe_time};
 use super::stall::StallDetector;
@@ -83,6 +84,7 @@ pub(crate) struct TargetMonitor {
     /// statistics.
     moves: VecDeque<(Duration, u64)>,
     has_moved: bool,
+    departures: BTreeMap<String, SeenDepartures>,
     /// For each queue in which messages expire.
     stalls: BTreeMap<String, StallDetector>,
     unverified: UnverifiedExits,
@@ -105,6 +107,7 @@ impl TargetMonitor {
             is_outdated: false,
             moves: VecDeque::new(),
             has_moved: false,
+            departures: BTreeMap::new(),
             stalls: BTreeMap::new(),
             unverified: UnverifiedExits::default(),
         }
@@ -229,7 +232,12 @@ impl TargetMonitor {
         if let Some(exit) = self.exits.dropping() {
             return TargetPermit::Unsafe(exit.refusal());
         }
+        for (queue, depth) in depths {
+            let handled = self.vhost.statistics.get(queue).and_then(|statistics| statistics.handled);
+            self.departures.entry(queue.clone()).or_default().record(depth.ready, handled, now);
+        }
         let measured = PaceMeasurements {
+            departures: &self.departures,
             vhost: &self.vhost,
             depths,
             largest: self.messages.largest,

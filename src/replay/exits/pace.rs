@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::MIN_RETENTION;
+use super::departures::SeenDepartures;
 use super::outgoing::MessageSize;
 use super::vhost::{LengthLimits, QueueStatistics, VhostState};
 use crate::replay::count::Count;
@@ -16,6 +17,9 @@ const TEMPORARY_BACKLOG: Duration = Duration::from_secs(1);
 /// Consumers that finish this share of their deliveries count as having no failures. The two rates are never exactly
 /// equal.
 const MIN_HANDLED_SHARE: f64 = 0.95;
+
+/// The size that a message is assumed to have if the broker reports none: RabbitMQ 4's default `max_message_size`.
+const MAX_UNMEASURED_SIZE: u64 = 16 << 20;
 
 /// A run leaves the limit divided by this number to other publishers.
 const RESERVE_DIVISOR: u64 = 5;
@@ -76,6 +80,7 @@ pub(super) enum PaceHold {
 pub(super) struct PaceMeasurements<'a> {
     pub(super) vhost: &'a VhostState,
     pub(super) depths: &'a QueueDepths,
+    pub(super) departures: &'a BTreeMap<String, SeenDepartures>,
     pub(super) largest: MessageSize,
     /// The moved messages that the statistics may lack.
     pub(super) recently_moved: u64,
@@ -215,7 +220,13 @@ impl PaceMeasurements<'_> {
             // One large message may use the reserve of an empty queue.
             let usable =
                 if contents.messages == 0 { usable(limit).max(size.min(limit)) } else { usable(limit) };
-            room = room.min(fitting(usable.saturating_sub(known(&contents.bytes)?), size));
+            let worst_case = contents.messages.saturating_mul(size.max(MAX_UNMEASURED_SIZE));
+            let fitting_anyway =
+                Some(fitting(usable.saturating_sub(worst_case), size)).filter(|count| *count > 0);
+            room = room.min(match known(&contents.bytes) {
+                Ok(bytes) => fitting(usable.saturating_sub(bytes), size),
+                Err(hold) => fitting_anyway.ok_or(hold)?,
+            });
         }
         at_least_one(room, || format!("{queue:?} is nearly full, and would drop or refuse messages"))
     }
@@ -281,15 +292,15 @@ impl PaceMeasurements<'_> {
         Ok(self.depth(queue)?.consumers == 0 && statistics.handled_per_second <= 0.0 && !statistics.is_polled)
     }
 
-    /// Permits as many ready messages as the consumers have been seen to finish in `time`, or one.
+    /// Permits as many ready messages as the consumers have been seen to take in `time`.
     fn short_backlog(&self, queue: &str, time: Duration) -> Result<u64, PaceHold> {
         if self.is_unused(queue)? {
             return Err(PaceHold::Passing("it has no consumer".to_owned()));
         }
-        // The cast saturates, and a rate is never negative.
-        #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
-        let backlog = (self.statistics(queue).handled_per_second * time.as_secs_f64()) as u64;
-        let room = backlog.max(1).saturating_sub(self.ready_in_target(queue)?);
+        let in_work =
+            self.statistics(queue).unacknowledged.unwrap_or_default().max(self.depth(queue)?.consumers);
+        let backlog = self.departures.get(queue).map_or(1, |seen| seen.expected_within(time, in_work));
+        let room = backlog.saturating_sub(self.ready_in_target(queue)?);
         at_least_one(room, || "its consumers have not taken the waiting messages".to_owned())
     }
 }

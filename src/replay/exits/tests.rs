@@ -334,7 +334,11 @@ fn another_limited_queue_needs_room_for_each_message() {
 fn backlog_of_an_expiring_target_is_limited_to_half_of_its_ttl() {
     let expiring = || Replay::to(json!({"x-message-ttl": 10_000}));
     assert_eq!([0, 1].map(|ready| expiring().allowance(&[("work", ready)])), [1, 0]);
-    assert_eq!(expiring().consumed(4.0).allowance(&[("work", 5)]), 15);
+    assert_eq!(expiring().consumed(4.0).allowance(&[("work", 1)]), 0, "a rate hides how long a job takes");
+    let mut monitor = expiring().monitor();
+    let permits =
+        [25, 5].map(|ready| monitor.permit(&depths(&[("work", ready)]), RunDepth::default(), Duration::ZERO));
+    assert_eq!(permits[1], TargetPermit::Allows(15));
     let unused = QueueDepths::from([("work".to_owned(), QueueDepth::default())]);
     let permit = |ttl: u64| {
         Replay::to(json!({"x-message-ttl": ttl})).monitor().permit(
@@ -348,9 +352,16 @@ fn backlog_of_an_expiring_target_is_limited_to_half_of_its_ttl() {
 }
 
 #[test]
+fn few_messages_of_unknown_size_leave_room_under_a_large_limit() {
+    let limited = Replay::ordinary(json!({"x-max-length-bytes": 1 << 30}));
+    assert!(limited.allowance(&[("work", 10)]) > 100);
+    assert_eq!(limited.allowance(&[("work", 64)]), 0);
+}
+
+#[test]
 fn backlog_does_not_make_live_messages_expire_into_the_dlq() {
     let expiring = || Replay::ordinary(json!({"x-message-ttl": 10_000}));
-    assert_eq!(expiring().consumed(4.0).allowance(&[("work", 5)]), 15);
+    assert_eq!([0, 1].map(|ready| expiring().allowance(&[("work", ready)])), [1, 0]);
 
     let mut monitor = expiring().monitor();
     let unused = QueueDepths::from([("work".to_owned(), QueueDepth::default())]);

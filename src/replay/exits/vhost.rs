@@ -21,6 +21,8 @@ pub(crate) struct QueueStatistics {
     pub(crate) consumers: Option<u64>,
     /// Whether a consumer, or a client that polls, takes messages without acknowledging them.
     pub(crate) has_auto_acknowledgement: bool,
+    /// The messages that consumers have finished since the broker started.
+    pub(crate) handled: Option<u64>,
     /// The messages that consumers finish per second.
     pub(crate) handled_per_second: f64,
     /// The messages that they receive per second.

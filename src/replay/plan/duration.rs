@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
+use crate::replay::progress::LEASED_COUNT_DELAY;
 use crate::replay::run::{RunGuard, RunPace};
+
+const MIN_DEADLINE_RESERVE: Duration = Duration::from_secs(20);
 
 /// The time for that many messages: the ramp, then the full rate, and a pause after each batch
 /// but the last. The ramp grows while messages move, not in pauses.
@@ -17,19 +20,25 @@ pub fn expected(messages: u64, pace: &RunPace) -> Duration {
 
 /// The shortest waits of the replay guard for a leased queue: after its first test, and after the last message.
 /// `units` are the messages that move, or their groups if a test takes whole groups.
-pub(crate) fn guard_waits(
-    units: u64,
-    failure_time: Duration,
-    guard: &RunGuard,
-    time_left: Duration,
-) -> Duration {
-    if units == 0 || guard.wait_for_returns.is_zero() {
+pub(crate) fn guard_waits(units: u64, guard: &RunGuard) -> Duration {
+    if units == 0 || !guard.waits_for_evidence() {
         return Duration::ZERO;
     }
-    let wait = failure_time + guard.wait_for_returns;
-    let test = if units > u64::from(guard.canary.messages) { wait } else { Duration::ZERO };
-    let last = if test + failure_time > time_left { guard.wait_for_returns } else { wait };
-    test + last
+    let test = if units > u64::from(guard.canary.messages) { LEASED_COUNT_DELAY } else { Duration::ZERO };
+    test + LEASED_COUNT_DELAY.max(guard.wait_for_returns)
+}
+
+/// Whether the `remaining` messages can still move before the deadline, but only if they wait for no further results.
+pub(crate) fn leaves_no_time_to_wait(
+    remaining: u64,
+    pace: &RunPace,
+    time_left: Duration,
+    deadline: Duration,
+) -> bool {
+    let needed = expected(remaining, pace);
+    // The run has to read its queue again, and may not reach its rate.
+    let reserve = (deadline / 20).max(MIN_DEADLINE_RESERVE.min(deadline / 2));
+    (needed..needed.saturating_add(reserve)).contains(&time_left)
 }
 
 fn moving(messages: u64, pace: &RunPace) -> Duration {
@@ -114,15 +123,14 @@ mod tests {
     }
 
     #[rstest]
-    #[case::test_and_end(6, 10, 3_600, 200)]
-    #[case::too_few_for_a_test(5, 10, 3_600, 100)]
-    #[case::last_failure_beyond_the_deadline(6, 10, 150, 110)]
-    #[case::no_wait_for_returns(6, 0, 3_600, 0)]
-    #[case::nothing_moves(0, 10, 3_600, 0)]
-    fn guard_waits_for_failures_that_take_90_seconds(
+    #[case::test_and_end(6, 1, 120)]
+    #[case::too_few_for_a_test(5, 1, 60)]
+    #[case::requested_wait(5, 100, 100)]
+    #[case::no_wait_for_returns(6, 0, 0)]
+    #[case::nothing_moves(0, 1, 0)]
+    fn guard_waits_for_the_late_counts_of_a_leased_queue(
         #[case] units: u64,
         #[case] wait_for_returns: u64,
-        #[case] time_left: u64,
         #[case] wanted: u64,
     ) {
         let guard = RunGuard {
@@ -135,7 +143,7 @@ mod tests {
             max_unroutable: 1,
             wait_for_returns: Duration::from_secs(wait_for_returns),
         };
-        let waits = guard_waits(units, Duration::from_secs(90), &guard, Duration::from_secs(time_left));
+        let waits = guard_waits(units, &guard);
         assert_eq!(waits.as_secs(), wanted);
     }
 }

@@ -1,92 +1,68 @@
-use std::time::Duration;
+use rstest::rstest;
 
 use super::*;
 use crate::replay::run::RunCanary;
 
-fn guard() -> RunGuard {
-    RunGuard {
-        stop_on_return_percent: 20,
-        sample: 50,
-        min_returns: 10,
-        canary: RunCanary { messages: 5, after: Duration::from_secs(300), tries: 3 },
-        pause_above_target_depth: None,
-        require_consumers: true,
-        max_unroutable: 1,
-        wait_for_returns: Duration::ZERO,
+const GUARD: RunGuard = RunGuard {
+    stop_on_return_percent: 20,
+    sample: 50,
+    min_returns: 10,
+    canary: RunCanary { messages: 5, after: Duration::ZERO, tries: 3 },
+    pause_above_target_depth: None,
+    require_consumers: true,
+    max_unroutable: 1,
+    wait_for_returns: Duration::from_secs(1),
+};
+
+/// Each check has the moved, finished and arrived messages. They are one second apart.
+fn after(checks: &[(u64, u64, u64)]) -> ReplayGuard {
+    let mut guard = ReplayGuard::new(GuardCheck::default(), 0.0);
+    for (second, &(moved, finished, arrived)) in (1..).zip(checks) {
+        let time = Duration::from_secs(second);
+        guard.record_check(GuardCheck { moved, finished: Some(finished), arrived, time }, &GUARD);
     }
+    guard
 }
 
-/// A check of a queue of 1,000 messages, of which `moved` were moved and `back` returned.
-fn look(moved: u64, back: u64, held: u64, second: u64) -> DepthCheck {
-    DepthCheck {
-        ready: 1_000 - moved - held + back,
-        held,
-        expected: 1_000 - moved,
-        moved,
-        time: Duration::from_secs(second),
-    }
+#[rstest]
+#[case::nothing_finished(&[(50, 0, 0)], 50, false)]
+#[case::some_finished(&[(50, 7, 0)], 57, false)]
+#[case::sample_succeeded(&[(50, 50, 1)], u64::MAX, false)]
+#[case::sample_failed(&[(50, 50, 50)], 50, true)]
+#[case::failures_before_the_evidence(&[(50, 0, 10)], 50, true)]
+#[case::rare_failures_before_the_evidence(&[(50, 50, 0), (5_000, 50, 49)], u64::MAX, false)]
+#[case::slow_failures_later(&[(50, 50, 0), (100, 100, 0), (300, 115, 15)], 150, false)]
+#[case::enough_slow_failures(&[(50, 50, 0), (100, 100, 0), (300, 140, 40)], 150, true)]
+fn results_decide_the_window_and_the_count(
+    #[case] checks: &[(u64, u64, u64)],
+    #[case] permitted: u64,
+    #[case] needs_count: bool,
+) {
+    let guard = after(checks);
+    assert_eq!((guard.permitted(&GUARD), guard.needs_count(&GUARD)), (permitted, needs_count));
 }
 
-fn started(usual: f64) -> ReplayGuard {
-    let mut replay_guard = ReplayGuard::new(usual);
-    replay_guard.begin_pass(0, Duration::ZERO);
-    replay_guard
-}
-
-#[test]
-fn guard_trips_when_returns_reach_the_percentage_of_the_sample() {
-    let mut replay_guard = started(0.0);
-    replay_guard.record_check(look(50, 9, 20, 1));
-    assert_eq!(replay_guard.trips(&guard()), None);
-    replay_guard.record_check(look(60, 10, 20, 1));
-    assert_eq!(replay_guard.trips(&guard()), Some(10));
-}
-
-#[test]
-fn guard_does_not_trip_below_min_returns() {
-    let mut replay_guard = started(0.0);
-    let mut strict = guard();
-    strict.stop_on_return_percent = 1;
-    replay_guard.record_check(look(50, 9, 0, 1));
-    assert_eq!(replay_guard.trips(&strict), None);
+#[rstest]
+#[case::own(Some(30), true)]
+#[case::other_dead_letters(Some(1), false)]
+#[case::incomplete_read(None, true)]
+fn count_pauses_the_run_or_opens_its_window(#[case] returned: Option<u64>, #[case] pauses: bool) {
+    let mut guard = after(&[(50, 50, 30)]);
+    let failed = guard.on_counted(returned, &GUARD, Duration::ZERO);
+    assert_eq!(failed, pauses.then_some(FailedSample { failed: 30, size: 50 }));
+    assert_eq!(guard.permitted(&GUARD) == u64::MAX, !pauses);
 }
 
 #[test]
-fn only_the_last_sample_counts() {
-    let mut replay_guard = started(0.0);
-    replay_guard.record_check(look(50, 8, 0, 1));
-    replay_guard.record_check(look(100, 8, 0, 2));
-    replay_guard.record_check(look(150, 16, 0, 3));
-    assert_eq!(replay_guard.returns(50), 8);
-    assert_eq!(replay_guard.trips(&guard()), None);
+fn burst_of_other_dead_letters_does_not_turn_rare_failures_into_a_failed_sample() {
+    let mut guard = after(&[(4_900, 4_900, 49), (4_950, 4_950, 49), (5_000, 5_000, 90)]);
+    assert!(guard.needs_count(&GUARD));
+    assert_eq!(guard.on_counted(Some(50), &GUARD, Duration::ZERO), None);
 }
 
 #[test]
-fn usual_arrivals_do_not_count_as_returns() {
-    let mut replay_guard = started(10.0);
-    replay_guard.record_check(look(50, 50, 0, 5));
-    assert_eq!(replay_guard.trips(&guard()), None);
-    replay_guard.record_check(look(60, 70, 0, 6));
-    assert_eq!(replay_guard.returns(60), 10);
-}
-
-#[test]
-fn deliveries_in_transit_do_not_count_as_returns_once_received() {
-    let mut replay_guard = started(0.0);
-    // 54 were delivered and not processed yet: neither ready nor held.
-    replay_guard.record_check(DepthCheck { ready: 846, held: 50, ..look(50, 0, 0, 1) });
-    replay_guard.record_check(look(100, 0, 100, 2));
-    assert_eq!(replay_guard.returns(50), 0);
-}
-
-#[test]
-fn new_pass_keeps_the_returns_of_earlier_passes() {
-    let mut replay_guard = started(0.0);
-    replay_guard.record_check(look(20, 8, 0, 1));
-    replay_guard.begin_pass(20, Duration::from_secs(2));
-    let in_pass = DepthCheck { ready: 980, held: 0, expected: 978, moved: 30, time: Duration::from_secs(3) };
-    replay_guard.record_check(in_pass);
-    assert_eq!(replay_guard.returns(50), 10);
-    replay_guard.forget();
-    assert_eq!(replay_guard.returns(50), 0);
+fn window_closes_when_consumers_stop_finishing_messages() {
+    let mut checks = vec![(50, 50, 0)];
+    checks.extend([(900, 50, 0); 125]);
+    assert_eq!(after(&checks).permitted(&GUARD), 100);
 }

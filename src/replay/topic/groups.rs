@@ -3,14 +3,22 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use crate::replay::progress::{QueueOrder, QueuePosition};
 use crate::topology::routes::notes::list_names;
 
-/// Both numbers count offsets, which include the markers of transactions.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+/// All numbers count offsets, which include the markers of transactions.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct GroupPosition {
     pub(crate) lag: u64,
     /// The sum of the committed offsets.
     pub(crate) consumed: u64,
+    pub(crate) uncommitted: BTreeMap<i32, Range<u64>>,
+}
+
+impl From<GroupPosition> for QueuePosition {
+    fn from(group: GroupPosition) -> Self {
+        Self { ready: group.lag, order: QueueOrder::Offsets(group.uncommitted), ..Self::default() }
+    }
 }
 
 impl GroupPosition {
@@ -20,6 +28,9 @@ impl GroupPosition {
         for (partition, range) in ranges {
             let next = committed.get(partition).copied().unwrap_or_default();
             position.lag += u64::try_from(range.end - next.max(range.start)).unwrap_or_default();
+            position
+                .uncommitted
+                .insert(*partition, next.max(range.start).unsigned_abs()..range.end.unsigned_abs());
             position.consumed += u64::try_from(next).unwrap_or_default();
         }
         position
@@ -64,7 +75,7 @@ impl ReadingGroups {
             return Some(group.clone());
         }
         let stopped = self.groups.iter().min_by_key(|group| group.position.lag).cloned();
-        let absent = ReadingGroup { name: String::new(), members: Some(0), position: self.unread };
+        let absent = ReadingGroup { name: String::new(), members: Some(0), position: self.unread.clone() };
         self.is_complete.then(|| stopped.unwrap_or(absent))
     }
 }

@@ -35,7 +35,7 @@ fn group(name: &str, members: u64, lag: u64) -> ReadingGroup {
     ReadingGroup {
         name: name.to_owned(),
         members: Some(members),
-        position: GroupPosition { lag, consumed: 0 },
+        position: GroupPosition { lag, ..GroupPosition::default() },
     }
 }
 
@@ -176,7 +176,8 @@ fn key_needs_a_recorded_partition_that_the_target_has(
 fn lag_leaves_out_expired_records_and_includes_partitions_without_a_commit() {
     let ranges = BTreeMap::from([(0, 50..60), (1, 5..8), (2, 0..4)]);
     let committed = BTreeMap::from([(0, 20), (2, 6)]);
-    assert_eq!(GroupPosition::new(&ranges, &committed), GroupPosition { lag: 13, consumed: 26 });
+    let position = GroupPosition::new(&ranges, &committed);
+    assert_eq!((position.lag, position.consumed), (13, 26));
 }
 
 #[test]

@@ -198,15 +198,13 @@ fn add_guard_waits(
     check: &dyn PlanCheck,
     counter: &SelectionCounter,
 ) -> Duration {
-    let Some(failure_time) = check.failure_time().filter(|_| run.operation() == ReplayOperation::Replay)
-    else {
+    if check.failure_time().is_none() || run.operation() != ReplayOperation::Replay {
         return paced;
-    };
+    }
     let groups = counter.groups.count_planned();
     let units = if groups > 0 { groups } else { counter.movable() };
     let units = (units as u64).min(run.limits.messages.unwrap_or(u64::MAX));
-    let waits =
-        guard_waits(units, failure_time, &run.guard, run.limits.deadline.saturating_sub(paced.to_std()));
+    let waits = guard_waits(units, &run.guard);
     Duration::from_secs((paced.to_std() + waits).as_secs().cast_signed())
 }
 

@@ -12,6 +12,7 @@ use crate::api::{ByteString, ProgressOutcome, ProgressState, ReplayProgress, Tim
 use crate::replay::outcome::{Activity, Checkpoint, Counts};
 use crate::replay::run::{RunFence, from_epoch_millis, to_epoch_millis};
 use crate::replay_worker::audit::{AuditRecord, StatusLog};
+use crate::replay_worker::clock;
 use crate::replay_worker::store::{ReplayStore, StoreError};
 use crate::replay_worker::transfer::{RunReport, SharedChecklist};
 
@@ -74,6 +75,12 @@ impl Progress {
         });
     }
 
+    /// The rest of a deadline that counts from the first moved message. `None` before that message.
+    pub(in crate::replay_worker) fn time_left(&self, deadline: Duration) -> Option<Duration> {
+        let started = self.update(|progress| progress.started.clone())?;
+        Some(deadline.saturating_sub(clock::elapsed_since(started.0)))
+    }
+
     /// Adds audit records to the next write.
     pub(in crate::replay_worker) fn keep_records(&self, records: &[AuditRecord]) {
         let mut log = self.records.lock().unwrap_or_else(PoisonError::into_inner);
@@ -92,11 +99,11 @@ impl Progress {
             let (state, message) = match &report.activity {
                 Activity::Running => (ProgressState::Running, None),
                 Activity::Paused(why) => (ProgressState::Paused, Some(shortened(why))),
-                Activity::Canary => (ProgressState::Canary, report.next_test.map(describe_test)),
+                Activity::Canary => (ProgressState::Canary, None),
             };
             progress.state = Some(state);
             progress.message = message;
-            progress.next_test = report.next_test.filter(|_| state != ProgressState::Canary).map(second);
+            progress.next_test = report.next_test.map(second);
             progress.queue_released = report.has_released_queue && state == ProgressState::Paused;
             if let Some(fence) = report.fence {
                 progress.fence = Some(fence_status(fence));
@@ -199,10 +206,6 @@ impl Progress {
         written.progress = Some(progress);
         Ok(())
     }
-}
-
-fn describe_test(end: Timestamp) -> String {
-    format!("the test messages have moved: waiting until {end:.0} for failures to come back and be counted")
 }
 
 /// The checkpoint of an earlier worker of the same run.

@@ -7,37 +7,70 @@ use crate::api::conditions::{ReplayReason, now};
 use crate::api::{self, ProgressOutcome};
 use crate::replay::count::Count;
 use crate::replay::exits::UnverifiedExits;
+use crate::replay::returns::ReturnCauses;
 
 /// The result of the check for failures at the end of a replay.
 #[derive(Clone, Debug)]
 pub(in crate::replay_worker) struct FinalCheck {
     pub(in crate::replay_worker) moved: u64,
     pub(in crate::replay_worker) returned: Count,
-    /// Whether an error or a stalled consumer has left the count incomplete, rather than a setting.
-    pub(in crate::replay_worker) has_failed: bool,
+    pub(in crate::replay_worker) causes: ReturnCauses,
+    /// The moved messages that are not known to have left the target. Returns can be among them.
+    pub(in crate::replay_worker) unfinished: u64,
+    pub(in crate::replay_worker) has_retry_queues: bool,
     pub(in crate::replay_worker) waited: Duration,
     pub(in crate::replay_worker) exits: UnverifiedExits,
     pub(in crate::replay_worker) is_automatic: bool,
 }
 
 impl FinalCheck {
-    /// "None came back" needs a complete count, and exits that all lead to the counted queues.
+    pub(in crate::replay_worker) fn new(moved: u64, is_automatic: bool) -> Self {
+        Self {
+            moved,
+            returned: Count::Complete(0),
+            causes: ReturnCauses::default(),
+            unfinished: 0,
+            has_retry_queues: false,
+            waited: Duration::ZERO,
+            exits: UnverifiedExits::default(),
+            is_automatic,
+        }
+    }
+
+    /// The moved messages that can still fail.
+    pub(in crate::replay_worker) fn unknown(&self) -> u64 {
+        self.unfinished.min(self.moved.saturating_sub(self.returned.at_least()))
+    }
+
+    /// "None came back" needs finished messages, a complete count, and exits that all lead to the counted queues.
     pub(in crate::replay_worker) fn add_to(&self, reached: ProgressOutcome) -> ProgressOutcome {
-        let exits = self.exits.describe();
+        let is_uncertain = self.exits.describe().is_some() || self.unfinished > 0;
         let waited = span(self.waited);
         let ended = match (self.returned.at_least(), self.returned.gap()) {
-            (1.., _) => self.add_returned(reached, exits.is_some()),
-            (0, Some(why)) if self.has_failed => failed_to_count(reached, why),
+            (1.., _) => self.add_returned(reached, is_uncertain),
             (0, Some(why)) => with(reached, &format!("whether some came back is unknown: {why}")),
-            (0, None) if exits.is_some() => with(reached, &format!("no failure was seen within {waited}")),
+            (0, None) if is_uncertain => with(reached, &format!("no failure was seen within {waited}")),
             (0, None) => with(reached, &format!("none came back within {waited}")),
         };
+        let clauses = [self.causes.describe(), self.describe_finished(), self.describe_unknown()];
+        let ended = clauses.iter().flatten().fold(ended, |ended, clause| with(ended, clause));
         with_exits(ProgressOutcome { finished: now(), ..ended }, &self.exits)
     }
 
-    fn add_returned(&self, reached: ProgressOutcome, has_unseen_exits: bool) -> ProgressOutcome {
+    fn describe_finished(&self) -> Option<String> {
+        let finished = self.moved.saturating_sub(self.returned.complete()? + self.unknown());
+        (finished > 0 && self.exits.describe().is_none()).then(|| format!("consumers finished {finished}"))
+    }
+
+    fn describe_unknown(&self) -> Option<String> {
+        let place = if self.has_retry_queues { "the target or its retry queues" } else { "the target" };
+        (self.unknown() > 0)
+            .then(|| format!("not yet known: up to {} may still be in {place}", self.unknown()))
+    }
+
+    fn add_returned(&self, reached: ProgressOutcome, is_uncertain: bool) -> ProgressOutcome {
         let returned = self.returned.at_least();
-        let may_be_more = returned < self.moved && (has_unseen_exits || self.returned.gap().is_some());
+        let may_be_more = returned < self.moved && (is_uncertain || self.returned.gap().is_some());
         let bound = if may_be_more { "at least " } else { "" };
         let text = format!("{bound}{returned} of {} moved messages came back", self.moved.max(returned));
         if reached.result != ReplayReason::Completed {
@@ -106,7 +139,7 @@ mod tests {
         #[case] wanted: &str,
     ) {
         let waited = Duration::from_secs(10);
-        let check = FinalCheck { moved: 5, returned, has_failed: false, waited, exits, is_automatic: false };
+        let check = FinalCheck { returned, waited, exits, ..FinalCheck::new(5, false) };
         let mut reached = outcome(ReplayReason::Completed, "moved");
         let end_of_wait = reached.finished.0;
         reached.finished.0 -= waited;

@@ -5,7 +5,7 @@ use crate::api::StayReason;
 use crate::api::conditions::ReplayReason;
 use crate::replay::outcome::ReplayOutcome;
 use crate::replay::plan::preflight::SCAN_LIMIT_CHECK;
-use crate::replay_worker::report::outcome::{at_end, outcome_of, with_counts};
+use crate::replay_worker::report::outcome::{at_end, outcome_of, with, with_counts};
 use crate::replay_worker::report::verdict::with_exits;
 
 /// One worker, or several that share their last reads of the queue. They have the same queue, limits and controls. Each
@@ -68,7 +68,8 @@ impl WorkerGroup<'_> {
             let plan = &worker.task.plan;
             let outcome = outcome_of(ended.clone(), requested.clone(), plan);
             let outcome = worker.progress.update(|progress| with_counts(outcome, plan, progress));
-            let mut outcome = worker.with_unfinished(outcome);
+            let outcome = worker.task.returns.causes().describe().as_deref().into_iter().fold(outcome, with);
+            let mut outcome = worker.with_missing_evidence(worker.with_unfinished(outcome));
             if worker.progress.update(|progress| progress.replayed) > 0 {
                 outcome = with_exits(outcome, &worker.unverified_exits());
             }

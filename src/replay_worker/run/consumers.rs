@@ -2,168 +2,95 @@
 
 use std::time::Duration;
 
-use jiff::Timestamp;
 use tokio::time::Instant;
 
 use super::Worker;
+use super::consumer_watch::{ConsumerReport, MIN_SAMPLE_INTERVAL};
 use crate::api::ProgressState;
 use crate::api::conditions::shortened;
-use crate::replay::drain::{DrainState, TargetDrain};
-use crate::replay::run::FailureHandling;
-use crate::replay_worker::clock;
+use crate::replay::progress::{LEASED_COUNT_DELAY, MAX_JOB_TIME};
+use crate::replay::returns::ReleasedQueue;
+use crate::replay::thresholds::STATISTICS_DELAY;
 use crate::replay_worker::report::verdict::{FinalCheck, span};
+use crate::replay_worker::transfer::left_in_queue;
 
-/// The interval between reads of the target's depth. The broker updates it every five seconds.
-pub(super) const DEPTH_INTERVAL: Duration = Duration::from_secs(6);
+/// The interval between reads of the target's settings and of the replayed queue's depth.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(3);
 
 impl Worker {
-    /// Waits for `waitForReturns`, and then while consumers may still work on moved messages. `None` if the worker is
-    /// stopped.
-    pub(super) async fn wait_for_consumers(&self, check: &mut FinalCheck) -> Option<()> {
-        if self.task.is_leased() {
-            return self.wait_for_failures(check).await;
-        }
-        let requested = self.supervision.controls.borrow().guard.wait_for_returns;
-        let before = self.progress.update(|progress| progress.target_depth_before);
-        // An earlier depth may lack the moved messages.
-        let at_least = if before.is_some() { requested.max(DEPTH_INTERVAL) } else { requested };
-        let ends = self.task.read_target_ends().await;
-        self.report_waiting(describe_wait(at_least, requested));
-        let mut drain = TargetDrain::new(before.unwrap_or_default().unsigned_abs());
+    /// Waits for `waitForReturns`, and until no message is outstanding or consumers stand still. `moved` is the maximum
+    /// number of messages that have moved. `None` if the worker is stopped.
+    pub(super) async fn wait_for_consumers(&self, moved: u64, check: &mut FinalCheck) -> Option<()> {
+        let consumers = &self.evidence.as_ref()?.consumers;
+        let last = self.progress.checkpoint_so_far()?;
+        let mut released = ReleasedQueue::new(left_in_queue(last.fence, &last.counts).count);
         let began = Instant::now();
-        let mut delay = at_least;
-        loop {
-            if self.is_over_within(delay).await {
+        let mut refreshed = began;
+        let report = loop {
+            let report = consumers.observe(moved).await;
+            check.waited = began.elapsed();
+            let wait = self.describe_wait(&report, moved, check.waited);
+            if wait.is_none() || refreshed.elapsed() >= REFRESH_INTERVAL {
+                self.refresh_exits(check).await;
+                self.count_released_queue(&mut released, check.waited).await;
+                refreshed = Instant::now();
+            }
+            let Some(wait) = wait else { break report };
+            self.report_waiting(wait);
+            if self.is_over_within(MIN_SAMPLE_INTERVAL).await {
                 return None;
             }
-            check.waited += delay;
-            self.unverified_exits();
-            // Messages that still wait in the target can take an exit that has changed since their move.
-            if let Some(target) = self.task.exits()
-                && let Err(error) = target.refresh().await
-            {
-                check.add_gap(format!("the settings of the target can't be read: {error}"));
-            }
-            let depth = self.task.unfinished_depth(&ends).await;
-            if depth.is_none() && before.is_none() {
-                check.add_gap("the broker does not report the depth of the target");
-                return Some(());
-            }
-            match drain.update(depth.unwrap_or(u64::MAX), began.elapsed()) {
-                DrainState::Drained => {
-                    self.check_delay_queues(check).await;
-                    return Some(());
-                }
-                DrainState::Draining if !self.is_past_deadline() => {}
-                // The depth stands still while messages use up their deliveries.
-                DrainState::Stalled
-                    if self.task.failure_time() > Some(check.waited) && !self.is_past_deadline() => {}
-                DrainState::Draining | DrainState::Stalled => {
-                    // The application may delay other messages there too.
-                    let own = self.task.depth_of(self.task.delay_queues()).await.unwrap_or_default();
-                    let in_target = depth.map(|depth| depth.saturating_sub(own));
-                    if own > 0
-                        && in_target.is_some_and(|count| count <= before.unwrap_or_default().unsigned_abs())
-                    {
-                        self.check_delay_queues(check).await;
-                        return Some(());
-                    }
-                    let why = depth.map_or_else(
-                        || "the depth of the target can't be read".to_owned(),
-                        |depth| format!("{depth} messages are still in the target or its retry queues"),
-                    );
-                    check.add_failure(format!("{why} after {}", span(check.waited)));
-                    return Some(());
-                }
-            }
-            self.report_waiting("waiting until the consumers have finished them".to_owned());
-            delay = DEPTH_INTERVAL;
+        };
+        check.unfinished = moved.saturating_sub(report.finished.certain);
+        check.has_retry_queues = consumers.has_retry_queues();
+        if let Some(why) = report.problem.filter(|_| check.unfinished > 0) {
+            check.add_gap(why);
         }
+        if released.may_have_lost_returns() {
+            check.add_gap("another client has taken new dead letters during the wait");
+        }
+        Some(())
     }
 
-    /// As [`Self::wait_for_consumers`] for a leased queue, and first as long as a failure takes. The depth of the target
-    /// is approximate, so it can prolong the wait or leave the result open, but it proves no failure.
-    async fn wait_for_failures(&self, check: &mut FinalCheck) -> Option<()> {
-        let mut controls = self.supervision.controls.subscribe();
-        let wait = async {
-            self.wait_for_failure_time(check).await?;
-            self.wait_for_backlog(check).await
-        };
-        let began = Instant::now();
-        let is_skipped = tokio::select! {
-            result = wait => result.map(|()| false)?,
-            true = async { controls.wait_for(|controls| controls.guard.wait_for_returns.is_zero()).await.is_ok() } => true,
-        };
-        check.waited = began.elapsed();
-        if is_skipped {
-            check.add_gap("the wait for failures was skipped");
+    /// `None` if the wait is over.
+    fn describe_wait(&self, report: &ConsumerReport, moved: u64, waited: Duration) -> Option<String> {
+        let guard = self.supervision.controls.borrow().guard.clone();
+        let failure_time = self.task.plan.run.failure_time.duration();
+        let time_left = self.time_to_deadline();
+        let is_failure_in_time = failure_time <= time_left.saturating_add(waited);
+        let patience = MAX_JOB_TIME + if is_failure_in_time { failure_time } else { Duration::ZERO };
+        // A leased queue does not show whether it has consumers.
+        let expects_consumers = guard.require_consumers || !self.task.is_leased();
+        let can_learn_more = expects_consumers
+            && !report.is_target_missing
+            && (is_failure_in_time || report.problem.is_none())
+            && report.standstill.min(waited) < patience;
+        let has_time = !guard.wait_for_returns.is_zero() && !time_left.is_zero();
+        if report.finished.presumed < moved && can_learn_more && has_time {
+            return Some("waiting until the consumers have finished them".to_owned());
         }
+        (waited < guard.wait_for_returns)
+            .then(|| format!("waiting {} for messages that come back", span(guard.wait_for_returns)))
+    }
+
+    /// Messages that still wait in the target can take an exit that has changed since their move.
+    async fn refresh_exits(&self, check: &mut FinalCheck) {
+        self.unverified_exits();
         if let Some(target) = self.task.exits()
             && let Err(error) = target.refresh().await
         {
             check.add_gap(format!("the settings of the target can't be read: {error}"));
         }
-        Some(())
     }
 
-    async fn wait_for_failure_time(&self, check: &mut FinalCheck) -> Option<()> {
-        let mut wait = self.supervision.controls.borrow().guard.wait_for_returns;
-        let mut reason = String::new();
-        if let Some(time) = self.task.failure_time() {
-            let takes = format!("a failure takes {} on the target", span(time));
-            if time > self.time_to_deadline() {
-                check.add_gap(format!("{takes}, which is beyond the deadline"));
-            } else {
-                wait += time;
-                reason = format!(", because {takes}");
-            }
-        }
-        let until = clock::now().checked_add(wait).unwrap_or(Timestamp::MAX);
-        self.report_waiting(format!("waiting until {until:.0} for messages that come back{reason}"));
-        (!self.is_over_within(wait).await).then_some(())
-    }
-
-    async fn wait_for_backlog(&self, check: &mut FinalCheck) -> Option<()> {
-        // A function has no depth.
-        let Some(before) = self.progress.update(|progress| progress.target_depth_before) else {
-            return Some(());
-        };
-        let mut drain = TargetDrain::new(before.unsigned_abs());
-        let began = Instant::now();
-        while let Some(depth) = self.task.target_depth().await {
-            match drain.update(depth, began.elapsed()) {
-                DrainState::Drained => return Some(()),
-                DrainState::Draining
-                    if self.supervision.controls.borrow().guard.require_consumers
-                        && !self.is_past_deadline() => {}
-                DrainState::Draining | DrainState::Stalled => {
-                    check.add_gap(format!("about {depth} messages are still in the target"));
-                    return Some(());
-                }
-            }
-            self.report_waiting("waiting until the consumers have finished them".to_owned());
-            if self.is_over_within(DEPTH_INTERVAL).await {
-                return None;
-            }
-        }
-        check.add_gap("the depth of the target can't be read");
-        Some(())
-    }
-
-    /// Moved messages that have failed can be among the messages that wait for a retry.
-    async fn check_delay_queues(&self, check: &mut FinalCheck) {
-        let plan = &self.task.plan;
-        let mut queues = self.task.delay_queues();
-        if plan.may_drop_headers || plan.run.rewriting.on_failure == FailureHandling::Retry {
-            queues.extend(plan.retry_queues.iter().cloned());
-        }
-        if queues.is_empty() {
-            return;
-        }
-        match self.task.depth_of(queues).await {
-            Some(0) => {}
-            Some(count) => check.add_gap(format!("{count} messages wait in the retry queues of the target")),
-            None => check.add_gap("the depth of the retry queues can't be read"),
+    /// An earlier count may still include the moved messages.
+    async fn count_released_queue(&self, released: &mut ReleasedQueue, waited: Duration) {
+        let delay = if self.task.is_leased() { LEASED_COUNT_DELAY } else { STATISTICS_DELAY };
+        let run = &self.task.plan.run;
+        if waited >= delay
+            && let Ok(Some(depth)) = self.task.plan.broker.count_messages(&run.vhost, &run.from).await
+        {
+            released.record_depth(depth);
         }
     }
 
@@ -172,35 +99,19 @@ impl Worker {
         if let Some(why) = pause {
             return self.pause(&why);
         }
-        tracing::info!(why = text, "the replay waits");
         self.progress.update(|progress| {
-            progress.queue_released = false;
+            progress.queue_released = true;
             progress.state = Some(ProgressState::Running);
             let state = if progress.moved() >= self.task.plan.total() {
                 "all messages have moved"
             } else {
                 "no more messages move"
             };
-            progress.message = Some(shortened(format!("{state}; {text}")));
+            if progress.message.replace(shortened(format!("{state}; {text}"))) != progress.message {
+                tracing::info!(why = text, "the replay waits");
+            }
             progress.rate = None;
             progress.eta = None;
         });
-    }
-}
-
-fn describe_wait(wait: Duration, requested: Duration) -> String {
-    let reason =
-        if wait > requested { ", because an earlier count of the target may be out of date" } else { "" };
-    format!("waiting {} for messages that come back{reason}", span(wait))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn wait_has_a_reason_if_it_is_longer_than_requested() {
-        assert_eq!(describe_wait(DEPTH_INTERVAL, DEPTH_INTERVAL), "waiting 6s for messages that come back");
-        assert!(describe_wait(DEPTH_INTERVAL, Duration::from_secs(1)).contains("come back, because"));
     }
 }

@@ -4,9 +4,7 @@ use crate::api::{ProgressState, ReplayOperation, ReplayProgress};
 use crate::brokers::interface::Transfer;
 use crate::replay::engine::LeasedRun;
 use crate::replay::run::RunGuard;
-use crate::replay::setting_names::NamedSetting;
 use crate::replay_worker::plan::WorkerPlan;
-use crate::replay_worker::report::verdict::span;
 
 pub(super) fn to_leased_run(
     plan: &WorkerPlan,
@@ -23,31 +21,14 @@ pub(super) fn to_leased_run(
         failure_time: transfer.failure_time(),
         tests_first: plan.run.operation() == ReplayOperation::Replay
             && transfer.failure_time().is_some()
-            && !guard.wait_for_returns.is_zero()
+            && guard.waits_for_evidence()
             && most - saved.moved() > test_messages
             && !has_passed_test,
     }
 }
 
 /// Why the first message must not move.
-pub(super) fn refuse_leased_run(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
-    let run = &plan.run;
-    if !plan.broker.capabilities().has_leased_reads {
-        return None;
-    }
-    if run.is_adaptive {
-        return Some(
-            "an adaptive pace would read and hide the whole queue in each round: use a fixed pace".to_owned(),
-        );
-    }
-    let wait = transfer.failure_time()? + run.guard.wait_for_returns;
-    let tests_first = to_leased_run(plan, transfer, &run.guard, &ReplayProgress::default()).tests_first;
-    (tests_first && wait >= run.limits.deadline).then(|| {
-        format!(
-            "the replay would wait {} for its test messages to fail, which is beyond its deadline: raise {}, or set {} to 0s to replay without a test",
-            span(wait),
-            run.names.full_name(NamedSetting::DEADLINE),
-            run.names.name(NamedSetting::WAIT_FOR_RETURNS)
-        )
-    })
+pub(super) fn refuse_leased_run(plan: &WorkerPlan) -> Option<String> {
+    let why = "an adaptive pace would read and hide the whole queue in each round: use a fixed pace";
+    (plan.broker.capabilities().has_leased_reads && plan.run.is_adaptive).then(|| why.to_owned())
 }

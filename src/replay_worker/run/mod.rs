@@ -1,7 +1,9 @@
 //! A replay worker, from its plan to the outcome.
 
 mod conclusion;
+mod consumer_watch;
 mod consumers;
+mod evidence;
 mod joint;
 mod journal;
 mod leased;
@@ -26,6 +28,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use self::conclusion::WorkerGroup;
+use self::evidence::EvidenceCheck;
 pub(crate) use self::joint::{JointPlan, JointRun, MAX_JOINT_PARTS};
 use self::journal::RunJournal;
 use self::round::controls_of;
@@ -132,6 +135,8 @@ struct Worker {
     task: ReplayTask,
     progress: Arc<Progress>,
     supervision: Arc<ReplaySupervision>,
+    /// Set once the run has started.
+    evidence: Option<Arc<EvidenceCheck>>,
     stop: CancellationToken,
 }
 
@@ -145,7 +150,7 @@ impl Worker {
         let supervision = Arc::new(ReplaySupervision::new(&plan.run, first));
         let task = ReplayTask::new(plan, &store.saved_progress());
         let progress = Arc::new(Progress::new(store, task.plan.total(), task.checklist.clone()));
-        Self { task, progress, supervision, stop }
+        Self { task, progress, supervision, evidence: None, stop }
     }
 
     /// Applies the directives and writes changed progress, until the future is dropped.
@@ -243,7 +248,9 @@ impl Worker {
             self.progress.update(|progress| progress.target_depth_before = depth.map(u64::cast_signed));
         }
         let journal = Arc::new(RunJournal { trail, progress: self.progress.clone() });
-        Ok(ControlFlow::Continue(StartedRun { transfer, journal }))
+        let check = Arc::new(EvidenceCheck::start(self, transfer.clone(), !is_first).await);
+        self.evidence = Some(check.clone());
+        Ok(ControlFlow::Continue(StartedRun { transfer, check, journal }))
     }
 
     /// Moves all messages, or those of one round. A round that exceeds its time limit is interrupted.
@@ -283,6 +290,11 @@ impl Worker {
                 let mut report = reports.borrow_and_update().clone();
                 if round.is_some_and(|round| round.is_test) && report.activity == Activity::Running {
                     report.activity = Activity::Canary;
+                }
+                if let (Activity::Paused(why), Some(_)) = (&mut report.activity, report.next_test)
+                    && let Some(causes) = self.task.returns.causes().describe()
+                {
+                    *why = format!("{why}; {causes}");
                 }
                 self.progress.show(&report);
                 if report.counts.replayed > before {
@@ -338,10 +350,10 @@ impl Worker {
 
     fn time_to_deadline(&self) -> Duration {
         let WorkerPlan { admitted, run, .. } = &self.task.plan;
-        let started =
-            self.progress.update(|progress| progress.started.clone()).map_or(*admitted, |time| time.0);
-        let Ok(deadline) = started.checked_add(run.limits.deadline) else { return Duration::MAX };
-        deadline.duration_since(clock::now()).try_into().unwrap_or_default()
+        let deadline = run.limits.deadline;
+        self.progress
+            .time_left(deadline)
+            .unwrap_or_else(|| deadline.saturating_sub(clock::elapsed_since(*admitted)))
     }
 
     /// Reports a pause outside the engine. The replay keeps its turn, unless it is suspended.

@@ -1,7 +1,5 @@
 //! After the last message: counts the moved messages that are dead letters again.
 
-use std::time::Duration;
-
 use futures::future::join_all;
 use tokio_util::sync::CancellationToken;
 
@@ -23,13 +21,6 @@ impl FinalCheck {
     pub(super) fn add_gap(&mut self, why: impl Into<String>) {
         self.returned = self.returned.clone().with_gap(why);
     }
-
-    /// Records a failure, whose reason takes precedence over earlier gaps.
-    pub(super) fn add_failure(&mut self, why: impl Into<String>) {
-        if !std::mem::replace(&mut self.has_failed, true) {
-            self.returned = Count::unknown(why) + self.returned.clone();
-        }
-    }
 }
 
 /// A run whose returns are being counted.
@@ -46,7 +37,7 @@ struct PendingCount<'a> {
 /// The step that follows the last move.
 enum FinalStep<'a> {
     Report(ProgressOutcome),
-    Count(PendingCount<'a>),
+    Count(Box<PendingCount<'a>>),
 }
 
 impl WorkerGroup<'_> {
@@ -59,11 +50,14 @@ impl WorkerGroup<'_> {
         let mut pending = Vec::new();
         for step in &mut steps {
             if let FinalStep::Count(count) = step {
-                pending.push(count);
+                pending.push(&mut **count);
             }
         }
-        let waits =
-            Vec::from_iter(pending.iter_mut().map(|count| count.worker.wait_for_consumers(&mut count.check)));
+        let waits = Vec::from_iter(
+            pending
+                .iter_mut()
+                .map(|count| count.worker.wait_for_consumers(count.possibly_moved, &mut count.check)),
+        );
         let is_stopped = join_all(waits).await.contains(&None) || count_returns(&mut pending).await.is_none();
         let to_result = |step| match step {
             FinalStep::Report(outcome) => WorkResult::Ended(outcome),
@@ -90,6 +84,9 @@ impl WorkerGroup<'_> {
         let queue = first.open_queue(from, stop).await?;
         let observed = first.task.returns.observe_all(&*queue, counters, stop).await;
         queue.close().await;
+        for (worker, one) in self.0.iter().zip(observed.iter().flatten()) {
+            worker.task.returns.record_causes(from, one);
+        }
         observed
     }
 
@@ -131,10 +128,7 @@ async fn count_returns(pending: &mut [&mut PendingCount<'_>]) -> Option<()> {
                     }
                 }
                 Err(ScanError::Cancelled) => return None,
-                Err(ScanError::Broker(error @ BrokerError::Forbidden { .. })) => {
-                    pending.iter_mut().for_each(|count| count.check.add_gap(error.to_string()));
-                }
-                Err(error) if error.can_pass() && !first.is_past_deadline() => {
+                Err(error) if can_pass(&error) && !first.is_past_deadline() => {
                     for worker in &workers {
                         worker.report_waiting(format!("waiting to count those that came back: {error}"));
                     }
@@ -143,7 +137,7 @@ async fn count_returns(pending: &mut [&mut PendingCount<'_>]) -> Option<()> {
                     }
                     continue;
                 }
-                Err(error) => pending.iter_mut().for_each(|count| count.check.add_failure(error.to_string())),
+                Err(error) => pending.iter_mut().for_each(|count| count.check.add_gap(error.to_string())),
             }
             break;
         }
@@ -155,6 +149,11 @@ async fn count_returns(pending: &mut [&mut PendingCount<'_>]) -> Option<()> {
         ));
     }
     Some(())
+}
+
+/// A missing permission to read another queue does not keep the replay waiting.
+fn can_pass(error: &ScanError) -> bool {
+    error.can_pass() && !matches!(error, ScanError::Broker(BrokerError::Forbidden { .. }))
 }
 
 impl Worker {
@@ -171,21 +170,20 @@ impl Worker {
         if run.operation() != ReplayOperation::Replay {
             return FinalStep::Report(with_exits(reached, &self.unverified_exits()));
         }
-        let mut check = FinalCheck {
-            moved: counts.replayed,
-            returned: Count::Complete(0),
-            has_failed: false,
-            waited: Duration::ZERO,
-            exits: UnverifiedExits::default(),
-            is_automatic: run.criteria.recovery.is_some(),
-        };
+        let mut check = FinalCheck::new(counts.replayed, run.criteria.recovery.is_some());
         if let Some(why) = self.reason_not_to_check().await {
             check.add_gap(why);
             return FinalStep::Report(self.add_check(check, self.with_unfinished(reached)));
         }
         self.progress.update(|progress| progress.unfinished = None);
         let possibly_moved = published + counts.uncounted;
-        FinalStep::Count(PendingCount { worker: self, reached, check, possibly_moved, unidentified: 0 })
+        FinalStep::Count(Box::new(PendingCount {
+            worker: self,
+            reached,
+            check,
+            possibly_moved,
+            unidentified: 0,
+        }))
     }
 
     fn add_check(&self, mut check: FinalCheck, reached: ProgressOutcome) -> ProgressOutcome {
@@ -194,8 +192,12 @@ impl Worker {
         check.returned =
             check.returned.clone() + Count::Complete(counted.saturating_sub(check.returned.at_least()));
         self.progress.raise_returned(check.returned.at_least());
+        check.causes = self.task.returns.causes();
         check.exits = self.unverified_exits();
-        check.add_to(reached)
+        if check.unknown() > 0 && !check.is_automatic {
+            self.progress.update(|progress| progress.unfinished = Some(check.unknown().cast_signed()));
+        }
+        self.with_missing_evidence(check.add_to(reached))
     }
 
     /// Adds the exits that this worker has seen to the progress, so that its successor reports them too. Returns all.
@@ -241,6 +243,18 @@ impl Worker {
         match self.progress.update(|progress| progress.unfinished) {
             Some(count) => with(reached, &format!("{count} may still be in the target or its retry queues")),
             None => reached,
+        }
+    }
+
+    /// Adds the messages that the deadline has made move without evidence.
+    pub(super) fn with_missing_evidence(&self, ended: ProgressOutcome) -> ProgressOutcome {
+        let moved = self.progress.update(|progress| progress.replayed).unsigned_abs();
+        let earlier = self.evidence.as_ref().and_then(|evidence| evidence.out_of_time.get());
+        match earlier.map(|earlier| moved.saturating_sub(*earlier)) {
+            Some(count @ 1..) => {
+                with(ended, &format!("{count} moved without waiting for results, to meet the deadline"))
+            }
+            _ => ended,
         }
     }
 

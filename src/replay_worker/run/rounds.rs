@@ -8,9 +8,10 @@ use super::round_reader::RoundReader;
 use super::{RETRY_DELAY, StartedRun, Worker};
 use crate::api::ProgressState;
 use crate::brokers::interface::ScanError;
-use crate::replay::adaptive::{AdaptivePace, AdaptiveSettings, AdaptiveStep, ReplayRound};
+use crate::replay::adaptive::{AdaptivePace, AdaptiveSettings, AdaptiveStep, ReplayRound, TargetSample};
 use crate::replay::count::Count;
 use crate::replay::outcome::{ReplayOutcome, RunEnd};
+use crate::replay::progress::FinishedMessages;
 use crate::replay::run::RunPace;
 use crate::replay_worker::transfer::left_in_queue;
 
@@ -27,11 +28,13 @@ impl Worker {
         let mut delay = Duration::ZERO;
         let mut reached = ReplayOutcome::Completed;
         let mut incomplete_reads = 0;
+        let earlier = self.progress.update(|progress| progress.replayed).unsigned_abs();
         loop {
             if let Some(end) = self.wait_between_rounds(delay).await {
                 return Ok(end);
             }
-            let target = self.task.sample_target().await;
+            let finished = self.count_finished().await.beyond(earlier);
+            let target = TargetSample { finished, ..self.task.sample_target().await };
             let read = match Box::pin(self.read_queues(pace, started, began)).await {
                 Err(ScanError::Cancelled) => return Ok(self.requested_end()),
                 Err(ScanError::Unsafe(why)) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(why))),
@@ -69,6 +72,12 @@ impl Worker {
                 }
             }
         }
+    }
+
+    async fn count_finished(&self) -> FinishedMessages {
+        let Some(evidence) = &self.evidence else { return FinishedMessages::default() };
+        let moved = self.progress.update(|progress| progress.replayed).unsigned_abs();
+        evidence.consumers.observe(moved).await.finished
     }
 
     /// The progress has them after each read, because a replay can end at any time.
@@ -164,6 +173,7 @@ impl Worker {
                 }),
                 None => {}
             }
+            self.count_finished().await;
             let step = if pause.is_some() { CHECK_INTERVAL } else { left.min(CHECK_INTERVAL) };
             if self.is_over_within(step).await {
                 return Some(self.requested_end());

@@ -24,7 +24,7 @@ pub(super) fn refuse_start(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option
         .or_else(|| compare_routes(&facts.routes, &plan.shown.routes))
         .or_else(|| refuse_full_queue(plan, transfer))
         .or_else(dropping_exit)
-        .or_else(|| refuse_leased_run(plan, transfer))
+        .or_else(|| refuse_leased_run(plan))
 }
 
 fn refuse_full_queue(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {

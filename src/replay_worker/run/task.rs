@@ -9,7 +9,7 @@ use super::round::RoundClassifier;
 use super::start::needs_duplicate_room;
 use crate::api::{ReplayPlan, ReplayProgress};
 use crate::brokers::interface::{
-    BrokerError, ExitWatch, LockPolicy, OpenOptions, PartitionEnds, ScanError, Transfer,
+    BrokerError, ExitWatch, LockPolicy, OpenOptions, ScanError, TargetCheck, Transfer,
 };
 use crate::replay::adaptive::{ReplayRound, TargetSample};
 use crate::replay::classifier::{PlanScope, ReplayClassifier};
@@ -25,14 +25,14 @@ use crate::replay_worker::transfer::{
 };
 
 /// After this wait for a lock, the broker's statistics include the messages from before it.
-const LOCK_WAIT: Duration = Duration::from_secs(6);
+pub(super) const LOCK_WAIT: Duration = Duration::from_secs(6);
 
 pub(super) struct ReplayTask {
     pub(super) plan: WorkerPlan,
     pub(super) checklist: Option<SharedChecklist>,
     pub(super) returns: ReturnTracker,
     /// The contents of the other failure queues when this worker started.
-    depths_before: BTreeMap<String, EarlierMessages>,
+    pub(super) depths_before: BTreeMap<String, EarlierMessages>,
     /// The queues in which moved messages wait for their consumers, including retry queues.
     draining: BTreeSet<String>,
     /// Set once the broker has checked the run.
@@ -77,11 +77,6 @@ impl ReplayTask {
         self.plan.broker.capabilities().has_leased_reads
     }
 
-    /// How long a moved message takes to be a dead letter again, if the target's settings say so.
-    pub(super) fn failure_time(&self) -> Option<Duration> {
-        self.transfer.as_ref()?.failure_time()
-    }
-
     /// The exits of the target, once they are checked.
     pub(super) fn exits(&self) -> Option<&dyn ExitWatch> {
         self.transfer.as_ref()?.exits()
@@ -94,8 +89,20 @@ impl ReplayTask {
         queues.filter(|queue| can_fail && !self.draining.contains(*queue)).cloned().collect()
     }
 
+    /// The queue whose consumers decide the results. The other queues of a fan-out only get copies.
+    pub(super) fn followed_queue(&self) -> Option<String> {
+        let WorkerPlan { run, shown, .. } = &self.plan;
+        self.draining.get(&run.rewriting.work_queue).cloned().or_else(|| run.target.only_queue(&shown.routes))
+    }
+
+    /// The queues that a moved message can enter if it fails.
+    pub(super) fn retry_queues(&self) -> BTreeSet<String> {
+        let declared = self.plan.retry_queues.iter().filter(|queue| self.draining.contains(*queue));
+        declared.cloned().chain(self.delay_queues()).collect()
+    }
+
     /// The application's own queues in which failed messages wait.
-    pub(super) fn delay_queues(&self) -> BTreeSet<String> {
+    fn delay_queues(&self) -> BTreeSet<String> {
         self.exits().map(|exits| exits.current().delay_queues).unwrap_or_default()
     }
 
@@ -155,37 +162,7 @@ impl ReplayTask {
     /// The ready and unacknowledged messages of the target and its retry queues. `None` if the broker does not report
     /// them.
     pub(super) async fn target_depth(&self) -> Option<u64> {
-        self.depth_of(&self.draining | &self.delay_queues()).await
-    }
-
-    /// Where the targets end now, by topic. Empty on a broker with queues.
-    pub(super) async fn read_target_ends(&self) -> BTreeMap<String, PartitionEnds> {
-        let mut all = BTreeMap::new();
-        let Some(topics) = self.plan.broker.topic_check() else { return all };
-        for topic in &self.plan.shown.routes {
-            if let Ok(ends) = topics.read_ends(topic).await.inspect_err(log_unknown_depth) {
-                all.insert(topic.clone(), ends);
-            }
-        }
-        all
-    }
-
-    /// As [`Self::target_depth`], without the topics that are consumed up to their `ends`. Consumers commit only from
-    /// time to time, so live traffic keeps the lag of a topic above zero.
-    pub(super) async fn unfinished_depth(&self, ends: &BTreeMap<String, PartitionEnds>) -> Option<u64> {
-        let mut queues = &self.draining | &self.delay_queues();
-        if let Some(topics) = self.plan.broker.topic_check() {
-            for (topic, ends) in ends {
-                if topics.is_consumed_until(topic, ends).await.inspect_err(log_unknown_depth).unwrap_or(false)
-                {
-                    queues.remove(topic);
-                }
-            }
-        }
-        self.depth_of(queues).await
-    }
-
-    pub(super) async fn depth_of(&self, queues: BTreeSet<String>) -> Option<u64> {
+        let queues = &self.draining | &self.delay_queues();
         self.plan.broker.count_all(&self.plan.run.vhost, &queues).await.inspect_err(log_unknown_depth).ok()?
     }
 
@@ -301,7 +278,7 @@ impl ReplayTask {
         });
         Ok(TransferRun {
             parts: vec![self.to_transfer_part(started, round)?],
-            check: started.transfer.clone(),
+            check: started.check.clone(),
             queue: run.from.clone(),
             setup: Setup {
                 limits: Limits { unselected: shown.unselected().unsigned_abs(), ..run.limits.clone() },
@@ -330,6 +307,7 @@ impl ReplayTask {
 /// What all transfers of one worker share.
 pub(super) struct StartedRun {
     pub(super) transfer: Arc<dyn Transfer>,
+    pub(super) check: Arc<dyn TargetCheck>,
     pub(super) journal: Arc<dyn TransferJournal>,
 }
 

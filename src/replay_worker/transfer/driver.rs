@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 use super::checklist::{ChecklistEntry, UnsettledPositions};
 use super::classification::{ClassifiedMessage, ClassifierOutput, MessageContent};
 use super::journal::{JournalError, MovedMessage, RunReport, TransferJournal};
-use super::opening::{OpenSession, OpenedQueue, OpeningResult, SessionOpening};
+use super::opening::{OpenSession, OpenedQueue, OpeningResult, SessionOpening, lock_again};
 use super::part::PartTracking;
 use super::returns::left_in_queue;
 use crate::brokers::interface::{
@@ -77,6 +77,8 @@ pub(super) struct Driver {
     requeues: Vec<Requeue>,
     /// Cancels the scan for returned messages, while there is one.
     scan: Option<CancellationToken>,
+    /// Whether the session has released its lock.
+    is_unlocked: bool,
     /// The revision of the target's watch that the engine's permit covers.
     checked_revision: u64,
     last_report: Option<Instant>,
@@ -106,6 +108,7 @@ impl Driver {
             checkpoints: VecDeque::new(),
             requeues: Vec::new(),
             scan: None,
+            is_unlocked: false,
             checked_revision: 0,
             last_report: None,
             next_report: None,
@@ -367,6 +370,7 @@ impl Driver {
     fn handle_command(&mut self, command: EngineCommand) {
         match command {
             EngineCommand::Open { expected } => {
+                self.is_unlocked = false;
                 self.contents.clear();
                 self.parts
                     .tracked
@@ -401,6 +405,7 @@ impl Driver {
             EngineCommand::CheckQueues(number) => self.check_queues(number),
             EngineCommand::CountReturns { number, since } => self.count_returns(number, since),
             EngineCommand::Unlock => {
+                self.is_unlocked = true;
                 self.session.iter().for_each(|session| self.parts.opening.unlock(session))
             }
             EngineCommand::Close => {
@@ -507,13 +512,22 @@ impl Driver {
         let fence = self.parts.engine.fence();
         let earlier = fence.map(|fence| left_in_queue(fence, self.parts.engine.counts()));
         let released = self.parts.opening.released();
+        let check = self.parts.check.clone();
+        let needs_lock = std::mem::take(&mut self.is_unlocked);
         let count = async move {
             released.await;
             let link = link?;
             let mut fence = fence?;
             let earlier = earlier?;
             fence.time = fence.time.max(u64::try_from(since.as_millis()).ok()?);
-            let count = async { returns.observe(&*link.open_queue().await?, fence, earlier, &stop).await };
+            let count = async {
+                if needs_lock {
+                    stop.run_until_cancelled(lock_again(&*link)).await.ok_or(ScanError::Cancelled)??;
+                }
+                let mut observed = returns.observe(&*link.open_queue().await?, fence, earlier, &stop).await?;
+                observed.returned = observed.returned + check.count_returns_elsewhere(fence, &stop).await?;
+                Ok(observed)
+            };
             let log =
                 |error: &ScanError| tracing::warn!(%error, "the messages that came back can't be counted");
             count.await.inspect_err(log).ok()
@@ -553,11 +567,10 @@ impl Driver {
             Activity::Paused(why) => tracing::info!(why, "the replay waits"),
             Activity::Running | Activity::Canary => tracing::info!(?activity, "the replay continues"),
         }
-        let test_end = engine.test_end().filter(|_| activity == Activity::Canary);
         self.parts.reports.send_replace(RunReport {
             activity,
             is_connecting: !engine.has_connected(),
-            next_test: engine.next_test().or(test_end),
+            next_test: engine.next_test(),
             returned: engine.total_returned(),
             has_released_queue: engine.has_released_queue(),
             fence: engine.fence(),

@@ -60,8 +60,7 @@ pub struct RunReport {
     pub rate: f64,
     /// Whether the worker has not opened the queue yet.
     pub is_connecting: bool,
-    /// When the next test begins, if the replay guard has paused the run. During a test on a leased queue, when
-    /// that test ends.
+    /// When the next test begins, if the replay guard has paused the run.
     pub next_test: Option<jiff::Timestamp>,
     /// The moved messages that the replay guard has found among the dead letters.
     pub returned: u64,

@@ -156,6 +156,16 @@ impl SessionOpening {
     }
 }
 
+/// Takes the lock that a session has released, however long another reader keeps it.
+pub(super) async fn lock_again(session: &dyn TransferSession) -> Result<(), ScanError> {
+    loop {
+        match session.lock(MAX_DELAY).await {
+            Err(ScanError::Broker(BrokerError::InUse { .. })) => sleep(FIRST_DELAY).await,
+            locked => return locked,
+        }
+    }
+}
+
 /// One attempt to connect, take the lock and count the queue.
 struct OpeningAttempt {
     transfer: Arc<dyn Transfer>,

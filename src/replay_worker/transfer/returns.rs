@@ -1,5 +1,6 @@
 //! Counts the messages of a run that are dead letters again.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio_util::sync::CancellationToken;
@@ -8,7 +9,9 @@ use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError};
 use crate::replay::coverage::{CoverageGap, ReadCoverage};
 use crate::replay::message::Message;
 use crate::replay::outcome::Counts;
-use crate::replay::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnObservation};
+use crate::replay::returns::{
+    EarlierMessages, MovedKeys, ReturnCauses, ReturnCounter, ReturnCriteria, ReturnObservation,
+};
 use crate::replay::run::RunFence;
 use crate::replay::setting_names::{NamedSetting, SettingNames};
 
@@ -22,11 +25,20 @@ pub(crate) struct ReturnTracker {
     /// Whether a return can be anywhere in the queue, so that each gap of a read may hide one.
     is_unordered: bool,
     moved: Arc<Mutex<MovedKeys>>,
+    /// By the last read of each queue.
+    causes: Arc<Mutex<BTreeMap<String, ReturnCauses>>>,
 }
 
 impl ReturnTracker {
     pub(crate) fn new(criteria: ReturnCriteria, scan_limit: u64, names: SettingNames) -> Self {
-        Self { criteria, scan_limit, names, is_unordered: false, moved: Arc::default() }
+        Self {
+            criteria,
+            scan_limit,
+            names,
+            is_unordered: false,
+            moved: Arc::default(),
+            causes: Arc::default(),
+        }
     }
 
     pub(crate) fn unordered(self, is_unordered: bool) -> Self {
@@ -75,7 +87,23 @@ impl ReturnTracker {
         earlier: EarlierMessages,
         stop: &CancellationToken,
     ) -> Result<ReturnObservation, ScanError> {
-        Ok(self.observe_all(queue, vec![self.counter(fence, earlier)], stop).await?.remove(0))
+        let observed = self.observe_all(queue, vec![self.counter(fence, earlier)], stop).await?.remove(0);
+        self.record_causes(queue.name(), &observed);
+        Ok(observed)
+    }
+
+    pub(crate) fn record_causes(&self, queue: &str, observed: &ReturnObservation) {
+        let mut causes = self.causes.lock().unwrap_or_else(PoisonError::into_inner);
+        causes.insert(queue.to_owned(), observed.causes.clone());
+    }
+
+    /// Why the returns that the last reads have found have failed.
+    pub(crate) fn causes(&self) -> ReturnCauses {
+        let mut all = ReturnCauses::default();
+        for causes in self.causes.lock().unwrap_or_else(PoisonError::into_inner).values() {
+            all.merge(causes.clone());
+        }
+        all
     }
 
     /// As [`Self::observe`], with one read for the counters of several runs that have this scan limit.

@@ -8,6 +8,7 @@ mod leases;
 #[cfg(feature = "kafka")]
 mod logs;
 mod moves;
+mod progress;
 mod reads;
 mod results;
 #[cfg(feature = "nats")]
@@ -119,6 +120,7 @@ contract! {
         moves::kill_at_each_step_loses_nothing_and_duplicates_at_most_a_window,
         moves::two_replays_at_once_move_no_message_twice,
         content::replay_that_selects_by_decoded_bodies_publishes_the_original_bytes,
+        progress::finished_messages_never_exceed_the_record_of_a_slow_busy_consumer,
         results::consumer_that_fails_everything_stops_the_replay,
         results::every_count_equals_the_ledger_of_the_test,
     }

@@ -11,12 +11,12 @@ use crate::internal_tests::harness::{
 pub(super) async fn consumer_that_fails_everything_stops_the_replay(fixture: &impl BrokerFixture) {
     fixture.dead_letter(orders(0..100)).await;
     let _consumer = fixture.consume(|_| ConsumerVerdict::Reject).await;
-    let spec = json!({"pace": {"messagesPerSecond": 10}, "guard": {"waitForReturns": "10s"}});
+    let spec = json!({"pace": {"messagesPerSecond": 10}, "guard": null});
     let replay = TestReplay::plan(fixture, spec).await;
 
     let cancel_when_paused = async {
-        let why = replay.wait_for_pause().await;
-        // While the broker still redelivers a message, the count is an upper bound.
+        let why = replay.wait_for(|progress| progress.next_test.is_some()).await.message.unwrap();
+        // After an incomplete read, the count is an upper bound.
         assert!(why.contains("came back") || why.contains("have failed again"), "{why}");
         replay.cancel();
     };
@@ -33,7 +33,7 @@ pub(super) async fn consumer_that_fails_everything_stops_the_replay(fixture: &im
     wait_until("all messages are dead letters", async || fixture.count_ready(DLQ).await == 100).await;
 }
 
-/// Recovery and the adaptive pace draw all their evidence from these numbers.
+/// Recovery and the adaptive pace measure traffic and load by these numbers.
 pub(super) async fn counters_include_rejected_deliveries_and_counts_include_held_messages(
     fixture: &impl QueueFixture,
 ) {
@@ -66,11 +66,7 @@ pub(super) async fn counters_include_rejected_deliveries_and_counts_include_held
 pub(super) async fn every_count_equals_the_ledger_of_the_test(fixture: &impl BrokerFixture) {
     fixture.dead_letter(orders(0..30)).await;
     let first_twenty = Vec::from_iter((0..20).map(|number| fixture.message_id(number)));
-    let mut spec = json!({"select": {"messageIds": first_twenty}, "guard": {"waitForReturns": "3s"}});
-    if fixture.sends_tests_first() {
-        // The three that fail may be among the test messages.
-        spec["guard"]["stopOnReturnPercent"] = json!(100);
-    }
+    let spec = json!({"select": {"messageIds": first_twenty}, "guard": {"waitForReturns": "3s"}});
     let replay = TestReplay::plan(fixture, spec).await;
     let fail_three = |message: &_| match number_of(message) {
         3..6 => ConsumerVerdict::Reject,

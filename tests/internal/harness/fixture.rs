@@ -59,6 +59,12 @@ pub(crate) trait BrokerFixture {
     /// Publishes each message with [`ROUTING_KEY`], rejects it, and returns when it is in the DLQ.
     async fn dead_letter(&self, messages: Vec<Message>);
 
+    /// Publishes orders to the work queue.
+    async fn publish(&self, numbers: Range<u32>);
+
+    /// Finishes one message of the work queue after `finished` others, and returns its number.
+    async fn finish_next(&self, finished: u32) -> u32;
+
     /// The id of an [`order`], if the orders were dead-lettered by number, from 0.
     fn message_id(&self, number: u32) -> String {
         format!("order-{number}")

@@ -1,4 +1,5 @@
 use std::fs::File;
+use std::ops::Range;
 use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
@@ -91,6 +92,16 @@ impl BrokerFixture for KafkaFixture {
 
     fn vhost(&self) -> &'static str {
         ""
+    }
+
+    async fn publish(&self, numbers: Range<u32>) {
+        let records = Vec::from_iter(numbers.map(|number| TestRecord::new(number.to_string())));
+        self.kafka.produce(WORK_QUEUE, &records).await;
+    }
+
+    async fn finish_next(&self, finished: u32) -> u32 {
+        self.kafka.commit(&self.group(), WORK_QUEUE, 0, i64::from(finished) + 1).await;
+        finished
     }
 
     async fn dead_letter(&self, messages: Vec<Message>) {

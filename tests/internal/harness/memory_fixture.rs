@@ -1,4 +1,5 @@
 use std::future::ready;
+use std::ops::Range;
 use std::sync::Arc;
 
 use super::fixture::{BrokerFixture, DLQ, EXCHANGE, HoldingFixture, QueueFixture, ROUTING_KEY, WORK_QUEUE};
@@ -31,6 +32,20 @@ impl BrokerFixture for MemoryFixture {
 
     fn vhost(&self) -> &'static str {
         ""
+    }
+
+    async fn publish(&self, numbers: Range<u32>) {
+        for message in super::orders(numbers) {
+            self.broker.publish(WORK_QUEUE, message);
+            tokio::task::yield_now().await;
+        }
+    }
+
+    async fn finish_next(&self, _: u32) -> u32 {
+        let consumer = self.broker.open_consumer(WORK_QUEUE).unwrap();
+        let held = consumer.receive().await.unwrap();
+        consumer.acknowledge(&held).unwrap();
+        super::number_of(&held.message)
     }
 
     async fn dead_letter(&self, messages: Vec<Message>) {

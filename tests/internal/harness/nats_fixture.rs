@@ -1,3 +1,4 @@
+use std::ops::Range;
 use std::sync::Arc;
 
 use async_nats::ConnectOptions;
@@ -100,6 +101,17 @@ impl BrokerFixture for NatsFixture {
 
     fn work_queue_name(&self) -> &'static str {
         "ORDERS.billing"
+    }
+
+    async fn publish(&self, numbers: Range<u32>) {
+        let messages =
+            Vec::from_iter(numbers.map(|number| TestMessage::new(ROUTING_KEY, number.to_string())));
+        self.nats.publish(&messages).await;
+    }
+
+    async fn finish_next(&self, finished: u32) -> u32 {
+        self.nats.terminate_next_raw(Self::STREAM, Self::CONSUMER).await;
+        finished
     }
 
     async fn dead_letter(&self, messages: Vec<Message>) {

@@ -1,3 +1,4 @@
+use std::ops::Range;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
@@ -58,6 +59,17 @@ impl BrokerFixture for RabbitMqFixture {
 
     fn vhost(&self) -> &str {
         &self.vhost.name
+    }
+
+    async fn publish(&self, numbers: Range<u32>) {
+        for _ in numbers {
+            self.vhost.publish(EXCHANGE, ROUTING_KEY).await;
+        }
+    }
+
+    async fn finish_next(&self, finished: u32) -> u32 {
+        self.vhost.wait(WORK_QUEUE).await.acker.ack(BasicAckOptions::default()).await.unwrap();
+        finished
     }
 
     async fn dead_letter(&self, messages: Vec<Message>) {

@@ -1,4 +1,5 @@
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Arc, Mutex};
 
 use super::fixture::{BrokerFixture, DLQ, HoldingFixture, WORK_QUEUE};
@@ -59,6 +60,16 @@ impl BrokerFixture for SqsFixture {
 
     fn sends_tests_first(&self) -> bool {
         true
+    }
+
+    async fn publish(&self, numbers: Range<u32>) {
+        self.sqs.send(WORK_QUEUE, &Vec::from_iter(numbers.map(TestMessage::new))).await;
+    }
+
+    async fn finish_next(&self, _: u32) -> u32 {
+        let held = self.sqs.hold(WORK_QUEUE, 1).await;
+        self.sqs.delete(WORK_QUEUE, &held).await;
+        held[0].body.parse().unwrap()
     }
 
     async fn dead_letter(&self, messages: Vec<Message>) {

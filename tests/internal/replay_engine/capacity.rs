@@ -36,7 +36,7 @@ impl TargetCapacity {
             0 => TargetPermit::Wait("the target is full".to_owned()),
             room => TargetPermit::Allows(room),
         };
-        TargetObservation::new(permit, None)
+        TargetObservation::new(permit)
     }
 
     /// Ends the current permit, and those that pending checks would give.

@@ -129,12 +129,12 @@ fn restarted_worker_counts_uncounted_messages_against_the_limit_of_its_groups() 
 #[rstest]
 fn test_messages_go_first_and_nothing_is_held_while_they_can_fail(#[values(0, 5)] refusals: u64) {
     let mut replay = guarded(LeasedQueue { refusals, ..queue(100, 0) });
-    replay.run_until(|replay| replay.engine.test_end().is_some());
+    replay.run_until(LeasedReplay::has_sent_test);
     let sent = replay.now;
     assert_eq!(replay.engine.activity(sent), Activity::Canary);
     assert!(replay.held.is_empty());
     replay.run_until(|replay| replay.scans == 1);
-    assert_eq!(replay.now, sent + FAILURE_TIME + MARGIN);
+    assert!((sent + MINUTE..sent + FAILURE_TIME).contains(&replay.now));
     assert_eq!(replay.moved(), 5);
     assert!(replay.deliveries <= 15);
     assert_eq!(replay.finish(), ReplayOutcome::Completed);
@@ -142,35 +142,33 @@ fn test_messages_go_first_and_nothing_is_held_while_they_can_fail(#[values(0, 5)
 }
 
 #[test]
-fn user_can_skip_the_wait_of_the_first_test() {
+fn deadline_ends_the_wait_of_the_first_test() {
     let mut replay = guarded(queue(100, 0));
-    replay.run_until(|replay| replay.engine.test_end().is_some());
-    let mut controls = setup().controls;
-    controls.guard.wait_for_returns = Duration::ZERO;
-    replay.events.push_back(EngineEvent::ControlsChanged(controls));
+    replay.run_until(LeasedReplay::has_sent_test);
+    replay.is_out_of_time = true;
     assert_eq!(replay.finish(), ReplayOutcome::Completed);
     assert_eq!(replay.scans, 0);
 }
 
 #[test]
-fn failure_time_counts_from_the_start_of_a_stopped_consumer() {
+fn test_waits_for_a_stopped_consumer() {
     let mut replay = guarded(LeasedQueue { is_consumer_stopped: true, ..queue(100, 0) });
     let start = replay.now + 10 * MINUTE;
     replay.run_until(|replay| replay.now >= start);
     assert!(
-        matches!(replay.engine.activity(replay.now), Activity::Paused(why) if why.contains("no consumer"))
+        matches!(replay.engine.activity(replay.now), Activity::Paused(why) if why.contains("have not finished"))
     );
     assert_eq!(replay.moved(), 5);
     replay.queue.is_consumer_stopped = false;
     replay.run_until(|replay| replay.scans == 1);
-    assert!(replay.now >= start + FAILURE_TIME);
+    assert!(replay.now >= start + MINUTE);
     assert_eq!(replay.finish(), ReplayOutcome::Completed);
 }
 
 #[test]
 fn lost_session_repeats_the_test() {
     let mut replay = guarded(LeasedQueue { fails: Some(|_| true), ..queue(100, 0) });
-    replay.run_until(|replay| replay.engine.test_end().is_some());
+    replay.run_until(LeasedReplay::has_sent_test);
     replay.events.push_back(EngineEvent::Lost);
     assert_eq!(run_until_paused(&mut replay), "5 of 5 test messages came back");
     assert_eq!(replay.moved(), 10);
@@ -272,20 +270,20 @@ fn pause_splits_no_group(#[values(false, true)] delivers_returns_first: bool, #[
 }
 
 #[rstest]
-fn test_of_groups_waits_while_its_returns_grow(#[values(false, true)] keeps_failing: bool) {
+fn test_of_groups_waits_while_they_fail_batch_after_batch(#[values(10, 20)] failures: u64) {
     let mut replay = guarded_groups(2, 100);
-    replay.run_until(|replay| replay.engine.test_end().is_some());
-    replay.queue.visible.extend((1..=5).map(DeadLetter::ReturnOf));
-    replay.run_until(|replay| replay.scans == 1);
-    replay.queue.visible.extend((6..=10).map(DeadLetter::ReturnOf));
-    let counted = replay.now + FAILURE_TIME + MINUTE + MARGIN;
-    replay.run_until(|replay| replay.now >= counted);
-    assert_eq!((replay.moved(), replay.engine.activity(replay.now)), (100, Activity::Canary));
+    replay.queue.is_consumer_stopped = true;
+    replay.run_until(LeasedReplay::has_sent_test);
+    for publish in 1..=failures {
+        let next = replay.now + FAILURE_TIME;
+        replay.run_until(|replay| replay.now >= next);
+        replay.queue.visible.push_back(DeadLetter::ReturnOf(publish));
+    }
+    assert_eq!(replay.moved(), 100);
+    replay.queue.is_consumer_stopped = false;
 
-    if keeps_failing {
-        replay.queue.visible.extend((11..=20).map(DeadLetter::ReturnOf));
-        assert_eq!(run_until_paused(&mut replay), "up to 100 test messages have failed again");
-    } else {
-        assert_eq!(replay.finish(), ReplayOutcome::Completed);
+    match failures {
+        20 => assert_eq!(run_until_paused(&mut replay), "at least 20 of 100 test messages came back"),
+        _ => assert_eq!(replay.finish(), ReplayOutcome::Completed),
     }
 }

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use crate::replay::engine::{
-    DrainedRead, Engine, EngineCommand, EngineEvent, EngineOptions, LeasedRun, MessageAction, ReadExtent,
-    ReturnCount, Setup, Tag, TargetQueueState,
+    ConsumerEvidence, DrainedRead, Engine, EngineCommand, EngineEvent, EngineOptions, LeasedRun,
+    MessageAction, ReadExtent, ReturnCount, Setup, Tag, TargetObservation, TargetQueueState,
 };
+use crate::replay::exits::TargetPermit;
 use crate::replay::message_groups::GroupKey;
 use crate::replay::outcome::{ReplayOutcome, RunEnd};
 use crate::replay::run::KeptReason;
@@ -47,6 +48,9 @@ pub(super) struct LeasedReplay {
     pub(super) events: VecDeque<EngineEvent>,
     pub(super) deliveries: u64,
     pub(super) scans: u64,
+    pub(super) is_out_of_time: bool,
+    /// When the consumer has last had unfinished messages.
+    last_busy: Duration,
     publishes: u64,
     /// The last tag and the prefetch.
     consumer: Option<(Tag, u16)>,
@@ -74,6 +78,8 @@ impl LeasedReplay {
             events: [EngineEvent::Tick].into(),
             deliveries: 0,
             scans: 0,
+            is_out_of_time: false,
+            last_busy: now,
             publishes: 0,
             consumer: None,
             acks: 0,
@@ -159,6 +165,7 @@ impl LeasedReplay {
 
     fn publish(&mut self, tag: Tag) -> EngineEvent {
         self.publishes += 1;
+        self.last_busy = self.now;
         if self.publishes <= self.queue.refusals {
             return EngineEvent::Refused(tag);
         }
@@ -166,6 +173,23 @@ impl LeasedReplay {
             self.failing.push_back((self.now + FAILURE_TIME, self.publishes));
         }
         EngineEvent::Confirmed(tag)
+    }
+
+    fn observe_consumer(&mut self) {
+        if self.queue.is_consumer_stopped || !self.failing.is_empty() {
+            self.last_busy = self.now;
+        }
+        let finished = if self.now > self.last_busy + self.queue.count_delay { self.moved() } else { 0 };
+        let consumers =
+            Some(ConsumerEvidence { finished, arrived_elsewhere: 0, is_out_of_time: self.is_out_of_time });
+        self.engine.observe_target(TargetObservation {
+            consumers,
+            ..TargetObservation::new(TargetPermit::Allows(u64::MAX))
+        });
+    }
+
+    pub(super) fn has_sent_test(&self) -> bool {
+        self.moved() > 0 && self.held.is_empty() && self.events.is_empty()
     }
 
     fn scan(&mut self) -> ReturnCount {
@@ -209,6 +233,7 @@ impl LeasedReplay {
             EngineCommand::Checkpoint(number, _) => return Some(EngineEvent::Checkpointed(number)),
             EngineCommand::CheckQueues(number) => {
                 let ready = if self.queue.is_consumer_stopped { self.publishes } else { 0 };
+                self.observe_consumer();
                 let target = Some(TargetQueueState { ready, consumers: 0 });
                 return Some(EngineEvent::QueuesChecked { number, ready: self.count(), target });
             }

@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use super::with_dead_letters;
 use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::ConsumerVerdict;
-use crate::internal_tests::harness::{DLQ, TestReplay, WORK_QUEUE};
+use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE};
 use crate::replay_worker::store::Directive;
 
 #[tokio::test(start_paused = true)]
@@ -133,4 +133,54 @@ async fn limit_that_is_set_during_a_replay_pushes_nothing_out_of_the_target() {
 
     assert!(replay.progress().replayed <= 20, "{:?}", replay.progress());
     super::assert_all_ready_in_order(&fixture, 100);
+}
+
+#[tokio::test(start_paused = true)]
+async fn failures_that_reach_another_queue_stop_the_replay() {
+    let fixture = with_dead_letters(300).await;
+    fixture.broker.declare("quarantine", None);
+    fixture.broker.declare(WORK_QUEUE, Some("quarantine"));
+    let _consumer = fixture.broker.consume(WORK_QUEUE, |_| ConsumerVerdict::Reject);
+    let replay = TestReplay::plan(&fixture, json!({"guard": null})).await.with_failure_queue("quarantine");
+
+    assert_eq!(replay.finish().await.result, ReplayReason::Stopped);
+    assert!(replay.progress().replayed <= 100, "{:?}", replay.progress());
+}
+
+#[tokio::test(start_paused = true)]
+async fn sample_that_fails_between_two_workers_is_no_success() {
+    let fixture = with_dead_letters(300).await;
+    let _idle = fixture.broker.add_idle_consumer(WORK_QUEUE);
+    let replay = TestReplay::plan(&fixture, json!({"guard": null})).await;
+    let stop = CancellationToken::new();
+    let stop_when_paused = async {
+        replay.wait_for_pause().await;
+        stop.cancel();
+    };
+    tokio::join!(replay.work_until(&stop), stop_when_paused);
+    let _consumer = fixture.broker.consume(WORK_QUEUE, |_| ConsumerVerdict::Reject);
+    sleep(Duration::from_secs(5)).await;
+
+    assert_eq!(replay.finish().await.result, ReplayReason::Stopped);
+    assert_eq!(replay.progress().replayed, 50 + 3 * 5);
+}
+
+#[tokio::test(start_paused = true)]
+async fn replay_without_results_releases_its_queue_and_moves_the_rest_before_its_deadline() {
+    let fixture = with_dead_letters(300).await;
+    let _idle = fixture.broker.add_idle_consumer(WORK_QUEUE);
+    let replay = TestReplay::plan(&fixture, json!({"pace": null, "guard": null})).await;
+
+    let read_meanwhile = async {
+        let paused = replay.wait_for(|progress| progress.queue_released).await;
+        assert!(paused.message.unwrap().starts_with("consumers have not finished"));
+        sleep(Duration::from_mins(50)).await;
+        assert_eq!(TestReplay::plan(&fixture, json!({})).await.plan.shown.matching, 250);
+    };
+    let outcome = replay.finish_while(read_meanwhile).await;
+
+    assert_eq!(outcome.result, ReplayReason::Completed, "{}", outcome.message);
+    assert!(outcome.message.contains("250 moved without waiting for results"), "{}", outcome.message);
+    assert_eq!(replay.progress().unfinished, Some(300));
+    assert_eq!(fixture.count_ready(WORK_QUEUE).await, 300);
 }

@@ -7,6 +7,7 @@ mod guard;
 mod returns;
 mod rounds;
 mod shared_queue;
+mod simulation;
 
 use std::collections::BTreeSet;
 

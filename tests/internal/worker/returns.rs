@@ -127,3 +127,18 @@ async fn earlier_dead_letters_in_another_queue_are_no_returns_for_a_later_worker
         assert_eq!(replay.progress().returned, None, "step {step}: {}", outcome.message);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn returns_that_another_client_takes_during_the_wait_are_never_reported_as_none() {
+    let fixture = with_dead_letters(3).await;
+    let _consumer = fixture.broker.consume(WORK_QUEUE, |_| ConsumerVerdict::Reject);
+    let replay = TestReplay::plan(&fixture, waiting_for_returns()).await;
+
+    let take_the_returns = async {
+        sleep(Duration::from_secs(30)).await;
+        assert_eq!(fixture.broker.take_ready(DLQ).len(), 3);
+    };
+    let outcome = replay.finish_while(take_the_returns).await;
+
+    assert!(outcome.message.contains("is unknown: another client has taken"), "{}", outcome.message);
+}

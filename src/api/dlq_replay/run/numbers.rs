@@ -9,7 +9,7 @@ use crate::replay::setting_names::{NamedSetting, SettingNames};
 use crate::topology::validate::Problem;
 
 /// The default of `guard.waitForReturns`.
-const DEFAULT_WAIT_FOR_RETURNS: Duration = Duration::from_secs(10);
+const DEFAULT_WAIT_FOR_RETURNS: Duration = Duration::from_secs(1);
 
 /// The longest wait for returned messages.
 const MAX_WAIT_FOR_RETURNS: Duration = Duration::from_secs(300);

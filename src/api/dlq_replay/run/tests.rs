@@ -84,7 +84,7 @@ fn minimal_replay_has_the_documented_defaults() {
         pause_above_target_depth: None,
         require_consumers: true,
         max_unroutable: 1,
-        wait_for_returns: seconds(10),
+        wait_for_returns: seconds(1),
     };
     assert_eq!(run.guard, guard);
     assert_eq!(

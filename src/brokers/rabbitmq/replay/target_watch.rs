@@ -232,6 +232,10 @@ fn to_statistics(columns: &Value) -> QueueStatistics {
         consumers: consumers.map(|all| all.len() as u64),
         has_auto_acknowledgement: rate("get_no_ack_details") > 0.0
             || consumers.into_iter().flatten().any(|consumer| consumer["ack_required"] == false),
+        handled: ["ack", "deliver_no_ack", "get_no_ack"]
+            .into_iter()
+            .filter_map(|counter| columns["message_stats"][counter].as_u64())
+            .reduce(u64::saturating_add),
         handled_per_second: rate("ack_details") + without_acknowledgement,
         delivered_per_second: rate("deliver_get_details"),
         is_polled: rate("get_empty_details") > 0.0,

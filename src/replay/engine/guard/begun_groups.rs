@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::{GuardState, GuardStateMachine, SuspectArrivals};
+use super::{CountSubject, GuardState, GuardStateMachine};
 use crate::replay::message_groups::GroupKey;
 use crate::replay::run::RunGuard;
 
@@ -45,7 +45,7 @@ impl GuardStateMachine {
     pub(in crate::replay::engine) fn admit(&mut self, group: GroupKey, guard: &RunGuard) -> bool {
         match self.state {
             GuardState::Testing { .. } => self.begun_groups.admit(group, guard.canary.messages.max(1)),
-            GuardState::CompletingGroups(_) => self.begun_groups.admit(group, 0),
+            GuardState::CompletingGroups => self.begun_groups.admit(group, 0),
             _ => true,
         }
     }
@@ -59,9 +59,7 @@ impl GuardStateMachine {
     pub(in crate::replay::engine) fn complete_groups(&mut self) -> bool {
         if self.begun_groups.has_deferred {
             self.state = match self.state {
-                GuardState::CompletingGroups(arrived) => {
-                    GuardState::Counting { arrivals: SuspectArrivals::DuringSample(arrived), request: None }
-                }
+                GuardState::CompletingGroups => GuardState::counting(CountSubject::Sample),
                 _ => GuardState::Testing { unsent: 0 },
             };
         }

@@ -1,4 +1,8 @@
-//! Permits a joint transfer only while no target limits its pace, and no replay guard needs a count.
+//! Permits a joint transfer only while no target limits its pace, and no replay guard needs a count. It
+//! waits for the consumers of a part only as long as healthy ones take.
+//!
+//! The depth of the shared queue does not show whose messages return. Each part therefore takes all arrivals for its own
+//! returns, until a read has counted them.
 
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
@@ -7,12 +11,12 @@ use futures::future::BoxFuture;
 use futures::future::try_join_all;
 
 use super::member::JointMember;
-use crate::brokers::interface::{BrokerError, TargetCheck, TargetReport, Transfer, TransferSession};
-use crate::replay::engine::TargetObservation;
+use crate::brokers::interface::{BrokerError, TargetCheck, TargetReport, TransferSession};
+use crate::replay::engine::{MAX_SILENT_WAIT, TargetObservation};
 use crate::replay::exits::{RunDepth, TargetPermit};
-use crate::replay::joint_guard::{JointGuard, SeenFailures};
-use crate::replay::replay_guard::{DepthCheck, ReplayGuard};
+use crate::replay::replay_guard::{GuardCheck, ReplayGuard};
 use crate::replay::run::RunGuard;
+use crate::replay_worker::clock;
 use crate::replay_worker::transfer::{PartTracking, SharedChecklist};
 
 const UNLIMITED: TargetPermit = TargetPermit::Allows(u64::MAX);
@@ -26,7 +30,7 @@ pub(super) struct JointCheck {
 }
 
 struct WatchedPart {
-    transfer: Arc<dyn Transfer>,
+    check: Arc<dyn TargetCheck>,
     moved: u64,
 }
 
@@ -37,7 +41,7 @@ impl JointCheck {
         guard: RunGuard,
     ) -> Self {
         let watched = left
-            .map(|member| WatchedPart { transfer: member.started.transfer.clone(), moved: member.moved() })
+            .map(|member| WatchedPart { check: member.started.check.clone(), moved: member.moved() })
             .collect();
         Self { parts, watched, guard, depth_at_start: OnceLock::new() }
     }
@@ -47,31 +51,32 @@ pub(super) struct CheckedPart {
     pub(super) tracking: Arc<PartTracking>,
     checklist: SharedChecklist,
     total: u64,
-    guard: JointGuard,
+    check: Arc<dyn TargetCheck>,
+    /// The arrivals of earlier transfers.
+    arrived_before: u64,
     findings: Mutex<PartFindings>,
 }
 
 pub(super) struct PartFindings {
     pub(super) needs_own_pace: bool,
-    pub(super) seen: SeenFailures,
-    arrivals: ReplayGuard,
+    pub(super) guard: ReplayGuard,
+    /// Since when its consumers have kept it from moving.
+    held_since: Option<Duration>,
 }
 
 impl CheckedPart {
     pub(super) fn new(member: &JointMember, tracking: Arc<PartTracking>) -> Self {
-        // No arrivals count as usual, because a small part's returns could hide among them.
-        let mut arrivals = ReplayGuard::new(0.0);
-        arrivals.begin_pass(0, Duration::ZERO);
         Self {
             findings: Mutex::new(PartFindings {
                 needs_own_pace: false,
-                seen: SeenFailures::default(),
-                arrivals,
+                guard: member.guard.clone(),
+                held_since: None,
             }),
             tracking,
             checklist: member.checklist.clone(),
             total: member.total(),
-            guard: member.guard,
+            check: member.started.check.clone(),
+            arrived_before: member.guard.arrived(),
         }
     }
 
@@ -79,45 +84,49 @@ impl CheckedPart {
         self.findings.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns whether the part permits the transfer to continue.
+    /// Returns how many messages the part permits, or `None` if the transfer must end.
     async fn check(
         &self,
         session: &dyn TransferSession,
         run: RunDepth,
         ready: u64,
         guard: &RunGuard,
-    ) -> Result<bool, BrokerError> {
+    ) -> Result<Option<u64>, BrokerError> {
         let moved = self.checklist.lock().count_moved();
-        let report = self.tracking.transfer.check_target(session, RunDepth { moved, ..run }).await?;
+        let report = self.check.check_target(session, RunDepth { moved, ..run }).await?;
         if moved >= self.total {
-            return Ok(true);
+            return Ok(Some(u64::MAX));
         }
-        let PartFindings { needs_own_pace, seen, arrivals } = &mut *self.findings();
+        let findings = &mut *self.findings();
+        let time = Duration::from_millis(clock::epoch_millis());
+        let evidence = report.observation.as_ref().and_then(|seen| seen.consumers);
+        let arrived = findings
+            .guard
+            .arrived()
+            .max(self.arrived_before + (ready + run.held).saturating_sub(run.at_least));
+        let finished = evidence.map(|evidence| evidence.finished);
+        findings.guard.record_check(GuardCheck { moved, finished, arrived, time }, guard);
+        let allowance = match findings.guard.permitted(guard) {
+            permitted if permitted >= self.total => u64::MAX,
+            permitted => permitted.saturating_sub(moved),
+        };
+        // A consumer that finishes single messages would otherwise set the pace of all parts.
+        let is_held = allowance == 0 || (allowance < u64::MAX && findings.held_since.is_some());
+        findings.held_since = is_held.then(|| findings.held_since.unwrap_or(time));
+        let is_slow =
+            allowance == 0 && findings.held_since.is_some_and(|since| time >= since + MAX_SILENT_WAIT);
         // The engine would repeat a refused message, and so delay all other parts.
-        if self.tracking.was_refused() || !permits_full_pace(&report, guard) {
+        if is_slow || self.tracking.was_refused() || !permits_full_pace(&report, guard) {
             tracing::info!(?report.target, ?report.observation, "a part needs its own pace");
-            *needs_own_pace = true;
+            findings.needs_own_pace = true;
         }
-        let published = self.tracking.publishes();
-        arrivals.record_check(DepthCheck {
-            ready,
-            held: run.held,
-            expected: run.at_least,
-            moved: published,
-            time: Duration::ZERO,
-        });
-        let in_sample = arrivals.returns(guard.sample);
-        seen.before_sample = arrivals.total() - in_sample;
-        seen.delayed = report.observation.and_then(|one| one.delayed).unwrap_or(seen.delayed).min(published);
-        Ok(!*needs_own_pace && !self.guard.trips(published, in_sample, guard))
+        Ok((!findings.needs_own_pace && !findings.guard.needs_count(guard)).then_some(allowance))
     }
 }
 
-/// Messages in the application's delay queues may be returns, which only the part's own engine can weigh.
 fn permits_full_pace(report: &TargetReport, guard: &RunGuard) -> bool {
-    let is_free = |seen: &TargetObservation| seen.permit == UNLIMITED && seen.delayed == Some(0);
     report.target.is_some_and(|target| target.takes_messages(guard))
-        && report.observation.as_ref().is_some_and(is_free)
+        && report.observation.as_ref().is_some_and(|seen| seen.permit == UNLIMITED)
 }
 
 impl TargetCheck for JointCheck {
@@ -131,16 +140,16 @@ impl TargetCheck for JointCheck {
             // `at_least` starts anew with each pass of the engine, and then includes the earlier arrivals.
             let at_start = *self.depth_at_start.get_or_init(|| run.at_least + run.moved);
             let run = RunDepth { at_least: run.at_least.min(at_start.saturating_sub(run.moved)), ..run };
-            for WatchedPart { transfer, moved } in &self.watched {
-                transfer.check_target(session, RunDepth { moved: *moved, ..run }).await?;
+            for WatchedPart { check, moved } in &self.watched {
+                check.check_target(session, RunDepth { moved: *moved, ..run }).await?;
             }
             let checks =
                 Vec::from_iter(self.parts.iter().map(|part| part.check(session, run, ready, &self.guard)));
-            let permit = match try_join_all(checks).await?.contains(&false) {
-                true => TargetPermit::End("the replay checks each work queue".to_owned()),
-                false => UNLIMITED,
+            let permit = match try_join_all(checks).await?.into_iter().min().flatten() {
+                None => TargetPermit::End("the replay checks each work queue".to_owned()),
+                Some(allowance) => TargetPermit::Allows(allowance),
             };
-            Ok(TargetReport { target: None, observation: Some(TargetObservation::new(permit, None)) })
+            Ok(TargetReport { target: None, observation: Some(TargetObservation::new(permit)) })
         })
     }
 }

@@ -9,8 +9,8 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::brokers::interface::ScanError;
-use crate::replay::joint_guard::{JointGuard, JointVerdict, SeenFailures};
 use crate::replay::plan::preflight::NO_CONSUMER_CHECK;
+use crate::replay::replay_guard::{GuardCheck, ReplayGuard};
 use crate::replay::returns::ReturnObservation;
 use crate::replay_worker::audit::{AuditFile, AuditSubject, AuditTrail};
 use crate::replay_worker::report::progress::second;
@@ -52,13 +52,10 @@ pub(super) struct JointMember {
     pub(super) started: StartedRun,
     pub(super) checklist: SharedChecklist,
     pub(super) subject: AuditSubject,
-    pub(super) guard: JointGuard,
-    /// What the last transfer has seen, until the next count.
-    pub(super) seen: SeenFailures,
+    pub(super) guard: ReplayGuard,
     pub(super) membership: Membership,
     /// The time of the transfers, in proportion to its messages. Only this time counts towards its deadline.
     pub(super) used_time: Duration,
-    moved_at_last_count: u64,
     _store_exchange: AbortOnDropHandle<()>,
 }
 
@@ -83,11 +80,10 @@ impl JointMember {
             worker,
             started,
             subject,
-            guard: JointGuard::default(),
-            seen: SeenFailures::default(),
+            // No arrivals count as usual, because a small part's returns could hide among them.
+            guard: ReplayGuard::new(GuardCheck::default(), 0.0),
             membership: Membership::Joined,
             used_time: Duration::ZERO,
-            moved_at_last_count: 0,
         })
     }
 
@@ -128,43 +124,23 @@ impl JointMember {
     /// Only a complete count lets a part stay joined.
     pub(super) fn on_counted(&mut self, observed: Option<ReturnObservation>) {
         let guard = &self.worker.task.plan.run.guard;
-        let moved = self.moved() - self.moved_at_last_count;
-        self.moved_at_last_count += moved;
-        let mut verdict = JointVerdict::ContinueAlone;
-        if let Some(observed) = observed
-            && let Some(returned) = observed.returned.complete()
-        {
+        let returned = observed.and_then(|observed| {
+            let returned = observed.returned.complete()?;
             self.worker.progress.raise_returned(returned);
-            verdict = self.guard.on_counted(
-                moved,
-                returned + observed.suspected,
-                std::mem::take(&mut self.seen),
-                guard,
-            );
-        }
-        if verdict == JointVerdict::Pause {
+            Some(returned + observed.suspected)
+        });
+        let failed = returned.and_then(|_| self.guard.on_counted(returned, guard, Duration::ZERO));
+        if failed.is_some() {
             let test = clock::now().checked_add(guard.canary.after).ok();
             self.worker.progress.update(|progress| progress.next_test = test.map(second));
         }
-        if verdict != JointVerdict::Continue {
-            tracing::info!(part = self.subject.run.name, ?verdict, "the replay guard separates the part");
+        if failed.is_some() || returned.is_none() {
+            tracing::info!(part = self.subject.run.name, ?failed, "the replay guard separates the part");
             self.membership = Membership::Alone;
         }
         if self.membership == Membership::Alone {
             self.wait_for_turn();
         }
-    }
-
-    /// Reads the depth to which its target must drain. An outdated backlog would hide unhandled messages.
-    pub(super) async fn refresh_target_depth(&self) {
-        let Some(depth) = self.worker.task.target_depth().await.map(u64::cast_signed) else { return };
-        let has_begun = self.has_begun();
-        self.worker.progress.update(|progress| {
-            // Once it has begun, a higher depth may include its own messages.
-            if !has_begun || Some(depth) < progress.target_depth_before {
-                progress.target_depth_before = Some(depth);
-            }
-        });
     }
 
     pub(super) fn wait_for_turn(&self) {

@@ -1,7 +1,7 @@
 //! Moves the parts of a shared DLQ together, so that the number of reads does not depend on the number of parts.
 //!
-//! Each part keeps its own worker, with its plan, checks, counts and outcome. A joint transfer never waits for one
-//! target. If a part needs a pace or a pause, the transfer ends and starts again without that part. The part's worker
+//! Each part keeps its own worker, with its plan, checks, counts and outcome. A joint transfer waits only briefly
+//! for one target. If a part needs a pace or a pause, the transfer ends and starts again without that part. The part's worker
 //! continues alone afterwards.
 //!
 //! A joint transfer saves no checkpoint while it runs, so it suits only stores that end with their process.
@@ -86,7 +86,6 @@ impl JointRun {
         let Some(member) = self.members.remove(&index) else { return };
         let before = member.moved();
         member.worker.pause("the replay reads the queue again");
-        member.refresh_target_depth().await;
         member.resume_clock();
         member.save_result(Box::pin(member.worker.drive(&member.started)).await).await;
         self.members.values().for_each(|other| other.on_moved_by_others(member.moved() - before));

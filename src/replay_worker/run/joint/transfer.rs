@@ -13,7 +13,6 @@ use super::member::{JointMember, Membership};
 use crate::replay::engine::{EngineOptions, ReadExtent, Setup};
 use crate::replay::outcome::{Checkpoint, Counts, ReplayOutcome, RunEnd};
 use crate::replay::run::Limits;
-use crate::replay_worker::run::consumers::DEPTH_INTERVAL;
 use crate::replay_worker::transfer::{RunReport, TransferPart, TransferRun, TransferSteering};
 
 pub(super) enum JointTransferEnd {
@@ -56,17 +55,14 @@ impl JointRun {
             before: member.worker.progress.checkpoint_so_far(),
         }));
         let run = to_transfer_run(&members, parts, check.clone(), journal.clone(), elapsed);
-        let outcome = tokio::select! {
-            outcome = drive(run, &moving, &journal) => outcome,
-            never = refresh_waiting_targets(&members) => never,
-        };
+        let outcome = drive(run, &moving, &journal).await;
 
         let can_repeat = matches!(outcome, Some(ReplayOutcome::Stopped(_) | ReplayOutcome::Unroutable));
         self.divide_transfer(&moved_before, began.elapsed());
         for (index, checked) in joined.into_iter().zip(&check.parts) {
             let Some(member) = self.members.get_mut(&index) else { continue };
             let findings = checked.findings();
-            member.seen = findings.seen;
+            member.guard = findings.guard.clone();
             member.membership = match outcome {
                 Some(ReplayOutcome::Completed) => Membership::Exhausted,
                 _ if can_repeat && !findings.needs_own_pace && !checked.tracking.was_refused() => {
@@ -87,18 +83,6 @@ impl JointRun {
             member.on_moved_by_others(total - own);
             member.worker.progress.update(|progress| progress.rate = None);
             member.used_time += time.mul_f64(share(own, total));
-        }
-    }
-}
-
-/// A part whose messages are far back in the queue begins long after its start.
-async fn refresh_waiting_targets<T>(members: &[&JointMember]) -> T {
-    loop {
-        tokio::time::sleep(DEPTH_INTERVAL).await;
-        for member in members {
-            if !member.has_begun() {
-                member.refresh_target_depth().await;
-            }
         }
     }
 }

@@ -1,7 +1,4 @@
-//! Whether consumers have finished the moved messages. Until then they may still fail.
-//!
-//! The broker does not report individual messages, so the depth of the target decides: ready and unacknowledged
-//! messages, with those in its retry queues.
+//! The released estimate of whether consumers have finished the moved messages, by the depth of the target.
 
 use std::time::Duration;
 

@@ -1,0 +1,117 @@
+//! The rules for each kind of evidence. `tests/internal/worker/simulation` draws whole replays.
+
+use rstest::rstest;
+
+use super::*;
+
+const MOVED: u64 = 5;
+
+/// Five messages move right after second 0. Returns the second at which the wait for them ends, and how many are
+/// then certain to be finished.
+fn follow(failure_time: u64, sample_at: impl Fn(u64) -> ProgressSample) -> Option<(u64, u64)> {
+    let mut progress =
+        ConsumerProgress::new(sample_at(0), FailureTime::InQueues(Duration::from_secs(failure_time)));
+    (1..3_600).find_map(|second| {
+        progress.record(MOVED, &sample_at(second), Duration::from_secs(second));
+        let finished = progress.finished();
+        (finished.presumed == MOVED).then_some((second, finished.certain))
+    })
+}
+
+fn sample(ready: u64, held: u64, order: QueueOrder) -> ProgressSample {
+    let delay = if order == QueueOrder::Unordered { LEASED_COUNT_DELAY } else { Duration::ZERO };
+    ProgressSample { target: QueuePosition { ready, held, delay, order }, retry_queues: Vec::new() }
+}
+
+/// The moved messages, while they are in the queue.
+fn moved_during(seconds: std::ops::Range<u64>, second: u64) -> u64 {
+    if seconds.contains(&second) { MOVED } else { 0 }
+}
+
+#[test]
+fn commits_finish_records_despite_live_traffic_and_a_stuck_partition() {
+    let end = follow(0, |second| {
+        let busy = second / 30 * 300..1_000 + 10 * second;
+        sample(busy.end - busy.start + 7, 0, QueueOrder::Offsets([(0, busy), (1, 3..10)].into()))
+    });
+    assert_eq!(end, Some((121, MOVED)));
+}
+
+#[test]
+fn retry_of_an_earlier_message_does_not_prolong_the_wait_for_an_ack_floor() {
+    let end = follow(150, |second| {
+        let stored = if second == 0 { 10 } else { 15 };
+        let order = QueueOrder::Sequences { acknowledged: 3, delivered: stored, stored };
+        sample(0, 1 + moved_during(1..20, second), order)
+    });
+    assert_eq!(end, Some((21, 4)));
+}
+
+#[test]
+fn steady_backlog_is_passed_by_the_counter_of_deliveries() {
+    let end = follow(0, |second| sample(100, 1, QueueOrder::Deliveries(Some(second / 5 * 5))));
+    assert_eq!(end, Some((111, 4)));
+}
+
+#[test]
+fn steady_backlog_without_counters_shows_nothing() {
+    assert_eq!(follow(0, |_| sample(100, 1, QueueOrder::Deliveries(None))), None);
+}
+
+#[test]
+fn live_messages_that_overtake_slow_ones_do_not_finish_them() {
+    let end = follow(0, |second| {
+        sample(0, moved_during(1..180, second), QueueOrder::Deliveries(Some(100 * second)))
+    });
+    assert_eq!(end, Some((181, MOVED)));
+}
+
+#[rstest]
+#[case::healthy_consumer(0, 1..2, 62)]
+#[case::late_counts_of_a_backoff(0, 60..600, 601)]
+#[case::other_messages_in_flight(3, 1..10, 71)]
+fn quiet_unordered_queue_ends_the_wait_by_its_total(
+    #[case] others: u64,
+    #[case] counted: std::ops::Range<u64>,
+    #[case] expected: u64,
+    #[values(15, 4_500)] failure_time: u64,
+) {
+    let end = follow(failure_time, |second| {
+        sample(0, others + moved_during(counted.clone(), second), QueueOrder::Unordered)
+    });
+    assert_eq!(end, Some((expected, MOVED)));
+}
+
+#[rstest]
+#[case::healthy_consumer(2, 200..210)]
+#[case::backoff(900, 900..970)]
+fn busy_unordered_queue_ends_the_wait_by_time_and_proves_nothing(
+    #[case] finished: u64,
+    #[case] expected: std::ops::Range<u64>,
+) {
+    let end = follow(200, |second| {
+        sample(9 + second % 3, 2 + moved_during(1..finished, second), QueueOrder::Unordered)
+    });
+    assert!(matches!(end, Some((second, 0)) if expected.contains(&second)), "{end:?}");
+}
+
+#[test]
+fn hidden_target_ends_the_wait_by_time_and_proves_nothing() {
+    assert_eq!(follow(240, |_| ProgressSample::default()), Some((242, 0)));
+}
+
+#[rstest]
+#[case::unused(|_| 0, (2, MOVED))]
+#[case::scheduled_for_tomorrow(|_| 1_000, (2, 0))]
+#[case::several_passes(|second| moved_during(1..200, second), (201, MOVED))]
+#[case::draining_after_an_outage(|second| 9_000 - second, (62, 0))]
+fn retry_queue_prolongs_the_wait_only_if_moved_messages_may_have_entered_it(
+    #[case] retrying: fn(u64) -> u64,
+    #[case] expected: (u64, u64),
+) {
+    let end = follow(60, |second| ProgressSample {
+        target: QueuePosition::empty(),
+        retry_queues: vec![QueuePosition { ready: retrying(second), ..QueuePosition::empty() }],
+    });
+    assert_eq!(end, Some(expected));
+}

@@ -70,6 +70,11 @@ pub(super) fn first_queue(message: &Message) -> Option<String> {
     message.properties.header("x-first-death-queue").and_then(text).or_else(|| first(message)?.queue)
 }
 
+/// The queue of each entry.
+pub(super) fn queues(message: &Message) -> impl Iterator<Item = String> {
+    tables(message.properties.header(DEATHS)).filter_map(|entry| text(entry.get("queue")?))
+}
+
 /// How often consumers have rejected a message, in all queues.
 pub(super) fn rejections(message: &Message) -> u64 {
     let entries = tables(message.properties.header(DEATHS));

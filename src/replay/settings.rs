@@ -122,6 +122,7 @@ impl RunSettings {
             originals_queue: self.originals_queue().cloned(),
             reserves_duplicate_room: false,
             has_own_retries: self.external_dlq.is_some(),
+            planned: None,
             accepted: self.accepted_losses.clone(),
             names: self.names,
         })

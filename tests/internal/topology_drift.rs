@@ -339,3 +339,10 @@ fn exchange_added_by_a_new_version_is_no_drift() {
         }
     }
 }
+
+#[test]
+fn binding_of_the_replay_exchange_to_itself_is_no_drift() {
+    let mut lab = lab();
+    write(&mut lab, &[Write::Bind(crate::topology::routes::self_binding("orders.return.replay"))]);
+    assert_eq!(lab.drift(&checked(&spec())), [""; 0]);
+}

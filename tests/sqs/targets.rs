@@ -39,6 +39,16 @@ async fn target_without_a_dead_letter_queue_or_consumers_gets_a_warning_and_the_
 }
 
 #[tokio::test]
+async fn source_that_has_lost_its_redrive_policy_is_refused() {
+    let (orders, bodies) = orders_with(2).await;
+    orders.sqs.delete_queue(orders.queue).await;
+    orders.sqs.create_queue(orders.queue, &[]).await;
+    orders.replay(&[]).fails().has("no longer has a RedrivePolicy");
+    orders.replay(&["--accept-loss=expiry"]).succeeds();
+    assert_eq!(orders.take_replayed().await, bodies);
+}
+
+#[tokio::test]
 async fn standard_target_of_a_fifo_queue_gets_a_warning() {
     let orders = Orders::create_fifo().await;
     orders.dead_letter_messages(&[TestMessage::new("one").group("a")]).await;

@@ -1,4 +1,4 @@
-//! What the collected dead-letter queues of an overview lack.
+//! The failures that the dead-letter queues of an overview lack.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use tokio::sync::Semaphore;
 
 use super::cache::{AnswerCache, OverviewAttempt};
 use super::full_name;
-use super::rows::{DeadLetterOverview, NO_ANSWER, PipelineRow};
+use super::rows::{DeadLetterOverview, DroppingQueue, NO_ANSWER, PipelineRow};
 use super::watched_broker::{PARALLEL_REQUESTS, REQUEST_PAUSE, in_turn};
 use crate::actions::collection::{CollectionNote, CollectionNoteLevel, CollectionReport};
 use crate::api::conditions::PipelineCondition;
@@ -65,6 +65,10 @@ impl DeadLetterOverview {
         let queues =
             self.queues.iter().filter_map(|row| Some((row.queue.name.clone(), row.collection.clone()?)));
         let mut groups = BTreeMap::<_, Vec<String>>::new();
+        for DroppingQueue { vhost, name, cause } in &self.dropping_queues {
+            let text = format!("rejected and expired messages are lost, because {cause} (vhost {vhost:?})");
+            groups.entry((CollectionNoteLevel::Warning, text)).or_default().push(name.clone());
+        }
         for (name, report) in pipelines.chain(queues) {
             for note in report.notes {
                 groups.entry((note.level, note.text)).or_default().push(name.clone());

@@ -48,8 +48,17 @@ pub(super) fn add_other_queues(
             is_other_dlq && !queue.has_pipeline
         };
         let first = overview.queues.len();
+        let first_dropping = overview.dropping_queues.len();
         broker.add_queues(vhost, is_wanted, attempt, overview);
         overview.queues[first..].iter_mut().for_each(|row| row.queue.routes.retain_names(is_covered));
+        let sees_all_names = scopes.iter().any(|scope| matches!(scope, TenantScope::BrokerUser));
+        let dropping = overview.dropping_queues.split_off(first_dropping);
+        for mut queue in dropping.into_iter().filter(|queue| is_covered(&queue.name)) {
+            if !sees_all_names {
+                queue.cause = "the dead-letter route is missing or reaches no queue".to_owned();
+            }
+            overview.dropping_queues.push(queue);
+        }
     }
     overview.omissions.push(describe_search(pipelines, &vhosts));
     if has_foreign {

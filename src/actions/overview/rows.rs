@@ -73,6 +73,7 @@ pub(crate) struct DeadLetterOverview {
     pub(crate) pipelines: Vec<PipelineRow>,
     /// With a cluster, the DLQs without a pipeline. Otherwise all queues.
     pub(crate) queues: Vec<QueueOverviewRow>,
+    pub(crate) dropping_queues: Vec<DroppingQueue>,
     /// The open replays.
     pub(crate) replays: Vec<DlqReplay>,
     /// Sentences that name what the lists leave out, including `unlisted`.
@@ -80,6 +81,14 @@ pub(crate) struct DeadLetterOverview {
     pub(crate) unlisted: Vec<UnlistedVhost>,
     /// Without a cluster: the number of vhosts, including the unlisted ones.
     pub(crate) vhosts: usize,
+}
+
+/// A queue whose dead letters reach no DLQ.
+#[derive(Serialize)]
+pub(crate) struct DroppingQueue {
+    pub(crate) vhost: String,
+    pub(crate) name: String,
+    pub(crate) cause: String,
 }
 
 /// A vhost whose queues are missing or old.

@@ -10,7 +10,7 @@ use jiff::{SignedDuration, Timestamp};
 use tokio::sync::Semaphore;
 
 use super::cache::{AnswerCache, CachedAnswer, OverviewAttempt, lock};
-use super::rows::{DataAge, DeadLetterOverview, QueueOverviewRow, UnlistedVhost};
+use super::rows::{DataAge, DeadLetterOverview, DroppingQueue, QueueOverviewRow, UnlistedVhost};
 use crate::actions::leased_read::BILLED_COUNT_PAUSE;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::retries::{ApplicationRetryQueues, RetryCount, RetryCountError, count_retries};
@@ -169,7 +169,7 @@ impl WatchedBroker {
         })
     }
 
-    /// Adds a row for each wanted queue of the vhost, or names the vhost as unlisted.
+    /// Adds a row for each wanted queue of the vhost and all its dropping queues, or names the vhost as unlisted.
     pub(super) fn add_queues(
         &self,
         vhost: &str,
@@ -187,6 +187,10 @@ impl WatchedBroker {
         if let Some(name) = self.only_queue.as_ref().filter(|_| queues.is_empty()) {
             overview.omissions.push(format!("There is no queue {name:?}."));
         }
+        overview.dropping_queues.extend(queues.values().filter_map(|queue| {
+            let cause = queue.routes.dropping_cause.clone()?;
+            Some(DroppingQueue { vhost: vhost.to_owned(), name: queue.name.clone(), cause })
+        }));
         let filled =
             queues.values().filter(|queue| counts.is_ok_and(|counts| counts.get(&queue.name) > Some(&0)));
         let retrying = BTreeSet::from_iter(filled.flat_map(|queue| &queue.routes.returns_to));

@@ -8,6 +8,7 @@ use futures::future::BoxFuture;
 use tokio::time::Instant;
 
 use crate::brokers::interface::{BrokerError, ExitWatch, QueueRoom};
+use crate::replay::exits::planned::ROUTE_CHANGED_CHECK;
 use crate::replay::exits::{
     ExitEffect, ExitQuery, OutgoingMessages, RunDepth, TargetExit, TargetExits, TargetPermit, UnverifiedExits,
 };
@@ -145,8 +146,8 @@ impl<R: TargetReader> PolledWatch<R> {
             for exit in state.exits.exits.iter().filter(|_| R::takes_messages(target)) {
                 match exit.effect {
                     ExitEffect::Keeps | ExitEffect::NeedsPace(_) => {}
-                    // A further receiver pauses the run, but loses no message.
-                    ExitEffect::Drops if exit.check != FANOUT_CHECK => {
+                    // A further receiver or another DLQ pauses the run, but loses no message.
+                    ExitEffect::Drops if ![FANOUT_CHECK, ROUTE_CHANGED_CHECK].contains(&exit.check) => {
                         state.unverified.dropped = Some(exit.cause.clone());
                     }
                     _ => state.unverified.add(exit.cause.clone()),

@@ -15,6 +15,7 @@ use crate::topology::names::is_replay_lock;
 use crate::topology::observed::Observed;
 use crate::topology::queue_settings::QueueSettings;
 use crate::topology::routes::QueueClients;
+use crate::topology::routes::dropping::DroppingRoutes;
 use crate::topology::routes::roles::{RouteRole, VhostRoles};
 
 impl Management {
@@ -24,8 +25,13 @@ impl Management {
         let policies = PolicyIndex::of(&observed);
         let roles = VhostRoles::new(&observed, &policies, &clients);
         let queues = observed.queues.iter().filter(|(name, _)| !is_replay_lock(name));
+        let mut dropping = DroppingRoutes::new(&observed, &policies);
         let discovered = queues.map(|(name, queue)| {
-            let routes = roles.of(name);
+            let mut routes = roles.of(name);
+            // A DLQ needs no route, and is often exempted from a policy for all queues.
+            if !routes.role.keeps_messages() {
+                routes.dropping_cause = dropping.find_cause(name);
+            }
             let settings = QueueSettings::new(name, queue, &policies, None);
             let usage = QueueUsage {
                 max_length: settings.lowest("max-length"),

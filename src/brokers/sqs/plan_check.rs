@@ -2,11 +2,12 @@
 
 use super::client::SqsClient;
 use super::reader::read_refusal;
-use super::target_exits::TargetLookup;
+use super::target_exits::{TargetLookup, list_target_exits};
 use super::target_watch::{SqsTargetReader, TargetWatch};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::polled_target::{PolledCheck, check_target_name};
-use crate::replay::exits::{MIN_RETENTION, describe_time};
+use crate::replay::exits::{MIN_RETENTION, TargetExits, describe_time};
+use crate::replay::plan::exit_findings::exit_findings;
 use crate::replay::plan::preflight::PreflightFinding;
 use crate::replay::run::ReplayTarget;
 use crate::replay::setting_names::NamedSetting;
@@ -31,7 +32,6 @@ impl SqsPlanCheck {
     }
 
     fn add_target(&mut self, watch: TargetWatch, settings: &RunSettings) {
-        self.general.extend(watch.findings());
         self.leased_failure_time = watch.failure_time();
         if let ReplayTarget::Queue(name) = &settings.target
             && let Some(target) = watch.target().filter(TargetLookup::exists)
@@ -45,9 +45,18 @@ impl SqsPlanCheck {
                 self.general.push(PreflightFinding::info("ConsumersUncounted", message));
             }
             let name = name.clone();
+            let query = watch.query.clone();
             self.check_messages = Box::new(move |outgoing| {
-                Vec::from_iter(check_size(&name, &target, outgoing.largest_sqs_message))
+                let exits = TargetExits {
+                    exits: list_target_exits(&name, &target, &query, outgoing),
+                    ..TargetExits::default()
+                };
+                let mut findings = exit_findings(&exits, &exits.to_permit());
+                findings.extend(check_size(&name, &target, outgoing.largest_sqs_message));
+                findings
             });
+        } else {
+            self.general.extend(watch.findings());
         }
         self.watch = Some(watch);
     }

@@ -2,9 +2,14 @@
 
 use std::time::Duration;
 
-use crate::replay::exits::{ExitBuilder, ExitQuery, MIN_RETENTION, TargetExit, TargetUse};
+use crate::replay::exits::planned::{
+    DROPPED_CHECK, ELSEWHERE_CHECK, NO_REDRIVE_POLICY_CHECK, ROUTE_CHANGED_CHECK,
+};
+use crate::replay::exits::remedy::{RESTORE_ROUTE, test_first};
+use crate::replay::exits::{
+    ExitBuilder, ExitKind, ExitQuery, MIN_RETENTION, OutgoingMessages, TargetExit, TargetUse,
+};
 use crate::replay::plan::preflight::SETTINGS_UNKNOWN_CHECK;
-use crate::replay::setting_names::NamedSetting;
 use crate::replay::sqs::queue_settings::QueueSettings;
 use crate::replay::sqs::{function_name, is_fifo};
 
@@ -75,7 +80,12 @@ fn lacks_groups(target: &QueueSettings, query: &ExitQuery) -> bool {
     target.is_fifo && query.replayed_queue.as_deref().is_some_and(|replayed| !is_fifo(replayed))
 }
 
-pub(super) fn list_target_exits(name: &str, target: &TargetLookup, query: &ExitQuery) -> Vec<TargetExit> {
+pub(super) fn list_target_exits(
+    name: &str,
+    target: &TargetLookup,
+    query: &ExitQuery,
+    messages: &OutgoingMessages,
+) -> Vec<TargetExit> {
     let builder = match function_name(name) {
         Some(function) => ExitBuilder::new("function", function, query),
         None => ExitBuilder::new("queue", name, query),
@@ -85,7 +95,7 @@ pub(super) fn list_target_exits(name: &str, target: &TargetLookup, query: &ExitQ
             let exits = [
                 check_type(&builder, queue),
                 check_retention(&builder, queue),
-                check_failures(&builder, queue),
+                check_failures(&builder, queue, messages),
             ];
             return exits.into_iter().flatten().collect();
         }
@@ -126,25 +136,43 @@ fn check_retention(builder: &ExitBuilder<'_>, queue: &QueueSettings) -> Option<T
     builder.check_retention(retention, failure_time, "messages", "MessageRetentionPeriod")
 }
 
-fn check_failures(builder: &ExitBuilder<'_>, queue: &QueueSettings) -> Option<TargetExit> {
+fn check_failures(
+    builder: &ExitBuilder<'_>,
+    queue: &QueueSettings,
+    messages: &OutgoingMessages,
+) -> Option<TargetExit> {
     if builder.query.target_use == TargetUse::Storage {
         return None;
     }
-    let test_first = format!("test it with {} 1 first", builder.query.names.name(NamedSetting::LIMIT));
+    let test_first = test_first(builder.query.names);
     match queue.dead_letter_queue() {
-        None if queue.redrive_policy.is_none() => Some(builder.warn(
-            "NoDeadLetterQueue",
-            "has no RedrivePolicy, so a message that fails again is delivered until it expires",
-            "give it one, unless its consumer stores failures itself",
-        )),
-        Some(other) if Some(other) != builder.query.replayed_queue.as_deref() => Some(builder.warn(
-            "FailuresElsewhere",
-            &format!("moves a message that fails again to {other:?}"),
-            &test_first,
-        )),
+        None if queue.redrive_policy.is_none() => Some(missing_policy_exit(builder, &queue.name, messages)),
+        Some(other) if Some(other) != builder.query.replayed_queue.as_deref() => {
+            let cause = format!("moves a message that fails again to {other:?}");
+            Some(match &builder.query.planned {
+                Some(planned) if planned.expects_returns(&queue.name) => builder.refuse(
+                    ROUTE_CHANGED_CHECK,
+                    &format!("{cause}, unlike in the plan"),
+                    RESTORE_ROUTE,
+                ),
+                _ => builder.warn(ELSEWHERE_CHECK, &cause, &test_first),
+            })
+        }
         Some(_) if queue.failure_time().is_some() => None,
         _ => Some(builder.warn("FailuresUnknown", "has a RedrivePolicy in an unknown format", &test_first)),
     }
+}
+
+fn missing_policy_exit(builder: &ExitBuilder<'_>, queue: &str, messages: &OutgoingMessages) -> TargetExit {
+    let harm = "so a message that fails again is delivered until it expires";
+    let is_planned = builder.query.planned.as_ref().is_some_and(|planned| planned.expects_route(queue));
+    if is_planned || messages.were_dead_lettered_by(queue) {
+        let cause = format!("no longer has a RedrivePolicy, {harm}");
+        return builder
+            .unless_accepted(builder.refuse(DROPPED_CHECK, &cause, "restore that policy"), ExitKind::Expiry);
+    }
+    let repair = "give it one, unless its consumer stores failures itself";
+    builder.warn(NO_REDRIVE_POLICY_CHECK, &format!("has no RedrivePolicy, {harm}"), repair)
 }
 
 #[cfg(test)]
@@ -153,7 +181,7 @@ mod tests {
 
     use super::*;
     use crate::replay::exits::ExitEffect::{self, Accepted, Drops, Unverified};
-    use crate::replay::exits::ExitKind;
+    use crate::replay::exits::planned::PlannedRoutes;
     use crate::replay::sqs::queue_settings::RedrivePolicy;
 
     fn query() -> ExitQuery {
@@ -163,6 +191,7 @@ mod tests {
 
     fn orders(dlq: Option<&str>, visibility: u64, retention: u64) -> TargetLookup {
         TargetLookup::Queue(QueueSettings {
+            name: "orders".to_owned(),
             visibility_timeout: Some(Duration::from_secs(visibility)),
             delay: Some(Duration::from_secs(7)),
             retention: Some(Duration::from_secs(retention)),
@@ -187,7 +216,7 @@ mod tests {
         #[case] exit: Option<(&str, ExitEffect)>,
         #[case] failure_seconds: Option<u64>,
     ) {
-        let exits = list_target_exits("orders", &target, &query());
+        let exits = list_target_exits("orders", &target, &query(), &OutgoingMessages::default());
         assert_eq!(
             Vec::from_iter(exits.into_iter().map(|exit| (exit.check, exit.effect))),
             Vec::from_iter(exit)
@@ -195,11 +224,32 @@ mod tests {
         assert_eq!(target.failure_time(&query()), failure_seconds.map(Duration::from_secs));
     }
 
+    #[rstest]
+    #[case::removed(None, None, Drops)]
+    #[case::redirected(None, Some("other"), Drops)]
+    #[case::never_set(Some(NO_REDRIVE_POLICY_CHECK), None, Unverified)]
+    #[case::always_elsewhere(Some(ELSEWHERE_CHECK), Some("other"), Unverified)]
+    fn redrive_policy_that_differs_from_the_plan_holds_the_run(
+        #[case] finding: Option<&str>,
+        #[case] dlq: Option<&str>,
+        #[case] effect: ExitEffect,
+    ) {
+        let findings = Vec::from_iter(finding.map(|check| (check.to_owned(), String::new())));
+        let planned = Some(PlannedRoutes { targets: vec!["orders".to_owned()], findings });
+        let query = ExitQuery { planned, ..query() };
+        let exits =
+            list_target_exits("orders", &orders(dlq, 30, 3_600), &query, &OutgoingMessages::default());
+        assert_eq!(exits[0].effect, effect);
+    }
+
     #[test]
     fn expiry_can_be_accepted_for_a_target_but_not_for_originals() {
         let query = ExitQuery { accepted: [ExitKind::Expiry].into(), ..query() };
         let target = orders(Some("dlq"), 30, 600);
-        assert_eq!(list_target_exits("orders", &target, &query)[0].effect, Accepted);
+        assert_eq!(
+            list_target_exits("orders", &target, &query, &OutgoingMessages::default())[0].effect,
+            Accepted
+        );
         assert!(orders(None, 30, 600).storage_problem(&query).is_some());
     }
 

@@ -8,7 +8,7 @@ use super::client::SqsClient;
 use super::target_exits::{TargetLookup, list_target_exits};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::polled_target::{PolledWatch, TargetReader};
-use crate::replay::exits::{ExitQuery, TargetExit};
+use crate::replay::exits::{ExitQuery, OutgoingMessages, TargetExit};
 use crate::replay::message::Outgoing;
 use crate::replay::sqs::{MAX_MESSAGE_BYTES, NewMessage, SendTarget, function_name, is_fifo};
 
@@ -60,7 +60,7 @@ impl TargetReader for SqsTargetReader {
     }
 
     fn list_exits(&self, name: &str, target: &TargetLookup, query: &ExitQuery) -> Vec<TargetExit> {
-        list_target_exits(name, target, query)
+        list_target_exits(name, target, query, &OutgoingMessages::default())
     }
 
     fn takes_messages(target: &TargetLookup) -> bool {

@@ -74,12 +74,15 @@ pub(super) async fn read(
             .omissions
             .push("You may not list all namespaces. If a pipeline is missing, add --namespace.".to_owned());
     }
-    let value = json!({
+    let mut value = json!({
         "pipelines": Vec::from_iter(overview.pipelines.iter().map(|row| pipeline_row(row, overview.now))),
         "queuesWithoutPipeline": Vec::from_iter(overview.queues.iter().map(queue_row)),
         "replays": Vec::from_iter(overview.replays.iter().map(replay_row)),
         "omissions": overview.omissions,
     });
+    if !overview.dropping_queues.is_empty() {
+        value["droppingQueues"] = json!(overview.dropping_queues);
+    }
     Ok(StatusScreen { value, text: to_text(arguments, &overview), warnings: Vec::new() })
 }
 

@@ -51,6 +51,9 @@ pub(super) async fn read(
         let _ = write!(text, "\nSee why the {} have failed:\n{}", worded("messages"), command.to_block());
     }
     let mut value = json!({"queues": overview.queues, "omissions": overview.omissions});
+    if !overview.dropping_queues.is_empty() {
+        value["droppingQueues"] = json!(overview.dropping_queues);
+    }
     if let Some(names) = without_dlq {
         value["consumersWithoutDeadLetterQueue"] = names.into();
     }

@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::missing_route::expiry_remedy;
 use super::outgoing::{MAX_KEYS, OutgoingMessages};
 use super::pace::describe_time;
 use super::vhost::{LengthLimits, VhostQueue, VhostState};
 use super::{ExitQuery, MIN_RETENTION};
 use crate::topology::model::QueueType;
+use crate::topology::routes::dropping::describe_unroutable;
 use crate::topology::routes::trace::{MessageRoute, RouteTracer};
 
 /// The maximum number of queues that are visited for one routing key.
@@ -40,6 +42,8 @@ pub(super) struct DeadLetterPath {
     /// The queues that drop a message if they are full.
     pub(super) limited: BTreeMap<String, LengthLimits>,
     pub(super) delay_queues: BTreeSet<String>,
+    /// The queues that keep a message, and that the run does not watch.
+    pub(super) unwatched: BTreeSet<String>,
 }
 
 impl DeadLetterPath {
@@ -50,6 +54,7 @@ impl DeadLetterPath {
     /// Combines the paths of different messages.
     fn add(&mut self, other: Self) {
         self.end = std::mem::take(&mut self.end).max(other.end);
+        self.unwatched.extend(other.unwatched);
         self.limited.extend(other.limited);
         self.delay_queues.extend(other.delay_queues);
     }
@@ -182,19 +187,14 @@ impl<'a> DeadLetterFollower<'a> {
     fn unroutable(&self, hop: DeadLetterHop<'_>) -> DeadLetterEnd {
         let DeadLetterHop { sender, exchange, key, is_at_least_once } = hop;
         let dlq = self.query.failure_queues.first().map_or("a queue".to_owned(), |dlq| format!("{dlq:?}"));
-        let (fault, repair) = match key {
-            _ if !exchange.is_empty() && !self.vhost.observed.exchanges.contains_key(exchange) => (
-                format!("the dead-letter exchange {exchange:?} does not exist"),
-                format!("declare that exchange, and bind {dlq} to it"),
-            ),
-            Some(key) if exchange.is_empty() => {
-                (format!("there is no queue {key:?}"), "declare that queue".to_owned())
+        let fault = describe_unroutable(&self.vhost.observed, exchange, key);
+        let repair = match key {
+            _ if exchange.is_empty() => "declare that queue".to_owned(),
+            _ if !self.vhost.observed.exchanges.contains_key(exchange) => {
+                format!("declare that exchange, and bind {dlq} to it")
             }
-            Some(key) => (
-                format!("the exchange {exchange:?} routes the key {key:?} to no queue"),
-                format!("bind {dlq} to it with that key"),
-            ),
-            None => (format!("the exchange {exchange:?} routes to no queue"), format!("bind {dlq} to it")),
+            Some(_) => format!("bind {dlq} to it with that key"),
+            None => format!("bind {dlq} to it"),
         };
         if is_at_least_once {
             return DeadLetterEnd::Elsewhere(format!("stays hidden in {sender:?} while {fault}"));
@@ -262,7 +262,10 @@ impl<'a> DeadLetterFollower<'a> {
                 repair: format!("bind a durable queue to {:?}", hop.exchange),
             });
         }
-        let elsewhere = || DeadLetterPath::ending(DeadLetterEnd::Elsewhere(format!("goes to {name:?}")));
+        let elsewhere = || DeadLetterPath {
+            unwatched: [name.to_owned()].into(),
+            ..DeadLetterPath::ending(DeadLetterEnd::Elsewhere(format!("goes to {name:?}")))
+        };
         let Some(ttl) = queue.message_ttl() else { return elsewhere() };
         if let Some(mut path) = self.follow(queue, hop.key, DeadLetterReason::Expired) {
             path.delay_queues.insert(name.to_owned());
@@ -277,7 +280,7 @@ impl<'a> DeadLetterFollower<'a> {
                 "is lost, because it goes to {name:?} and expires there after {}",
                 describe_time(ttl)
             ),
-            repair: queue.expiry_remedy(),
+            repair: expiry_remedy(self.vhost, queue),
         })
     }
 }

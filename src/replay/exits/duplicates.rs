@@ -26,7 +26,10 @@ pub(super) fn duplicate_exit(
         effect: ExitEffect::NeedsPace(PaceRule::DuplicateRoom { queue: name.clone(), limits }),
         check: DROPS_HEAD_CHECK,
         cause: format!("{name:?} drops its oldest messages when it is full"),
-        repair: format!("{by_policy}cancel the replay, and save the whole queue with redrive export"),
+        repair: format!(
+            "{by_policy}cancel the replay, and save the whole queue with redrive export{}",
+            query.names.pipeline_advice(" --broker")
+        ),
         names: query.names,
     })
 }

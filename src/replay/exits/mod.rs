@@ -8,13 +8,17 @@ mod builder;
 mod dead_letters;
 mod departures;
 mod duplicates;
+mod missing_route;
 mod monitor;
 mod outgoing;
 mod outgoing_records;
 mod outgoing_subjects;
 mod pace;
+pub(crate) mod planned;
 mod queue_exits;
-mod remedy;
+mod reached;
+pub(crate) mod remedy;
+mod replay_exchange;
 mod stall;
 #[cfg(test)]
 mod tests;
@@ -25,17 +29,18 @@ use std::time::Duration;
 
 pub(crate) use self::builder::ExitBuilder;
 pub(crate) use self::monitor::{RunDepth, TargetMonitor, TargetPermit, UnverifiedExits};
-pub(crate) use self::outgoing::{MessageSize, OutgoingMessages};
+pub(crate) use self::outgoing::{MessageSize, OutgoingMessages, dead_lettering_queues};
 pub(crate) use self::outgoing_records::OutgoingRecords;
 pub(crate) use self::outgoing_subjects::OutgoingSubjects;
 #[cfg(feature = "nats")]
 pub(crate) use self::outgoing_subjects::subject_and_size;
 pub(crate) use self::pace::{PaceRule, QueueDepth, QueueDepths, describe_time, without_reserve};
+use self::planned::PlannedRoutes;
 use self::queue_exits::QueueExits;
+use self::reached::reached_queues;
 pub(crate) use self::vhost::{LengthLimits, QueueStatistics, VhostState};
 use super::run::ReplayTarget;
 use super::setting_names::SettingNames;
-use crate::topology::routes::trace::RouteTracer;
 
 /// The shortest retention that counts as storage. A queue with a shorter one drops messages before a user can react.
 pub(crate) const MIN_RETENTION: Duration = Duration::from_secs(3_600);
@@ -71,7 +76,7 @@ pub(crate) enum ExitEffect {
     Keeps,
     /// The message is kept if the run follows this rule.
     NeedsPace(PaceRule),
-    /// The message is known to be dropped.
+    /// The message is known to be dropped, or to leave the routes of the plan.
     Drops,
     /// The run can't verify where the message ends up.
     Unverified,
@@ -93,6 +98,27 @@ pub(crate) struct TargetExit {
     pub(crate) repair: String,
     /// How its remedies name the setting that accepts the loss.
     pub(crate) names: SettingNames,
+}
+
+impl TargetExit {
+    /// An exit of the exchanges that lead to the target.
+    fn for_route(
+        check: &'static str,
+        effect: ExitEffect,
+        cause: String,
+        repair: &str,
+        names: SettingNames,
+    ) -> Self {
+        Self {
+            kind: ExitKind::OtherRoute,
+            queue: String::new(),
+            effect,
+            check,
+            cause,
+            repair: repair.to_owned(),
+            names,
+        }
+    }
 }
 
 /// How the target uses the messages.
@@ -122,6 +148,8 @@ pub(crate) struct ExitQuery {
     pub(crate) has_own_retries: bool,
     /// Whether the replayed queue needs room for a duplicate of each message in flight.
     pub(crate) reserves_duplicate_room: bool,
+    /// `None` while the plan is being made.
+    pub(crate) planned: Option<PlannedRoutes>,
     pub(crate) accepted: BTreeSet<ExitKind>,
     pub(crate) names: SettingNames,
 }
@@ -139,6 +167,7 @@ impl ExitQuery {
             originals_queue: None,
             has_own_retries: false,
             reserves_duplicate_room: false,
+            planned: None,
             accepted: BTreeSet::new(),
             names: SettingNames::Fields,
         }
@@ -157,6 +186,8 @@ pub(crate) struct TargetExits {
     pub(crate) delay: Duration,
     /// The queues whose statistics matter. The list is provisional while the state lacks one of them.
     pub(crate) examined: BTreeSet<String>,
+    /// The replay exchange, if an alternate exchange would get its messages as soon as the work queue is deleted.
+    pub(crate) diverting_exchange: Option<String>,
 }
 
 impl TargetExits {
@@ -224,101 +255,4 @@ pub(crate) fn list_exits(vhost: &VhostState, query: &ExitQuery, messages: &Outgo
         }
     }
     listed
-}
-
-#[derive(Default)]
-struct ReachedQueues {
-    /// The queues that may get the only copy of a message, and the work queue.
-    receivers: BTreeSet<String>,
-    /// The queues that get a copy of a message which also reaches the work queue.
-    copies: BTreeSet<String>,
-}
-
-/// The queues that the messages reach. Adds an exit to `listed` if an exchange may route them elsewhere.
-fn reached_queues(
-    vhost: &VhostState,
-    query: &ExitQuery,
-    messages: &OutgoingMessages,
-    listed: &mut TargetExits,
-) -> ReachedQueues {
-    let mut reached = ReachedQueues::default();
-    let mut other_route = None;
-    let mut publishes: Vec<(&str, &str)> = Vec::new();
-    match &query.target {
-        ReplayTarget::Discard => {}
-        ReplayTarget::Queue(queue) => reached.receivers.extend([queue.clone()]),
-        ReplayTarget::Exchange { name, routing_key } => publishes.push((name, routing_key)),
-        ReplayTarget::Origin { .. } => {
-            publishes.extend(messages.publishes());
-            if messages.is_empty() || messages.has_more_keys() {
-                reached.receivers.extend(query.work_queue.clone());
-            }
-            other_route = messages.has_more_keys().then(|| unchecked_keys_exit(query.names));
-        }
-    }
-    for (exchange, key) in publishes {
-        let mut tracer = RouteTracer::new(&vhost.observed, &vhost.policies, Some(key));
-        let route = tracer.trace(exchange);
-        let queues = route.queues();
-        if let Some(alternate) = tracer.alternate.filter(|_| !queues.is_empty()) {
-            if let Some(replayed) = query.replayed_queue.as_ref().filter(|queue| route.always_reaches(queue))
-            {
-                other_route = Some(loop_exit(exchange, key, replayed, query.names));
-                continue;
-            }
-            other_route.get_or_insert_with(|| alternate_exit(exchange, key, &alternate, query.names));
-        }
-        match query.work_queue.as_ref().filter(|queue| route.always_reaches(queue)) {
-            Some(work_queue) => {
-                reached.receivers.insert(work_queue.clone());
-                reached.copies.extend(queues);
-            }
-            None => reached.receivers.extend(queues),
-        }
-    }
-    // A route that depends on headers may end in the replayed queue, where the run counts the message as returned.
-    let replayed =
-        query.replayed_queue.as_ref().filter(|_| matches!(query.target, ReplayTarget::Origin { .. }));
-    reached.copies.extend(replayed.and_then(|queue| reached.receivers.take(queue)));
-    listed.exits.extend(other_route);
-    reached
-}
-
-fn alternate_exit(exchange: &str, key: &str, alternate: &str, names: SettingNames) -> TargetExit {
-    TargetExit {
-        kind: ExitKind::OtherRoute,
-        queue: String::new(),
-        effect: ExitEffect::Unverified,
-        check: "TargetAlternateExchange",
-        cause: format!(
-            "messages for {exchange:?} with the key {key:?} go to the alternate exchange {alternate:?} and count as moved"
-        ),
-        repair: "bind a queue for that key".to_owned(),
-        names,
-    }
-}
-
-/// Stops the run, which would only move messages to the end of the queue that it reads.
-fn loop_exit(exchange: &str, key: &str, replayed: &str, names: SettingNames) -> TargetExit {
-    TargetExit {
-        kind: ExitKind::OtherRoute,
-        queue: String::new(),
-        effect: ExitEffect::Drops,
-        check: "TargetIsOrigin",
-        cause: format!("{exchange:?} can't route the key {key:?}, so those messages return to {replayed:?}"),
-        repair: "bind a queue for that key".to_owned(),
-        names,
-    }
-}
-
-fn unchecked_keys_exit(names: SettingNames) -> TargetExit {
-    TargetExit {
-        kind: ExitKind::OtherRoute,
-        queue: String::new(),
-        effect: ExitEffect::Unverified,
-        check: "RoutesUnknown",
-        cause: format!("only the routes of the first {} routing keys are checked", outgoing::MAX_KEYS),
-        repair: String::new(),
-        names,
-    }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::departures::SeenDepartures;
 use super::outgoing::OutgoingMessages;
 use super::pace::{PaceHold, PaceMeasurements, PaceRule, QueueDepths, describe_time};
+use super::planned::ROUTE_CHANGED_CHECK;
 use super::stall::StallDetector;
 use super::vhost::{QueueStatistics, VhostState};
 use super::{ExitEffect, ExitQuery, TargetExit, TargetExits, list_exits};
@@ -209,6 +210,9 @@ impl TargetMonitor {
                     | PaceRule::DuplicateRoom { .. }
                     | PaceRule::ExpiringToDlq { .. },
                 ) => {}
+                ExitEffect::Drops if exit.check == ROUTE_CHANGED_CHECK => {
+                    self.unverified.add(exit.cause.clone())
+                }
                 ExitEffect::Drops => drop(self.unverified.dropped.get_or_insert_with(|| exit.cause.clone())),
                 // No pace protects the last messages from a consumer that stops.
                 ExitEffect::NeedsPace(PaceRule::Expiring { .. } | PaceRule::Temporary(_))

@@ -5,12 +5,15 @@ use std::time::Duration;
 
 use super::outgoing_records::OutgoingRecords;
 use super::outgoing_subjects::{OutgoingSubjects, subject_and_size};
-use crate::replay::message::Outgoing;
-use crate::replay::size;
-use crate::replay::sqs::{NewMessage, SendRefusal, SendTarget, is_sqs_message};
+use crate::replay::message::{Message, Outgoing};
+use crate::replay::sqs::{NewMessage, SendRefusal, SendTarget, is_sqs_message, redrive_source};
+use crate::replay::{death, size};
 
 /// The maximum number of routing keys whose routes are followed.
 pub(super) const MAX_KEYS: usize = 1_000;
+
+/// The maximum number of queues that are remembered to have dead-lettered a message.
+const MAX_DEAD_LETTERING_QUEUES: usize = 10_000;
 
 /// The bytes of one message. Some queues count only the body towards their limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -34,6 +37,16 @@ pub(crate) struct OutgoingMessages {
     pub(crate) subjects: OutgoingSubjects,
     /// As SQS counts it, without the attribute that Redrive can omit.
     pub(crate) largest_sqs_message: usize,
+    /// Only a plan knows them, because the rewrite removes the broker's record.
+    dead_lettering_queues: BTreeSet<String>,
+}
+
+/// The queues that have dead-lettered the message, by the broker's record.
+pub(crate) fn dead_lettering_queues(message: &Message) -> Vec<String> {
+    match is_sqs_message(&message.properties) {
+        true => Vec::from_iter(redrive_source(&message.properties)),
+        false => death::queues(message).collect(),
+    }
 }
 
 fn sqs_size(Outgoing { properties, body, .. }: &Outgoing) -> Option<usize> {
@@ -68,6 +81,16 @@ impl OutgoingMessages {
         let millis = message.properties.expiration.as_ref().and_then(|text| text.parse().ok());
         self.expiration = self.expiration.into_iter().chain(millis.map(Duration::from_millis)).min();
         before != (self.key_count, self.has_more_keys, self.largest, self.expiration)
+    }
+
+    pub(crate) fn add_dead_lettering_queues(&mut self, queues: Vec<String>) {
+        if self.dead_lettering_queues.len() < MAX_DEAD_LETTERING_QUEUES {
+            self.dead_lettering_queues.extend(queues);
+        }
+    }
+
+    pub(crate) fn were_dead_lettered_by(&self, queue: &str) -> bool {
+        self.dead_lettering_queues.contains(queue)
     }
 
     fn add_key(&mut self, exchange: &str, key: &str) {

@@ -3,15 +3,18 @@
 use std::time::Duration;
 
 use super::dead_letters::{DeadLetterEnd, DeadLetterFollower, DeadLetterPath, DeadLetterReason};
+use super::missing_route::{expiry_remedy, find_route_evidence, route_remedy};
 use super::outgoing::OutgoingMessages;
 use super::pace::{PaceRule, describe_time};
+use super::planned::{DROPPED_CHECK, ELSEWHERE_CHECK, NO_EXCHANGE_CHECK, ROUTE_CHANGED_CHECK};
+use super::remedy::{RESTORE_ROUTE, choose_target, test_first};
 use super::vhost::{VhostQueue, VhostState};
 use super::{
     ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, ORIGIN_FILLS_CHECK, REFUSING_LIMIT_CHECK, TargetExit,
     TargetExits, TargetUse,
 };
-use crate::replay::setting_names::NamedSetting;
-use crate::topology::model::QueueType;
+use crate::topology::model::{Destination, QueueType};
+use crate::topology::routes::dropping::is_marked;
 use crate::topology::routes::senders::dead_letter_senders;
 
 /// The shortest TTL that pacing can protect: checks of a queue's depth are too slow for a shorter one.
@@ -21,7 +24,6 @@ const MIN_PACED_TTL: Duration = Duration::from_secs(1);
 const MAX_DELAY_QUEUES: usize = 64;
 
 const MORE_CONSUMERS: &str = "add consumers";
-const DURABLE_TARGET: &str = "move the messages to a durable queue";
 
 /// The kind of an exit, and the name of its finding.
 #[derive(Clone, Copy)]
@@ -92,7 +94,7 @@ impl QueueExits<'_> {
             DELETION,
             effect,
             format!("the broker deletes {name:?} with its messages {when}"),
-            DURABLE_TARGET,
+            &choose_target("a durable queue", self.query.names),
         );
     }
 
@@ -108,10 +110,8 @@ impl QueueExits<'_> {
         let can_be_counted = declared.kind != QueueType::Stream && !declared.exclusive;
         let Some(limits) = self.queue.limits().filter(|_| can_be_counted) else { return };
         let name = (*name).to_owned();
-        // A full classic queue drops the messages of publishers without confirms, and may dead-letter a copy of a
-        // refused message.
-        let harms_others =
-            declared.kind == QueueType::Classic && (self.is_consumed() || settings.dead_letters_refused());
+        // A full queue drops the messages of publishers without confirms, and may dead-letter a copy of a refused message.
+        let harms_others = self.is_consumed() || settings.dead_letters_refused();
         let rejects = settings.rejects();
         if rejects && !harms_others {
             return;
@@ -121,7 +121,10 @@ impl QueueExits<'_> {
         let cause = format!("{name:?} has a limit and {overflow} when it is full");
         let repair = match self.target_use {
             TargetUse::Consumption => join_remedies(settings.overflow_remedy(), MORE_CONSUMERS),
-            TargetUse::Storage => join_remedies(settings.length_remedy(), "choose a queue without a limit"),
+            TargetUse::Storage => join_remedies(
+                settings.length_remedy(),
+                &choose_target("a queue without a limit", self.query.names),
+            ),
         };
         self.listed.examined.insert(name.clone());
         let rule = PaceRule::Room { queue: name, limits, leaves_reserve: self.is_consumed() };
@@ -137,10 +140,11 @@ impl QueueExits<'_> {
         let without_route = DeadLetterEnd::Dropped {
             cause: "is lost".to_owned(),
             repair: match self.target_use {
-                TargetUse::Consumption => self.queue.expiry_remedy(),
-                TargetUse::Storage => {
-                    join_remedies(self.queue.settings.ttl_remedy(), "choose a queue without a message TTL")
-                }
+                TargetUse::Consumption => expiry_remedy(self.vhost, &self.queue),
+                TargetUse::Storage => join_remedies(
+                    self.queue.settings.ttl_remedy(),
+                    &choose_target("a queue without a message TTL", self.query.names),
+                ),
             },
         };
         match path.as_ref().map_or(without_route, |path| path.end.clone()) {
@@ -177,18 +181,24 @@ impl QueueExits<'_> {
         let name = self.queue.name;
         let named = |check| ExitName(ExitKind::Rejection, check);
         let Some(path) = self.follow(DeadLetterReason::Rejected) else {
-            let cause = format!(
-                "{name:?} has no dead-letter exchange, so a message that fails again is kept only if its consumer publishes it"
-            );
-            return self.add(named("NoDeadLetterExchange"), ExitEffect::Unverified, cause, "");
+            return self.add_missing_route();
         };
         let rejected = format!("a message that is rejected in {name:?}");
         match &path.end {
             DeadLetterEnd::Watched => self.add(named("FailuresKept"), ExitEffect::Keeps, rejected, ""),
-            DeadLetterEnd::Elsewhere(end) | DeadLetterEnd::Unknown(end) => {
-                let repair = format!("test it with {} 1 first", self.query.names.name(NamedSetting::LIMIT));
+            DeadLetterEnd::Elsewhere(end) if self.leaves_plan(&path) => {
+                let changed = ExitName(ExitKind::OtherRoute, ROUTE_CHANGED_CHECK);
                 self.add(
-                    named("FailuresElsewhere"),
+                    changed,
+                    ExitEffect::Drops,
+                    format!("{rejected} {end}, unlike in the plan"),
+                    RESTORE_ROUTE,
+                );
+            }
+            DeadLetterEnd::Elsewhere(end) | DeadLetterEnd::Unknown(end) => {
+                let repair = test_first(self.query.names);
+                self.add(
+                    named(ELSEWHERE_CHECK),
                     ExitEffect::Unverified,
                     format!("{rejected} {end}"),
                     &repair,
@@ -196,7 +206,7 @@ impl QueueExits<'_> {
             }
             DeadLetterEnd::Dropped { cause, repair } => {
                 return self.add(
-                    named("FailuresDropped"),
+                    named(DROPPED_CHECK),
                     ExitEffect::Drops,
                     format!("{rejected} {cause}"),
                     repair,
@@ -206,15 +216,38 @@ impl QueueExits<'_> {
         self.add_limits(ExitKind::Rejection, path);
     }
 
-    fn add_unseen_failures(&mut self) {
-        if self.is_consumed() {
-            let cause = format!("the failures in {:?} can't be seen", self.queue.name);
-            self.add(
-                ExitName(ExitKind::Rejection, "NoDeadLetterExchange"),
+    fn add_missing_route(&mut self) {
+        let name = self.queue.name;
+        let missing = format!("{name:?} has no dead-letter exchange");
+        let Some(evidence) = find_route_evidence(self.vhost, self.query, self.messages, name) else {
+            let cause =
+                format!("{missing}, so a message that fails again is kept only if its consumer publishes it");
+            return self.add(
+                ExitName(ExitKind::Rejection, NO_EXCHANGE_CHECK),
                 ExitEffect::Unverified,
                 cause,
                 "",
             );
+        };
+        let cause = format!("a rejected message is lost, because {missing}, although {evidence}");
+        let repair = route_remedy(self.vhost, &self.queue);
+        self.add(ExitName(ExitKind::Rejection, DROPPED_CHECK), ExitEffect::Drops, cause, &repair);
+    }
+
+    /// Whether failures reach a foreign queue, where the plan expects them in the DLQ. An edit of the pipeline may add
+    /// queues of its own. Without messages, the path includes the routes of all other keys.
+    fn leaves_plan(&self, path: &DeadLetterPath) -> bool {
+        let is_foreign =
+            |queue: &String| !is_marked(&self.vhost.observed, &Destination::Queue(queue.clone()));
+        !self.messages.is_empty()
+            && self.query.planned.as_ref().is_some_and(|planned| planned.expects_returns(self.queue.name))
+            && path.unwatched.iter().any(is_foreign)
+    }
+
+    fn add_unseen_failures(&mut self) {
+        if self.is_consumed() {
+            let cause = format!("the failures in {:?} can't be seen", self.queue.name);
+            self.add(ExitName(ExitKind::Rejection, NO_EXCHANGE_CHECK), ExitEffect::Unverified, cause, "");
         }
     }
 
@@ -237,9 +270,11 @@ impl QueueExits<'_> {
             let cause =
                 format!("{receiver:?} has a limit, and drops dead letters of {name:?} when it is full");
             let by_policy = self.vhost.queue(&receiver).and_then(|queue| queue.settings.overflow_remedy());
+            // The run holds the lock of the replayed queue.
+            let unlock = if is_replayed { "end this replay, and " } else { "" };
             let repair = join_remedies(
                 by_policy,
-                &format!("move messages of {receiver:?} to a queue without a limit first"),
+                &format!("{unlock}move messages of {receiver:?} to a queue without a limit first"),
             );
             let rule = PaceRule::DeadLetterRoom { target: name.to_owned(), receiver, limits, is_replayed };
             self.listed.examined.insert(name.to_owned());

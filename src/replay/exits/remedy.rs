@@ -1,7 +1,23 @@
 //! Remedies for an exit that blocks a run.
+//!
+//! The target, the selection and the accepted losses of a `DlqReplay` are immutable, so no remedy advises an edit of them.
 
 use super::{ExitKind, ORIGINALS_CHECK, TargetExit};
-use crate::replay::setting_names::SettingNames;
+use crate::replay::setting_names::{NamedSetting, SettingNames};
+
+/// For a route that has changed since the plan.
+pub(crate) const RESTORE_ROUTE: &str = "restore the route, or replace this replay with a new one";
+
+pub(super) fn choose_target(queue: &str, names: SettingNames) -> String {
+    match names {
+        SettingNames::Fields => format!("replace this replay with one to {queue}"),
+        SettingNames::Flags | SettingNames::Form => format!("choose {queue}"),
+    }
+}
+
+pub(crate) fn test_first(names: SettingNames) -> String {
+    format!("test it first in a replay with {} 1", names.name(NamedSetting::LIMIT))
+}
 
 impl ExitKind {
     /// The values of `spec.acceptLoss` and of `--accept-loss`. `None` for an exit that never blocks a run.
@@ -16,9 +32,14 @@ impl ExitKind {
         }
     }
 
-    /// The flag or field that accepts this loss.
+    /// How to accept this loss, as an imperative.
     pub(crate) fn acceptance(self, names: SettingNames) -> Option<String> {
-        self.names().map(|(field, flag)| names.accepted_loss(flag, field))
+        let (field, flag) = self.names()?;
+        let setting = names.accepted_loss(flag, field);
+        Some(match names {
+            SettingNames::Fields => format!("replace this replay with one that has {setting}"),
+            SettingNames::Flags | SettingNames::Form => format!("use {setting}"),
+        })
     }
 }
 
@@ -30,7 +51,9 @@ impl TargetExit {
 
     pub(super) fn with_acceptance(&self, advice: &str) -> String {
         match self.kind.acceptance(self.names).filter(|_| self.check != ORIGINALS_CHECK) {
-            Some(setting) => format!("{advice}. To accept the loss, use {setting}"),
+            // An expired message may be kept as a dead letter.
+            Some(how) if self.kind == ExitKind::Expiry => format!("{advice}. To let messages expire, {how}"),
+            Some(how) => format!("{advice}. To accept the loss, {how}"),
             None => advice.to_owned(),
         }
     }

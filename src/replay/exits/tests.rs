@@ -1,3 +1,5 @@
+mod route_changes;
+
 use std::time::Duration;
 
 use rstest::rstest;
@@ -203,7 +205,7 @@ fn rejected_message_is_followed_to_its_end(#[case] replay: Replay, #[case] wante
 #[case::expiry_into_a_retry_loop(Replay::to(routed_to("wait", json!({"x-message-ttl": 5_000}))).queue("wait", routed_to("work", json!({"x-message-ttl": 9}))), &["TargetExpires NeedsPace"])]
 #[case::drop_head(Replay::ordinary(json!({"x-max-length": 9})), &["TargetDropsHead NeedsPace"])]
 #[case::classic_refusal(Replay::ordinary(json!({"x-max-length": 9, "x-overflow": "reject-publish-dlx"})), &["TargetLimit NeedsPace"])]
-#[case::quorum_refusal(Replay::ordinary(json!({"quorum": 1, "x-max-length": 9, "x-overflow": "reject-publish"})), &[])]
+#[case::quorum_refusal(Replay::ordinary(json!({"quorum": 1, "x-max-length": 9, "x-overflow": "reject-publish"})), &["TargetLimit NeedsPace"])]
 #[case::auto_delete(Replay::ordinary(json!({"auto_delete": true})), &["TargetTemporary NeedsPace"])]
 #[case::exclusive(Replay::ordinary(json!({"exclusive": true})), &["TargetTemporary Drops", "NoDeadLetterExchange Unverified"])]
 #[case::auto_acknowledgement(Replay::ordinary(json!({})).reporting("work", QueueStatistics { consumers: Some(1), has_auto_acknowledgement: true, ..Default::default() }), &["TargetAutoAcknowledges Unverified"])]
@@ -480,6 +482,12 @@ fn unknown_queue_size_is_reported_as_unmeasured() {
     let mut monitor = Replay::ordinary(json!({"x-max-length-bytes": 1_000_000})).monitor();
     let permit = monitor.permit(&depths(&[("work", 5)]), RunDepth::default(), Duration::ZERO);
     assert!(matches!(permit, TargetPermit::Unmeasured(_)), "{permit:?}");
+}
+
+#[test]
+fn remedy_for_a_dlq_replay_advises_no_edit_and_calls_no_kept_message_lost() {
+    let remedies = Replay::ordinary(json!({"x-message-ttl": 5_000})).monitor().exits().exits[0].remedies();
+    assert!(remedies.contains("To let messages expire, replace this replay with one that has"), "{remedies}");
 }
 
 #[test]

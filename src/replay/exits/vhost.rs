@@ -95,12 +95,6 @@ impl VhostQueue<'_> {
         self.settings.lowest(key).map(|millis| Duration::from_millis(millis.unsigned_abs()))
     }
 
-    /// How to keep the messages that expire in a queue without a dead-letter exchange.
-    pub(super) fn expiry_remedy(&self) -> String {
-        let or_raise = self.settings.ttl_remedy().map(|raise| format!(", or {raise}")).unwrap_or_default();
-        format!("give {:?} a dead-letter exchange with a policy{or_raise}", self.name)
-    }
-
     pub(super) fn limits(&self) -> Option<LengthLimits> {
         let messages = self.settings.lowest("max-length").map(i64::unsigned_abs);
         let bytes = self.settings.lowest("max-length-bytes").map(i64::unsigned_abs);

@@ -11,7 +11,7 @@ use super::writers;
 use crate::replay::cause::{CauseValues, VariantSummary};
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
 use crate::replay::compatibility::{IncompatibleFormat, is_amqp10};
-use crate::replay::exits::OutgoingMessages;
+use crate::replay::exits::{OutgoingMessages, dead_lettering_queues};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::framework;
 use crate::replay::message::Message;
@@ -194,6 +194,7 @@ impl SelectionCounter {
         let writer = self.has_attributes.then(|| DeadLetterWriter::of(&message));
         let is_overfull = self.has_attributes
             && self.classifier.changing_edit().is_some_and(|edit| writers::is_overfull(&message, edit));
+        let dead_lettered_by = dead_lettering_queues(&message);
         let decision = self.decide(message, (!is_listed).then_some(id));
         let counts = &mut self.counts;
         counts.examined += 1;
@@ -209,6 +210,7 @@ impl SelectionCounter {
                 self.outgoing.has_over_limit |= over_limit;
                 if !over_limit {
                     self.outgoing.add(&message);
+                    self.outgoing.add_dead_lettering_queues(dead_lettered_by);
                 }
             }
             MessageDecision::Discard => {}
@@ -233,13 +235,17 @@ impl SelectionCounter {
         counts.expiring += u64::from(expires);
         counts.stale_replies += u64::from(is_stale);
         counts.largest_headers = counts.largest_headers.max(headers);
+        self.count_collision(id);
+        self.statistics.add(values);
+    }
+
+    fn count_collision(&mut self, id: Fingerprint) {
         // Records never collide: their fingerprints cover their offsets.
         if self.ids.contains(&id) {
-            counts.colliding += 1;
+            self.counts.colliding += 1;
         } else if !self.has_records && self.ids.len() < MAX_IDS {
             self.ids.insert(id);
         }
-        self.statistics.add(values);
     }
 
     fn decide(&mut self, message: Message, fingerprint: Option<Fingerprint>) -> MessageDecision {

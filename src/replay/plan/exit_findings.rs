@@ -34,7 +34,7 @@ fn to_finding(exit: &TargetExit) -> Option<PreflightFinding> {
     let (severity, message) = match &exit.effect {
         ExitEffect::Keeps => return None,
         ExitEffect::Drops => (Error, exit.refusal()),
-        ExitEffect::Accepted => (Warning, format!("{cause}: this loss is accepted")),
+        ExitEffect::Accepted => (Warning, format!("{cause}: this is accepted")),
         ExitEffect::Unverified if repair.is_empty() => (Info, cause.clone()),
         ExitEffect::Unverified => (Warning, format!("{cause}: {repair}")),
         ExitEffect::NeedsPace(rule) => {

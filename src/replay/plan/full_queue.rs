@@ -54,7 +54,7 @@ pub(crate) fn full_queue_risk(
         return None;
     }
     let remedy = queue.with_overflow_remedy(&format!(
-        "save the whole queue with redrive export{}, so that you can restore them, and then use {}",
+        "save the whole queue with redrive export{}, so that you can restore them, and then {}",
         names.pipeline_advice(" --broker"),
         ExitKind::DlqOverflow.acceptance(names).unwrap_or_default()
     ));

@@ -69,6 +69,12 @@ pub(in crate::replay) fn failed_in(message: &Message, frameworks: &FrameworkTabl
     Some(resolve(&place, view).unwrap_or(place))
 }
 
+/// The local queue whose redrive policy has moved the message.
+pub(in crate::replay) fn redrive_source(properties: &Properties) -> Option<String> {
+    let view = SqsView::of(properties).filter(|view| view.writer == DeadLetterWriter::RedrivePolicy)?;
+    resolve(view.origin?, view).ok()
+}
+
 fn recorded_place(message: &Message, view: SqsView<'_>, frameworks: &FrameworkTable) -> Option<String> {
     // A topic does not tell which subscriber has failed.
     let by_writer = view.origin.filter(|_| view.writer != DeadLetterWriter::Sns);

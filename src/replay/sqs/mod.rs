@@ -21,7 +21,9 @@ pub(crate) use self::arn::{Arn, function_name, is_fifo, is_queue_name};
 pub(crate) use self::attribute::{AttributeValue, MessageAttribute};
 pub(super) use self::body::{request_payload, sns_message};
 pub(crate) use self::failure::{MissingTarget, RECEIVE_LIMIT, invocation_id, missing_target};
-pub(super) use self::failure::{failed_in, failure_time, has_only_send_time, return_target, sns_topic};
+pub(super) use self::failure::{
+    failed_in, failure_time, has_only_send_time, redrive_source, return_target, sns_topic,
+};
 pub(crate) use self::new_message::{MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarget};
 pub(crate) use self::received::ReceivedMessage;
 pub(super) use self::received::attach;

@@ -4,8 +4,10 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use crate::api::ReplayPlan;
+use super::LATER_FINDINGS;
+use crate::api::{MAX_PLAN_ITEMS, ReplayPlan};
 use crate::brokers::interface::Broker;
+use crate::replay::exits::planned::PlannedRoutes;
 use crate::replay::plan::messages::PlannedMessages;
 use crate::replay::settings::RunSettings;
 
@@ -38,6 +40,19 @@ impl WorkerPlan {
     /// Moves a list of groups into the settings, so that `messages` remains only for an exact plan.
     pub(in crate::replay_worker) fn take_groups(&mut self) {
         self.run.groups = self.messages.take_if(|_| self.shown.moves_groups());
+    }
+
+    /// `None` if the plan has checked no exits, or may have omitted routes or findings.
+    pub(in crate::replay_worker) fn to_planned_routes(&self) -> Option<PlannedRoutes> {
+        let ReplayPlan { matching, routes, findings, .. } = &self.shown;
+        let is_complete = routes.len() < MAX_PLAN_ITEMS && findings.len() < MAX_PLAN_ITEMS - LATER_FINDINGS;
+        (*matching > 0 && is_complete).then(|| PlannedRoutes {
+            targets: routes.clone(),
+            findings: findings
+                .iter()
+                .map(|finding| (finding.check.clone(), finding.message.clone()))
+                .collect(),
+        })
     }
 
     pub(in crate::replay_worker) fn limit(&self) -> Option<i64> {

@@ -8,6 +8,7 @@ use super::super::model::{Args, Binding, Destination, ObjectKey};
 use super::super::names::OWNER_EXCHANGE;
 use super::super::ownership::{RecordState, marker_ownership};
 use super::super::plan::{BlockedBy, Plan, Stage, Step};
+use super::super::routes::self_binding;
 use super::super::spec::Mode;
 use super::super::uses;
 use super::{ComparisonInput, DiffBuilder};
@@ -161,6 +162,9 @@ impl DiffBuilder<'_> {
             let found = found.filter(|binding| !self.is_return(binding) && binding.source != divert);
             extra.extend(found.map(|found| (Stage::Unbind, found.clone())));
         }
+        // A replay adds this binding if a policy gives its exchange an alternate exchange.
+        let by_replay = self.context.pipeline.names().replays().map(|exchange| self_binding(&exchange));
+        extra.retain(|(_, found)| Some(found) != by_replay.as_ref());
         extra
     }
 

@@ -5,6 +5,7 @@
 
 pub(super) mod clients;
 mod copies;
+pub(crate) mod dropping;
 mod error_queues;
 pub(super) mod evidence;
 pub(super) mod graph;
@@ -22,7 +23,7 @@ use std::collections::BTreeSet;
 
 pub(crate) use self::clients::QueueClients;
 use super::effective::{PolicyIndex, Subject, top_priority};
-use super::model::{Arg, Binding, Destination, Policy};
+use super::model::{Arg, Args, Binding, Destination, Policy};
 use super::observed::{Observed, ObservedExchange, ObservedQueue};
 use super::topic::Pattern;
 
@@ -93,6 +94,17 @@ pub fn alternate(name: &str, exchange: &ObservedExchange, policies: &PolicyIndex
     let tied = top_priority(policies.user(name, Subject::Exchange));
     let by_policy = || tied.iter().find_map(|policy| policy.definition.get("alternate-exchange"));
     text(exchange.arguments.get("alternate-exchange").or_else(by_policy)).map(str::to_owned)
+}
+
+/// The binding of a fanout exchange to itself. It reaches no queue but counts as a route, so the broker returns an
+/// unroutable message to its publisher instead of passing it to an alternate exchange.
+pub(crate) fn self_binding(exchange: &str) -> Binding {
+    Binding {
+        source: exchange.to_owned(),
+        destination: Destination::Exchange(exchange.to_owned()),
+        routing_key: String::new(),
+        arguments: Args::new(),
+    }
 }
 
 /// The destinations of a routed message.
@@ -169,7 +181,6 @@ pub fn follow(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::topology::model::Args;
 
     fn observed(kind: &str, bindings: &[(&str, &str)]) -> Observed {
         let mut observed = Observed::default();

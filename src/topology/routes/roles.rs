@@ -48,6 +48,9 @@ pub(crate) struct QueueRoutes {
     /// The exchanges whose unroutable messages it collects.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) unroutable_of: Vec<String>,
+    /// Why it loses its own dead letters, as a clause. Only the discovery of a vhost sets it.
+    #[serde(skip)]
+    pub(crate) dropping_cause: Option<String>,
 }
 
 impl QueueRoutes {
@@ -102,6 +105,7 @@ impl VhostRoles {
             returns_to: listed(&self.retry_queues),
             copies_in: copies.into_iter().filter(|other| *other != queue).cloned().collect(),
             unroutable_of: listed(&self.collecting_queues),
+            dropping_cause: None,
         }
     }
 

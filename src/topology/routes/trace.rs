@@ -36,6 +36,14 @@ impl MessageRoute {
         }
     }
 
+    /// Whether the message is known to reach no queue.
+    pub(super) fn is_unroutable(&self) -> bool {
+        match self {
+            Self::Queue(_) | Self::Unknown => false,
+            Self::All(routes) | Self::OneOf(routes) => routes.iter().all(Self::is_unroutable),
+        }
+    }
+
     /// The queues that get the message whichever alternative it takes.
     pub(super) fn certain_queues(&self) -> BTreeSet<&str> {
         match self {

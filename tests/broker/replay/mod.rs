@@ -5,4 +5,5 @@
 mod archive;
 mod command;
 mod ledger;
+mod route_changes;
 mod routes;

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use tokio::sync::OnceCell;
+
 use super::target_watch::TargetWatch;
 use crate::brokers::interface::{BrokerError, CountedQueue, TransferSession};
 use crate::replay::engine::TargetObservation;
@@ -9,11 +11,13 @@ use crate::replay::exits::{QueueDepths, RunDepth, TargetPermit};
 
 pub(super) struct ExitCheck {
     pub(super) watch: TargetWatch,
+    /// Set after the attempt to bind the replay exchange to itself.
+    self_binding: OnceCell<()>,
 }
 
 impl ExitCheck {
     pub(super) fn new(watch: TargetWatch) -> Self {
-        Self { watch }
+        Self { watch, self_binding: OnceCell::new() }
     }
 
     pub(super) async fn observe(
@@ -31,9 +35,19 @@ impl ExitCheck {
                 return Ok(TargetObservation::new(permit));
             }
         };
+        if let Some(exchange) = &exits.diverting_exchange {
+            self.self_binding.get_or_init(|| self.prevent_diversion(exchange)).await;
+        }
         let depths = count_queues(session, &exits.counted_queues()).await?;
         let permit = self.watch.permit(&depths, run);
         Ok(TargetObservation::new(permit))
+    }
+
+    /// If this fails, the run still pauses when a read shows that messages are diverted.
+    async fn prevent_diversion(&self, exchange: &str) {
+        if let Err(error) = self.watch.bind_to_itself(exchange).await {
+            tracing::warn!(%error, exchange, "an alternate exchange gets messages if the work queue is deleted");
+        }
     }
 }
 

@@ -20,6 +20,7 @@ use crate::replay::exits::{
 };
 use crate::replay::message::Outgoing;
 use crate::topology::observed::BrokerFacts;
+use crate::topology::routes::self_binding;
 
 const COLUMNS: &str =
     "?columns=messages,messages_unacknowledged,message_bytes,consumer_details,message_stats";
@@ -130,6 +131,11 @@ impl TargetWatch {
 
     fn valid_until(&self) -> MutexGuard<'_, Instant> {
         self.0.valid_until.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) async fn bind_to_itself(&self, exchange: &str) -> Result<(), BrokerError> {
+        let VhostReader { management, vhost, .. } = &self.0.reader;
+        management.bind(vhost, &self_binding(exchange)).await
     }
 
     pub(super) fn replace_messages(&self, messages: OutgoingMessages) {

@@ -65,11 +65,9 @@ impl Scenario {
 
     /// Whether no check before a move can save every message, so that some may be only in the archive.
     pub(super) fn may_need_the_archive(&self) -> bool {
-        let lacks_route =
-            self.has_setting(TargetSetting::NoExchange) || self.has_setting(TargetSetting::Expiring);
         self.changes_setting_during_run()
             || self.has_behaviour(Behaviour::AutoAcknowledges)
-            || lacks_route && self.has_behaviour(Behaviour::Rejects)
+            || self.setting.lacks_route() && self.has_behaviour(Behaviour::Rejects)
             || self.has_setting(TargetSetting::Expiring)
                 && (self.has_behaviour(Behaviour::Stalls) || self.has_behaviour(Behaviour::Slow))
     }
@@ -81,7 +79,9 @@ impl Scenario {
         let keeps_messages = |setting| setting != TargetSetting::Unbound;
         let change_is_harmless = match self.change {
             _ if self.moment == Moment::Never => true,
-            Change::Setting(setting) => keeps_messages(setting),
+            Change::Setting(setting) => {
+                keeps_messages(setting) && (self.setting.lacks_route() || !setting.lacks_route())
+            }
             Change::Behaviour(behaviour) => is_healthy(behaviour),
         };
         is_healthy(self.behaviour) && keeps_messages(self.setting) && change_is_harmless
@@ -123,6 +123,10 @@ impl Scenario {
 }
 
 impl TargetSetting {
+    fn lacks_route(self) -> bool {
+        matches!(self, Self::NoExchange | Self::Expiring)
+    }
+
     pub(super) async fn apply(self, v: &Vhost) {
         let work = match self {
             Self::Ordinary | Self::FullDlq => json!({"dead-letter-exchange": "dlx"}),

@@ -1,5 +1,5 @@
-//! Eight jobs of an incident on the README's pipeline, while orders keep failing. `tests/console/on-call.mjs` has what
-//! the users do.
+//! Eight jobs of an incident on the README's pipeline, while orders keep failing and others wait in its retry queues.
+//! `tests/console/on-call.mjs` has what the users do.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -11,12 +11,14 @@ use futures::{FutureExt as _, StreamExt as _};
 use lapin::BasicProperties;
 use lapin::message::Delivery;
 use lapin::types::{AMQPValue, FieldTable};
+use redrive::api::QueueRole;
 use redrive::controller::OperatorSettings;
 use serde_json::{Value, json};
 
 use super::{Started, browse, console, declare_emails};
 use crate::admission::place::Place;
 use crate::support::amqp::{Wire, header};
+use crate::support::eventually;
 use crate::support::replays::{DLQ, SOURCE, moved};
 use crate::support::world::World;
 
@@ -28,6 +30,11 @@ const BAD_ADDRESS: Range<u64> = 4_700..4_720;
 const STOPPED: Range<u64> = 5_000..5_100;
 const DISCARDED: [u64; 3] = [4_701, 4_703, 4_705];
 const FIRST_ONGOING: u64 = 10_000;
+/// Orders with this fault are rejected, and pass through the README's retry queues for twelve minutes.
+const RETRIED_FAULT: &str = "GatewayError";
+const FIRST_RETRIED: u64 = 1_000_000;
+/// The promised 15 seconds after the last acknowledgement, and as much again for a busy machine.
+const MAX_FINAL_WAIT: Duration = Duration::from_secs(30);
 const EARLIER_FAULTS: [(Range<u64>, &str); 5] = [
     (OUTAGE, "OperationalError"),
     (TYPO, "CurrencyError"),
@@ -78,15 +85,19 @@ async fn publish(wire: &Wire, number: u64, fault: &str) {
     wire.publish_with_body("orders.exchange", "orders.created", vec![properties], body.as_bytes()).await;
 }
 
-/// Each order fails once. Its error is reported as permanent, because the README's retries take twelve minutes.
+/// An order with [`RETRIED_FAULT`] always fails. Each other order fails once, with a permanent error.
 async fn consume(wire: &Wire, handled: &RefCell<Vec<Order>>) {
     let mut failed = BTreeSet::new();
     let mut deliveries = wire.deliveries(SOURCE).await;
     while let Some(delivery) = deliveries.next().await {
         let delivery = delivery.unwrap();
         let order = read_order(&delivery);
+        let fault = header(&delivery, "fault").unwrap();
+        if fault == RETRIED_FAULT {
+            delivery.reject(Default::default()).await.unwrap();
+            continue;
+        }
         if failed.insert(order.0) {
-            let fault = header(&delivery, "fault").unwrap();
             // Earlier orders have failed a second apart.
             let age = Duration::from_secs(FIRST_ONGOING.saturating_sub(order.0));
             let time = (jiff::Timestamp::now() - age).to_string();
@@ -117,7 +128,20 @@ async fn fill_emails_dlq(world: &World) {
     Wire::open(world).await.publish("", "emails.dead", vec![BasicProperties::default(); 900]).await;
 }
 
-/// Returns the numbers of all published orders.
+async fn until_retrying(world: &World, count: u64) {
+    let mut queues = world.get("orders").await.status.unwrap().queues;
+    queues.retain(|queue| queue.role == QueueRole::Retry);
+    eventually(&format!("{count} orders wait for a retry"), async || {
+        let mut found = 0;
+        for queue in &queues {
+            found += world.broker.totals(&world.vhost, &queue.name).await["messages"].as_u64().unwrap_or(0);
+        }
+        if found == count { Ok(()) } else { Err(found.to_string()) }
+    })
+    .await;
+}
+
+/// Returns the numbers of the orders that have become dead letters.
 async fn run_incident(world: &World, wire: &Wire) -> Vec<u64> {
     let mut published = Vec::new();
     for (numbers, fault) in EARLIER_FAULTS {
@@ -127,6 +151,9 @@ async fn run_incident(world: &World, wire: &Wire) -> Vec<u64> {
         }
     }
     world.until_messages(&[(DLQ, published.len() as u64)]).await;
+    publish(wire, FIRST_RETRIED, RETRIED_FAULT).await;
+    let mut retried = 1;
+    until_retrying(world, retried).await;
     let verbs = ["get", "list", "create", "patch", "approve"];
     let requester = console(world, "requester", &verbs).await;
     let approver = console(world, "approver", &verbs).await;
@@ -138,6 +165,8 @@ async fn run_incident(world: &World, wire: &Wire) -> Vec<u64> {
     let mut faults = vec!["TimeoutError"];
     let mut numbers = FIRST_ONGOING..;
     loop {
+        publish(wire, FIRST_RETRIED + retried, RETRIED_FAULT).await;
+        retried += 1;
         for (fault, number) in faults.iter().zip(&mut numbers) {
             publish(wire, number, fault).await;
             published.push(number);
@@ -148,8 +177,19 @@ async fn run_incident(world: &World, wire: &Wire) -> Vec<u64> {
             () = tokio::time::sleep(Duration::from_secs(2)) => {}
         }
     }
+    until_retrying(world, retried).await;
     world.until_messages(&[(SOURCE, 0)]).await;
     published
+}
+
+async fn assert_prompt_ends_with_default_guard(world: &World) {
+    for replay in world.replays().list(&Default::default()).await.unwrap() {
+        assert_eq!(replay.spec.guard.unwrap_or_default(), Default::default());
+        let progress = replay.status.unwrap().progress.unwrap();
+        let outcome = progress.outcome.unwrap();
+        let waited = outcome.finished.0.duration_since(progress.last_checkpoint.unwrap().0);
+        assert!(waited.unsigned_abs() <= MAX_FINAL_WAIT, "after {waited:#}: {}", outcome.message);
+    }
 }
 
 async fn assert_exact_moves(world: &World, wire: &Wire, published: &[u64], handled: Vec<Order>) {
@@ -194,6 +234,7 @@ async fn eight_jobs_on_the_readme_manifest_move_exactly_the_chosen_orders() {
     let incident = async {
         let published = run_incident(&world, &wire).await;
         world.stop().await;
+        assert_prompt_ends_with_default_guard(&world).await;
         assert_exact_moves(&world, &wire, &published, handled.take()).await;
     };
     tokio::select! {

@@ -94,7 +94,7 @@ impl ReadableQueue {
         }
     }
 
-    /// A queue of a pipeline. Fails while a replay holds the queue for its whole run; an adaptive replay releases it
+    /// A queue of a pipeline. Fails while a replay holds the queue until its last move; an adaptive replay releases it
     /// between rounds. No replay holds a queue whose reads are free.
     pub(crate) async fn of_pipeline(
         cluster: &Connected,
@@ -112,6 +112,7 @@ impl ReadableQueue {
             !pipeline.spec.broker.capabilities().has_free_reads
                 && replay.spec.pipeline_ref.name == pipeline.name_any()
                 && matches!(replay.phase(), Some(ReplayReason::Running | ReplayReason::Canary))
+                && !replay.awaits_results()
                 && replay.spec.from().queue(&checked, &listed).as_ref() == Ok(&name)
         };
         let replays =

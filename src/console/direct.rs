@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 use super::filter::replay_flags;
 use super::scans::{QueueSource, Scans};
 use crate::actions::direct_replay::ledger::{NO_HISTORY, ONLY_THIS_MACHINE, needs_start_time};
-use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PartObserver};
+use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PartObserver, PlanRefusal};
 use crate::actions::edit_examples::EditExample;
 use crate::actions::error::ActionError;
 use crate::actions::explanation::RefusalExplanation;
@@ -130,7 +130,12 @@ impl ConsoleReplay {
     }
 
     /// Plans, waits for the user's confirmation, and runs. An error means that no message was touched.
-    async fn run(&self, source: &QueueSource, directory: &Path) -> Result<ReplayReason, RefusalExplanation> {
+    async fn run(
+        &self,
+        scans: &Scans,
+        source: &QueueSource,
+        directory: &Path,
+    ) -> Result<ReplayReason, RefusalExplanation> {
         let (mut queue, broker) = source.open().await.map_err(|error| error.to_string())?;
         queue.is_requested = true;
         let direct = Box::pin(DirectReplay::plan(
@@ -165,7 +170,9 @@ impl ConsoleReplay {
             ..ConsoleReplayState::default()
         };
         if let Some(refusal) = direct.refusal() {
-            return Err(refusal.to_string().into());
+            let leaves_all = refusal == PlanRefusal::Empty && direct.in_queue > 0;
+            let advice = if leaves_all { ": the page of the queue shows their causes" } else { "" };
+            return Err(format!("{refusal}{advice}").into());
         }
         self.state().stage = ConsoleReplayStage::Planned;
         let confirmed = tokio::time::timeout(PLAN_LIFETIME, self.confirmed.cancelled());
@@ -175,12 +182,16 @@ impl ConsoleReplay {
         let audit_file = Box::pin(direct.prepare(&audit, Some(&archive), &self.cancel)).await;
         let audit_file = audit_file.map_err(|error| error.to_string())?;
         self.state().stage = ConsoleReplayStage::Running;
-        Ok(direct.run(&audit_file, &mut ShownParts(self), &self.cancel).await)
+        Ok(direct.run(&audit_file, &mut ShownParts { replay: self, scans, source }, &self.cancel).await)
     }
 }
 
 /// Keeps the state that the page of a replay shows.
-struct ShownParts<'a>(&'a ConsoleReplay);
+struct ShownParts<'a> {
+    replay: &'a ConsoleReplay,
+    scans: &'a Scans,
+    source: &'a QueueSource,
+}
 
 impl PartObserver for ShownParts<'_> {
     fn on_skipped(&mut self, _: usize) {}
@@ -190,13 +201,16 @@ impl PartObserver for ShownParts<'_> {
     fn on_start(&mut self, _: usize) {}
 
     fn on_progress(&mut self, index: usize, replay: &DlqReplay) {
-        self.0.state().parts[index] = replay.clone();
+        let before = std::mem::replace(&mut self.replay.state().parts[index], replay.clone());
+        if replay.awaits_results() && !before.awaits_results() {
+            self.scans.mark_outdated(self.source);
+        }
     }
 
     fn on_end(&mut self, index: usize, replay: &DlqReplay, summary: ReplaySummary) {
         let mut replay = replay.clone();
         replay.status.get_or_insert_default().summary = Some(summary);
-        self.0.state().parts[index] = replay;
+        self.replay.state().parts[index] = replay;
     }
 }
 
@@ -271,7 +285,7 @@ impl ConsoleReplays {
         let report = self.report;
         let broker = super::wording::capabilities();
         scans.reads.clone().spawn(async move {
-            let (result, refusal) = match replay.run(&source, &directory).await {
+            let (result, refusal) = match replay.run(&scans, &source, &directory).await {
                 Ok(result) => {
                     scans.mark_outdated(&source);
                     replay.report_result(report, broker);

@@ -65,6 +65,7 @@ const STATISTICS_DELAY: SignedDuration = SignedDuration::from_secs(6);
 pub(super) enum QueueChange {
     /// The name of a replay that has run since the scan, and has not ended.
     OpenReplay(String),
+    /// A replay has ended, or has made its last move.
     EndedReplay,
     Depth {
         before: u64,
@@ -78,14 +79,17 @@ impl QueueChange {
     /// The change that a replay has caused since the scan. An open replay takes precedence, because it prevents or
     /// outdates a new scan.
     fn by_replays(replays: &[DlqReplay], scanned: Timestamp) -> Option<Self> {
-        let is_active = |replay: &&DlqReplay| {
+        let has_moved = |replay: &DlqReplay| {
             let checkpoint = replay.progress().and_then(|progress| progress.last_checkpoint.as_ref());
-            matches!(replay.phase(), Some(ReplayReason::Running | ReplayReason::Canary))
-                || replay.summary().is_none() && checkpoint.is_some_and(|time| time.0 > scanned)
+            checkpoint.is_some_and(|time| time.0 > scanned)
         };
-        let has_ended = |replay: &DlqReplay| {
-            replay.progress().is_some()
-                && replay.summary().is_some_and(|summary| summary.finished.0 > scanned)
+        let is_active = |replay: &&DlqReplay| {
+            let is_running = matches!(replay.phase(), Some(ReplayReason::Running | ReplayReason::Canary));
+            !replay.awaits_results() && (is_running || replay.summary().is_none() && has_moved(replay))
+        };
+        let has_ended = |replay: &DlqReplay| match replay.summary() {
+            Some(summary) => replay.progress().is_some() && summary.finished.0 > scanned,
+            None => replay.awaits_results() && has_moved(replay),
         };
         let open = replays.iter().find(is_active).map(|replay| Self::OpenReplay(replay.name_any()));
         open.or_else(|| replays.iter().any(has_ended).then_some(Self::EndedReplay))

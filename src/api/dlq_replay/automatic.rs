@@ -157,7 +157,7 @@ impl DlqReplay {
         let is_waiting =
             matches!(self.phase(), Some(ReplayReason::AwaitingApproval | ReplayReason::Scheduled))
                 || (self.spec.suspend && self.progress().is_none_or(|progress| progress.queue_released));
-        self.summary().is_none() && !is_waiting
+        self.summary().is_none() && !is_waiting && !self.awaits_results()
     }
 
     /// Whether recovery must leave the planned messages, but may move others: a user has paused this replay, or it is a

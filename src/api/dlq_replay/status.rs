@@ -355,7 +355,8 @@ pub struct ReplayProgress {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1_024))]
     pub message: Option<String>,
-    /// Whether the paused replay has released its queue, so that other replays and inspections can read it.
+    /// Whether the replay has released its queue, so that other replays and inspections can read it: during a pause, or
+    /// with the state Running after its last move.
     #[serde(default, skip_serializing_if = "is_false")]
     pub queue_released: bool,
     /// When the next test messages move, if the replay guard has paused the replay. `redrive resume` sends

@@ -167,7 +167,7 @@ impl QueueSearch {
         } @else if let Some(change) = progress.change.as_ref().filter(|_| progress.result == Some(Ok(())) && self.followed_change(progress).is_none()) {
             p.notice.warn { b { "This page may be out of date: " } @match change {
                 QueueChange::OpenReplay(name) => { a href=(path_of(&self.queue.scope, name)) { (name) } " has been running since the last read." }
-                QueueChange::EndedReplay => { "a replay has ended since the last read." }
+                QueueChange::EndedReplay => { "a replay has run since the last read." }
                 QueueChange::Depth { before, now } => {
                     (worded("the queue has ")) (mark_count(counted(now, "message"), capabilities().has_leased_reads)) ", " (number(now.abs_diff(*before)))
                     @if now > before { " more" } @else { " fewer" } " than at the last read."

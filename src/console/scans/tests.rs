@@ -139,14 +139,21 @@ fn depth_change_is_reported_and_repeats_only_an_empty_scan(
 }
 
 #[rstest]
-#[case(false, QueueChange::OpenReplay("fix".to_owned()))]
-#[case(true, QueueChange::EndedReplay)]
+#[case(false, false, QueueChange::OpenReplay("fix".to_owned()))]
+#[case(false, true, QueueChange::EndedReplay)]
+#[case(true, false, QueueChange::EndedReplay)]
 fn replay_outdates_only_earlier_scans(
     #[case] has_ended: bool,
+    #[case] queue_released: bool,
     #[case] change: QueueChange,
 ) -> serde_json::Result<()> {
     let [before, time, after] = [1, 2, 3].map(|second| Timestamp::constant(second, 0));
-    let progress = ReplayProgress { last_checkpoint: Some(Time(time)), ..ReplayProgress::default() };
+    let progress = ReplayProgress {
+        state: Some(crate::api::ProgressState::Running),
+        queue_released,
+        last_checkpoint: Some(Time(time)),
+        ..ReplayProgress::default()
+    };
     let summary = json!({
         "result": "Completed", "message": "", "finished": time,
         "matched": 7, "replayed": 7, "failed": 0, "skipped": 0, "duplicatesPossible": 0,

@@ -145,15 +145,15 @@ fn is_unrecorded(replay: &DlqReplay) -> bool {
     replay.summary().is_none() || finalizer::has(replay)
 }
 
-/// Whether a replay is paused and reads nothing. A discard keeps its turn: newer messages could take the place of those
-/// that another replay moves.
+/// Whether a replay is paused and reads nothing, or only waits for results. A discard keeps its turn: newer messages
+/// could take the place of those that another replay moves.
 fn has_released_queue(replay: &DlqReplay) -> bool {
-    let is_paused = |status: &DlqReplayStatus| {
+    let is_idle = |status: &DlqReplayStatus| {
         status.killed_generation.is_some() || status.progress.as_ref().is_some_and(|last| last.queue_released)
     };
     replay.summary().is_none()
         && !matches!(replay.spec.to(), ReplayTo::Discard {})
-        && replay.status.as_ref().is_some_and(is_paused)
+        && replay.status.as_ref().is_some_and(is_idle)
 }
 
 #[cfg(test)]
@@ -162,9 +162,9 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::api::ReplayProgress;
     use crate::api::annotations::REPLAY_FINALIZER;
     use crate::api::conditions::Time;
+    use crate::api::{ProgressState, ReplayProgress};
 
     fn replay(name: &str, pipeline: &str, status: Value) -> DlqReplay {
         serde_json::from_value(json!({
@@ -268,6 +268,18 @@ mod tests {
             paused.spec.to = Some(ReplayTo::Discard {});
             assert_eq!(claims.turn(&b, &[&paused]), taken_by("a"));
         }
+    }
+
+    #[test]
+    fn replay_that_awaits_results_needs_neither_the_turn_nor_the_queue() {
+        let state = Some(ProgressState::Running);
+        let mut status = admitted("Budget", 5);
+        status["progress"] =
+            json!(ReplayProgress { state, queue_released: true, ..ReplayProgress::default() });
+        let waiting = replay("a", "orders", status);
+        assert_eq!(turn(&new("b"), None, &[&waiting]), Turn::Free);
+        assert!(!waiting.needs_queue());
+        assert_eq!(reserved_budget(&new("b"), &[&waiting], &RetryPipelineStatus::default()), 5);
     }
 
     #[test]

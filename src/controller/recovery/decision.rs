@@ -169,7 +169,7 @@ fn needs_turn(replay: &DlqReplay, now: u64) -> bool {
 fn blocks_recovery(replay: &DlqReplay, now: u64) -> bool {
     match replay.withholds_messages() {
         true => replay.plan().is_none_or(|plan| plan.exact.is_none()),
-        false => needs_turn(replay, now),
+        false => needs_turn(replay, now) && !replay.awaits_results(),
     }
 }
 

@@ -8,6 +8,7 @@ mod joint;
 mod journal;
 mod leased;
 mod remaining;
+mod resumed_wait;
 mod returns;
 mod round;
 mod round_reader;
@@ -311,6 +312,9 @@ impl Worker {
     }
 
     async fn drive(&self, started: &StartedRun) -> Result<WorkResult, ScanError> {
+        if let Some(result) = Box::pin(self.resume_final_wait()).await {
+            return Ok(result);
+        }
         let end = match self.task.plan.run.is_adaptive {
             true => Box::pin(self.drive_rounds(started)).await?,
             false => self.drive_engine(started, None).await?,
@@ -356,15 +360,17 @@ impl Worker {
             .unwrap_or_else(|| deadline.saturating_sub(clock::elapsed_since(*admitted)))
     }
 
-    /// Reports a pause outside the engine. The replay keeps its turn, unless it is suspended.
+    /// Reports a pause outside the engine. The replay keeps its turn, unless it is suspended or awaits results.
     fn pause(&self, why: &str) {
         let is_suspended = self.supervision.controls.borrow().pause.is_some();
         self.progress.update(|progress| {
-            progress.state = Some(ProgressState::Paused);
+            if is_suspended || !progress.awaits_results() {
+                progress.state = Some(ProgressState::Paused);
+                progress.queue_released = is_suspended;
+            }
             if progress.message.replace(shortened(why)) != progress.message {
                 tracing::warn!(why, "the replay waits");
             }
-            progress.queue_released = is_suspended;
             progress.rate = None;
             progress.eta = None;
         });

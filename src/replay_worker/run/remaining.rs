@@ -65,6 +65,7 @@ impl WorkerGroup<'_> {
             }
             run.worker.progress.update(|progress| {
                 progress.state = Some(ProgressState::Running);
+                progress.queue_released = false;
                 progress.message =
                     Some("counting the planned messages that are still in the queue".to_owned());
                 progress.rate = None;

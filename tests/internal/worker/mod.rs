@@ -4,6 +4,7 @@ mod accounting;
 mod controls;
 mod failures;
 mod guard;
+mod released_queue;
 mod returns;
 mod rounds;
 mod shared_queue;

@@ -1446,7 +1446,7 @@ spec:
                     format: int64
                     type: integer
                   queueReleased:
-                    description: Whether the paused replay has released its queue, so that other replays and inspections can read it.
+                    description: 'Whether the replay has released its queue, so that other replays and inspections can read it: during a pause, or with the state Running after its last move.'
                     type: boolean
                   rate:
                     description: Messages per second at present, with one decimal, such as "19.8".

@@ -68,13 +68,13 @@ fn rejects_target(status: &Status) -> bool {
     causes.any(|cause| cause.field == "spec.to")
 }
 
-/// Why the operator would end the replay as `InvalidSpec`. Returns `None` if the replay is valid, if the user
-/// may not read the pipeline, or if the pipeline has no status yet.
+/// Why the replay can't run as requested. Returns `None` if the replay is valid, if the user may not read the pipeline,
+/// or if the pipeline has no status yet.
 pub(crate) async fn why_invalid(cluster: &Connected, replay: &DlqReplay) -> Option<InvalidRun> {
     let pipeline = cluster.api::<RetryPipeline>().get(&replay.spec.pipeline_ref.name).await.ok()?;
     let is_current = pipeline.status.as_ref()?.observed_generation == pipeline.metadata.generation;
     replay
-        .to_settings(&pipeline)
+        .to_uncapped_settings(&pipeline)
         .err()
         .filter(|error| is_current && matches!(error, InvalidRun::Replay(_) | InvalidRun::Forbidden { .. }))
 }

@@ -380,14 +380,18 @@ async fn run_pipelines(
 /// Cleans up after deleted pipelines, concurrently, because some wait for their broker.
 async fn forget_deleted(mut deleted: mpsc::Receiver<GuardedPipeline>, context: Arc<Context>) {
     let mut farewells = JoinSet::new();
+    // The pipelines of a deleted namespace all write to one ConfigMap.
+    let history_lock = Arc::new(tokio::sync::Mutex::new(()));
     while let Some(object) = deleted.recv().await {
         while farewells.try_join_next().is_some() {}
         if let Ok(pipeline) = object.0 {
             let context = context.clone();
+            let history_lock = history_lock.clone();
             farewells.spawn(async move {
                 let cluster = rabbitmq_cluster::resource_of(&pipeline);
                 retry_pipeline::deleted(pipeline.0.clone(), &context).await;
-                if retry_pipeline::has_unused_dlq(&pipeline) {
+                if retry_pipeline::leaves_unreplayed_queues(&pipeline) {
+                    let _only_writer = history_lock.lock().await;
                     dlq_replay::finished_replays::remember_unused(&pipeline, &context).await;
                 }
                 if let Some(key) = cluster {

@@ -178,7 +178,6 @@ async fn plan_error_ends_a_replay_even_if_its_pipeline_is_not_ready() {
 async fn replay_refuses_a_dlq_whose_delivery_limit_would_delete_messages() {
     let world = World::with_dead_letters("ri-limit", json!({}), 1).await;
     policy(&world, "^orders\\.queue\\.dlq$", "queues", json!({"delivery-limit": 1})).await;
-    // A replay that has seen the pipeline Ready would wait for it.
     world.until_reason("orders", "PolicyShadowed").await;
     world.replay("r", json!({"dryRun": true})).await;
     let texts = ["orders.queue.dlq", "delivery-limit", "policy"];

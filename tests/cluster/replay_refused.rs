@@ -84,7 +84,6 @@ async fn replay_of_a_deleted_dlq_fails_preflight() {
     world.edit("orders", json!({"driftPolicy": "Report"})).await;
     world.ready("orders").await;
     world.broker.delete(&["queues", &world.vhost, DLQ]).await;
-    // A replay that has seen the pipeline Ready would wait for it.
     world.until_reason("orders", "DriftFound").await;
     world.replay("r", json!({})).await;
     let texts = [DLQ, "Ready"];

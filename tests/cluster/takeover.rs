@@ -140,13 +140,15 @@ async fn take_over_annotation_applies_once_each_time_it_is_set() {
 
 #[tokio::test]
 async fn replay_applied_with_its_pipeline_to_a_new_cluster_needs_an_approval() {
-    let world = World::with_dead_letters("from-git", json!({}), 3).await;
+    let mut world = World::with_dead_letters("from-git", json!({}), 3).await;
     // As in a new cluster, only replays of other pipelines are recorded.
     world.create_ready("bills", json!({})).await;
     world.replay("other", json!({"pipelineRef": {"name": "bills"}, "ttlAfterFinished": "1s"})).await;
     world.until_replay_is_gone("other").await;
+    world.stop().await;
     world.delete("orders").await;
     world.until_gone("orders").await;
+    world.start();
     world.create_ready("orders", json!({})).await;
     world.replay("r", json!({})).await;
     let replay = world.until_phase("r", "AwaitingApproval").await;
@@ -172,5 +174,17 @@ async fn replay_applied_with_a_renamed_pipeline_needs_an_approval() {
     world.create_ready("orders-v2", spec).await;
     world.replay("r", json!({"pipelineRef": {"name": "orders-v2"}, "select": {"limit": 1}})).await;
     world.until_phase("r", "AwaitingApproval").await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn first_replay_of_a_pipeline_that_was_applied_again_needs_no_approval() {
+    let world = World::with_dead_letters("applied-again", json!({}), 3).await;
+    world.delete("orders").await;
+    world.until_gone("orders").await;
+    world.create_ready("orders", json!({})).await;
+    world.replay("r", json!({})).await;
+    world.until_phase("r", "Completed").await;
+    world.until_messages(&[(DLQ, 0)]).await;
     world.leave().await;
 }

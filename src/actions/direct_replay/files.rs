@@ -9,6 +9,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::DirectReplay;
+use super::saved_messages::SavedMessageWriter;
 use crate::actions::create::generated_name;
 
 /// The name identifies a replay's files and the messages that fail again. No cluster refuses a duplicate, so the time
@@ -24,6 +25,14 @@ pub(super) fn open_durable(path: &Path, must_be_new: bool) -> io::Result<Arc<Fil
     file.sync_all()?;
     File::open(path::absolute(path)?.parent().unwrap_or(path))?.sync_all()?;
     Ok(Arc::new(file))
+}
+
+/// Fails if [`open_durable`] would, without creating the file.
+pub(super) fn check_writable(path: &Path) -> io::Result<()> {
+    if path.exists() {
+        return open_durable(path, false).map(drop);
+    }
+    SavedMessageWriter::temporary(path.parent().unwrap_or(path)).map(drop)
 }
 
 impl DirectReplay {
@@ -45,6 +54,14 @@ impl DirectReplay {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn check_of_a_file_needs_its_directory_and_creates_nothing() {
+        let path = std::env::temp_dir().join(replay_name("checked", Timestamp::now()));
+        check_writable(&path).unwrap();
+        assert!(!path.exists());
+        assert!(check_writable(&path.join("audit.jsonl")).is_err());
+    }
 
     #[test]
     fn replays_that_start_in_the_same_second_have_different_names() {

@@ -8,7 +8,7 @@ use crate::brokers::interface::{PipelineClaim, PipelineOwner, QueueSurroundings}
 use crate::topology::names::shell_word;
 
 /// Only the cluster knows whether a pipeline exists, so the remedy must need rights in the cluster.
-const IF_DELETED: &str = "If the pipeline was deleted, create it again and wait five minutes. It keeps all messages.\n\
+const IF_DELETED: &str = "If the pipeline was deleted, create it again. It keeps all messages.\n\
     If you no longer have its manifest, `redrive import` generates it from the broker.";
 
 /// The messages belong to a pipeline, whose policy and approvals must apply.

@@ -1,15 +1,23 @@
 //! Everything that must succeed between the user's consent and the first move.
 
 use std::fs::{self, File};
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
-use super::files::open_durable;
+use super::files::{check_writable, open_durable};
 use super::{DirectReplay, DirectReplayError};
 
 impl DirectReplay {
+    /// Fails if [`Self::prepare`] could not open its files. It leaves no file.
+    pub(crate) fn check_files(audit: &Path, archive: Option<&Path>) -> Result<(), DirectReplayError> {
+        check_writable(audit).map_err(|error| unwritable_audit_file(audit, &error))?;
+        let Some(path) = archive else { return Ok(()) };
+        check_writable(path).map_err(|source| DirectReplayError::Archive { path: path.to_owned(), source })
+    }
+
     /// Writes the archives, declares the replay exchanges, and returns the audit file. Without `archive`, no copy is
     /// kept. An error leaves no new file.
     pub(crate) async fn prepare(
@@ -20,9 +28,7 @@ impl DirectReplay {
     ) -> Result<Arc<File>, DirectReplayError> {
         let is_new = audit.symlink_metadata().is_err();
         // The archive must be new, so it can't be the audit file under another name.
-        let audit_file = open_durable(audit, false).map_err(|error| {
-            DirectReplayError::Unprepared(format!("the audit file {audit:?} can't be written: {error}"))
-        })?;
+        let audit_file = open_durable(audit, false).map_err(|error| unwritable_audit_file(audit, &error))?;
         let prepare = async {
             if let Some(first) = archive {
                 self.write_archives(first, audit, stop).await?;
@@ -49,4 +55,8 @@ impl DirectReplay {
         }
         Ok(())
     }
+}
+
+fn unwritable_audit_file(path: &Path, error: &io::Error) -> DirectReplayError {
+    DirectReplayError::Unprepared(format!("the audit file {path:?} can't be written: {error}"))
 }

@@ -6,6 +6,7 @@ mod automatic;
 mod counts;
 mod edit;
 mod groups;
+mod max_rate;
 mod plan;
 mod policy_needs;
 mod run;

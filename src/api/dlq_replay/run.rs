@@ -85,6 +85,12 @@ fn joined(problems: &[Problem]) -> String {
 
 impl DlqReplay {
     pub(crate) fn to_settings(&self, pipeline: &RetryPipeline) -> Result<RunSettings, InvalidRun> {
+        let spec = self.spec.within_max_rate(&pipeline.spec.replay_policy.clone().unwrap_or_default());
+        Self { metadata: self.metadata.clone(), spec, status: None }.to_uncapped_settings(pipeline)
+    }
+
+    /// As [`Self::to_settings`], but a rate above the pipeline's limit is a problem.
+    pub(crate) fn to_uncapped_settings(&self, pipeline: &RetryPipeline) -> Result<RunSettings, InvalidRun> {
         let checked = pipeline.to_pipeline().map_err(InvalidRun::Pipeline)?;
         let with_patch = |problems| match pipeline.missing_settings(&self.spec.policy_needs(pipeline)) {
             Some(missing) => InvalidRun::Forbidden { problems, missing: Box::new(missing) },

@@ -21,6 +21,7 @@ mod sqs_rules;
 mod status;
 mod survey;
 mod topology;
+mod usability;
 
 pub use broker::Broker;
 pub use dead_letter::*;
@@ -43,7 +44,7 @@ use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::conditions::{PipelineCondition, PipelineReason};
+use super::conditions::PipelineCondition;
 use super::{is_false, rules, schema};
 use crate::replay::framework::FrameworkTable;
 use crate::topology::read_safety::ReaderOptions;
@@ -177,34 +178,6 @@ impl RetryPipeline {
             ready.status == "True" && ready.observed_generation == self.metadata.generation
         }) && !self.spec.suspend
             && self.metadata.deletion_timestamp.is_none()
-    }
-
-    /// Why the pipeline's dead letters currently can't be replayed, or read in the team console.
-    pub(crate) fn why_unusable(&self) -> Option<String> {
-        let name = kube::ResourceExt::name_any(self);
-        if self.metadata.deletion_timestamp.is_some() {
-            return Some(format!("the pipeline {name:?} is being deleted"));
-        }
-        if self.spec.suspend {
-            return Some(format!("the pipeline {name:?} is suspended: set its spec.suspend to false"));
-        }
-        let mut conditions = self.status.iter().flat_map(|status| &status.conditions);
-        let ready = conditions.find(|one| one.type_ == PipelineCondition::Ready.as_str());
-        // Stuck dead letters wait for room in their target queue, and a removed queue waits to be emptied.
-        let needs_replay =
-            [PipelineReason::DeadLettersStuck, PipelineReason::QueueNotEmpty].map(PipelineReason::as_str);
-        match ready {
-            Some(ready)
-                if (ready.status == "True" || needs_replay.contains(&ready.reason.as_str()))
-                    && ready.observed_generation == self.metadata.generation =>
-            {
-                None
-            }
-            Some(ready) if ready.status != "True" => {
-                Some(format!("the pipeline {name:?} is not Ready ({}): {}", ready.reason, ready.message))
-            }
-            _ => Some(format!("the pipeline {name:?} is not Ready yet")),
-        }
     }
 
     /// The collector's streams, as the status records them.

@@ -113,6 +113,13 @@ pub(super) struct DirectArguments {
 }
 
 impl DirectArguments {
+    /// The audit file, and the first archive.
+    fn files(&self, direct: &DirectReplay) -> (PathBuf, Option<PathBuf>) {
+        let audit = self.audit_file.clone().unwrap_or_else(|| direct.default_audit_file());
+        let archive = self.archive.clone().unwrap_or_else(|| direct.default_archive(Path::new("")));
+        (audit, (!self.no_archive).then_some(archive))
+    }
+
     fn archive_directory(&self) -> Option<&Path> {
         let directory = self.archive.as_deref().and_then(Path::parent).unwrap_or(Path::new(""));
         (!self.no_archive).then_some(directory)
@@ -265,21 +272,20 @@ async fn review_and_run(
         }
         _ => {}
     }
-    if replays.is_empty() || spec.dry_run {
-        print(&if replays.is_empty() {
-            worded(if capabilities().has_ledger {
-                "No message is left to replay.\n"
-            } else {
-                "The queue has no ready messages.\n"
-            })
+    if replays.is_empty() {
+        print(&worded(if capabilities().has_ledger {
+            "No message is left to replay.\n"
         } else {
-            text::dry_run(spec.operation())
-        });
+            "The queue has no ready messages.\n"
+        }));
         return Ok(Ending::Good);
     }
     let needs_consent = direct.has_unknown_facts() && !arguments.direct.allow_unknown_settings;
     if needs_consent && arguments.yes {
         return Ok(untouched(questions::NEEDS_UNKNOWN_FLAG));
+    }
+    if spec.dry_run {
+        return Ok(end_dry_run(&arguments.direct, spec, &direct));
     }
     let confirm = async {
         if needs_consent {
@@ -295,6 +301,15 @@ async fn review_and_run(
     let ending = run_parts(arguments, &direct, chosen, &audit_file).await;
     print(&warnings);
     Ok(if warnings.is_empty() { ending } else { ending.max(Ending::WithFailures) })
+}
+
+fn end_dry_run(arguments: &DirectArguments, spec: &DlqReplaySpec, direct: &DirectReplay) -> Ending {
+    let (audit, archive) = arguments.files(direct);
+    if let Err(error) = DirectReplay::check_files(&audit, archive.as_deref()) {
+        return refuse_start(spec, &error.to_string());
+    }
+    print(&text::dry_run(spec.operation()));
+    Ending::Good
 }
 
 fn explain_missing_plan(
@@ -421,10 +436,8 @@ async fn prepare(
     direct: &mut DirectReplay,
     stop: &CancellationToken,
 ) -> Result<Arc<File>, DirectReplayError> {
-    let audit = arguments.audit_file.clone().unwrap_or_else(|| direct.default_audit_file());
-    let archive = arguments.archive.clone().unwrap_or_else(|| direct.default_archive(Path::new("")));
-    let archive = (!arguments.no_archive).then_some(archive.as_path());
-    let audit_file = direct.prepare(&audit, archive, stop).await?;
+    let (audit, archive) = arguments.files(direct);
+    let audit_file = direct.prepare(&audit, archive.as_deref(), stop).await?;
     for archive in archive.iter().flat_map(|first| direct.archives(first)) {
         print(&format!("Archive       {}\n", text::clean(&archive.to_string_lossy())));
     }

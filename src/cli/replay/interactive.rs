@@ -74,7 +74,8 @@ async fn review(
     let stop = print_examples(cluster, replay).await?;
     print_listing(cluster, replay, None, &stop).await?;
     if let Some(summary) = replay.summary() {
-        let is_preview = replay.spec.dry_run && ending == Ending::Good;
+        let leaves_all = replay.planned_matches() == Some(0) && replay.unselected() > 0;
+        let is_preview = replay.spec.dry_run && ending == Ending::Good && !leaves_all;
         let result = if is_preview { text::dry_run(operation) } else { text::summary(replay, summary) };
         print(&text::wrap_for(&std::io::stdout(), result));
         return Ok(Some(ending));

@@ -1,6 +1,6 @@
 //! The conditions of a replay, computed from its phase.
 
-use crate::api::conditions::{ReplayCondition, ReplayReason, put, shortened};
+use crate::api::conditions::{MAX_MESSAGE, ReplayCondition, ReplayReason, put, shortened};
 use crate::api::field_phrase::FieldPhrase;
 use crate::api::{Condition, DlqReplay, DlqReplayStatus, ReplayProgress};
 
@@ -69,6 +69,7 @@ pub(super) fn set_conditions(
     let generation = object.metadata.generation;
     status.observed_generation = generation;
     let ReplayConditionUpdate { phase, reason, message, approved } = update;
+    let message = &with_next_step(*reason, message);
     let mut set = |condition: ReplayCondition, state: &str, reason: ReplayReason, message: &str| {
         let kind = condition.as_str();
         let reason = reason.as_str();
@@ -103,6 +104,17 @@ pub(super) fn set_conditions(
         let kind = ReplayCondition::Approved.as_str();
         let reason = reason.as_str();
         put(&mut status.conditions, kind, state, reason, message, generation);
+    }
+}
+
+/// An edit doesn't revive a refused replay. The advice comes first, because a refusal can end with a command.
+fn with_next_step(reason: ReplayReason, message: &str) -> String {
+    let is_refused = matches!(reason, ReplayReason::InvalidSpec | ReplayReason::PreflightFailed);
+    let advised = format!("fix this, then create a new replay: {message}");
+    if is_refused && !message.contains("new replay") && advised.len() <= MAX_MESSAGE {
+        advised
+    } else {
+        message.to_owned()
     }
 }
 
@@ -187,6 +199,14 @@ mod tests {
             let (state, _, text) = audited(progress, ReplayReason::ApprovalMismatch);
             assert_eq!((state, text.as_str()), ("Unknown", "no moved message has been reported"));
         }
+    }
+
+    #[test]
+    fn refusal_asks_once_for_a_new_replay() {
+        let advised = with_next_step(ReplayReason::InvalidSpec, "write at most 5");
+        assert_eq!(advised, "fix this, then create a new replay: write at most 5");
+        assert_eq!(with_next_step(ReplayReason::InvalidSpec, &advised), advised);
+        assert_eq!(with_next_step(ReplayReason::Paused, "write at most 5"), "write at most 5");
     }
 
     #[test]

@@ -50,7 +50,7 @@ async fn before_start(facts: &mut ReplayFacts<'_>, context: &Context) -> Result<
     facts.beyond_grants = resolve::beyond_grants(replay, pipeline, context).await?;
     match current_plan(facts, pipeline) {
         None => facts.finished = FinishedReplays::read(context).await?,
-        Some(plan) if !replay.spec.dry_run && approval::state(facts, pipeline, plan).needs_verification() => {
+        Some(plan) if approval::state(facts, pipeline, plan).needs_verification() => {
             facts.unverifiable = resolve::unverifiable(replay, pipeline, context).await?;
         }
         Some(_) => {}

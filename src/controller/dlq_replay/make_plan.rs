@@ -10,7 +10,7 @@ use super::stored_plans::WITHHELD_CHECK;
 use super::{decoded, line, recovery_inputs, resolve};
 use crate::api::conditions::{ReplayReason, cut};
 use crate::api::{DlqReplay, Finding, MAX_FINDING, ReplayPlan, RetryPipeline, Severity};
-use crate::brokers::interface::{DeadLetterQueue, OpenOptions, ScanError};
+use crate::brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
 use crate::controller::Context;
 use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
 use crate::replay::framework::is_sqs_error_text;
@@ -66,7 +66,10 @@ pub(super) async fn make_plan(
     let read = async {
         let queue = match locked {
             Some(queue) => queue,
-            None => broker.open(&run.vhost, &run.from, plan::open_options(&run)).await?,
+            None => {
+                require_recorded_broker(&*broker, pipeline).await?;
+                broker.open(&run.vhost, &run.from, plan::open_options(&run)).await?
+            }
         };
         // Each further attempt would hide the messages again, and count as a receive.
         may_repeat = !broker.capabilities().has_leased_reads;
@@ -93,9 +96,24 @@ pub(super) async fn make_plan(
     if !run.withheld.is_empty() {
         plan.shown.findings.push(withheld_finding(plan.messages.is_some()));
     }
+    plan.shown.findings.extend(replay.capped_rate_finding(pipeline));
     plan.shown.findings.extend(check_headers(pipeline));
     plan.shown.findings.extend(check_audit(context).await);
     Ok(plan)
+}
+
+/// The pipeline's reconciliation checks only its own connection, and the worker refuses another broker.
+async fn require_recorded_broker(broker: &dyn Broker, pipeline: &RetryPipeline) -> Result<(), ScanError> {
+    if pipeline.spec.broker_for_replays() != pipeline.spec.broker
+        && let Some(recorded) = pipeline.status.as_ref().and_then(|status| status.broker_id.as_ref())
+        && let Some(found) = broker.id().await?
+        && *recorded != found
+    {
+        return Err(ScanError::Unsafe(format!(
+            "replayPolicy.secretRef leads to the broker {found}, but the pipeline's queues are on {recorded}: correct that Secret"
+        )));
+    }
+    Ok(())
 }
 
 /// The pipeline reports a lost ledger only after its next poll.

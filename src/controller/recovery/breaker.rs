@@ -64,6 +64,10 @@ pub(super) fn next(
             BreakerState::Closed,
             "recovery is blocked or paused, and could not replay skipped retries".to_owned(),
         ),
+        // Unlike a replay, a skipped retry has no check of its route.
+        _ if pipeline.needs_repair() => {
+            (BreakerState::Closed, "the pipeline is not Ready, so messages keep their retries".to_owned())
+        }
         (BreakerMode::Enforce, Some(why), _) => (BreakerState::Open, why),
         (BreakerMode::Report, Some(why), _) => (BreakerState::WouldOpen, why),
         (_, None, Some(why)) => (BreakerState::Unavailable, why),

@@ -29,7 +29,6 @@ use crate::api::annotations::RELEASE;
 use crate::api::conditions::{PipelineReason, now};
 use crate::api::{Cleanup, CleanupStage, DeletionPolicy, RetryPipeline};
 use crate::topology::model::ObjectKey;
-use crate::topology::ownership::RecordState;
 
 /// The next action of a deletion.
 enum CleanupNext {
@@ -50,14 +49,14 @@ pub(crate) async fn deleted(object: Arc<RetryPipeline>, context: &Context) {
     }
 }
 
-/// Whether the pipeline has created its DLQ and was never Ready, so that it has run no replay. In a conflict its
-/// successor may also take over from the other owner.
-pub(crate) fn has_unused_dlq(object: &RetryPipeline) -> bool {
-    let dlq = ObjectKey::Queue(object.spec.dead_letter_name());
-    object.status.as_ref().is_some_and(|status| {
-        status.applied_generation.is_none()
-            && status.conditions.iter().all(|one| one.reason != PipelineReason::Conflict.as_str())
-    }) && inventory::read(object).get(&dlq).is_some_and(|record| record.state == RecordState::Created)
+/// Whether the pipeline leaves queues for a successor, and has run no replay. In a conflict its successor may also take
+/// over from the other owner.
+pub(crate) fn leaves_unreplayed_queues(object: &RetryPipeline) -> bool {
+    let Some(status) = &object.status else { return false };
+    object.spec.deletion_policy() != DeletionPolicy::Delete
+        && status.replays.is_empty()
+        && status.conditions.iter().all(|one| one.reason != PipelineReason::Conflict.as_str())
+        && inventory::read(object).keys().any(|key| matches!(key, ObjectKey::Queue(_)))
 }
 
 /// Whether the next pass, which follows shortly, may delete queues.

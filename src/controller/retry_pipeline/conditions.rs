@@ -99,7 +99,11 @@ pub(crate) fn reported_mistake(object: &RetryPipeline) -> Option<ConsumerMistake
 }
 
 fn ready(state: &PipelineState) -> (&'static str, PipelineReason, String) {
-    if let Some(first) = state.unsupported.first() {
+    // No reason that permits reads and replays may hide another owner.
+    let conflict = state.blocked.iter().find(|blocked| blocked.by == BlockedBy::Conflict);
+    if let Some(first) = state.unsupported.first()
+        && (conflict.is_none() || matches!(first, Unsupported::Version(_)))
+    {
         let reason = match first {
             Unsupported::Version(_) => PipelineReason::UnsupportedBroker,
             Unsupported::Plugin(_) => PipelineReason::PluginMissing,
@@ -110,7 +114,7 @@ fn ready(state: &PipelineState) -> (&'static str, PipelineReason, String) {
             .map(|(Unsupported::Version(text) | Unsupported::Plugin(text))| text.clone());
         return ("False", reason, listed(texts.collect()));
     }
-    if let Some(worst) = state.blocked.first() {
+    if let Some(worst) = conflict.or(state.blocked.first()) {
         let texts = state.blocked.iter().map(Blocked::to_string).collect();
         return ("False", reason_of(worst.by), listed(texts));
     }

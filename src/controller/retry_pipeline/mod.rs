@@ -60,7 +60,7 @@ use crate::topology::ownership::Inventory;
 use crate::topology::unlisted_bindings::UnlistedRoutes;
 
 pub(crate) use changes::watch_pipelines;
-pub(crate) use cleanup::{deleted, has_unused_dlq};
+pub(crate) use cleanup::{deleted, leaves_unreplayed_queues};
 pub(crate) use connections::run as watch_connections;
 pub(crate) use freshness::{LastWritten, current};
 pub(crate) use report::{DriftNumbers, Reported};

@@ -34,7 +34,7 @@ pub(super) fn decide(
     if interval.is_zero() || !pipeline.is_surveyed() || depth == Some(0) {
         return if last.is_some() { SurveyStep::Clear } else { SurveyStep::Nothing };
     }
-    let Some(depth) = depth.filter(|_| pipeline.is_ready()) else { return SurveyStep::Nothing };
+    let Some(depth) = depth.filter(|_| pipeline.why_unusable().is_none()) else { return SurveyStep::Nothing };
     let is_over = |since: &Time, time: Duration| {
         Duration::try_from(now.duration_since(since.0)).is_ok_and(|age| age >= time)
     };

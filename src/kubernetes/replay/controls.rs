@@ -58,7 +58,7 @@ pub(crate) fn directive(
         return end(ReplayReason::Stopped, why);
     }
     let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
-    let invalid = pace_and_guard(&within_max_rate(&replay.spec, &policy), &policy).err();
+    let invalid = pace_and_guard(&replay.spec.within_max_rate(&policy), &policy).err();
     let pause = if replay.spec.suspend {
         Some(FieldPhrase::Suspended.to_string())
     } else if pipeline.spec.suspend {
@@ -76,23 +76,12 @@ pub(crate) fn directive(
 /// The spec with valid settings, whatever was edited during the run. The rate is capped at the pipeline's current
 /// limit, and defaults replace invalid settings, for which [`directive`] pauses the run.
 pub(super) fn in_force(spec: &DlqReplaySpec, policy: &ReplayPolicy) -> DlqReplaySpec {
-    let mut spec = within_max_rate(spec, policy);
+    let mut spec = spec.within_max_rate(policy);
     if spec.to_pace(policy).is_err() {
         spec.pace = None;
     }
     if spec.to_guard().is_err() {
         spec.guard = None;
-    }
-    spec
-}
-
-fn within_max_rate(spec: &DlqReplaySpec, policy: &ReplayPolicy) -> DlqReplaySpec {
-    let most = policy.resolved().max_rate;
-    let mut spec = spec.clone();
-    if let Some(pace) = &mut spec.pace {
-        pace.messages_per_second = pace.messages_per_second.map(|rate| rate.min(most));
-        let rate = pace.messages_per_second.unwrap_or(most);
-        pace.ramp.iter_mut().for_each(|ramp| ramp.from = ramp.from.min(rate));
     }
     spec
 }

@@ -41,7 +41,7 @@ use crate::replay::selection::{CompiledSelection, ExpressionError};
 use crate::replay::settings::RunSettings;
 
 /// The room for findings that are added to those of the preflight checks.
-const LATER_FINDINGS: usize = 7;
+const LATER_FINDINGS: usize = 8;
 
 /// A plan, with its fingerprints if it is exact.
 #[derive(Clone, Debug, PartialEq)]

@@ -301,7 +301,7 @@ async fn breaker_in_report_mode_only_reports_and_force_open_pauses_retries() {
 }
 
 #[tokio::test]
-async fn breaker_closes_during_an_outage_if_reported_drift_blocks_recovery() {
+async fn breaker_closes_during_an_outage_if_drift_is_only_reported() {
     let mut world = World::for_replays("rc-drift").await;
     world.start();
     world.create_ready("orders", json!({"recovery": {"circuitBreaker": {}}, "driftPolicy": "Report"})).await;
@@ -310,7 +310,7 @@ async fn breaker_closes_during_an_outage_if_reported_drift_blocks_recovery() {
     service.set_down(true);
     world.until("orders", "retries are paused", RetryPipeline::has_paused_retries).await;
     world.broker.unbind(&world.vhost, "orders.exchange", "q", SOURCE).await;
-    world.until_recovery_is("PipelineNotReady").await;
+    world.until_reason("orders", "DriftFound").await;
     world.until("orders", "retries are resumed", |pipeline| !pipeline.has_paused_retries()).await;
     assert_eq!(world.broker.bindings(&world.vhost).await.len(), closed.len() - 1);
     world.leave().await;

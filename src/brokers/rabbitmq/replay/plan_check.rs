@@ -9,6 +9,7 @@ use crate::replay::exits::{ORIGIN_FILLS_CHECK, ORIGINALS_CHECK, OutgoingMessages
 use crate::replay::plan::counts::SelectionCounts;
 use crate::replay::plan::exit_findings::exit_findings;
 use crate::replay::plan::facts::PreflightFacts;
+use crate::replay::plan::failure_route::FailureDestination;
 use crate::replay::plan::full_queue::{FullQueueRisk, full_queue_risk};
 use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity, object_findings};
 use crate::replay::run::ReplayTarget;
@@ -139,8 +140,16 @@ impl PlanCheck for ObjectCheck<'_> {
             if let Some(selected) = selected.filter(|selected| selected.matching > 0)
                 && let Some(risk) = self.full_queue_risk(has_route_back)
             {
-                let skips_messages = selected.left.values().any(|count| *count > 0);
+                let skips_messages = selected.left.values().any(|count| *count > 0)
+                    || Some(selected.matching) < self.facts.ready
+                    || self.settings.is_adaptive;
                 exits.extend(risk.to_finding(skips_messages, &self.settings.accepted_losses));
+            }
+            if let Some(problem) = self.routing_key_problem.as_ref().filter(|_| !outgoing.is_empty())
+                && needs_routing_keys(self.settings, self.reader).await?
+            {
+                let message = format!("a message that fails again would be dropped, because {problem}");
+                exits.push(PreflightFinding::error("FailuresDropped", message));
             }
             Ok(PlanFindings {
                 hashed: self.object_findings(exits, selected),
@@ -149,6 +158,18 @@ impl PlanCheck for ObjectCheck<'_> {
             })
         })
     }
+}
+
+/// Whether a message that bypasses the replay exchange would be lost if it fails again. Its routing key would be the
+/// name of the work queue, which an application's dead-letter exchange may not route.
+pub(super) async fn needs_routing_keys(
+    settings: &RunSettings,
+    reader: PreflightReader<'_>,
+) -> Result<bool, BrokerError> {
+    let work_queue = &settings.rewriting.work_queue;
+    let goes_to_work_queue = matches!(&settings.target, ReplayTarget::Queue(queue) if queue == work_queue);
+    let Some(dlq) = settings.external_dlq.as_ref().filter(|_| goes_to_work_queue) else { return Ok(false) };
+    Ok(reader.failure_route(work_queue, dlq).await?.destination(work_queue) == FailureDestination::Dropped)
 }
 
 fn describe_lost_keys(queue: &str, why: &str) -> String {

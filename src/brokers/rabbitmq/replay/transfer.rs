@@ -5,8 +5,7 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 
 use super::exit_check::ExitCheck;
-use super::plan_check::ObjectCheck;
-use super::preflight::PreflightReader;
+use super::plan_check::{ObjectCheck, needs_routing_keys};
 use super::replay_exchange::ReplayExchange;
 use super::replayed_queue::ReplayedQueue;
 use super::session::{Session, SessionSettings};
@@ -17,9 +16,7 @@ use crate::brokers::interface::{
 use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp, convert};
 use crate::replay::exits::{ORIGIN_FILLS_CHECK, OutgoingMessages, RunDepth};
 use crate::replay::message::Outgoing;
-use crate::replay::plan::failure_route::FailureDestination;
 use crate::replay::plan::full_queue::is_safe_from_head;
-use crate::replay::run::ReplayTarget;
 use crate::replay::settings::RunSettings;
 
 pub(crate) struct AmqpTransfer {
@@ -90,18 +87,6 @@ impl AmqpTransfer {
         sessions.replay_exchange = ReplayExchange::new(can_be_bypassed, &settings.target);
         Ok(Self { facts, sessions, target, exits })
     }
-}
-
-/// Whether a message that bypasses the replay exchange would be lost if it fails again. Its routing key would be the
-/// name of the work queue, which an application's dead-letter exchange may not route.
-async fn needs_routing_keys(
-    settings: &RunSettings,
-    reader: PreflightReader<'_>,
-) -> Result<bool, BrokerError> {
-    let work_queue = &settings.rewriting.work_queue;
-    let goes_to_work_queue = matches!(&settings.target, ReplayTarget::Queue(queue) if queue == work_queue);
-    let Some(dlq) = settings.external_dlq.as_ref().filter(|_| goes_to_work_queue) else { return Ok(false) };
-    Ok(reader.failure_route(work_queue, dlq).await?.destination(work_queue) == FailureDestination::Dropped)
 }
 
 impl TargetCheck for AmqpTransfer {

@@ -14,7 +14,7 @@ use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
 use super::super::{history, refusal};
 use crate::api::conditions::ReplayReason;
 use crate::api::field_phrase::FieldPhrase;
-use crate::api::{AdmittedBy, DlqReplay, ReplayOperation, ReplayPlan, RetryPipeline, Time};
+use crate::api::{AdmittedBy, DlqReplay, ReplayFrom, ReplayOperation, ReplayPlan, RetryPipeline, Time};
 use crate::replay::plan::preflight::{EDIT_CHECK, NO_SUCH_MESSAGE_CHECK, SCAN_LIMIT_CHECK, STAYING_CHECKS};
 use crate::replay_worker::plan;
 
@@ -69,7 +69,7 @@ pub(super) fn await_pipeline<'a>(facts: &'a ReplayFacts) -> Decision<&'a RetryPi
     let mut patience = facts.settings.patience;
     if let Some(pipeline) = &facts.pipeline {
         if let Some(plan) = current_plan(facts, pipeline) {
-            end_if_plan_decides(replay, plan)?;
+            end_if_plan_decides(facts, pipeline, plan)?;
         }
         if is_accepted(replay) {
             return wait(ReplayReason::Scheduled, text);
@@ -195,20 +195,32 @@ fn await_next_attempt(facts: &ReplayFacts, FailedPlan { failure, first, last }: 
     if facts.since(last) < RECHECK { wait(ReplayReason::Planning, &failure.message) } else { Continue(()) }
 }
 
-/// Ends a dry run, and a replay whose plan has found an error.
-pub(super) fn end_if_plan_decides(replay: &DlqReplay, plan: &ReplayPlan) -> Decision {
+/// Ends a replay whose plan has found an error, and a dry run, which is refused for the same reasons as a run.
+pub(super) fn end_if_plan_decides(
+    facts: &ReplayFacts,
+    pipeline: &RetryPipeline,
+    plan: &ReplayPlan,
+) -> Decision {
+    let replay = &facts.replay;
     end_if(refusal::dangers(plan))?;
+    if !replay.spec.dry_run {
+        return Continue(());
+    }
+    end_if_nothing_is_selected(facts, pipeline, plan)?;
+    end_if_unverifiable(facts, pipeline, &approval::state(facts, pipeline, plan))?;
     let text = untouched(
         &format!("{} what the {} would do", FieldPhrase::PlanShows, replay.spec.operation().noun()),
         replay,
     );
-    end_if(
-        replay.spec.dry_run.then(|| (ReplayReason::Completed, with_finding(&text, replay, SCAN_LIMIT_CHECK))),
-    )
+    end((ReplayReason::Completed, with_finding(&text, replay, SCAN_LIMIT_CHECK)))
 }
 
 /// A replay does not end before `spec.notBefore`, as messages may arrive until then.
-pub(super) fn end_if_nothing_is_selected(facts: &ReplayFacts, plan: &ReplayPlan) -> Decision {
+pub(super) fn end_if_nothing_is_selected(
+    facts: &ReplayFacts,
+    pipeline: &RetryPipeline,
+    plan: &ReplayPlan,
+) -> Decision {
     let replay = &facts.replay;
     if plan.matching > 0 || time_until_start(facts).is_some() {
         return Continue(());
@@ -222,9 +234,34 @@ pub(super) fn end_if_nothing_is_selected(facts: &ReplayFacts, plan: &ReplayPlan)
     }
     let mistake = replay.finding(NO_SUCH_MESSAGE_CHECK).or_else(|| replay.finding(EDIT_CHECK));
     end_if(mistake.map(|finding| (ReplayReason::PreflightFailed, finding)))?;
-    let text = "no message is selected, so nothing had to move";
-    let text = STAYING_CHECKS.iter().fold(text.to_owned(), |text, check| with_finding(&text, replay, check));
+    let text = describe_empty_selection(replay, pipeline, plan);
+    let text = STAYING_CHECKS.iter().fold(text, |text, check| with_finding(&text, replay, check));
     end((ReplayReason::Completed, text))
+}
+
+fn describe_empty_selection(replay: &DlqReplay, pipeline: &RetryPipeline, plan: &ReplayPlan) -> String {
+    if plan.in_queue == 0 {
+        return "no message is selected, so nothing had to move".to_owned();
+    }
+    let name = pipeline.name_any();
+    let command = format!("redrive inspect {name} -n {}", pipeline.namespace().unwrap_or_default());
+    let places = match replay.spec.from() {
+        ReplayFrom::DeadLetter {} if pipeline.is_surveyed() => {
+            format!("see status.deadLetters.causes of the pipeline {name}, or run `{command}`")
+        }
+        ReplayFrom::DeadLetter {} => format!("run `{command}`"),
+        _ => format!("run `{command}` with --from"),
+    };
+    format!(
+        "no message is selected, of {} in the queue, so nothing has moved: for the causes, {places}",
+        plan.in_queue
+    )
+}
+
+fn end_if_unverifiable(facts: &ReplayFacts, pipeline: &RetryPipeline, state: &ApprovalState) -> Decision {
+    let why = facts.unverifiable.as_ref().filter(|_| state.needs_verification());
+    let text = why.map(|why| approval::explain_unverifiable(&facts.replay, pipeline, why));
+    end_if(text.map(|text| (ReplayReason::ApprovalUnverifiable, text)))
 }
 
 fn with_finding(text: &str, replay: &DlqReplay, check: &str) -> String {
@@ -238,10 +275,7 @@ pub(super) fn await_approval(
     plan: &ReplayPlan,
 ) -> Decision<Allowance> {
     let state = approval::state(facts, pipeline, plan);
-    if let Some(why) = facts.unverifiable.as_ref().filter(|_| state.needs_verification()) {
-        let text = approval::explain_unverifiable(&facts.replay, pipeline, why);
-        return end((ReplayReason::ApprovalUnverifiable, text));
-    }
+    end_if_unverifiable(facts, pipeline, &state)?;
     let advice = "create a new replay and have it approved";
     match state {
         ApprovalState::Given(allowance) => Continue(allowance),

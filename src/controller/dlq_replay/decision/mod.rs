@@ -28,8 +28,8 @@ pub(super) fn decide(facts: &ReplayFacts) -> Decision<Infallible> {
             let pipeline = before_start::await_pipeline(facts)?;
             before_start::end_if_refused(facts, pipeline)?;
             let plan = before_start::await_plan(facts, pipeline)?;
-            before_start::end_if_plan_decides(replay, plan)?;
-            before_start::end_if_nothing_is_selected(facts, plan)?;
+            before_start::end_if_plan_decides(facts, pipeline, plan)?;
+            before_start::end_if_nothing_is_selected(facts, pipeline, plan)?;
             let allowance = before_start::await_approval(facts, pipeline, plan)?;
             before_start::await_start(facts, allowance)?;
             before_start::plan_again_unless_reviewed(facts, plan)?;

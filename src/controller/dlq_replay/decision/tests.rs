@@ -150,8 +150,7 @@ fn assert_step(facts: &Facts, expected: &str) {
 #[case::the_replay_is_the_cure(json!({}), not_ready("DeadLettersStuck"), "Plan")]
 #[case::the_replay_is_the_cure(json!({}), not_ready("QueueNotEmpty"), "Plan")]
 #[case(json!({"spec": {"to": {"discard": {}}}}), json!({}), "End InvalidSpec: ParkingLot and not Discard")]
-#[case(json!({"spec": {"to": {"discard": {}}, "pace": {"messagesPerSecond": 101}}}), json!({}), "End InvalidSpec: at most 100")]
-#[case(json!({"spec": {"pace": {"messagesPerSecond": 10}}}), policy(json!({"maxRate": 9})), "End InvalidSpec: at most 9")]
+#[case::the_rate_is_capped(json!({"spec": {"pace": {"messagesPerSecond": 10}}}), policy(json!({"maxRate": 9})), "Plan")]
 #[case::the_default_rate_gives_way(json!({}), policy(json!({"maxRate": 9})), "Plan")]
 #[case(json!({"spec": {"from": {"quarantine": {"category": "other"}}}}), json!({}), "End InvalidSpec: other")]
 #[case(json!({"spec": {"select": {"routingKeys": []}}}), json!({}), "End InvalidSpec: select.routingKeys")]
@@ -289,7 +288,11 @@ fn takeover_asks_for_policies_only_if_the_pipeline_uses_approvals(
 #[case(json!({"spec": {"dryRun": true}}), "End Completed: the plan shows")]
 #[case(with_finding("Warning", "Other", 60), "Admit")]
 #[case(with_finding("Error", "Other", 60), "End PreflightFailed: the finding")]
-#[case(with_finding("Warning", "Other", 0), "End Completed: nothing had to move")]
+#[case(json!({"status": {"plan": {"matching": 0, "inSource": 0}}}), "End Completed: nothing had to move")]
+#[case(
+    with_finding("Warning", "Other", 0),
+    "End Completed: for the causes, run `redrive inspect orders -n shop`"
+)]
 #[case(with_finding("Warning", "OtherQueues", 0), "End Completed: the finding")]
 #[case(with_finding("Warning", "ScanLimit", 0), "End ScanLimitReached: the finding")]
 #[case(with_finding("Warning", "NoSuchMessage", 0), "End PreflightFailed: the finding")]
@@ -351,6 +354,35 @@ fn discard_never_starts_with_the_plan_of_a_released_version(#[case] mut spec: Va
     spec["to"] = json!({"discard": {}});
     let replay = json!({"spec": spec, "status": {"plan": {"operation": null}}});
     assert_step(&planned(&replay, &policy(json!({"allowedTargets": ["Discard"]}))), expected);
+}
+
+#[test]
+fn empty_selection_names_the_causes_in_the_status_of_a_surveyed_pipeline() {
+    let surveyed = json!({"spec": {"deadLetter": {"survey": true}}});
+    let facts = planned(&with_finding("Warning", "NoSuchCause", 0), &surveyed);
+    assert_step(&facts, "End Completed: status.deadLetters.causes of the pipeline orders");
+}
+
+#[test]
+fn rate_above_the_limit_is_capped_with_a_finding() {
+    let facts = planned(&json!({"spec": {"pace": {"messagesPerSecond": 500}}}), &json!({}));
+    let pipeline = facts.pipeline.as_ref().unwrap();
+    assert_eq!(facts.replay.to_settings(pipeline).unwrap().pace.per_second, 100);
+    assert!(facts.replay.capped_rate_finding(pipeline).unwrap().message.contains("at most 100"));
+    assert_step(&facts, "Admit");
+}
+
+#[rstest]
+#[case(with_finding("Error", "Other", 60))]
+#[case(with_finding("Warning", "ScanLimit", 0))]
+#[case(with_finding("Warning", "NoSuchMessage", 0))]
+#[case(with_finding("Warning", "EditNotApplicable", 0))]
+#[case(with_finding("Warning", "MayHaveRun", 60))]
+fn dry_run_is_refused_like_the_run(#[case] replay: Value) {
+    let run = Facts { unverifiable: Some("no policies".to_owned()), ..planned(&replay, &json!({})) };
+    let mut dry_run = run.clone();
+    dry_run.replay.spec.dry_run = true;
+    assert_eq!(decide(&dry_run), decide(&run));
 }
 
 #[test]

@@ -42,7 +42,7 @@ impl PollResult {
     }
 }
 
-/// Why no replay can run, although the broker answers.
+/// Why the pipeline is not Ready, although the broker answers.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum PollBlocker {
     #[error("the {0} does not exist: create it, or correct the name")]

@@ -205,7 +205,7 @@ fn check_unselected(
             matches!(why, KeptReason::OtherQueue | KeptReason::Superseded | KeptReason::EditNotApplicable(_))
         });
     if counts.selects_causes && counts.matching == 0 && counts.examined > 0 && is_unexplained {
-        let message = "no message matches select.causes and the other selectors: redrive inspect PIPELINE prints the current ids";
+        let message = "no message matches select.causes and the other selectors";
         found.warning(NO_SUCH_CAUSE_CHECK, message);
     }
 }

@@ -1,0 +1,31 @@
+//! The pipeline's `maxRate` caps the rate of a replay, before and during its run.
+
+use super::{DlqReplay, DlqReplaySpec, Finding, Severity};
+use crate::api::{ReplayPolicy, RetryPipeline};
+
+impl DlqReplaySpec {
+    pub(crate) fn within_max_rate(&self, policy: &ReplayPolicy) -> Self {
+        let most = policy.resolved().max_rate;
+        let mut spec = self.clone();
+        if let Some(pace) = &mut spec.pace {
+            pace.messages_per_second = pace.messages_per_second.map(|rate| rate.min(most));
+            let rate = pace.messages_per_second.unwrap_or(most);
+            pace.ramp.iter_mut().for_each(|ramp| ramp.from = ramp.from.min(rate));
+        }
+        spec
+    }
+}
+
+impl DlqReplay {
+    pub(crate) fn capped_rate_finding(&self, pipeline: &RetryPipeline) -> Option<Finding> {
+        let most = pipeline.spec.replay_policy.clone().unwrap_or_default().resolved().max_rate;
+        let rate = self.spec.rate().filter(|rate| *rate > most)?;
+        Some(Finding {
+            severity: Severity::Warning,
+            check: "RateCapped".to_owned(),
+            message: format!(
+                "the replay moves at most {most} messages per second: for {rate}, raise replayPolicy.maxRate in the pipeline"
+            ),
+        })
+    }
+}

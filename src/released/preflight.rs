@@ -43,10 +43,9 @@ pub fn findings(
     let found = object_findings(
         facts,
         &refusals,
-        limit_warnings(facts),
+        limit_warnings(facts, summary),
         *asked,
         guard,
-        summary,
         SettingNames::Fields,
     );
     let read = PlannedRead {
@@ -86,9 +85,26 @@ fn to_read_facts(queue: &QueueFacts) -> ReadFacts {
     }
 }
 
-fn limit_warnings(facts: &PreflightFacts) -> Vec<PreflightFinding> {
+fn length_warning(queue: &QueueFacts, summary: Option<&SelectionCounts>) -> Option<PreflightFinding> {
+    let name = &queue.name;
+    let limit = u64::try_from(queue.max_length.filter(|_| queue.rejects)?).ok()?;
+    let ready = queue.ready?;
+    if ready >= limit {
+        let message = format!(
+            "{name:?} is full ({limit} messages) and refuses more: wait until its consumers have made room"
+        );
+        return Some(PreflightFinding::warning("TargetFull", message));
+    }
+    let message = format!(
+        "{name:?} is limited to {limit} messages, fewer than it would receive: the replay waits whenever it is full, so keep the rate below that of its consumers"
+    );
+    (ready + summary?.matching > limit).then(|| PreflightFinding::warning("TargetFills", message))
+}
+
+fn limit_warnings(facts: &PreflightFacts, summary: Option<&SelectionCounts>) -> Vec<PreflightFinding> {
     let warning = |check, message| PreflightFinding { severity: PreflightSeverity::Warning, check, message };
-    let mut found = Vec::new();
+    let mut found =
+        Vec::from_iter(facts.target.reached().into_iter().filter_map(|queue| length_warning(queue, summary)));
     for QueueFacts { name, max_length, max_length_bytes, rejects, message_ttl, .. } in facts.target.reached()
     {
         if max_length.or(*max_length_bytes).is_some() && !rejects {

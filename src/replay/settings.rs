@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::compatibility::CompatibilityRules;
 use super::edit::MessageEdit;
 use super::end_offsets::EndOffsets;
+use super::exits::planned::PlannedRoutes;
 use super::exits::{ExitKind, ExitQuery, TargetUse};
 use super::fingerprint::Fingerprint;
 use super::framework::FrameworkTable;
@@ -58,6 +59,8 @@ pub(crate) struct RunSettings {
     pub(crate) end_offsets: Option<EndOffsets>,
     /// Whether the plan names its messages. The worker sets it.
     pub(crate) has_exact_plan: bool,
+    /// What the plan has reported about the routes. The worker sets it.
+    pub(crate) planned_routes: Option<PlannedRoutes>,
     /// The planned groups of a FIFO queue. The worker sets them.
     pub(crate) groups: Option<Arc<PlannedMessages>>,
     /// Whether a message of these groups moves only if it has failed in the work queue, regardless of the selection.
@@ -122,7 +125,7 @@ impl RunSettings {
             originals_queue: self.originals_queue().cloned(),
             reserves_duplicate_room: false,
             has_own_retries: self.external_dlq.is_some(),
-            planned: None,
+            planned: self.planned_routes.clone(),
             accepted: self.accepted_losses.clone(),
             names: self.names,
         })

@@ -139,9 +139,9 @@ async fn plan_warns_about_targets_that_could_hide_a_loss() {
     let wanted: [(&str, &str, &[&str]); 2] =
         [("TargetAlternateExchange", "Warning", &hidden), ("TargetDropsHead", "Warning", &drops)];
     found(&world, "hiding", to, &wanted).await;
-    let full = ["\"full\" is full (2 messages)", "wait until its consumers have made room"];
+    let full = ["\"full\" is nearly full", "wait for the consumers"];
     let to = json!({"to": {"queue": {"name": "full"}}});
-    found(&world, "full", to, &[("TargetFull", "Warning", &full)]).await;
+    found(&world, "full", to, &[("TargetWaits", "Warning", &full)]).await;
     world.until_messages(&[(DLQ, 2), ("full", 2), ("drops", 0)]).await;
     world.leave().await;
 }

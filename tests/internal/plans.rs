@@ -18,8 +18,7 @@ pub(super) fn findings_of(
     guard: &RunGuard,
     summary: Option<&SelectionCounts>,
 ) -> Vec<PreflightFinding> {
-    let of_objects =
-        object_findings(facts, refusals, Vec::new(), asked, guard, summary, SettingNames::Fields);
+    let of_objects = object_findings(facts, refusals, Vec::new(), asked, guard, SettingNames::Fields);
     let read = PlannedRead {
         has_records: false,
         has_attributes: false,

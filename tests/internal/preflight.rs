@@ -203,7 +203,6 @@ fn each_problem_of_the_target_has_its_finding() {
         (target(exchange(None, &["a", "b"])), Error, "TargetFanout"),
         (with_target(|queue| queue.available = false), Error, "TargetUnavailable"),
         (with_target(|queue| queue.consumers = Some(0)), Warning, "TargetNoConsumers"),
-        (with_target(|queue| (queue.max_length, queue.rejects) = (Some(100), true)), Warning, "TargetFull"),
         (PreflightFacts { alarms: vec!["memory on rabbit@a".to_owned()], ..facts() }, Warning, "BrokerAlarm"),
         (PreflightFacts { has_amqp10_clients: true, ..facts() }, Warning, "Amqp10Clients"),
         (PreflightFacts { limit_queue, ..facts() }, Error, "LimitQueueMissing"),
@@ -310,11 +309,12 @@ fn findings_about_messages_include_their_counts() {
 }
 
 #[test]
-fn target_that_the_selection_would_overfill_is_reported() {
+#[allow(deprecated, reason = "only the released function has this finding")]
+fn released_findings_report_a_target_that_the_selection_would_overfill() {
     let nearly = with_target(|queue| (queue.max_length, queue.rejects) = (Some(120), true));
     let asks = |matching| {
         let summary = SelectionCounts { matching, ..SelectionCounts::default() };
-        findings_of(&nearly, &[], asked(), &guard(), Some(&summary))
+        crate::replay::plan::preflight::findings(&nearly, &asked(), &guard(), Some(&summary))
             .iter()
             .any(|finding| finding.check == "TargetFills")
     };
@@ -375,7 +375,7 @@ fn plan_with_flags_names_no_field() {
             max_header_size: 0,
             is_discard: false,
         };
-        let of_objects = object_findings(&facts, &[], Vec::new(), asked, &guard, Some(&counts), names);
+        let of_objects = object_findings(&facts, &[], Vec::new(), asked, &guard, names);
         let findings = with_message_findings(of_objects, read, asked, Some(&counts), names);
         assert!(findings.len() > 9, "{findings:?}");
         findings.iter().for_each(|finding| assert_names_no_field(&finding.message));

@@ -232,6 +232,7 @@ impl DlqReplaySpec {
             withheld: Default::default(),
             end_offsets: None,
             has_exact_plan: false,
+            planned_routes: None,
             groups: None,
             requires_work_queue: false,
             guard,

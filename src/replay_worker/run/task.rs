@@ -42,6 +42,7 @@ pub(super) struct ReplayTask {
 impl ReplayTask {
     pub(super) fn new(mut plan: WorkerPlan, saved: &ReplayProgress) -> Self {
         plan.take_groups();
+        plan.run.planned_routes = plan.to_planned_routes();
         plan.run.end_offsets = plan.shown.end_offsets.clone().map(Into::into);
         plan.run.has_exact_plan = plan.messages.is_some();
         let WorkerPlan { run, shown, messages, .. } = &plan;

@@ -5,6 +5,7 @@ use futures::future::BoxFuture;
 use super::preflight::{PreflightReader, TouchedObjects};
 use super::target_watch::TargetWatch;
 use crate::brokers::interface::{BrokerError, ExitWatch, PlanCheck, PlanFacts, PlanFindings, ScanError};
+use crate::replay::exits::planned::NO_EXCHANGE_CHECK;
 use crate::replay::exits::{ORIGIN_FILLS_CHECK, ORIGINALS_CHECK, OutgoingMessages, RunDepth};
 use crate::replay::plan::counts::SelectionCounts;
 use crate::replay::plan::exit_findings::exit_findings;
@@ -68,7 +69,7 @@ impl<'a> ObjectCheck<'a> {
 
     /// Why the settings of a queue or an exchange forbid the run.
     pub(super) fn refusal(&self) -> Option<String> {
-        let found = self.object_findings(Vec::new(), None).into_iter();
+        let found = self.object_findings(Vec::new()).into_iter();
         let errors = found.filter(|finding| finding.severity == PreflightSeverity::Error);
         errors.map(|finding| finding.message).reduce(|all, next| format!("{all}; {next}"))
     }
@@ -84,13 +85,9 @@ impl<'a> ObjectCheck<'a> {
         )
     }
 
-    fn object_findings(
-        &self,
-        exits: Vec<PreflightFinding>,
-        selected: Option<&SelectionCounts>,
-    ) -> Vec<PreflightFinding> {
+    fn object_findings(&self, exits: Vec<PreflightFinding>) -> Vec<PreflightFinding> {
         let RunSettings { asked, guard, names, .. } = self.settings;
-        object_findings(&self.objects, &self.refusals, exits, *asked, guard, selected, *names)
+        object_findings(&self.objects, &self.refusals, exits, *asked, guard, *names)
     }
 
     /// Reads the exits of the target. `None` for a discard that keeps no originals.
@@ -105,15 +102,16 @@ impl<'a> ObjectCheck<'a> {
     }
 
     async fn exit_findings(&self, messages: &OutgoingMessages) -> Result<Vec<PreflightFinding>, BrokerError> {
-        if messages.is_empty() && !messages.has_over_limit {
-            return Ok(Vec::new());
-        }
         let Some(watch) = self.watch_target(messages.clone()).await? else { return Ok(Vec::new()) };
         let exits = watch.current();
         let depths = self.reader.depths(exits.counted_queues()).await?;
         let mut findings = exit_findings(&exits, &watch.permit(&depths, RunDepth::default()));
         // The queue for the originals has a check of its own, which covers more than its exits.
         findings.retain(|finding| finding.check != ORIGINALS_CHECK);
+        if messages.is_empty() && !messages.has_over_limit {
+            // No message can move, but the start would take an unreported missing route for a change.
+            findings.retain(|finding| finding.check == NO_EXCHANGE_CHECK);
+        }
         Ok(findings)
     }
 
@@ -135,9 +133,13 @@ impl PlanCheck for ObjectCheck<'_> {
         outgoing: &'a OutgoingMessages,
     ) -> BoxFuture<'a, Result<PlanFindings, BrokerError>> {
         Box::pin(async move {
-            let mut exits = self.exit_findings(outgoing).await?;
+            let selected = selected.filter(|selected| selected.matching > 0);
+            let mut exits = Vec::new();
+            if selected.is_some() || !outgoing.is_empty() {
+                exits = self.exit_findings(outgoing).await?;
+            }
             let has_route_back = exits.iter().any(|exit| exit.check == ORIGIN_FILLS_CHECK);
-            if let Some(selected) = selected.filter(|selected| selected.matching > 0)
+            if let Some(selected) = selected
                 && let Some(risk) = self.full_queue_risk(has_route_back)
             {
                 let skips_messages = selected.left.values().any(|count| *count > 0)
@@ -152,7 +154,7 @@ impl PlanCheck for ObjectCheck<'_> {
                 exits.push(PreflightFinding::error("FailuresDropped", message));
             }
             Ok(PlanFindings {
-                hashed: self.object_findings(exits, selected),
+                hashed: self.object_findings(exits),
                 originals_problem: self.originals_problem().await?,
                 routing_key_problem: self.routing_key_problem.clone(),
             })

@@ -88,12 +88,11 @@ pub(crate) fn object_findings(
     exits: Vec<PreflightFinding>,
     asked: RequestedRun,
     guard: &RunGuard,
-    summary: Option<&SelectionCounts>,
     names: SettingNames,
 ) -> Vec<PreflightFinding> {
     let mut found = PreflightFindings::default();
     from::check(facts, refusals, &asked, names, &mut found);
-    target::check(facts, &asked, guard, summary, names, &mut found);
+    target::check(facts, &asked, guard, names, &mut found);
     // An exit knows the routes of the selected messages, so its finding is the more exact one.
     found.0.retain(|general| exits.iter().all(|exit| exit.check != general.check));
     found.0.extend(exits);

@@ -1,6 +1,5 @@
 //! Findings about the target.
 
-use super::super::counts::SelectionCounts;
 use super::super::facts::{ExchangeFacts, PreflightFacts, QueueFacts, Routes, TargetFacts};
 use super::{PreflightFindings, RequestedRun};
 use crate::replay::run::RunGuard;
@@ -13,7 +12,6 @@ pub(super) fn check(
     facts: &PreflightFacts,
     asked: &RequestedRun,
     guard: &RunGuard,
-    summary: Option<&SelectionCounts>,
     names: SettingNames,
     found: &mut PreflightFindings,
 ) {
@@ -31,7 +29,7 @@ pub(super) fn check(
     }
     check_fanout(facts, asked, names, found);
     for queue in facts.target.reached() {
-        check_queue(queue, guard, summary, names, found);
+        check_queue(queue, guard, names, found);
     }
     check_limit_queue(facts, found);
     if facts.has_amqp10_clients && facts.target != TargetFacts::Discard {
@@ -136,13 +134,7 @@ fn check_fanout(
     }
 }
 
-fn check_queue(
-    queue: &QueueFacts,
-    guard: &RunGuard,
-    summary: Option<&SelectionCounts>,
-    names: SettingNames,
-    found: &mut PreflightFindings,
-) {
+fn check_queue(queue: &QueueFacts, guard: &RunGuard, names: SettingNames, found: &mut PreflightFindings) {
     let name = &queue.name;
     if !queue.available {
         found.error(
@@ -157,7 +149,6 @@ fn check_queue(
         );
         found.warning(super::NO_CONSUMER_CHECK, message);
     }
-    check_length(queue, summary, found);
     if let (Some(most), Some(ready)) = (guard.pause_above_target_depth, queue.ready)
         && ready > most
     {
@@ -166,29 +157,6 @@ fn check_queue(
             names.name(NamedSetting::PAUSE_ABOVE_TARGET_DEPTH)
         );
         found.warning("TargetDepth", message);
-    }
-}
-
-/// Warns that the replay will wait for a target with `reject-publish`, which loses no messages.
-fn check_length(queue: &QueueFacts, summary: Option<&SelectionCounts>, found: &mut PreflightFindings) {
-    let name = &queue.name;
-    if !queue.rejects {
-        return;
-    }
-    let (Some(most), Some(ready)) = (queue.max_length.and_then(|most| u64::try_from(most).ok()), queue.ready)
-    else {
-        return;
-    };
-    if ready >= most {
-        let message = format!(
-            "{name:?} is full ({most} messages) and refuses more: wait until its consumers have made room"
-        );
-        found.warning("TargetFull", message);
-    } else if summary.is_some_and(|summary| ready + summary.matching > most) {
-        let message = format!(
-            "{name:?} is limited to {most} messages, fewer than it would receive: the replay waits whenever it is full, so keep the rate below that of its consumers"
-        );
-        found.warning("TargetFills", message);
     }
 }
 

@@ -192,7 +192,7 @@ fn each_problem_of_the_target_has_its_finding() {
         target
     };
     let limit_queue = Some(("orders.dlq.quarantine.replay-limit".to_owned(), None));
-    let cases: [(PreflightFacts, PreflightSeverity, &str); 14] = [
+    let cases: [(PreflightFacts, PreflightSeverity, &str); 13] = [
         (target(TargetFacts::Queue("typo".to_owned(), None)), Error, "TargetMissing"),
         (target(TargetFacts::Exchange("typo".to_owned(), None, Routes::default())), Error, "TargetMissing"),
         (target(TargetFacts::Origin(Vec::new())), Error, "TargetMissing"),

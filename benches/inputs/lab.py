@@ -21,6 +21,8 @@ AMQP = urllib.parse.urlsplit(os.environ["REDRIVE_BROKER_43_AMQP_URI"])
 API = f"http://{HTTP.hostname}:{HTTP.port}"
 BROKER = ["--broker", API, "--username", HTTP.username]
 os.environ["REDRIVE_BROKER_PASSWORD"] = HTTP.password
+# kubectl and the operator must not inherit the caller's own cluster.
+os.environ["KUBECONFIG"] = os.environ["REDRIVE_TEST_KUBECONFIG"]
 
 
 def management(method, path, body=None):

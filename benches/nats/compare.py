@@ -191,6 +191,8 @@ def main() -> None:
     parser.add_argument("--rate", type=int, default=2000, help="failures a second")
     parser.add_argument("--seconds", type=int, default=40, help="the duration of the failures, for each program")
     options = parser.parse_args()
+    # kubectl and the operator must not inherit the caller's own cluster.
+    os.environ["KUBECONFIG"] = os.environ["REDRIVE_TEST_KUBECONFIG"]
     sys.exit(0 if asyncio.run(compare(options.binary, options.rate, options.rate * options.seconds)) else 1)
 
 

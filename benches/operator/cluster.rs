@@ -8,8 +8,9 @@ use futures::{StreamExt, TryStreamExt};
 use k8s_openapi::api::core::v1::{Namespace, Secret};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
+use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::runtime::{WatchStreamExt, watcher};
-use kube::{Api, Client, ResourceExt};
+use kube::{Api, Client, Config, ResourceExt};
 use redrive::api::{RetryPipeline, crds};
 use serde_json::{Value, json};
 
@@ -31,7 +32,9 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Creates a namespace with the Secret `rabbit`, and applies the CRDs.
     pub(crate) async fn fresh(figure: &str, secret: Value) -> Result<Self> {
-        let client = Client::try_default().await?;
+        let kubeconfig = Kubeconfig::read_from(crate::test_cluster::kubeconfig())?;
+        let config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
+        let client = Client::try_from(config)?;
         let definitions: Api<CustomResourceDefinition> = Api::all(client.clone());
         for crd in crds::all() {
             let params = PatchParams::apply("redrive-bench").force();

@@ -17,6 +17,8 @@ mod proxy;
 mod scale;
 mod shapes;
 mod table;
+#[path = "../../tests/support/test_cluster.rs"]
+mod test_cluster;
 
 use std::process::ExitCode;
 

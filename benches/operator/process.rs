@@ -27,6 +27,7 @@ impl Operator {
         let child = Command::new(binary())
             .args(["controller", "--allow-local-brokers", "--watch-namespace", namespace])
             .args(more)
+            .env("KUBECONFIG", crate::test_cluster::kubeconfig())
             // Logs only warnings and errors, unless the environment sets a level.
             .env("REDRIVE_LOG", std::env::var("REDRIVE_LOG").unwrap_or_else(|_| "warn".to_owned()))
             .stdin(Stdio::null())

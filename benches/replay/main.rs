@@ -15,6 +15,8 @@ mod publish_proxy;
 #[path = "../operator/table.rs"]
 #[allow(dead_code)] // the other bench uses the rest
 mod table;
+#[path = "../../tests/support/test_cluster.rs"]
+mod test_cluster;
 mod worker;
 
 use std::process::ExitCode;

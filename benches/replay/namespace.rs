@@ -6,7 +6,8 @@ use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::batch::v1::Job;
 use k8s_openapi::api::core::v1::{Namespace, Secret};
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
-use kube::{Api, Client, Resource, ResourceExt};
+use kube::config::{KubeConfigOptions, Kubeconfig};
+use kube::{Api, Client, Config, Resource, ResourceExt};
 use redrive::api::{DlqReplay, ReplayPlan, ReplaySummary, RetryPipeline};
 use serde_json::{Value, from_value, json};
 
@@ -34,7 +35,9 @@ pub(crate) struct PendingReplay {
 
 impl LabNamespace {
     pub(crate) async fn create(name: &str) -> Result<Self> {
-        let client = Client::try_default().await?;
+        let kubeconfig = Kubeconfig::read_from(crate::test_cluster::kubeconfig())?;
+        let config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
+        let client = Client::try_from(config)?;
         let namespace: Namespace = from_value(json!({"metadata": {"name": name}}))?;
         Api::all(client.clone()).create(&PostParams::default(), &namespace).await?;
         Ok(Self { client, name: name.to_owned() })

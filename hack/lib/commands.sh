@@ -242,9 +242,11 @@ cmd_env() {
     export_line REDRIVE_DEV_CACHE "$CACHE"
     if external_kube; then
         export_line KUBECONFIG "$REDRIVE_KUBECONFIG"
+        export_line REDRIVE_TEST_KUBECONFIG "$REDRIVE_KUBECONFIG"
         any=1
     elif [ -n "$SLOT" ] && daemon_runs kube-apiserver; then
         export_line KUBECONFIG "$KUBECONFIG_ADMIN"
+        export_line REDRIVE_TEST_KUBECONFIG "$KUBECONFIG_ADMIN"
         export_line REDRIVE_AUDIT_LOG "$LOGS/audit.log"
         any=1
     fi

@@ -9,13 +9,14 @@ use redrive::api::DlqReplay;
 use serde_json::{Value, json};
 
 use crate::kill::Process;
+use crate::support::command::test_cluster;
 use crate::support::replays::DLQ;
 use crate::support::world::World;
 use crate::support::{eventually, variable};
 
 async fn redrive(arguments: &[&str]) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
-    command.args(arguments);
+    command.args(arguments).env("KUBECONFIG", test_cluster::kubeconfig());
     let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()

@@ -16,6 +16,7 @@ mod cli_import;
 mod cli_input;
 mod cli_polled_pipeline;
 mod cli_replay;
+mod cluster_selection;
 #[path = "../support/command.rs"]
 mod command;
 mod console_login;

@@ -92,8 +92,11 @@ impl Incident {
         let command = self.on_topic(words);
         let mut terminal = Command::new("python3");
         terminal.args(["-c", TERMINAL]).arg(command.get_program()).args(command.get_args());
-        for (name, _) in command.get_envs() {
-            terminal.env_remove(name);
+        for (name, value) in command.get_envs() {
+            match value {
+                Some(value) => terminal.env(name, value),
+                None => terminal.env_remove(name),
+            };
         }
         expect_code(terminal.current_dir(&self.directory), answers, code)
     }

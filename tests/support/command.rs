@@ -4,6 +4,8 @@
 
 #[path = "aws.rs"]
 pub mod aws;
+#[path = "test_cluster.rs"]
+pub mod test_cluster;
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -24,7 +26,7 @@ impl From<Output> for Ended {
 }
 
 /// A `redrive` command in the project's directory, without any `REDRIVE_*` and `NATS_*` environment variables, and
-/// without access to AWS.
+/// without access to AWS or to the developer's own cluster.
 pub fn redrive(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
     for (name, _) in
@@ -32,6 +34,7 @@ pub fn redrive(arguments: &[&str]) -> Command {
     {
         command.env_remove(name);
     }
+    test_cluster::isolate(&mut command);
     aws::isolate(&mut command).args(arguments).current_dir(env!("CARGO_MANIFEST_DIR"));
     command
 }

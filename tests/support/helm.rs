@@ -9,7 +9,7 @@ use std::sync::OnceLock;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::command::tool;
+use super::command::{test_cluster, tool};
 
 /// The chart's path in the repository.
 pub const CHART: &str = "charts/redrive";
@@ -33,7 +33,7 @@ impl Helm {
         };
         let path = PATHS[self as usize].get_or_init(|| tool(name));
         let mut command = Command::new(path);
-        command.current_dir(env!("CARGO_MANIFEST_DIR"));
+        test_cluster::isolate(&mut command).current_dir(env!("CARGO_MANIFEST_DIR"));
         command
     }
 

@@ -1,4 +1,4 @@
-//! kubectl, on the cluster that KUBECONFIG names.
+//! kubectl, on the tests' cluster.
 
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used, reason = "for tests only")]
 
@@ -6,15 +6,12 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 
-use super::command::feed;
+use super::command::{feed, test_cluster};
 
 /// Runs kubectl with this standard input.
 pub fn run(arguments: &[&str], input: &str) -> Output {
-    assert!(
-        std::env::var_os("KUBECONFIG").is_some(),
-        "KUBECONFIG names no cluster: start one with `hack/dev up` and name it with `eval \"$(hack/dev env)\"`"
-    );
     let mut command = Command::new("kubectl");
+    command.env("KUBECONFIG", test_cluster::kubeconfig());
     feed(command.args(arguments).current_dir(env!("CARGO_MANIFEST_DIR")), input)
 }
 

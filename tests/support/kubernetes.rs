@@ -1,4 +1,4 @@
-//! The API server that KUBECONFIG names, with Redrive's CRDs installed.
+//! The API server of the tests' cluster, with Redrive's CRDs installed.
 
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used, reason = "for tests only")]
 
@@ -20,14 +20,11 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::sync::OnceCell;
 
-/// The client configuration for the cluster. If KUBECONFIG is unset, the test fails instead of being skipped.
+use super::command::test_cluster;
+
+/// The client configuration for the cluster. Without one, the test fails instead of being skipped.
 pub async fn config() -> Config {
-    let Some(kubeconfig) = Kubeconfig::from_env().unwrap() else {
-        panic!(
-            "KUBECONFIG names no cluster: start one with `hack/dev up` and name it with \
-             `eval \"$(hack/dev env)\"`"
-        );
-    };
+    let kubeconfig = Kubeconfig::read_from(test_cluster::kubeconfig()).unwrap();
     // Both TLS libraries among the dependencies use this provider.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await.unwrap()

@@ -8,7 +8,7 @@ use super::cluster_view::ClusterView;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::polled_target::{PolledWatch, TargetReader};
 use crate::replay::exits::{ExitQuery, TargetExit, TargetUse};
-use crate::replay::topic::{TopicLookup, list_topic_exits, originals_problem, retry_delay};
+use crate::replay::topic::{TopicLookup, find_retry_topics, list_topic_exits, originals_problem};
 
 pub(super) type TopicWatch = PolledWatch<KafkaTargetReader>;
 
@@ -21,12 +21,9 @@ impl TopicWatch {
         if let Some(target) =
             query.target.only_queue(&[]).filter(|_| query.target_use == TargetUse::Consumption)
         {
-            // A record that fails in a retry topic continues in the other retry topics of its work topic.
-            let stem = target.rsplit_once("-retry").map(|(stem, _)| stem);
-            let work_topic = stem.or(query.work_queue.as_deref()).unwrap_or(&target);
-            for topic in cluster.list_topics().await? {
-                let is_other = topic != target && !query.failure_queues.contains(&topic);
-                if let Some(delay) = retry_delay(work_topic, &topic).filter(|_| is_other) {
+            let topics = cluster.list_topics().await?;
+            for (topic, delay) in find_retry_topics(&target, query.work_queue.as_deref(), &topics) {
+                if !query.failure_queues.contains(&topic) {
                     watch.add_delay_queue(topic, delay);
                 }
             }

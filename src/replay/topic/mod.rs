@@ -21,7 +21,7 @@ pub(crate) use self::dead_letters::{
 pub(crate) use self::exits::{list_topic_exits, originals_problem};
 pub(crate) use self::facts::{TopicFacts, TopicLookup, TopicSettings};
 pub(crate) use self::groups::{GroupPosition, ReadingGroup, ReadingGroups};
-pub(crate) use self::names::{is_dead_letter_name, retry_delay, topic_routes};
+pub(crate) use self::names::{find_retry_topics, is_dead_letter_name, topic_routes};
 pub(crate) use self::target::{TargetRequest, TopicTarget};
 
 /// Follows the name of a dead-letter topic in the default name of its ledger.

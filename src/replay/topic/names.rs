@@ -67,3 +67,19 @@ pub(crate) fn topic_routes(topic: &str, topics: &BTreeSet<String>, has_dead_lett
         None => QueueRoutes::default(),
     }
 }
+
+/// The retry topics in which a record continues after it has failed in `target`, with their delays: those of the target
+/// itself, and those of its work topic. `work_topic` applies unless the target is a retry topic of another one.
+pub(crate) fn find_retry_topics(
+    target: &str,
+    work_topic: Option<&str>,
+    topics: &BTreeSet<String>,
+) -> Vec<(String, Duration)> {
+    let routes = topic_routes(target, topics, false);
+    let work_topic = routes.returns_to.first().map(String::as_str).or(work_topic).unwrap_or(target);
+    let with_delay = |topic: &String| {
+        let delay = retry_delay(work_topic, topic).or_else(|| retry_delay(target, topic))?;
+        Some((topic.clone(), delay))
+    };
+    topics.iter().filter(|topic| *topic != target).filter_map(with_delay).collect()
+}

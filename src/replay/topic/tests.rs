@@ -209,3 +209,30 @@ fn name_shows_the_role_and_the_work_topic(
     assert_eq!(routes.role, role);
     assert_eq!([routes.work_queues, routes.returns_to].concat().concat(), work_topic);
 }
+
+#[rstest]
+#[case::work_topic("payment", None, &[1_000, 2_000])]
+#[case::retry_in_the_name("payment-retry-requests", Some("payment-retry-requests"), &[60_000])]
+#[case::retry_topic("payment-retry-1000", None, &[2_000])]
+#[case::other_separator("mail.retry.10", None, &[20])]
+#[case::replay_topic("payment-replays", Some("payment"), &[1_000, 2_000])]
+#[case::other_work_topic("mail", Some("payment"), &[10, 20, 1_000, 2_000])]
+fn retry_topics_are_those_of_the_target_and_of_its_work_topic(
+    #[case] target: &str,
+    #[case] work_topic: Option<&str>,
+    #[case] milliseconds: &[u128],
+) {
+    let topics = [
+        "mail",
+        "mail.retry.10",
+        "mail.retry.20",
+        "payment",
+        "payment-replays",
+        "payment-retry-1000",
+        "payment-retry-2000",
+        "payment-retry-requests",
+        "payment-retry-requests-retry-60000",
+    ];
+    let found = find_retry_topics(target, work_topic, &topics.map(str::to_owned).into());
+    assert_eq!(Vec::from_iter(found.iter().map(|(_, delay)| delay.as_millis())), milliseconds);
+}

@@ -142,7 +142,9 @@ impl<'a> QueueGraph<'a> {
             // The queues dead-letter to each other: the one with a TTL is the retry queue.
             (Some(_), None) if self.leads_to(target, name) => Some(QueueRelation::Waiting),
             (None, Some(_)) if self.leads_to(target, name) => Some(QueueRelation::Work),
-            // A DLQ rarely has a dead-letter route of its own.
+            // A policy for all queues gives the DLQ a route too.
+            _ if self.has_policy_route(target) && self.is_end(target) => Some(QueueRelation::Work),
+            // Otherwise a DLQ rarely has a dead-letter route of its own.
             (Some(_), _) if self.dead_letter_routes.contains_key(target) => Some(QueueRelation::Waiting),
             _ => None,
         };
@@ -201,9 +203,16 @@ impl<'a> QueueGraph<'a> {
 
     /// Whether other queues dead-letter here, and this one only to itself: a DLQ under a policy for all queues.
     fn is_end(&self, name: &str) -> bool {
-        let ends = |route: &DeadLetterRoute<'a>| !route.exchange.is_empty() && self.targets(name) == [name];
-        self.dead_letter_routes.get(name).is_some_and(ends)
+        // A queue whose arguments name the queue itself retries its messages on purpose.
+        let may_be_shared =
+            |route: &DeadLetterRoute<'a>| !route.exchange.is_empty() || route.policy.is_some();
+        self.dead_letter_routes.get(name).is_some_and(may_be_shared)
+            && self.targets(name) == [name]
             && self.dead_letter_routes.keys().any(|other| *other != name && self.leads_to(other, name))
+    }
+
+    fn has_policy_route(&self, name: &str) -> bool {
+        self.dead_letter_routes.get(name).is_some_and(|route| route.policy.is_some())
     }
 
     /// The retry queues and dead-letter targets of a work queue.

@@ -346,3 +346,23 @@ fn work_queue_flag_overrides_a_library_delay_queue_name() {
         imported(TestVhost::default().leading("jobs.DQ", "failed").classic("failed"), Some("jobs.DQ"));
     assert!(out.contains("# jobs.DQ with no retry queue"), "{out}{err}");
 }
+
+#[rstest::rstest]
+fn dlq_under_a_dead_letter_policy_for_all_queues_is_no_work_queue(
+    #[values("", "dlx")] exchange: &str,
+    #[values("dead-letters", "morgue")] dlq: &str,
+    #[values(None, Some(604_800_000))] ttl: Option<i64>,
+) {
+    let mut keys = vec![("dead-letter-exchange", exchange.into()), ("dead-letter-routing-key", dlq.into())];
+    keys.extend(ttl.map(|ttl| ("message-ttl", ttl.into())));
+    let mut vhost = TestVhost::default().classic("jobs").classic("mails").classic(dlq);
+    if !exchange.is_empty() {
+        vhost = vhost.exchange(exchange, "direct").bind(exchange, dlq, dlq);
+    }
+    let (out, err, _) = imported(vhost.policy("all", ".*", 0, &keys), None);
+    assert!(!err.contains(&format!("  {dlq}")), "{err}");
+    for queue in ["jobs", "mails"] {
+        let heading = format!("# {queue} and its dead-letter queue {dlq}, as they are.\n");
+        assert!(out.contains(&heading), "{out}{err}");
+    }
+}

@@ -3,6 +3,7 @@
 
 mod definitions;
 mod error;
+mod file_numbers;
 mod manifest;
 mod read;
 mod text;

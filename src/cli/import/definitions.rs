@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::file_numbers::convert_to_integers;
 use crate::actions::input_file::{InputFileError, SizeLimit, read_text};
 use crate::brokers::rabbitmq::definitions::DefinitionsExport;
 use crate::cli::replay::text::clean;
@@ -61,6 +62,9 @@ fn parse(text: &str, vhost: Option<String>) -> Result<(String, BrokerFacts, Obse
         release_of_series(4, 3)
     });
     observed.version = Some(version);
+    for warning in convert_to_integers(&mut observed) {
+        eprintln!("warning: {}", clean(&warning));
+    }
     let missing = missing_exchanges(&observed);
     if !missing.is_empty() {
         eprintln!(

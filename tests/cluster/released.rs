@@ -137,8 +137,10 @@ async fn pipelines_of_an_older_release_get_only_the_expected_additions(
 }
 
 #[rstest]
-#[case::on_4_3("8379fc7", "43")]
-#[case::on_4_0("8379fc7", "40")]
+#[case::on_4_3("3b39ebf", "43")]
+#[case::on_4_0("3b39ebf", "40")]
+#[case::of_8379fc7_on_4_3("8379fc7", "43")]
+#[case::of_8379fc7_on_4_0("8379fc7", "40")]
 #[case::f263f3a_on_4_3("f263f3a", "43")]
 #[case::f263f3a_on_4_0("f263f3a", "40")]
 #[tokio::test]

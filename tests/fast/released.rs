@@ -132,9 +132,13 @@ fn every_alert_has_a_rule() {
     assert_none("alerts", &missing);
 }
 
-#[allow(unused_imports, deprecated, clippy::unsafe_removed_from_name, reason = "only compiled")]
-mod imports {
-    include!("../released/imports.rs");
+#[allow(unused, deprecated, clippy::all, reason = "generated, and only compiled")]
+mod api {
+    fn any<T>() -> T {
+        unreachable!()
+    }
+
+    include!("../released/3b39ebf/api.rs");
 }
 
 /// Paths of edcfc26 that f263f3a has removed without a successor.
@@ -143,8 +147,8 @@ const REMOVED_PATHS: [&str; 3] =
 
 #[test]
 fn every_rust_path_is_imported() {
-    let imports = read("tests/released/imports.rs");
+    let imports = released("api.rs");
     let mut missing = released("rust-paths.txt");
-    missing.retain(|path| !imports.contains(&format!("\nuse redrive::{path} as _;")));
-    assert_eq!(missing, REMOVED_PATHS, "add the other paths to tests/released/imports.rs");
+    missing.retain(|path| !imports.contains(&format!("use redrive::{path} as _;")));
+    assert_eq!(missing, REMOVED_PATHS, "no api.rs has the other paths");
 }

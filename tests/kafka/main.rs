@@ -25,6 +25,7 @@ mod incident;
 mod ledger;
 mod lost_tail;
 mod orders;
+mod released;
 mod returns;
 mod schemas;
 mod traps;

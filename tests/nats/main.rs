@@ -24,5 +24,6 @@ mod guard;
 mod logins;
 mod orders;
 mod queue;
+mod released;
 mod running_replay;
 mod targets;

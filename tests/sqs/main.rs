@@ -24,6 +24,7 @@ mod guard;
 mod kept_read;
 mod orders;
 mod reads;
+mod released;
 mod replays;
 mod restore;
 mod targets;

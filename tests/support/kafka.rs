@@ -135,7 +135,7 @@ impl TestRecord {
         })
     }
 
-    fn from_json(record: &Value) -> Self {
+    pub fn from_json(record: &Value) -> Self {
         let decode = |value: &Value| value.as_str().map(|text| STANDARD.decode(text).unwrap());
         let to_header = |pair: &Value| (pair[0].as_str().unwrap().to_owned(), decode(&pair[1]));
         Self {

@@ -198,6 +198,10 @@ mod tests {
             include_str!("../../../tests/released/8379fc7/finished-replays.yaml"),
             include_str!("../../../tests/released/8379fc7/replays.yaml"),
         );
+        assert_known(
+            include_str!("../../../tests/released/3b39ebf/finished-replays.yaml"),
+            include_str!("../../../tests/released/3b39ebf/replays.yaml"),
+        );
     }
 
     fn assert_known(config_map: &str, replays: &str) {

@@ -4,6 +4,7 @@ mod commands;
 mod leaders;
 mod ownership;
 mod receivers;
+mod released;
 pub(crate) mod scene;
 
 use serde_json::json;

@@ -33,6 +33,18 @@ impl Nats {
         .await;
     }
 
+    /// Unpacks the files of several streams, and waits for one of them.
+    pub async fn load_streams(&self, archive: &str, stream: &str) {
+        self.while_stopped(stream, |directory| {
+            let streams = directory.parent().unwrap();
+            std::fs::create_dir_all(streams).unwrap();
+            assert!(
+                Command::new("tar").args(["-xzf", archive, "-C"]).arg(streams).status().unwrap().success()
+            );
+        })
+        .await;
+    }
+
     pub async fn replace_by_snapshot(&self, stream: &str) {
         let mut delivered = self.client.subscribe("snapshot").await.unwrap();
         let snapshot =

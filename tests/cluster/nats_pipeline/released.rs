@@ -1,0 +1,51 @@
+//! The streams and the suspended plan that the operator of 3b39ebf has written.
+
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::api::{Patch, PatchParams};
+use kube::{Api, ResourceExt};
+use serde_json::{Value, json};
+
+use super::scene::{NatsScene, STREAM};
+use crate::support::nats::Answer;
+use crate::support::replays::moved;
+
+const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/3b39ebf/nats");
+
+fn read(file: &str) -> Value {
+    serde_yaml::from_str(&std::fs::read_to_string(format!("{FOLDER}/{file}")).unwrap()).unwrap()
+}
+
+#[tokio::test]
+async fn released_plan_starts_on_the_released_streams_and_leaves_later_messages() {
+    let mut scene = NatsScene::new("nats-released", "limits").await;
+    scene.nats.delete_stream(STREAM).await;
+    scene.nats.load_streams(&format!("{FOLDER}/streams.tar.gz"), STREAM).await;
+    // The ownership markers contain the namespace, which differs in this test.
+    let owner = format!("released-cluster/{}/orders", scene.world.namespace);
+    for stream in scene.nats.stream_names().await.iter().filter(|name| *name != STREAM) {
+        scene.nats.update_stream(stream, json!({"metadata": {"redrive.dev/owner": owner}})).await;
+    }
+    scene.world.settings.cluster_id = Some("released-cluster".to_owned());
+    assert_eq!(scene.take_replayed().await.len(), 1);
+    scene.start(json!({})).await;
+    scene.fail(&["later".to_owned()], Answer::Nak).await;
+    assert_eq!(scene.until_count("/collector/collected", 6).await.status.unwrap().drift, None);
+
+    let world = &mut scene.world;
+    world.stop().await;
+    let planned = read("planned-replay.yaml");
+    world.replay("planned", planned["spec"].clone()).await;
+    let status = Patch::Merge(json!({"status": planned["status"]}));
+    let replay = world.replays().patch_status("planned", &PatchParams::default(), &status).await.unwrap();
+    let mut stored = read("planned-replay-fingerprints.yaml");
+    stored["metadata"] = json!({"name": format!("redrive-plan-{}", replay.uid().unwrap())});
+    let config_maps = Api::<ConfigMap>::namespaced(world.client.clone(), &world.namespace);
+    config_maps.create(&Default::default(), &serde_json::from_value(stored).unwrap()).await.unwrap();
+
+    world.start();
+    world.edit_replay("planned", json!({"suspend": false})).await;
+    assert_eq!(moved(&world.until_phase("planned", "Completed").await), 4);
+    assert_eq!(scene.take_replayed().await.len(), 4);
+    assert_eq!(scene.dead_letters().await, ["later"]);
+    scene.world.leave().await;
+}

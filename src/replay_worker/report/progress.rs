@@ -38,6 +38,8 @@ struct WrittenProgress {
     /// `None` after a failed write, which the store may have carried out.
     progress: Option<ReplayProgress>,
     at: Instant,
+    /// The moved messages of the checklist, and its compressed form. A waiting replay does not compress it again.
+    checklist: Option<(u64, ByteString)>,
 }
 
 impl Progress {
@@ -59,6 +61,7 @@ impl Progress {
             written: tokio::sync::Mutex::new(WrittenProgress {
                 progress: Some(progress),
                 at: Instant::now(),
+                checklist: None,
             }),
         }
     }
@@ -196,7 +199,12 @@ impl Progress {
             self.records.lock().unwrap_or_else(PoisonError::into_inner).bytes().map(ByteString);
         let checklist =
             self.checklist.as_ref().filter(|_| progress.fence.is_some() && progress.outcome.is_none());
-        progress.moved_positions = checklist.map(|checklist| ByteString(checklist.lock().save()));
+        progress.moved_positions = checklist.map(|checklist| {
+            let checklist = checklist.lock();
+            let moved = checklist.count_moved();
+            written.checklist.take_if(|(earlier, _)| *earlier != moved);
+            written.checklist.get_or_insert_with(|| (moved, ByteString(checklist.save()))).1.clone()
+        });
         if Some(&progress) == written.progress.as_ref() {
             return Ok(());
         }

@@ -65,7 +65,7 @@ fn guard_of(guard: &RunGuard) -> serde_json::Value {
         pause_above_target_depth,
         require_consumers,
         max_unroutable,
-        // It affects only what is reported, not which messages move.
+        // A user can always end a wait for results. The rate and the limits on failures still apply.
         wait_for_returns: _,
     } = guard;
     serde_json::json!([

@@ -185,11 +185,12 @@ impl ConsumerProgress {
         }
         // One sample can miss a message that changes its queue.
         let window = delay.max(sample.target.delay) + TRANSIT_TIME;
-        let moved = self.moved.earlier(window + sample.target.delay, now);
-        let certain = moved.saturating_sub(self.total.highest(window, now));
+        let counted = self.moved.earlier(window + sample.target.delay, now);
+        let certain = counted.saturating_sub(self.total.highest(window, now));
         if self.retries.entered() == 0 {
             return FinishedMessages { certain, ..tried };
         }
+        let moved = self.moved.earlier(Duration::ZERO, now);
         let unretried = tried.presumed.saturating_sub(self.retries.entered());
         let aged = self.tried_before(lag + failure_time, now).presumed;
         // A message can pass a retry queue several times, have its own TTL, and wait in the target again.

@@ -234,7 +234,9 @@ impl QueueSamples {
         }
         // Later messages can overtake one that a consumer holds or requeues.
         let is_overdue = end.passed.is_some_and(|time| self.now >= time + MAX_JOB_TIME);
-        let presumed = if is_overdue { 0 } else { in_front.max(self.newly_held()) };
+        // Behind a backlog, consumers hold their whole prefetch, whichever messages those are.
+        let has_backlog = end.position.ready > 0 && self.last.ready > 0;
+        let presumed = if is_overdue || has_backlog { in_front } else { in_front.max(self.newly_held()) };
         let overtaken = if self.last.held == 0 { self.last.ready } else { self.last.held };
         UnfinishedMessages { at_most: in_front + overtaken, presumed }
     }

@@ -100,7 +100,7 @@ impl Drop for Shell {
 
 /// Without times, ages and the widths of columns.
 fn normalized(output: &str) -> String {
-    let times = r"(?m)[-\d]{10}T[:\d]{8}Z( to \S+Z)?|\d\d:\d\d:\d\d|\d{8}-\d{6}|  (\d+[ms])+$";
+    let times = r"(?m)[-\d]{10}T[:\d]{8}Z( to \S+Z)?|\d\d:\d\d:\d\d|\d{8}-\d{6}|within \d+s|  (\d+[ms])+$";
     let output = Regex::new(times).unwrap().replace_all(output, " TIME");
     output.split_whitespace().collect::<Vec<_>>().join(" ")
 }

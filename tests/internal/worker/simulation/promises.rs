@@ -127,7 +127,13 @@ fn healthy_consumer_gets_every_message(#[values(Failures::None, Failures::OnePer
 fn replay_ends_when_the_answer_is_known() {
     let scenarios = Scenario::draw_all(Failures::None)
         .filter(|scenario| scenario.others != OtherMessages::Scheduled)
-        .map(|scenario| Scenario { has_backoff: false, ..with_short_jobs(scenario) });
+        .map(|scenario| {
+            // Only offsets tell live messages in a large prefetch from moved ones.
+            let is_ambiguous =
+                scenario.others != OtherMessages::None && !matches!(scenario.evidence, Evidence::Commits(_));
+            let prefetch = if is_ambiguous { 1 } else { scenario.prefetch };
+            Scenario { prefetch, has_backoff: false, ..with_short_jobs(scenario) }
+        });
     assert_all(scenarios, |scenario, run| {
         let seconds = match scenario.evidence {
             Evidence::Commits(_) => 3,

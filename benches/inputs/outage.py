@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 import lab  # type: ignore[import-not-found]
 from drill import OUTAGE_BEGINS, RATE, TRAFFIC_ENDS, Drill, Outage, Result  # type: ignore[import-not-found]
 
-MAX_PLAIN_SECONDS, MAX_FAILED_CALLS_WITH_BREAKER = 45, 1400
+MAX_PLAIN_SECONDS, MAX_FAILED_CALLS_WITH_BREAKER = 45, 1500
 MAX_SECONDS_AFTER_LONG_OUTAGE = 120
 MAX_POISON_RUNS = 2
 LONG_OUTAGE_ENDS = OUTAGE_BEGINS + 8 * 60

@@ -26,6 +26,15 @@ impl BreakerThresholds {
             && window.failures.saturating_mul(2 * (100 - self.failure_percent))
                 >= window.successes.saturating_mul(self.failure_percent)
     }
+
+    /// Whether an outage has begun again. That takes as many deliveries as opening the breaker, because a few can all
+    /// fail by chance.
+    fn is_relapse(&self, traffic: &TrafficHistory) -> bool {
+        let mut windows = traffic.observed(0, self.attempts).filter(|window| window.is_long);
+        windows
+            .find(|window| window.counts.failures + window.counts.successes >= self.min_deliveries)
+            .is_some_and(|window| self.is_unhealthy(window.counts))
+    }
 }
 
 /// The in-memory state of a circuit breaker. Whether it is open is stored in the pipeline's status.
@@ -35,7 +44,10 @@ pub struct RetryBreaker {
     last_open: u64,
     /// Until this time the window includes retried deliveries, and can't distinguish copies from successes.
     earliest_close: u64,
+    /// The last window with failures and too few proven successes.
     last_unhealthy: u64,
+    /// When the outage has ended. `None` until a success is proven, and again after a relapse.
+    outage_end: Option<u64>,
     failed_tests: u64,
 }
 
@@ -43,7 +55,7 @@ impl RetryBreaker {
     /// A breaker without any history before `now`.
     #[must_use]
     pub fn new(now: u64) -> Self {
-        Self { last_open: 0, earliest_close: 0, last_unhealthy: now, failed_tests: 0 }
+        Self { last_open: 0, earliest_close: 0, last_unhealthy: now, outage_end: None, failed_tests: 0 }
     }
 
     /// For a closed breaker: the window of deliveries that opens it, if there is one.
@@ -52,7 +64,7 @@ impl RetryBreaker {
         traffic: &TrafficHistory,
         thresholds: &BreakerThresholds,
     ) -> Option<TrafficWindow> {
-        self.last_unhealthy = traffic.last()?.time;
+        self.record_unhealthy(traffic.last()?.time);
         self.earliest_close = self.last_unhealthy + 2 * millis(WINDOW);
         // Acknowledgements may belong to copies in the DLQ, and only a long window can match the two.
         let found = traffic.observed(self.last_open, thresholds.attempts).find(|window| {
@@ -74,6 +86,7 @@ impl RetryBreaker {
     /// Restarts the time for which deliveries must succeed before the breaker closes.
     pub(crate) fn record_unhealthy(&mut self, time: u64) {
         self.last_unhealthy = time;
+        self.outage_end = None;
     }
 
     /// For an open breaker: whether deliveries succeed again, or none has failed for five minutes.
@@ -94,11 +107,20 @@ impl RetryBreaker {
         let would_reopen = latest.any(|window| {
             !window.has_acknowledgements && window.counts.failures >= thresholds.min_deliveries
         });
-        if would_reopen || thresholds.is_unhealthy(window) {
+        let is_unhealthy = thresholds.is_unhealthy(window);
+        if would_reopen || (is_unhealthy && thresholds.is_relapse(traffic)) {
             self.record_unhealthy(last.time);
+            return false;
         }
-        let required =
-            millis(thresholds.close_after).max(if window.successes > 0 { 1 } else { millis(HOLD_TIME) });
-        last.time >= self.earliest_close && last.time.saturating_sub(self.last_unhealthy) >= required
+        // Discounted acknowledgements prove neither a success nor a relapse.
+        if is_unhealthy {
+            self.last_unhealthy = last.time;
+            return false;
+        }
+        let (since, required) = match window.successes {
+            0 => (self.last_unhealthy, thresholds.close_after.max(HOLD_TIME)),
+            _ => (*self.outage_end.get_or_insert(self.last_unhealthy), thresholds.close_after),
+        };
+        last.time >= self.earliest_close && last.time.saturating_sub(since) >= millis(required).max(1)
     }
 }

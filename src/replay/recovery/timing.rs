@@ -54,6 +54,8 @@ struct LastReplay {
     /// `None` while it runs.
     ended: Option<u64>,
     returned: u64,
+    /// Whether messages have succeeded just before it, while no dead letter was a consumer's copy.
+    follows_successes: bool,
 }
 
 /// The time before the next read or replay.
@@ -155,8 +157,9 @@ impl RecoveryTiming {
 
     /// Records a new replay. Call it after the replay's settings were derived from this state.
     pub fn on_replay_created(&mut self, now: u64) {
+        let follows_successes = self.successes > 0 && self.most_acknowledgements == 0;
         self.successes = 0;
-        self.last_replay = Some(LastReplay { created: now, ..LastReplay::default() });
+        self.last_replay = Some(LastReplay { created: now, follows_successes, ..LastReplay::default() });
     }
 
     /// Records the result of a replay.
@@ -173,7 +176,12 @@ impl RecoveryTiming {
         self.successes += result.succeeded;
         self.health.failing_from.take_if(|_| result.succeeded > 0);
         self.left_since = result.has_left_messages.then(|| self.left_since.unwrap_or(now));
-        self.last_replay = Some(LastReplay { created, ended: Some(now), returned: result.returned });
+        self.last_replay = Some(LastReplay {
+            created,
+            ended: Some(now),
+            returned: result.returned,
+            ..LastReplay::default()
+        });
         self.last_count = None;
     }
 
@@ -225,7 +233,8 @@ impl RecoveryTiming {
     /// How many recent acknowledgements may belong to failed test messages. `moved` is the count of a running replay.
     #[must_use]
     pub fn failed_tests(&self, moved: Option<u64>, now: u64) -> u64 {
-        let running = moved.filter(|moved| *moved <= MAX_TESTS).map_or(0, |_| MAX_TESTS);
+        let is_test = !self.last_replay.is_some_and(|last| last.follows_successes);
+        let running = moved.filter(|moved| is_test && *moved <= MAX_TESTS).map_or(0, |_| MAX_TESTS);
         let ended = self.recent_returns(now).filter(|_| self.successes == 0).unwrap_or_default();
         running + self.most_acknowledgements * ended
     }

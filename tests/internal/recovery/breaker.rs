@@ -120,6 +120,16 @@ fn breaker_stays_open_while_a_dependency_flaps() {
 }
 
 #[test]
+fn breaker_closes_although_a_few_messages_fail_in_a_row() {
+    let found = switches(Consumer::Rejects, 900, |second| match second {
+        ..60 => (0, 20),
+        _ if second % 25 < 10 => (1, 0),
+        _ => (0, 1),
+    });
+    assert!(matches!(found[..], [5, 100..=120]), "{found:?}");
+}
+
+#[test]
 fn breaker_closes_five_minutes_after_the_last_delivery() {
     let found = switches(Consumer::Rejects, 3_600, |second| (0, if second < 60 { 20 } else { 0 }));
     assert!(matches!(found[..], [5, 360..=380]), "{found:?}");

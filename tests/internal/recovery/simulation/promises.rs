@@ -308,9 +308,38 @@ mod breaker_is_never_worse {
         }
     }
 
+    /// With little traffic and a small backlog, each replay is as small as a test, and one follows another.
+    #[rstest]
+    #[case(Rejects, 1)]
+    #[case(Rejects, 2)]
+    #[case(Rejects, 3)]
+    #[case(ReportsErrors, 2)]
+    fn breaker_closes_after_a_brief_outage_although_half_keep_failing(
+        #[case] framework: Framework,
+        #[case] per_second: u64,
+    ) {
+        let brief = Scenario {
+            framework,
+            per_hour: per_second * HOUR,
+            retries: &[1, 2, 3, 4],
+            outage: 30..45 + 20 / per_second,
+            failure_percent: 50,
+            runs_on: 200,
+            ..SMALL
+        };
+        for seed in seeds() {
+            let without = brief.run(seed);
+            let with = Scenario { rule: BREAKER, ..brief.clone() }.run(seed);
+            assert!(matches!(with.switches()[..], [_, closed] if closed <= brief.outage.end + MINUTE));
+            // Some new dead letters always wait for the next replay, which begins at another time in each run.
+            assert!(with.unhandled() <= without.unhandled() + 5);
+        }
+    }
+
     #[test]
     fn breaker_opens_within_two_updates_of_the_statistics() {
-        Scenario { rule: BREAKER, runs_on: 0, ..PLAIN }.assert(|run| matches!(run.switches()[..], [30..=41]));
+        Scenario { rule: BREAKER, runs_on: 0, ..PLAIN }
+            .assert(|run| matches!(run.switches()[..], [30..=41]) && run.failed_calls() <= 1_500);
     }
 
     #[test]

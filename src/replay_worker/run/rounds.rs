@@ -26,11 +26,12 @@ impl Worker {
         let began = Instant::now();
         let mut pace = self.first_pace();
         let mut delay = Duration::ZERO;
+        let mut awaited = None;
         let mut reached = ReplayOutcome::Completed;
         let mut incomplete_reads = 0;
         let earlier = self.progress.update(|progress| progress.replayed).unsigned_abs();
         loop {
-            if let Some(end) = self.wait_between_rounds(delay).await {
+            if let Some(end) = self.wait_between_rounds(delay, awaited.take()).await {
                 return Ok(end);
             }
             let finished = self.count_finished().await.beyond(earlier);
@@ -53,7 +54,10 @@ impl Worker {
             let step = pace.next_step(target, &self.pace_limit(), began.elapsed());
             self.show_findings(&pace);
             match step {
-                AdaptiveStep::Wait(time) => delay = time,
+                AdaptiveStep::Wait(time) => {
+                    delay = time;
+                    awaited = (finished.presumed < pace.moved).then_some(earlier + pace.moved);
+                }
                 AdaptiveStep::Move(round) => {
                     let before = self.progress.update(|progress| progress.replayed);
                     tracing::info!(moved = before, returned, ?target, "the replay continues");
@@ -152,9 +156,15 @@ impl Worker {
     }
 
     /// Waits for `time`, and while the replay is paused. Returns an end if there is to be no further round.
-    async fn wait_between_rounds(&self, time: Duration) -> Option<RunEnd> {
+    ///
+    /// After a slow read `time` is long, so the wait also ends when consumers have finished `awaited` messages.
+    async fn wait_between_rounds(&self, time: Duration, awaited: Option<u64>) -> Option<RunEnd> {
         let until = Instant::now() + time;
         loop {
+            let has_result = match awaited {
+                Some(count) => self.count_finished().await.presumed >= count,
+                None => false,
+            };
             let pause = self.supervision.controls.borrow().pause.clone();
             let left = until.saturating_duration_since(Instant::now());
             match &pause {
@@ -162,7 +172,7 @@ impl Worker {
                     return Some(RunEnd::Finished(ReplayOutcome::DeadlineExceeded));
                 }
                 Some(why) => self.pause(why),
-                None if left.is_zero() => return None,
+                None if left.is_zero() || has_result => return None,
                 None if time > CHECK_INTERVAL => self.progress.update(|progress| {
                     progress.state.take_if(|state| *state == ProgressState::Paused);
                     progress.state.get_or_insert(ProgressState::Running);

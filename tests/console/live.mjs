@@ -54,7 +54,7 @@ async function overviewShowsNewCause(page, fail) {
  */
 async function pagesFollowTheQueue(page, fail) {
   await link(page, /^orders$/).click();
-  await see(page, /Still failing: AttributeError/);
+  await see(page, /Failed recently: AttributeError/);
   await fail(DLQ, "LookupError");
   await page.getByRole("row", { name: /LookupError new/ }).waitFor();
   assert.doesNotMatch(await page.innerText("main"), /out of date/);

@@ -29,6 +29,7 @@ pub(crate) mod patience;
 mod plans;
 mod preflight;
 mod rabbitmq;
+mod recent_failures;
 mod recovery;
 mod released_wrappers;
 mod replay_engine;

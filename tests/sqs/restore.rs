@@ -132,7 +132,7 @@ async fn time_of_a_restore_is_no_sign_of_a_failure() {
     let file = export_and_remove(&orders, &[TestMessage::new("a")]).await;
     orders.run("restore", &[file]).succeeds();
     assert_eq!(orders.inspect(&[])["causes"][0]["activity"], "Unknown");
-    orders.replay(&[]).succeeds().lacks("still failing");
+    orders.replay(&[]).succeeds().lacks("may fail again");
 }
 
 #[tokio::test(flavor = "multi_thread")]

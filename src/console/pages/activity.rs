@@ -68,8 +68,8 @@ impl<'a> SelectedActivity<'a> {
         let others = self.failing_names.len() - names.len();
         html! {
             @if self.failing > 0 { p.notice.warn.still-failing {
-                b { "Still failing: " (names.join(", ")) @if others > 0 { " and " (number(others)) " more" } ". " }
-                (counted(self.failing, "message")) " may fail again in a replay."
+                b { "Failed recently: " (names.join(", ")) @if others > 0 { " and " (number(others)) " more" } ". " }
+                (counted(self.failing, "message")) " may fail again in a replay, unless the cause is fixed."
             } }
             @if self.unknown > 0 { p.muted { "For " (counted(self.unknown, "message")) " it is unknown whether the cause still fails." } }
             @if !self.is_read { p.muted { (worded("Without a read of the queue it is unknown whether a cause still fails.")) } }

@@ -1,8 +1,10 @@
-//! The finding for selected causes that still fail. It depends on the time, so the hash of a plan leaves it out.
+//! The finding for selected causes that have failed recently. A plan can't know whether a fix has followed.
+//!
+//! The finding depends on the time, so the hash of a plan leaves it out.
 
 use jiff::Timestamp;
 
-use crate::api::{CauseCount, Finding, ReplayOperation, Severity};
+use crate::api::{CauseCount, Finding, ReplayOperation, Severity, timestamp};
 use crate::replay::cause::CauseSummary;
 use crate::replay::cause::activity::{CauseActivity, CauseEvidence};
 use crate::replay::settings::RunSettings;
@@ -30,11 +32,14 @@ pub(super) fn check_failing_causes(
         names.push(format!("and {} more", failing.len() - MAX_NAMES));
     }
     let count: i64 = failing.iter().map(|cause| cause.count).sum();
+    let times = causes.iter().filter(is_failing).filter_map(|cause| cause.times);
+    let last_failure = timestamp(times.map(|(_, last)| last).max()?)?;
     (count > 0).then(|| Finding {
         severity: Severity::Warning,
         check: "StillFailing".to_owned(),
         message: format!(
-            "still failing: {}. {} of the selected messages may fail again",
+            "failed as recently as {last_failure}: {}. {} of the selected messages may fail again, unless the cause \
+             is fixed",
             names.join(", "),
             describe_count(count.unsigned_abs(), run.limits.messages)
         ),

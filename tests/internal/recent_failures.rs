@@ -1,0 +1,17 @@
+//! The warning of a plan whose messages have just failed.
+
+use serde_json::json;
+
+use super::harness::{BrokerFixture, MemoryFixture, TestReplay, orders};
+
+#[tokio::test(start_paused = true)]
+async fn warning_gives_the_last_failure_and_allows_for_a_fix() {
+    let fixture = MemoryFixture::new();
+    fixture.dead_letter(orders(0..5)).await;
+
+    let findings = TestReplay::plan(&fixture, json!({})).await.plan.shown.findings;
+
+    let text = &findings.iter().find(|finding| finding.check == "StillFailing").unwrap().message;
+    assert!(text.starts_with("failed as recently as 20"), "{text}");
+    assert!(text.ends_with("5 of the selected messages may fail again, unless the cause is fixed"), "{text}");
+}

@@ -66,30 +66,35 @@ impl ProgressSample {
 #[derive(Clone, Copy, Debug)]
 struct RetryDepths {
     first: u64,
-    highest: u64,
+    last: u64,
+    /// The sum of all increases.
+    increases: u64,
     /// Messages that leave hide those that arrive.
     has_fallen: bool,
 }
 
 impl RetryDepths {
     fn new(depth: u64) -> Self {
-        Self { first: depth, highest: depth, has_fallen: false }
+        Self { first: depth, last: depth, increases: 0, has_fallen: false }
     }
 
     fn record(&mut self, depth: u64) {
-        self.has_fallen |= depth < self.highest;
-        self.highest = self.highest.max(depth);
+        self.has_fallen |= depth < self.last;
+        self.increases += depth.saturating_sub(self.last);
+        self.last = depth;
     }
 
     /// How many moved messages may have entered them.
     fn entered(self) -> u64 {
-        if self.has_fallen { self.highest } else { self.highest - self.first }
+        self.increases + if self.has_fallen { self.first } else { 0 }
     }
 }
 
 #[derive(Debug)]
 pub(crate) struct ConsumerProgress {
     target: QueueProgress,
+    /// Follows the messages through the target once more, after the delays of their retries.
+    last_attempt: QueueProgress,
     failure_time: FailureTime,
     retries: RetryDepths,
     has_seen_retries: bool,
@@ -109,6 +114,7 @@ impl ConsumerProgress {
     pub(crate) fn new(before: ProgressSample, failure_time: FailureTime) -> Self {
         Self {
             retries: RetryDepths::new(before.retrying()),
+            last_attempt: QueueProgress::new(before.target.clone(), Duration::ZERO),
             target: QueueProgress::new(before.target, failure_time.duration()),
             failure_time,
             has_seen_retries: false,
@@ -172,7 +178,7 @@ impl ConsumerProgress {
 
     /// Retry queues are never read, so any message in them may be a moved one until `failure_time` has passed.
     fn count_past_retries(
-        &self,
+        &mut self,
         sample: &ProgressSample,
         failure_time: Duration,
         now: Duration,
@@ -193,10 +199,12 @@ impl ConsumerProgress {
         let moved = self.moved.earlier(Duration::ZERO, now);
         let unretried = tried.presumed.saturating_sub(self.retries.entered());
         let aged = self.tried_before(lag + failure_time, now).presumed;
+        self.last_attempt.record(aged, sample.target.clone(), now);
+        let retried = self.last_attempt.finished.presumed.max(aged.saturating_sub(sample.target.depth()));
         // A message can pass a retry queue several times, have its own TTL, and wait in the target again.
         let not_waiting = moved.saturating_sub(self.growth.highest(window, now));
         let overdue = self.tried_before(lag + failure_time + MAX_JOB_TIME, now).presumed;
-        let overdue = overdue.min(moved.saturating_sub(self.target_growth(sample)));
-        FinishedMessages { certain, presumed: unretried.max(aged).min(not_waiting).max(overdue) }
+        let overdue = overdue.min(retried).min(moved.saturating_sub(self.target_growth(sample)));
+        FinishedMessages { certain, presumed: unretried.max(retried).min(not_waiting).max(overdue) }
     }
 }

@@ -56,6 +56,10 @@ fn sources(folder: &Path) -> Vec<PathBuf> {
     paths.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] }).collect()
 }
 
+fn is_test_file(path: &Path) -> bool {
+    path.ends_with("tests.rs") || path.parent().is_some_and(|folder| folder.ends_with("tests"))
+}
+
 fn code_lines(path: &Path) -> Vec<(usize, String)> {
     let text = std::fs::read_to_string(path).expect("a source file");
     let lines = text.lines().enumerate().map(|(index, line)| (index + 1, line.trim_end().to_owned()));
@@ -191,7 +195,7 @@ fn pure_modules_import_only_allowed_crates() {
     for (module, crates) in ALLOWED {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(module);
         // Test files may import anything.
-        for path in sources(&root).into_iter().filter(|path| !path.ends_with("tests.rs")) {
+        for path in sources(&root).into_iter().filter(|path| !is_test_file(path)) {
             for (number, line) in code_lines(&path) {
                 let Some(first) = imported(&line) else { continue };
                 let own = ["super", "crate", "self"].contains(&first) || is_module(&root, first);

@@ -31,6 +31,7 @@ mod preflight;
 mod rabbitmq;
 mod recent_failures;
 mod recovery;
+mod released_data;
 mod released_wrappers;
 mod replay_engine;
 mod replay_examples;

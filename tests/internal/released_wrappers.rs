@@ -89,6 +89,3 @@ fn distrust_restarts_the_time_until_the_circuit_breaker_closes() {
     distrusting.distrust(5_000);
     assert_eq!(format!("{distrusting:?}"), format!("{:?}", RetryBreaker::new(5_000)));
 }
-
-#[path = "released_data.rs"]
-mod released_data;

@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::position::{QueueOrder, QueuePosition};
-use crate::replay::thresholds::STATISTICS_INTERVAL;
+use crate::replay::thresholds::{STATISTICS_DELAY, STATISTICS_INTERVAL, TEST_MESSAGES, WINDOW};
 
 /// How long one message is assumed to stay in work, if nothing shows whether it does.
 pub(crate) const MAX_JOB_TIME: Duration = Duration::from_secs(300);
@@ -86,6 +86,7 @@ struct QueueSamples {
     last: QueuePosition,
     now: Duration,
     depth_since: Duration,
+    last_increase: Duration,
     departures: QueueDepartures,
     has_live_traffic: bool,
     /// How long a failure takes by the queue's settings.
@@ -151,6 +152,9 @@ impl QueueSamples {
         }
         if position.depth() != self.last.depth() {
             self.depth_since = now;
+        }
+        if position.depth() > self.last.depth() {
+            self.last_increase = now;
         }
         self.last = position;
         self.now = now;
@@ -236,7 +240,8 @@ impl QueueSamples {
         let is_overdue = end.passed.is_some_and(|time| self.now >= time + MAX_JOB_TIME);
         // Behind a backlog, consumers hold their whole prefetch, whichever messages those are.
         let has_backlog = end.position.ready > 0 && self.last.ready > 0;
-        let presumed = if is_overdue || has_backlog { in_front } else { in_front.max(self.newly_held()) };
+        let suspect = if self.is_draining() { self.last.held } else { self.newly_held() };
+        let presumed = if is_overdue || has_backlog { in_front } else { in_front.max(suspect) };
         let overtaken = if self.last.held == 0 { self.last.ready } else { self.last.held };
         UnfinishedMessages { at_most: in_front + overtaken, presumed }
     }
@@ -252,6 +257,13 @@ impl QueueSamples {
             depth < self.before.depth() + moved || (self.last.held > 0 && self.newly_held() == 0);
         let is_over = self.has_live_traffic && age >= self.failure_time && !is_shrinking && has_let_go;
         UnfinishedMessages { at_most: depth, presumed: if is_over { 0 } else { depth } }
+    }
+
+    /// Whether the depth keeps falling. After an outage, earlier messages time out, and so hide the moved ones.
+    fn is_draining(&self) -> bool {
+        self.before.held >= TEST_MESSAGES
+            && self.now >= self.last_increase + WINDOW
+            && self.now < self.depth_since + STATISTICS_DELAY
     }
 
     fn newly_held(&self) -> u64 {

@@ -66,6 +66,15 @@ fn live_messages_that_overtake_slow_ones_do_not_finish_them() {
     assert_eq!(end, Some((181, MOVED)));
 }
 
+#[test]
+fn earlier_messages_that_time_out_do_not_hide_the_moved_ones() {
+    let end = follow(0, |second| {
+        let held = 30_u64.saturating_sub(second / 2) + moved_during(1..60, second);
+        sample(0, held, QueueOrder::Deliveries(Some(second)))
+    });
+    assert_eq!(end, Some((61, MOVED)));
+}
+
 #[rstest]
 #[case::healthy_consumer(0, 1..2, 62)]
 #[case::late_counts_of_a_backoff(0, 60..600, 601)]

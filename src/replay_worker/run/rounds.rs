@@ -161,10 +161,8 @@ impl Worker {
     async fn wait_between_rounds(&self, time: Duration, awaited: Option<u64>) -> Option<RunEnd> {
         let until = Instant::now() + time;
         loop {
-            let has_result = match awaited {
-                Some(count) => self.count_finished().await.presumed >= count,
-                None => false,
-            };
+            let finished = self.count_finished().await;
+            let has_result = awaited.is_some_and(|count| finished.presumed >= count);
             let pause = self.supervision.controls.borrow().pause.clone();
             let left = until.saturating_duration_since(Instant::now());
             match &pause {
@@ -183,7 +181,6 @@ impl Worker {
                 }),
                 None => {}
             }
-            self.count_finished().await;
             let step = if pause.is_some() { CHECK_INTERVAL } else { left.min(CHECK_INTERVAL) };
             if self.is_over_within(step).await {
                 return Some(self.requested_end());

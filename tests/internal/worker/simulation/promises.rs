@@ -9,8 +9,8 @@ use tokio::time::{Instant, sleep};
 use super::application::{Application, ConsumerRecord, ERROR_TYPE};
 use super::scenario::{Evidence, Failures, OtherMessages, Scenario};
 use crate::api::conditions::ReplayReason;
-use crate::api::{ProgressOutcome, ReplayProgress};
-use crate::internal_tests::harness::{BrokerFixture, MemoryFixture, TestReplay, orders};
+use crate::api::{ProgressOutcome, ReplayProgress, Severity};
+use crate::internal_tests::harness::{BrokerFixture, MemoryFixture, TestReplay, WORK_QUEUE, orders};
 
 const SAMPLE: i64 = 50;
 const WITHOUT_EVIDENCE: &str = "without waiting for results";
@@ -24,6 +24,7 @@ struct SimulatedReplay {
     /// The time from the last acknowledgement of a moved message to the result.
     idled: Duration,
     was_paused_for_failures: bool,
+    plan_has_error: bool,
 }
 
 async fn simulate(scenario: &Scenario) -> SimulatedReplay {
@@ -35,6 +36,7 @@ async fn simulate(scenario: &Scenario) -> SimulatedReplay {
         "select": {"limit": scenario.dead_letters},
         "pace": {"messagesPerSecond": scenario.rate},
         "guard": null,
+        "to": {"queue": {"name": scenario.target}},
     });
     let replay = TestReplay::plan(&fixture, spec).await;
     let began = Instant::now();
@@ -53,6 +55,7 @@ async fn simulate(scenario: &Scenario) -> SimulatedReplay {
         idled: record.last_acknowledgement.unwrap_or(began).elapsed(),
         record,
         was_paused_for_failures,
+        plan_has_error: replay.plan.shown.findings.iter().any(|finding| finding.severity == Severity::Error),
     }
 }
 
@@ -170,4 +173,19 @@ fn limited_target_drops_no_moved_message() {
         ..with_short_jobs(scenario)
     });
     assert_all(scenarios, |scenario, run| run.record.handled == i64::from(scenario.dead_letters));
+}
+
+#[rstest]
+fn plan_and_run_refuse_only_a_target_that_would_lose_messages(
+    #[values(WORK_QUEUE, "missing")] target: &'static str,
+) {
+    let scenarios = Scenario::draw_all(Failures::None).map(|scenario| Scenario {
+        target,
+        dead_letters: 3,
+        ..with_short_jobs(scenario)
+    });
+    assert_all(scenarios, |_, run| {
+        let is_refused = run.outcome.result == ReplayReason::PreflightFailed;
+        is_refused == run.plan_has_error && is_refused == (target != WORK_QUEUE)
+    });
 }

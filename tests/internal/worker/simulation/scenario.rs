@@ -3,6 +3,8 @@
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::time::Duration;
 
+use crate::internal_tests::harness::WORK_QUEUE;
+
 const SEEDS: u64 = 12;
 
 /// What the broker shows of its consumers.
@@ -42,6 +44,7 @@ pub(super) enum OtherMessages {
 pub(super) struct Scenario {
     pub(super) seed: u64,
     pub(super) dead_letters: u32,
+    pub(super) target: &'static str,
     pub(super) rate: u32,
     pub(super) job: Duration,
     pub(super) has_varying_jobs: bool,
@@ -85,6 +88,7 @@ impl Scenario {
         Self {
             seed,
             dead_letters: 200,
+            target: WORK_QUEUE,
             rate: choose(seed, "rate", &[10, 100, 10_000]),
             job: Duration::from_millis(choose(seed, "job", &[1, 50, 1_000, 15_000, 180_000])),
             has_varying_jobs: choose(seed, "varying", &[false, true]),

@@ -201,6 +201,12 @@ impl ConsumerProgress {
         let aged = self.tried_before(lag + failure_time, now).presumed;
         self.last_attempt.record(aged, sample.target.clone(), now);
         let retried = self.last_attempt.finished.presumed.max(aged.saturating_sub(sample.target.depth()));
+        // Most moved messages have left, and the others can't explain the depth, so its growth shows nothing.
+        if 2 * self.finished.certain > moved
+            && sample.retrying() > moved.saturating_sub(self.finished.certain)
+        {
+            return FinishedMessages { certain, presumed: unretried.max(retried) };
+        }
         // A message can pass a retry queue several times, have its own TTL, and wait in the target again.
         let not_waiting = moved.saturating_sub(self.growth.highest(window, now));
         let overdue = self.tried_before(lag + failure_time + MAX_JOB_TIME, now).presumed;

@@ -64,7 +64,7 @@ struct MarkedEnd {
     departures: QueueDepartures,
     /// The first count of deliveries that is newer than `position`.
     deliveries: Option<u64>,
-    /// When as many messages had left as the queue had.
+    /// When consumers had got past it, apart from the messages that they hold.
     passed: Option<Duration>,
     /// The fewest unfinished messages in front of it, and since when.
     closest: (u64, Duration),
@@ -181,7 +181,16 @@ impl QueueSamples {
         let left = match (&self.last.order, &end.position.order) {
             (QueueOrder::Offsets(current), QueueOrder::Offsets(marked)) => self.by_offsets(current, marked),
             (QueueOrder::Sequences { acknowledged, delivered, .. }, QueueOrder::Sequences { stored, .. }) => {
-                self.by_sequences(*acknowledged, *delivered, *stored)
+                let stored = *stored;
+                let left = self.by_sequences(*acknowledged, *delivered, stored);
+                if *delivered >= stored || self.last.ready == 0 {
+                    end.passed.get_or_insert(self.now);
+                }
+                if self.has_outlasted_redeliveries(end, mark.moved) {
+                    UnfinishedMessages { presumed: 0, ..left }
+                } else {
+                    left
+                }
             }
             (QueueOrder::Deliveries(_), _) => self.by_deliveries(end),
             _ => self.by_counts(end, mark.moved, age),
@@ -220,6 +229,15 @@ impl QueueSamples {
         let is_blocked = matches!(self.before.order, QueueOrder::Sequences { acknowledged: floor, .. } if floor == acknowledged);
         let presumed = if is_blocked { undelivered + self.newly_held() } else { at_most };
         UnfinishedMessages { at_most, presumed }
+    }
+
+    /// A message that has used up its deliveries keeps the ack floor in place until nothing is pending, which live
+    /// retries can prevent for ever. Many pending messages may be moved ones whose client asks for longer delays.
+    fn has_outlasted_redeliveries(&self, end: &MarkedEnd, moved: u64) -> bool {
+        !self.failure_time.is_zero()
+            && end.passed.is_some_and(|time| self.now >= time + self.failure_time)
+            && self.has_live_traffic
+            && 2 * self.newly_held() < moved
     }
 
     fn by_deliveries(&self, end: &mut MarkedEnd) -> UnfinishedMessages {

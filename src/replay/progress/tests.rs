@@ -47,6 +47,21 @@ fn retry_of_an_earlier_message_does_not_prolong_the_wait_for_an_ack_floor() {
     assert_eq!(end, Some((21, 4)));
 }
 
+#[rstest]
+#[case::live_retries(0, Some((92, 4)))]
+#[case::long_delays_of_the_moved_messages(MOVED, None)]
+fn stuck_ack_floor_prolongs_the_wait_only_by_the_failure_time(
+    #[case] own: u64,
+    #[case] expected: Option<(u64, u64)>,
+) {
+    let end = follow(90, |second| {
+        let stored = 10 * second;
+        let order = QueueOrder::Sequences { acknowledged: second.min(1), delivered: stored, stored };
+        sample(0, if second == 0 { 0 } else { own + 1 + second % 2 }, order)
+    });
+    assert_eq!(end, expected);
+}
+
 #[test]
 fn steady_backlog_is_passed_by_the_counter_of_deliveries() {
     let end = follow(0, |second| sample(100, 1, QueueOrder::Deliveries(Some(second / 5 * 5))));
@@ -113,6 +128,7 @@ fn hidden_target_ends_the_wait_by_time_and_proves_nothing() {
 #[case::unused(|_| 0, (2, MOVED))]
 #[case::scheduled_for_tomorrow(|_| 1_000, (2, 0))]
 #[case::several_passes(|second| moved_during(1..200, second), (201, MOVED))]
+#[case::filling_with_live_retries(|second: u64| second.div_ceil(5), (62, 4))]
 #[case::draining_after_an_outage(|second| 9_000 - second, (62, 0))]
 fn retry_queue_prolongs_the_wait_only_if_moved_messages_may_have_entered_it(
     #[case] retrying: fn(u64) -> u64,

@@ -1506,7 +1506,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   targetDepthBefore:
-                    description: Messages in the target and its retry queues before the first message moved. At its end the replay waits until consumers have reduced them to this number.
+                    description: Messages in the target and its retry queues before the first message moved.
                     format: int64
                     type: integer
                   unaudited:
@@ -1522,7 +1522,7 @@ spec:
                     format: int64
                     type: integer
                   unfinished:
-                    description: Moved messages whose result an adaptive replay does not know, because they can still fail.
+                    description: Moved messages whose result is not known, because they may still fail. An upper bound.
                     format: int64
                     type: integer
                   unmovable:

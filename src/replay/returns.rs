@@ -18,6 +18,7 @@ use super::count::Count;
 use super::end_offsets::EndOffsets;
 use super::failure::{Failure, FailureContext};
 use super::framework::{self, FrameworkTable, php};
+use super::header_types::read_integer;
 use super::message::{HeaderValue, Message};
 use super::nats::{NatsView, is_collected, is_nats_message};
 use super::pipeline_queues::PipelineQueues;
@@ -70,6 +71,8 @@ impl ReturnKey {
 #[derive(Debug, Default)]
 pub(crate) struct MovedKeys {
     keys: VecDeque<(ReturnKey, u64)>,
+    /// The bodies of the latest ones, for a consumer that copies a failed message without its id.
+    bodies: VecDeque<(ReturnKey, u64)>,
     /// Replaces the keys if the broker answers each publish with an id.
     sent: Arc<SentMessages>,
 }
@@ -80,6 +83,13 @@ impl MovedKeys {
             self.keys.pop_front();
         }
         self.keys.push_back((return_key, time));
+    }
+
+    pub(crate) fn record_body(&mut self, body: ReturnKey, time: u64) {
+        if self.bodies.len() >= MAX_SAMPLED {
+            self.bodies.pop_front();
+        }
+        self.bodies.push_back((body, time));
     }
 
     pub(crate) fn record_sent(&mut self, sent: &SentMessage<'_>) {
@@ -172,12 +182,14 @@ pub(crate) struct ReturnCounter {
     missing: HashMap<ReturnKey, u32>,
     /// The keys that several moved messages share. New failures probably have them too.
     repeated: HashSet<ReturnKey>,
+    /// The bodies that were not found yet, and whether only one moved message has each.
+    missing_bodies: HashMap<ReturnKey, bool>,
     sent: Arc<SentMessages>,
     /// The publishes among `sent` that were found.
     publishes: HashSet<u64>,
     pub(crate) returned: u64,
     causes: ReturnCauses,
-    /// The unidentified dead letters with a repeated key. They can pause a run, but don't prove that it has failed.
+    /// Unidentified dead letters that resemble moved ones. They can pause a run, but don't prove that it has failed.
     pub(crate) suspected: u64,
     /// Dead letters that are neither recognised as returns, nor known to be other messages.
     pub(crate) unidentified: u64,
@@ -202,6 +214,10 @@ impl ReturnCounter {
             *missing.entry(*return_key).or_default() += 1;
         }
         let repeated = missing.iter().filter(|(_, count)| **count > 1).map(|(key, _)| *key).collect();
+        let mut missing_bodies = HashMap::new();
+        for (body, _) in moved.bodies.iter().filter(|(_, time)| *time >= fence.time) {
+            missing_bodies.entry(*body).and_modify(|is_unique| *is_unique = false).or_insert(true);
+        }
         let remembered = missing.values().copied().map(u64::from).sum::<u64>() + moved.sent.remembered;
         Self {
             criteria,
@@ -209,6 +225,7 @@ impl ReturnCounter {
             earlier,
             missing,
             repeated,
+            missing_bodies,
             sent: moved.sent.clone(),
             publishes: HashSet::new(),
             suspected: Default::default(),
@@ -269,6 +286,8 @@ impl ReturnCounter {
         {
             self.unidentified += 1;
             self.with_other_id += u64::from(sent::keeps_sent_id(message));
+        } else if was_replayed_since(message, self.fence) && self.sent.has_body_of(message) {
+            self.unidentified += 1;
         }
     }
 
@@ -315,8 +334,35 @@ impl ReturnCounter {
             let is_recognisable = has_id && Failure::read(message, context).reason.is_some()
                 || is_faithful_copy(&message.properties);
             self.with_other_id += u64::from(is_recognisable && !self.missing.contains_key(&key));
+            if is_new && may_be_rebuilt && !is_recognisable && !self.missing.contains_key(&key) {
+                self.identify_by_body(letter);
+            }
+        } else if missing.is_some()
+            && was_replayed_since(message, self.fence)
+            && !Failure::read(message, context).is_foreign(queues)
+        {
+            self.unidentified += 1;
         }
     }
+
+    /// Takes an unidentified copy. With an id of its own, it can also be another message with the same body.
+    fn identify_by_body(&mut self, letter: IdentifiedMessage<'_>) {
+        let body = ReturnKey::of_bytes(&letter.message.body);
+        if self.missing_bodies.remove(&body) != Some(true) {
+            return;
+        }
+        if letter.has_id {
+            self.suspected += 1;
+        } else {
+            self.unidentified -= 1;
+            self.returned += 1;
+        }
+    }
+}
+
+/// Whether another replay may have moved a return of this run, and so replaced its headers.
+fn was_replayed_since(message: &Message, fence: RunFence) -> bool {
+    message.properties.header(header::AT).and_then(read_integer).is_some_and(|time| time >= fence.time)
 }
 
 #[cfg(test)]
@@ -375,6 +421,23 @@ mod tests {
         let mut counter = counter(&[("a", 5), ("b", 5)], 0);
         counter.earlier = EarlierMessages { count: 2, were_read: false, may_include_returns: true };
         assert_eq!(count(counter, &["a", "other", "b"].map(message)), (1, 2));
+    }
+
+    #[test]
+    fn copy_without_the_id_of_a_moved_message_is_recognised_by_its_body() {
+        let mut counter = counter(&[], 0);
+        counter.missing_bodies = ["a", "b"].map(|body| (ReturnKey::of_bytes(body), true)).into();
+        let mut with_new_id = message("b");
+        with_new_id.properties.message_id = Some("new".to_owned());
+        [message("a"), with_new_id, message("c")].into_iter().for_each(|copy| counter.add(copy));
+        assert_eq!((counter.returned, counter.suspected, counter.unidentified), (1, 1, 2));
+    }
+
+    #[test]
+    fn moved_message_with_the_headers_of_a_later_replay_is_a_possible_return() {
+        let mut again = with_header("a", header::REQUEST, "shop/other");
+        again.properties.headers.get_or_insert_default().insert(header::AT.to_owned(), HeaderValue::I64(6));
+        assert_eq!(count(counter(&[("a", 5)], 0), &[again]), (0, 1));
     }
 
     #[test]

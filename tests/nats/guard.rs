@@ -34,7 +34,7 @@ async fn consumer_with_endless_redeliveries_gets_one_sample() {
     orders.nats.create_consumer(STREAM, "billing", json!({"max_deliver": -1, "ack_wait": 500_000_000})).await;
     let _ledger = orders.consume(|_| Answer::Hold).await;
     let replay = RunningReplay::start(&orders, &GUARDED, &[]);
-    replay.wait_for("have not finished the moved messages").await;
+    replay.wait_for("the results of the moved messages").await;
     assert_eq!(orders.count_left(), 250);
 }
 

@@ -144,7 +144,7 @@ async fn test_messages_that_no_consumer_receives_do_not_pass() {
     let orders = orders_with(200, 0).await;
     // At this rate the replay can't meet its deadline, so it has no reason to skip the test.
     let flags = [&GUARDED[..], &["--deadline=90s", "--rate=2"]].concat();
-    orders.run("replay", &flags).fails().has("consumers have not finished");
+    orders.run("replay", &flags).fails().has("the results of the moved messages");
     assert_eq!(orders.take_replayed().await.len(), 5);
     let flags = [&GUARDED[..], &["--without-consumers", "--limit=15"]].concat();
     orders.run("replay", &flags).succeeds().has("up to 15 may still be in the target");

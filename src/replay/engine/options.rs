@@ -32,7 +32,7 @@ pub(crate) struct EngineOptions {
 impl EngineOptions {
     pub(super) fn describe_wait_for_consumers(&self) -> String {
         format!(
-            "consumers have not finished the moved messages, and the replay continues when they have: check the consumers, or set {} to 0s to move without their results",
+            "the results of the moved messages are not known yet: wait for the consumers, or set {} to 0s to move without their results",
             self.names.name(NamedSetting::WAIT_FOR_RETURNS)
         )
     }

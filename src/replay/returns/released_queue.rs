@@ -2,21 +2,23 @@
 
 #[derive(Debug)]
 pub(crate) struct ReleasedQueue {
-    depth: u64,
+    left: u64,
+    depth: Option<u64>,
     has_grown: bool,
     has_shrunk_since: bool,
 }
 
 impl ReleasedQueue {
-    /// `depth` is the number of messages that the run has left in it.
-    pub(crate) fn new(depth: u64) -> Self {
-        Self { depth, has_grown: false, has_shrunk_since: false }
+    /// `left` is the number of messages that the run has left in it.
+    pub(crate) fn new(left: u64) -> Self {
+        Self { left, depth: None, has_grown: false, has_shrunk_since: false }
     }
 
-    pub(crate) fn record_depth(&mut self, depth: u64) {
-        self.has_shrunk_since |= self.has_grown && depth < self.depth;
-        self.has_grown |= depth > self.depth;
-        self.depth = depth;
+    /// A count that `may_be_outdated` can still include the moved messages.
+    pub(crate) fn record_depth(&mut self, depth: u64, may_be_outdated: bool) {
+        let last = self.depth.replace(depth).unwrap_or(depth);
+        self.has_shrunk_since |= self.has_grown && depth < last;
+        self.has_grown |= depth > last || (depth > self.left && !may_be_outdated);
     }
 
     pub(crate) fn may_have_lost_returns(&self) -> bool {

@@ -51,6 +51,10 @@ impl SentMessages {
         self.by_body.entry(sent.body).and_modify(|publish| *publish = None).or_insert(Some(sent.publish));
     }
 
+    pub(super) fn has_body_of(&self, message: &Message) -> bool {
+        self.by_body.contains_key(&ReturnKey::of_bytes(&message.body))
+    }
+
     /// The publish of which this dead letter is the return.
     pub(super) fn find(&self, message: &Message, fence: RunFence) -> Option<u64> {
         let view = SqsView::of(&message.properties)?;

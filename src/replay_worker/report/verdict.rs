@@ -18,6 +18,8 @@ pub(in crate::replay_worker) struct FinalCheck {
     /// The moved messages that are not known to have left the target. Returns can be among them.
     pub(in crate::replay_worker) unfinished: u64,
     pub(in crate::replay_worker) has_retry_queues: bool,
+    /// A client that commits automatically can commit a record that is still in work.
+    pub(in crate::replay_worker) counts_commits: bool,
     pub(in crate::replay_worker) waited: Duration,
     pub(in crate::replay_worker) exits: UnverifiedExits,
     pub(in crate::replay_worker) is_automatic: bool,
@@ -31,6 +33,7 @@ impl FinalCheck {
             causes: ReturnCauses::default(),
             unfinished: 0,
             has_retry_queues: false,
+            counts_commits: false,
             waited: Duration::ZERO,
             exits: UnverifiedExits::default(),
             is_automatic,
@@ -59,7 +62,8 @@ impl FinalCheck {
 
     fn describe_finished(&self) -> Option<String> {
         let finished = self.moved.saturating_sub(self.returned.complete()? + self.unknown());
-        (finished > 0 && self.exits.describe().is_none()).then(|| format!("consumers finished {finished}"))
+        let verb = if self.counts_commits { "committed" } else { "finished" };
+        (finished > 0 && self.exits.describe().is_none()).then(|| format!("consumers {verb} {finished}"))
     }
 
     fn describe_unknown(&self) -> Option<String> {
@@ -93,11 +97,6 @@ pub(in crate::replay_worker) fn with_exits(
     let has_failed = exits.dropped.is_some() && ended.result == ReplayReason::Completed;
     let result = if has_failed { ReplayReason::CompletedWithFailures } else { ended.result };
     with(ProgressOutcome { result, ..ended }, &format!("not verified: {described}"))
-}
-
-pub(in crate::replay_worker) fn failed_to_count(reached: ProgressOutcome, why: &str) -> ProgressOutcome {
-    let result = ReplayReason::CompletedWithFailures;
-    with(ProgressOutcome { result, ..reached }, &format!("whether some came back is unknown: {why}"))
 }
 
 pub(in crate::replay_worker) fn span(time: Duration) -> api::Duration {

@@ -42,6 +42,7 @@ impl Worker {
             }
         };
         check.unfinished = moved.saturating_sub(report.finished.certain);
+        check.counts_commits = self.task.plan.broker.topic_check().is_some();
         check.has_retry_queues = consumers.has_retry_queues();
         if let Some(why) = report.problem.filter(|_| check.unfinished > 0) {
             check.add_gap(why);
@@ -83,14 +84,11 @@ impl Worker {
         }
     }
 
-    /// An earlier count may still include the moved messages.
     async fn count_released_queue(&self, released: &mut ReleasedQueue, waited: Duration) {
         let delay = if self.task.is_leased() { LEASED_COUNT_DELAY } else { STATISTICS_DELAY };
         let run = &self.task.plan.run;
-        if waited >= delay
-            && let Ok(Some(depth)) = self.task.plan.broker.count_messages(&run.vhost, &run.from).await
-        {
-            released.record_depth(depth);
+        if let Ok(Some(depth)) = self.task.plan.broker.count_messages(&run.vhost, &run.from).await {
+            released.record_depth(depth, waited < delay);
         }
     }
 

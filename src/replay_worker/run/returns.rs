@@ -13,7 +13,7 @@ use crate::replay::outcome::Checkpoint;
 use crate::replay::returns::ReturnObservation;
 use crate::replay::setting_names::NamedSetting;
 use crate::replay_worker::report::outcome::with;
-use crate::replay_worker::report::verdict::{FinalCheck, failed_to_count, with_exits};
+use crate::replay_worker::report::verdict::{FinalCheck, with_exits};
 use crate::replay_worker::store::RequestedEnd;
 use crate::replay_worker::transfer::left_in_queue;
 
@@ -59,12 +59,24 @@ impl WorkerGroup<'_> {
                 .map(|count| count.worker.wait_for_consumers(count.possibly_moved, &mut count.check)),
         );
         let is_stopped = join_all(waits).await.contains(&None) || count_returns(&mut pending).await.is_none();
+        if is_stopped {
+            Box::pin(self.count_after_cancellation()).await;
+        }
         let to_result = |step| match step {
             FinalStep::Report(outcome) => WorkResult::Ended(outcome),
             FinalStep::Count(count) if is_stopped => count.worker.stopped(count.reached),
             FinalStep::Count(count) => WorkResult::Ended(count.worker.add_check(count.check, count.reached)),
         };
         steps.into_iter().map(to_result).collect()
+    }
+
+    /// The other requested ends withdraw the permission to read, and the read of a leased queue takes too long.
+    async fn count_after_cancellation(self) {
+        if let Some(first) = self.0.first().filter(|first| !first.task.is_leased())
+            && first.supervision.requested_end().is_some_and(|end| end.reason == ReplayReason::Cancelled)
+        {
+            first.until_grace_ends(async |stop| self.count_returns_so_far(&stop).await).await;
+        }
     }
 
     /// Reads one queue for dead letters. All runs must have begun.
@@ -261,17 +273,27 @@ impl Worker {
     /// Another worker repeats the wait, unless the replay was cancelled.
     fn stopped(&self, reached: ProgressOutcome) -> WorkResult {
         match self.supervision.requested_end() {
-            Some(end) => WorkResult::Ended(ended_before_count(reached, &end)),
+            Some(end) => {
+                WorkResult::Ended(ended_before_count(reached, &end, self.task.returns.causes().describe()))
+            }
             None => WorkResult::Interrupted,
         }
     }
 }
 
 /// A cancelled `DlqReplay` keeps the result of released versions, which scripts and alerts rely on.
-fn ended_before_count(reached: ProgressOutcome, end: &RequestedEnd) -> ProgressOutcome {
+fn ended_before_count(
+    reached: ProgressOutcome,
+    end: &RequestedEnd,
+    causes: Option<String>,
+) -> ProgressOutcome {
     let is_only_interrupted =
         reached.result == ReplayReason::Completed && *end == RequestedEnd::interruption();
-    let ended = failed_to_count(reached, "the replay was ended before they were counted");
+    let text = match causes {
+        Some(causes) => format!("{causes}; the replay was ended before the other results were known"),
+        None => "whether some came back is unknown: the replay was ended before they were counted".to_owned(),
+    };
+    let ended = with(ProgressOutcome { result: ReplayReason::CompletedWithFailures, ..reached }, &text);
     if is_only_interrupted { ProgressOutcome { result: end.reason, ..ended } } else { ended }
 }
 
@@ -282,7 +304,8 @@ mod tests {
 
     #[test]
     fn interruption_of_the_final_wait_reports_only_failures_that_happened() {
-        let result = |reached| ended_before_count(outcome(reached, ""), &RequestedEnd::interruption()).result;
+        let result =
+            |reached| ended_before_count(outcome(reached, ""), &RequestedEnd::interruption(), None).result;
         assert_eq!(result(ReplayReason::Completed), ReplayReason::Cancelled);
         assert_eq!(result(ReplayReason::CompletedWithFailures), ReplayReason::CompletedWithFailures);
     }

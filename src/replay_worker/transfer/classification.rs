@@ -43,6 +43,8 @@ pub(super) struct MessageContent {
     pub(super) replay_id: Option<String>,
     /// `None` unless the message goes to the target.
     pub(super) return_key: Option<ReturnKey>,
+    /// The hash of the published body, if the return key may be that of an id.
+    pub(super) body_key: Option<ReturnKey>,
     pub(super) edit: Option<Box<EditRecord>>,
     /// The number of its last publish.
     pub(super) publish: u64,
@@ -252,7 +254,9 @@ impl Classification {
                 content.edit = Some(Box::new(changes.record));
             }
         }
+        let published = &outgoing.message;
         Some(MessageContent {
+            body_key: published.properties.message_id.is_some().then(|| ReturnKey::of_bytes(&published.body)),
             replay_id: Some(outgoing.replay_id.clone()),
             outgoing: Some(Arc::new(outgoing)),
             ..content

@@ -281,6 +281,9 @@ impl Driver {
                     let returns = &self.parts.tracked[content.part].returns;
                     let time = u64::try_from(self.parts.clock.now().as_millis()).unwrap_or(u64::MAX);
                     returns.moved().record(return_key, time, &returns.criteria);
+                    if let Some(body) = content.body_key {
+                        returns.moved().record_body(body, time);
+                    }
                 }
                 EngineEvent::Confirmed(tag)
             }

@@ -156,7 +156,7 @@ fn test_waits_for_a_stopped_consumer() {
     let start = replay.now + 10 * MINUTE;
     replay.run_until(|replay| replay.now >= start);
     assert!(
-        matches!(replay.engine.activity(replay.now), Activity::Paused(why) if why.contains("have not finished"))
+        matches!(replay.engine.activity(replay.now), Activity::Paused(why) if why.contains("the results of the moved messages"))
     );
     assert_eq!(replay.moved(), 5);
     replay.queue.is_consumer_stopped = false;

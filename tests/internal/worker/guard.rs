@@ -173,7 +173,7 @@ async fn replay_without_results_releases_its_queue_and_moves_the_rest_before_its
 
     let read_meanwhile = async {
         let paused = replay.wait_for(|progress| progress.queue_released).await;
-        assert!(paused.message.unwrap().starts_with("consumers have not finished"));
+        assert!(paused.message.unwrap().starts_with("the results of the moved messages"));
         sleep(Duration::from_mins(50)).await;
         assert_eq!(TestReplay::plan(&fixture, json!({})).await.plan.shown.matching, 250);
     };

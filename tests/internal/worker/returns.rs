@@ -142,3 +142,18 @@ async fn returns_that_another_client_takes_during_the_wait_are_never_reported_as
 
     assert!(outcome.message.contains("is unknown: another client has taken"), "{}", outcome.message);
 }
+
+#[tokio::test(start_paused = true)]
+async fn cancellation_of_the_wait_reports_the_failures_so_far() {
+    let fixture = with_dead_letters(3).await;
+    let _consumer = fixture.broker.consume(WORK_QUEUE, |_| ConsumerVerdict::Reject);
+    let replay = TestReplay::plan(&fixture, waiting_for_returns()).await;
+
+    let cancel = async {
+        sleep(Duration::from_secs(30)).await;
+        replay.cancel();
+    };
+    let outcome = replay.finish_while(cancel).await;
+
+    assert!(outcome.message.contains("failed again by cause: 3 rejected"), "{}", outcome.message);
+}

@@ -10,7 +10,7 @@ use crate::patience::eventually;
 use crate::running_replay::{RunningReplay, add_dead_letters};
 
 #[rstest]
-#[case::per_subject(json!({"max_msgs_per_subject": 5}), "max_msgs_per_subject")]
+#[case::per_subject(json!({"max_msgs_per_subject": 2}), "max_msgs_per_subject")]
 #[case::transform(json!({"subject_transform": {"src": "orders.>", "dest": "orders.eu.>"}}), "subject_transform")]
 #[case::sealed(json!({"sealed": true}), "is sealed")]
 #[case::no_ack(json!({"no_ack": true}), "no_ack")]
@@ -27,6 +27,19 @@ async fn unfit_stream_is_refused(#[case] change: Value, #[case] wanted: &str) {
     orders.replay(&[]).fails().has(wanted);
     assert_eq!(orders.nats.count(STREAM).await, 2);
     assert_eq!(orders.count_left(), 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn limits_that_the_messages_do_not_reach_permit_a_replay() {
+    let orders = Orders::create().await;
+    let bodies = add_dead_letters(&orders, 20).await;
+    let limits = json!({"max_msgs_per_subject": 1_000, "max_age": 600_000_000_000_u64});
+    orders.nats.update_stream(STREAM, limits).await;
+    orders.nats.create_consumer(STREAM, CONSUMER, json!({"ack_wait": 30_000_000_000_u64})).await;
+    let ledger = orders.consume(|_| Answer::Ack).await;
+    orders.run("replay", &["--yes", "--no-archive"]).succeeds();
+    ledger.wait_for_handled(20).await;
+    assert_eq!(ledger.handled(), bodies);
 }
 
 #[rstest]
@@ -163,11 +176,11 @@ async fn changes_after_the_start_pause_the_replay_until_they_are_undone() {
     nats.create_consumer(STREAM, CONSUMER, json!({"filter_subject": "orders.paid"})).await;
     nats.delete_consumer(STREAM, "audit").await;
     replay.wait_for("no longer gets all subjects").await;
-    nats.update_stream(STREAM, json!({"max_msgs_per_subject": 9})).await;
-    replay.wait_for("max_msgs_per_subject").await;
+    nats.update_stream(STREAM, json!({"no_ack": true})).await;
+    replay.wait_for("no_ack").await;
     nats.create_consumer(STREAM, CONSUMER, json!({})).await;
     assert_eq!(nats.count(STREAM).await, 3);
-    nats.update_stream(STREAM, json!({"max_msgs_per_subject": -1})).await;
+    nats.update_stream(STREAM, json!({"no_ack": false})).await;
     replay.finish().await.has("not verified: during the replay");
     ledger.wait_for_handled(3).await;
     assert_eq!(ledger.handled(), bodies);

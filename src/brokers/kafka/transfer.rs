@@ -19,7 +19,7 @@ use crate::brokers::interface::{
 };
 use crate::replay::end_offsets::EndOffsets;
 use crate::replay::engine::{TargetObservation, TargetQueueState};
-use crate::replay::exits::RunDepth;
+use crate::replay::exits::{ConsumerBacklog, RetentionPace, RunDepth};
 use crate::replay::message::Outgoing;
 use crate::replay::record::record_size;
 use crate::replay::settings::RunSettings;
@@ -39,6 +39,8 @@ pub(super) struct KafkaTransfer {
     target: Option<String>,
     watch: Option<TopicWatch>,
     last_lag: Mutex<Option<LagSample>>,
+    began: Instant,
+    retention: Mutex<RetentionPace>,
 }
 
 #[derive(Clone, Copy)]
@@ -73,6 +75,8 @@ impl KafkaTransfer {
             target: settings.target.only_queue(&facts.routes),
             watch: check.watch,
             last_lag: Mutex::default(),
+            began: Instant::now(),
+            retention: Mutex::default(),
             facts,
         })
     }
@@ -106,6 +110,12 @@ impl TargetCheck for KafkaTransfer {
                 target.ready = target.ready.saturating_add(run.moved.saturating_sub(moved));
             }
             let permit = watch.current_permit().await?;
+            let backlog = target
+                .filter(|target| *target != TargetQueueState::MISSING)
+                .map(|target| ConsumerBacklog { unfinished: target.ready, consumers: target.consumers });
+            let mut retention = self.retention.lock().await;
+            let permit =
+                permit.and(retention.permit(&watch.current(), backlog, run.moved, self.began.elapsed()));
             Ok(TargetReport { target, observation: Some(TargetObservation::new(permit)) })
         })
     }

@@ -16,7 +16,7 @@ use crate::brokers::interface::{
 };
 use crate::brokers::polled_target::{PolledWatch, REFRESH_INTERVAL};
 use crate::replay::engine::{TargetObservation, TargetQueueState};
-use crate::replay::exits::{RunDepth, TargetPermit};
+use crate::replay::exits::{ConsumerBacklog, RetentionPace, RunDepth, TargetPermit};
 use crate::replay::message::Outgoing;
 use crate::replay::nats_target::ConsumerTarget;
 use crate::replay::settings::RunSettings;
@@ -30,6 +30,8 @@ pub(super) struct NatsTransfer {
     has_target: bool,
     /// A client is invisible between two pulls.
     client_seen_at: Mutex<Option<Instant>>,
+    began: Instant,
+    retention: Mutex<RetentionPace>,
 }
 
 impl NatsTransfer {
@@ -43,6 +45,8 @@ impl NatsTransfer {
             has_target: target.is_some(),
             watch: check.watch,
             client_seen_at: Mutex::default(),
+            began: Instant::now(),
+            retention: Mutex::default(),
         })
     }
 
@@ -89,10 +93,14 @@ impl TargetCheck for NatsTransfer {
             if let Some(cause) = overflow.filter(|_| run.moved > 0) {
                 watch.add_unverified(cause);
             }
-            Ok(TargetReport {
-                target: Some(self.to_target_state(&target, earlier.as_deref())),
-                observation: Some(observe_consumer(watch, &target)),
-            })
+            let state = self.to_target_state(&target, earlier.as_deref());
+            let unfinished = state.ready + target.consumer.num_ack_pending;
+            let backlog = Some(ConsumerBacklog { unfinished, consumers: state.consumers });
+            let mut retention = self.retention.lock().unwrap_or_else(PoisonError::into_inner);
+            let pace = retention.permit(&watch.current(), backlog, run.moved, self.began.elapsed());
+            let mut observation = observe_consumer(watch, &target);
+            observation.permit = observation.permit.and(pace);
+            Ok(TargetReport { target: Some(state), observation: Some(observation) })
         })
     }
 }

@@ -10,7 +10,8 @@ use tokio::time::Instant;
 use crate::brokers::interface::{BrokerError, ExitWatch, QueueRoom};
 use crate::replay::exits::planned::ROUTE_CHANGED_CHECK;
 use crate::replay::exits::{
-    ExitEffect, ExitQuery, OutgoingMessages, RunDepth, TargetExit, TargetExits, TargetPermit, UnverifiedExits,
+    ExitEffect, ExitQuery, OutgoingMessages, PaceRule, RunDepth, TargetExit, TargetExits, TargetPermit,
+    UnverifiedExits,
 };
 use crate::replay::message::Outgoing;
 use crate::replay::plan::exit_findings::exit_findings;
@@ -145,7 +146,7 @@ impl<R: TargetReader> PolledWatch<R> {
             state.exits.exits = self.reader.list_exits(name, target, &self.query);
             for exit in state.exits.exits.iter().filter(|_| R::takes_messages(target)) {
                 match exit.effect {
-                    ExitEffect::Keeps | ExitEffect::NeedsPace(_) => {}
+                    ExitEffect::Keeps | ExitEffect::NeedsPace(PaceRule::Room { .. }) => {}
                     // A further receiver or another DLQ pauses the run, but loses no message.
                     ExitEffect::Drops if ![FANOUT_CHECK, ROUTE_CHANGED_CHECK].contains(&exit.check) => {
                         state.unverified.dropped = Some(exit.cause.clone());

@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use super::{ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, TargetExit, describe_time};
+use super::{ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, PaceRule, TargetExit, TargetUse, describe_time};
+
+/// The shortest retention that a pace can protect: consumers commit only every few seconds.
+const MIN_PACED_RETENTION: Duration = Duration::from_secs(30);
 
 /// Each `cause` continues the `label`.
 pub(crate) struct ExitBuilder<'a> {
@@ -39,6 +42,27 @@ impl<'a> ExitBuilder<'a> {
         TargetExit { kind, effect, ..exit }
     }
 
+    /// As [`Self::check_retention`], for a broker that shows its consumers and their backlog without a delay.
+    pub(crate) fn pace_retention(
+        &self,
+        retention: Duration,
+        failure_time: Option<Duration>,
+        messages: &str,
+        setting: &str,
+    ) -> Option<TargetExit> {
+        let mut exit = self.check_retention(retention, failure_time, messages, setting)?;
+        if exit.effect == ExitEffect::Drops
+            && self.query.target_use == TargetUse::Consumption
+            && self.query.requires_consumers
+            && retention >= MIN_PACED_RETENTION
+            && failure_time < Some(retention)
+        {
+            exit.effect =
+                ExitEffect::NeedsPace(PaceRule::Expiring { queue: exit.queue.clone(), ttl: retention });
+        }
+        Some(exit)
+    }
+
     /// `messages` and `setting` are the broker's words.
     pub(crate) fn check_retention(
         &self,
@@ -47,7 +71,10 @@ impl<'a> ExitBuilder<'a> {
         messages: &str,
         setting: &str,
     ) -> Option<TargetExit> {
-        let (detail, needed) = match failure_time.filter(|time| *time >= retention.max(MIN_RETENTION)) {
+        let (detail, needed) = match failure_time.filter(|time| *time >= retention) {
+            Some(time) if time < MIN_RETENTION => {
+                ("before a failing one is a dead letter", "to at least an hour".to_owned())
+            }
             Some(time) => ("before a failing one is a dead letter", format!("above {}", describe_time(time))),
             None if retention < MIN_RETENTION => ("even unread ones", "to at least an hour".to_owned()),
             None => return None,

@@ -61,6 +61,12 @@ impl SeenDepartures {
         self.during_last(time).taken.max(by_pace.max(by_timeout) as u64).max(1)
     }
 
+    /// Whether one of the `consumers` has finished several messages within `time`, as far as the counter can show it.
+    pub(super) fn has_turnover(&self, time: Duration, consumers: u64) -> bool {
+        let recent = self.during_last(time);
+        recent.taken.max(recent.handled) > consumers.max(1)
+    }
+
     fn during_last(&self, time: Duration) -> DepartureTotals {
         let now = self.current;
         let index = self.earlier.partition_point(|totals| totals.time.saturating_add(time) < now.time);

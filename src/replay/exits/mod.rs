@@ -8,6 +8,7 @@ mod builder;
 mod dead_letters;
 mod departures;
 mod duplicates;
+mod job_time;
 mod missing_route;
 mod monitor;
 mod outgoing;
@@ -19,6 +20,8 @@ mod queue_exits;
 mod reached;
 pub(crate) mod remedy;
 mod replay_exchange;
+#[cfg(any(feature = "kafka", feature = "nats"))]
+mod retention;
 mod stall;
 #[cfg(test)]
 mod tests;
@@ -38,6 +41,8 @@ pub(crate) use self::pace::{PaceRule, QueueDepth, QueueDepths, describe_time, wi
 use self::planned::PlannedRoutes;
 use self::queue_exits::QueueExits;
 use self::reached::reached_queues;
+#[cfg(any(feature = "kafka", feature = "nats"))]
+pub(crate) use self::retention::{ConsumerBacklog, RetentionPace};
 pub(crate) use self::vhost::{LengthLimits, QueueStatistics, VhostState};
 use super::run::ReplayTarget;
 use super::setting_names::SettingNames;
@@ -146,6 +151,8 @@ pub(crate) struct ExitQuery {
     pub(crate) originals_queue: Option<String>,
     /// Whether the application may delay failed messages in its own queues.
     pub(crate) has_own_retries: bool,
+    /// Whether the run moves messages only while the target has consumers.
+    pub(crate) requires_consumers: bool,
     /// Whether the replayed queue needs room for a duplicate of each message in flight.
     pub(crate) reserves_duplicate_room: bool,
     /// `None` while the plan is being made.
@@ -166,6 +173,7 @@ impl ExitQuery {
             limit_queue: None,
             originals_queue: None,
             has_own_retries: false,
+            requires_consumers: false,
             reserves_duplicate_room: false,
             planned: None,
             accepted: BTreeSet::new(),

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use super::departures::SeenDepartures;
+use super::job_time::{JobCheck, JobTimes};
 use super::outgoing::OutgoingMessages;
 use super::pace::{PaceHold, PaceMeasurements, PaceRule, QueueDepths, describe_time};
 use super::planned::ROUTE_CHANGED_CHECK;
@@ -88,6 +89,7 @@ pub(crate) struct TargetMonitor {
     departures: BTreeMap<String, SeenDepartures>,
     /// For each queue in which messages expire.
     stalls: BTreeMap<String, StallDetector>,
+    jobs: BTreeMap<String, JobTimes>,
     unverified: UnverifiedExits,
 }
 
@@ -110,6 +112,7 @@ impl TargetMonitor {
             has_moved: false,
             departures: BTreeMap::new(),
             stalls: BTreeMap::new(),
+            jobs: BTreeMap::new(),
             unverified: UnverifiedExits::default(),
         }
     }
@@ -240,7 +243,9 @@ impl TargetMonitor {
             let handled = self.vhost.statistics.get(queue).and_then(|statistics| statistics.handled);
             self.departures.entry(queue.clone()).or_default().record(depth.ready, handled, now);
         }
+        self.record_jobs(depths, run.moved, now);
         let measured = PaceMeasurements {
+            jobs: &self.jobs,
             departures: &self.departures,
             vhost: &self.vhost,
             depths,
@@ -280,6 +285,23 @@ impl TargetMonitor {
         hold.unwrap_or(TargetPermit::Allows(allowance))
     }
 
+    fn record_jobs(&mut self, depths: &QueueDepths, moved: u64, now: Duration) {
+        for (_, rule) in self.exits.rules() {
+            let PaceRule::Expiring { queue, ttl } = rule else { continue };
+            let Some(depth) = depths.get(queue) else { continue };
+            let held = self.vhost.statistics.get(queue).and_then(|statistics| statistics.unacknowledged);
+            let delay = if self.vhost.is_quorum_queue(queue) { STATISTICS_DELAY } else { Duration::ZERO };
+            let check = JobCheck {
+                moved,
+                depth: held.map(|held| held + depth.ready),
+                counted_until: self.read_at.saturating_sub(delay),
+                has_turnover: self.departures[queue].has_turnover(*ttl / 2, depth.consumers),
+                now,
+            };
+            self.jobs.entry(queue.clone()).or_insert_with(|| JobTimes::new(moved)).record(check, *ttl / 2);
+        }
+    }
+
     /// Returns the moved messages that the statistics may lack.
     fn record_moves(&mut self, moved: u64, now: Duration) -> u64 {
         let last = self.moves.back().map(|(_, count)| *count);
@@ -294,7 +316,7 @@ impl TargetMonitor {
     }
 }
 
-fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> String {
+pub(super) fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> String {
     let why = match rule {
         PaceRule::Room { .. } | PaceRule::DeadLetterRoom { .. } => why.to_owned(),
         // Consumers make no room in the replayed queue.
@@ -306,7 +328,7 @@ fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> String {
     format!("{why}: wait for the consumers, or {}", exit.remedies())
 }
 
-fn describe_expiry(exit: &TargetExit, ttl: Duration) -> String {
+pub(super) fn describe_expiry(exit: &TargetExit, ttl: Duration) -> String {
     format!(
         "moved messages wait in {:?} without being taken, and may expire after {}: check its consumers, or {}",
         exit.queue,

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::MIN_RETENTION;
 use super::departures::SeenDepartures;
+use super::job_time::JobTimes;
 use super::outgoing::MessageSize;
 use super::vhost::{LengthLimits, QueueStatistics, VhostState};
 use crate::replay::count::Count;
-use crate::topology::model::QueueType;
 use crate::topology::names;
 
 /// A temporary queue holds only as many ready messages as its consumers finish in this time.
@@ -81,6 +81,7 @@ pub(super) struct PaceMeasurements<'a> {
     pub(super) vhost: &'a VhostState,
     pub(super) depths: &'a QueueDepths,
     pub(super) departures: &'a BTreeMap<String, SeenDepartures>,
+    pub(super) jobs: &'a BTreeMap<String, JobTimes>,
     pub(super) largest: MessageSize,
     /// The moved messages that the statistics may lack.
     pub(super) recently_moved: u64,
@@ -144,6 +145,10 @@ impl PaceRule {
                 Ok(u64::MAX)
             }
             Self::ExpiringToDlq { queue, .. } if measured.is_unused(queue)? => Ok(u64::MAX),
+            Self::Expiring { queue, ttl } if *ttl < MIN_RETENTION => {
+                let room = measured.short_backlog(queue, *ttl / 2)?;
+                Ok(room.min(measured.room_before_short_job(queue)?))
+            }
             Self::Expiring { queue, ttl } | Self::ExpiringToDlq { queue, ttl } => {
                 measured.short_backlog(queue, *ttl / 2)
             }
@@ -167,9 +172,7 @@ impl PaceMeasurements<'_> {
     /// The count of a quorum queue can be some seconds old, but each client that holds a message is its consumer.
     fn unacknowledged(&self, queue: &str) -> Result<u64, PaceHold> {
         let depth = self.depth(queue)?;
-        let is_quorum =
-            self.vhost.observed.queues.get(queue).is_some_and(|found| found.kind == QueueType::Quorum);
-        if is_quorum && depth.consumers == 0 && !depth.is_delayed {
+        if self.vhost.is_quorum_queue(queue) && depth.consumers == 0 && !depth.is_delayed {
             return Ok(0);
         }
         match self.statistics(queue).unacknowledged {
@@ -290,6 +293,18 @@ impl PaceMeasurements<'_> {
     fn is_unused(&self, queue: &str) -> Result<bool, PaceHold> {
         let statistics = self.statistics(queue);
         Ok(self.depth(queue)?.consumers == 0 && statistics.handled_per_second <= 0.0 && !statistics.is_polled)
+    }
+
+    /// Until a job is known to be short, permits only the messages that consumers receive immediately.
+    fn room_before_short_job(&self, queue: &str) -> Result<u64, PaceHold> {
+        let jobs = self.jobs.get(queue).copied().unwrap_or_default();
+        if jobs.has_seen_short_job {
+            return Ok(u64::MAX);
+        }
+        let depth = self.depth(queue)?;
+        let prefetch = self.statistics(queue).prefetch.unwrap_or(depth.consumers.max(1));
+        let room = prefetch.saturating_sub(depth.ready + self.unacknowledged(queue)? + jobs.uncounted);
+        at_least_one(room, || "its consumers may stay busy for longer than that".to_owned())
     }
 
     /// Permits as many ready messages as the consumers have been seen to take in `time`.

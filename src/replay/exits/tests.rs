@@ -1,3 +1,4 @@
+mod long_jobs;
 mod route_changes;
 
 use std::time::Duration;

@@ -19,6 +19,8 @@ pub(crate) struct QueueStatistics {
     pub(crate) ready: Option<u64>,
     pub(crate) unacknowledged: Option<u64>,
     pub(crate) consumers: Option<u64>,
+    /// The maximum number of messages that the active consumers hold.
+    pub(crate) prefetch: Option<u64>,
     /// Whether a consumer, or a client that polls, takes messages without acknowledging them.
     pub(crate) has_auto_acknowledgement: bool,
     /// The messages that consumers have finished since the broker started.
@@ -44,6 +46,10 @@ pub(crate) struct VhostState {
 impl VhostState {
     pub(crate) fn new(observed: Observed, broker: Option<BrokerFacts>) -> Self {
         Self { policies: PolicyIndex::of(&observed), observed, broker, statistics: BTreeMap::new() }
+    }
+
+    pub(super) fn is_quorum_queue(&self, name: &str) -> bool {
+        self.observed.queues.get(name).is_some_and(|found| found.kind == QueueType::Quorum)
     }
 
     pub(super) fn queue<'a>(&'a self, name: &str) -> Option<VhostQueue<'a>> {

@@ -45,7 +45,7 @@ impl ConsumerTarget {
             self.check_fanout(query, subjects).filter(|_| !allows_fanout),
             self.check_collection(&stream),
             self.check_termination(&stream),
-            max_age.and_then(|age| stream.check_retention(age, self.failure_time(), "messages", "max_age")),
+            max_age.and_then(|age| stream.pace_retention(age, self.failure_time(), "messages", "max_age")),
             self.limit_exit(query),
             check_durability(config, &stream),
         ];
@@ -172,11 +172,6 @@ fn check_unfit_settings(config: &StreamConfig, builder: &ExitBuilder<'_>) -> Vec
         (config.mirror.is_some(), "TargetIsMirror", "is a mirror, and takes messages only from its origin"),
         (config.no_ack, "TargetUnconfirmed", "has no_ack, so it confirms no message"),
         (config.allow_msg_counter, "TargetCounts", "has allow_msg_counter, so a replay would count twice"),
-        (
-            config.max_msgs_per_subject > 0,
-            "TargetCompacted",
-            "has max_msgs_per_subject, so an old message would take the place of a newer one",
-        ),
         (
             config.subject_transform.is_some(),
             "TargetTransforms",

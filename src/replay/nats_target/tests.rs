@@ -74,7 +74,8 @@ impl Replay {
 #[case(json!({"mirror": {"name": "T"}}), "Error TargetIsMirror")]
 #[case(json!({"no_ack": true}), "Error TargetUnconfirmed")]
 #[case(json!({"allow_msg_counter": true}), "Error TargetCounts")]
-#[case(json!({"max_msgs_per_subject": 9}), "Error TargetCompacted")]
+#[case(json!({"max_msgs_per_subject": 9}), "Warning TargetDropsHead")]
+#[case(json!({"max_msgs_per_subject": 1, "discard": "new", "discard_new_per_subject": true}), "")]
 #[case(json!({"subject_transform": {"src": ">", "dest": "x.>"}}), "Error TargetTransforms")]
 #[case(json!({"subjects": ["o.b"]}), "Error TargetUnroutable")]
 #[case(json!({"republish": {"dest": "x.>"}}), "Error TargetFanout")]
@@ -150,7 +151,12 @@ fn replay_subject_is_checked_instead_of_the_original(#[case] subject: &str, #[ca
 
 #[rstest]
 fn replay_leaves_a_fifth_of_each_limit_to_producers(
-    #[values(json!({"max_msgs": 10}), json!({"max_bytes": 1_000}), json!({"max_msgs": 10, "discard": "new"}))]
+    #[values(
+        json!({"max_msgs": 10}),
+        json!({"max_bytes": 1_000}),
+        json!({"max_msgs": 10, "discard": "new"}),
+        json!({"max_msgs": 99, "max_msgs_per_subject": 10})
+    )]
     config: Value,
 ) {
     let mut replay = Replay::new(config, json!({}));

@@ -52,7 +52,7 @@ impl<'a> DroppingRoutes<'a> {
         Self { observed, policies, is_unroutable: BTreeMap::new() }
     }
 
-    /// Why the queue loses its dead letters, as a clause. `None` also for a queue that was never meant to have a route.
+    /// Why the queue loses its dead letters, as a clause. `None` if it keeps them, or was never meant to have a route.
     pub(crate) fn find_cause(&mut self, name: &str) -> Option<String> {
         let Self { observed, policies, .. } = *self;
         let queue =

@@ -226,6 +226,13 @@ fn next_read_after(began: Instant) -> Instant {
     Instant::now() + REFRESH_INTERVAL.max(began.elapsed() * PAUSE_PER_READ_TIME)
 }
 
+/// A prefetch of zero is unlimited.
+fn sum_prefetch(consumers: &[Value]) -> Option<u64> {
+    let active = consumers.iter().filter(|consumer| consumer["active"] != false);
+    let counts = active.map(|consumer| consumer["prefetch_count"].as_u64().unwrap_or(1));
+    counts.map(|count| if count == 0 { u64::MAX } else { count }).reduce(u64::saturating_add)
+}
+
 fn to_statistics(columns: &Value) -> QueueStatistics {
     let consumers = columns["consumer_details"].as_array();
     let rate = |counter: &str| columns["message_stats"][counter]["rate"].as_f64().unwrap_or_default();
@@ -236,6 +243,7 @@ fn to_statistics(columns: &Value) -> QueueStatistics {
         ready: None,
         unacknowledged: columns["messages_unacknowledged"].as_u64(),
         consumers: consumers.map(|all| all.len() as u64),
+        prefetch: consumers.and_then(|all| sum_prefetch(all)),
         has_auto_acknowledgement: rate("get_no_ack_details") > 0.0
             || consumers.into_iter().flatten().any(|consumer| consumer["ack_required"] == false),
         handled: ["ack", "deliver_no_ack", "get_no_ack"]

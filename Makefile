@@ -47,13 +47,13 @@ crds: ## generate crds/ from the types
 	@hack/step "writing crds/" env UPDATE_CRDS=1 hack/cargo test --quiet --test fast crds::
 
 references: ## generate the reference pages in docs/reference
-	@hack/step "writing docs/reference" env UPDATE_DOCS=1 hack/cargo test --quiet --test fast references::
+	@hack/step "writing docs/reference" env UPDATE_EXPECT=1 hack/cargo test --quiet --test fast references::
 
 docs: ## build the manual as a site with search in target/site
 	@hack/step "building the site" hack/docs
 
 chart: ## generate the parts of charts/redrive: copies of crds/ and admission/, the table of values
-	@hack/step "writing charts/redrive" env UPDATE_CHART=1 hack/cargo test --quiet --test fast chart::
+	@hack/step "writing charts/redrive" env UPDATE_EXPECT=1 hack/cargo test --quiet --test fast chart::
 
 image: ## build the image for amd64 and arm64 as an OCI layout, and its SBOM
 	@hack/step "making the image" hack/image

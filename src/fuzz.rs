@@ -2,37 +2,37 @@
 
 use std::sync::LazyLock;
 
+use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
+use redrive_replay::selection::expression::Expression;
 use regex::Regex;
 
 use crate::api::duration::{Duration, PATTERN};
 use crate::brokers::rabbitmq;
-use crate::replay::message::{HeaderTable, HeaderValue, Message, Properties};
-use crate::replay::selection::expression::Expression;
-use crate::{cli, replay};
+use crate::cli;
 
 /// The target with the name of a directory in `tests/fuzz/seeds`.
 #[must_use]
 pub fn target(name: &str) -> Option<fn(&[u8])> {
     Some(match name {
         "addresses" => cli::fuzz::addresses,
-        "advisories" => replay::fuzz::advisories,
+        "advisories" => redrive_replay::fuzz::advisories,
         "bodies" => rabbitmq::fuzz::bodies,
         #[cfg(feature = "kafka")]
         "client-config" => client_config,
         "duration" => duration,
-        "envelopes" => replay::fuzz::envelopes,
+        "envelopes" => redrive_replay::fuzz::envelopes,
         "event" => rabbitmq::fuzz::event,
-        "exports" => replay::fuzz::exports,
+        "exports" => redrive_replay::fuzz::exports,
         "expression" => expression,
         "frameworks" => cli::fuzz::frameworks,
         "headers" => rabbitmq::fuzz::headers,
         "management" => rabbitmq::fuzz::management,
         "manifests" => cli::fuzz::manifests,
-        "nats-headers" => replay::fuzz::nats_headers,
-        "patches" => replay::fuzz::patches,
-        "patterns" => replay::fuzz::patterns,
-        "record-headers" => replay::fuzz::record_headers,
-        "traces" => replay::fuzz::traces,
+        "nats-headers" => redrive_replay::fuzz::nats_headers,
+        "patches" => redrive_replay::fuzz::patches,
+        "patterns" => redrive_replay::fuzz::patterns,
+        "record-headers" => redrive_replay::fuzz::record_headers,
+        "traces" => redrive_replay::fuzz::traces,
         _ => return None,
     })
 }
@@ -130,9 +130,7 @@ mod tests {
         let config = ProptestConfig {
             rng_seed: RngSeed::Fixed(1),
             failure_persistence: None,
-            ..ProptestConfig::with_cases(
-                crate::internal_tests::full::cases("mutations of the seeds", 2_000) as u32
-            )
+            ..ProptestConfig::with_cases(redrive_testkit::full::cases("mutations of the seeds", 2_000) as u32)
         };
         let passed = TestRunner::new(config).run(&(select(seeds), edits), |(mut input, edits)| {
             for (at, removed, inserted) in edits {

@@ -4,6 +4,7 @@
 //! This library serves the binary and its tests. Released public paths keep working: `released` has an alias
 //! for each moved item, and a deprecated wrapper for each replaced function.
 
+#![warn(missing_docs)]
 #![recursion_limit = "256"] // proving that lapin's nested types are `Send` exceeds the default
 
 // The files in `tests/support` name the library as every test binary does.
@@ -24,9 +25,9 @@ mod internal_tests;
 mod kubernetes;
 pub mod ops;
 mod released;
-pub mod replay;
 mod replay_worker;
-pub mod topology;
 
 #[doc(hidden)]
 pub use crate::released::broker;
+#[doc(inline)]
+pub use crate::released::{replay, topology};

@@ -18,14 +18,13 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 
-use crate::Result;
 use crate::broker::{Broker, encoded};
 use crate::cluster::Cluster;
 use crate::figures::{Bench, rest, settle};
 use crate::process::Operator;
-use crate::proxy;
 use crate::shapes::Shape;
 use crate::table::Figure;
+use crate::{Result, proxy};
 
 /// The size of the benchmark. A small run only shows that it works.
 struct Size {

@@ -91,7 +91,7 @@ broker_port() {
     esac
 }
 
-# tests/support/kafka.rs relies on the order of the listeners.
+# crates/testkit/src/kafka.rs relies on the order of the listeners.
 kafka_port() {
     local node=$1 listener=$2 base
     case $node in

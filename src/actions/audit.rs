@@ -1,10 +1,9 @@
 //! Reads the audit records of a replay, from the audit stream and from its status.
 
-use crate::api::{DlqReplay, ReplayProgress};
-use crate::replay_worker::audit::{AuditRecord, read_stream, stored_records};
-
 use super::error::ActionError;
+use crate::api::{DlqReplay, ReplayProgress};
 use crate::brokers::interface::RecordStream;
+use crate::replay_worker::audit::{AuditRecord, read_stream, stored_records};
 
 /// How complete the records of a replay are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

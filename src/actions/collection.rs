@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use redrive_replay::count::Count;
+use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use serde::Serialize;
 
 use super::retries::count_consumer_retries;
 use crate::api::RetryPipeline;
 use crate::brokers::interface::{Broker, BrokerError, CollectorCounts};
-use crate::replay::count::Count;
-use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 
 const MAX_LISTED_SEQUENCES: usize = 10;
 

@@ -2,6 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use redrive_replay::dead_letter::failure;
+use redrive_replay::edit::json_difference::{compact, differences};
+use redrive_replay::edit::{EditFailure, EditPreview, MessageEdit};
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::message::{Message, death, truncate};
+use redrive_replay::run::RunFence;
+use redrive_replay::selection::{CompiledSelection, SelectionAnswer};
 use serde_json::value::RawValue;
 use tokio_util::sync::CancellationToken;
 
@@ -12,13 +19,6 @@ use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
 use crate::api::{DlqReplay, DlqReplaySpec, Expiration, ReplayEdit, RetryPipeline};
 use crate::brokers::interface::MessageVisitor;
-use crate::replay::edit::{EditFailure, EditPreview, MessageEdit};
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::json_difference::{compact, differences};
-use crate::replay::message::{Message, truncate};
-use crate::replay::run::RunFence;
-use crate::replay::selection::{CompiledSelection, SelectionAnswer};
-use crate::replay::{death, failure};
 
 const MAX_EXAMPLES: usize = 3;
 /// The maximum number of changes that are listed for one body.

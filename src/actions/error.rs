@@ -127,8 +127,9 @@ fn without_value(message: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     fn described(status: serde_json::Value) -> String {
         refusal(&serde_json::from_value(status).unwrap())

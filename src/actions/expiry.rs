@@ -5,10 +5,9 @@
 //! messages after three receives.
 
 use jiff::Timestamp;
+use redrive_replay::message::Message;
+use redrive_replay::sqs::format::SqsView;
 use serde::Serialize;
-
-use crate::replay::message::Message;
-use crate::replay::sqs::SqsView;
 
 /// The earliest start of a retention period among the messages of a read, in milliseconds since 1970.
 #[derive(Clone, Copy, Debug, Default)]
@@ -63,8 +62,9 @@ fn describe_period(seconds: u64, divide: fn(u64, u64) -> u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::sqs::format::{Arn, ReceivedMessage};
+
     use super::*;
-    use crate::replay::sqs::{Arn, ReceivedMessage};
 
     #[test]
     fn expiry_is_that_of_the_oldest_message_and_is_in_doubt_after_a_partial_read() {

@@ -2,9 +2,21 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use k8s_openapi::jiff::Timestamp;
+use parking_lot::Mutex;
+use redrive_replay::cause::{Cause, CauseVariant};
+use redrive_replay::framework;
+use redrive_replay::inspection::coverage::{ReadCounts, ReadCoverage};
+use redrive_replay::inspection::export::{ExportRules, ExportedMessage};
+use redrive_replay::inspection::search::{SearchGaps, TextSearch};
+use redrive_replay::message::Message;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::run::RunFence;
+use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
+use redrive_replay::sqs::format::is_sqs_message;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
@@ -12,17 +24,6 @@ use super::error::ActionError;
 use super::readable_queue::ReadableQueue;
 use crate::api::{MAX_SELECTED_FINGERPRINTS, Selection};
 use crate::brokers::interface::{Broker, CoveredScan, MessageVisitor, ScanError};
-use crate::replay::cause::{Cause, CauseVariant};
-use crate::replay::coverage::{ReadCounts, ReadCoverage};
-use crate::replay::export::{ExportRules, ExportedMessage};
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::framework;
-use crate::replay::message::Message;
-use crate::replay::run::RunFence;
-use crate::replay::search::{SearchGaps, TextSearch};
-use crate::replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
-use crate::replay::setting_names::SettingNames;
-use crate::replay::sqs::is_sqs_message;
 
 /// The maximum number of omitted headers that a summary names.
 const MAX_OMITTED: usize = 10;
@@ -130,7 +131,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
         let export = open.scan(scan_limit, stop, self).await;
         open.close().await;
         let is_complete = export.is_ok();
-        let flush = move || output.lock().unwrap_or_else(PoisonError::into_inner).flush(is_complete);
+        let flush = move || output.lock().flush(is_complete);
         let flushed = spawn_blocking(flush).await.unwrap_or_else(|error| Err(error.into()));
         let CoveredScan { visitor, coverage, counts } = export?;
         let Self { selection, written, summary, .. } = visitor;
@@ -193,7 +194,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
                 let unnamed =
                     exported.omitted_headers.iter().filter(|name| !summary.omitted_headers.contains(*name));
                 summary.omitted_headers.extend(unnamed.take(room).cloned().collect::<Vec<_>>());
-                self.written = self.output.lock().unwrap_or_else(PoisonError::into_inner).push(exported);
+                self.written = self.output.lock().push(exported);
             }
             SelectionAnswer::No => {}
             SelectionAnswer::OtherQueue => summary.of_other_queues += 1,
@@ -219,7 +220,7 @@ mod tests {
             let mut export =
                 MessageExport::new(&queue, &Selection { limit, ..Selection::default() }, write).unwrap();
             (0..3).for_each(|_| export.visit(Message::default()));
-            export.output.lock().unwrap().flush(false).unwrap();
+            export.output.lock().flush(false).unwrap();
             assert_eq!(Vec::from_iter(lines.try_iter()), wanted);
         }
     }

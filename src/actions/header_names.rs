@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::replay::capabilities::Capabilities;
-use crate::replay::edit::is_managed_header;
-use crate::replay::framework::{FrameworkTable, RowSuggestion};
-use crate::replay::message::Message;
+use redrive_replay::capabilities::Capabilities;
+use redrive_replay::edit::is_managed_header;
+use redrive_replay::framework::{FrameworkTable, RowSuggestion};
+use redrive_replay::message::Message;
 
 const MAX_NAMES: usize = 100;
 const MAX_MESSAGES: u64 = 1_000;

@@ -6,6 +6,18 @@ mod groups;
 mod report;
 mod sample;
 
+use redrive_replay::cause::message_statistics::MessageStatistics;
+use redrive_replay::cause::{Cause, CauseVariant, cause_of_id};
+use redrive_replay::dead_letter::failure::Failure;
+use redrive_replay::framework;
+use redrive_replay::inspection::coverage::ReadCoverage;
+use redrive_replay::inspection::export::ExportRules;
+use redrive_replay::inspection::search::{SearchGaps, SearchMatch, TextSearch};
+use redrive_replay::message::body::schema;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::message::trace_link::TraceUrl;
+use redrive_replay::message::{Message, death};
+use redrive_replay::sqs::format::{MissingTarget, is_sqs_message, missing_target};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::causes::{CauseReport, TraitReport, VariantReport};
@@ -24,18 +36,6 @@ use super::retries::{
 };
 use crate::api::timestamp;
 use crate::brokers::interface::{Broker, MessageVisitor, ScanError};
-use crate::replay::body::schema;
-use crate::replay::cause::{Cause, CauseVariant, cause_of_id};
-use crate::replay::coverage::ReadCoverage;
-use crate::replay::export::ExportRules;
-use crate::replay::failure::Failure;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::Message;
-use crate::replay::search::{SearchGaps, SearchMatch, TextSearch};
-use crate::replay::sqs::{MissingTarget, is_sqs_message, missing_target};
-use crate::replay::statistics::MessageStatistics;
-use crate::replay::trace_link::TraceUrl;
-use crate::replay::{death, framework};
 use crate::replay_worker::clock::epoch_millis;
 
 const MAX_CAUSES_WITHOUT_QUEUE: usize = 1_000;

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use redrive_replay::nats::format::ConsumerName;
 use serde_json::json;
 
 use super::error::ActionError;
 use super::missing::suggest_nearest;
 use crate::brokers::interface::{Broker, DiscoveredQueue};
-use crate::replay::nats::ConsumerName;
 
 const MAX_PIPELINE_NAME: usize = 63;
 

@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use redrive_replay::cause::Cause;
+use redrive_replay::message::Message;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::plan::messages::MAX_LISTED_MESSAGES;
 use tokio_util::sync::CancellationToken;
 
 use super::cluster::Connected;
@@ -11,10 +15,6 @@ use super::port_forward::ReachedBroker;
 use super::readable_queue::{ReadableQueue, ReadableQueueError};
 use crate::api::{DlqReplay, InvalidRun, RetryPipeline};
 use crate::brokers::interface::{MessageVisitor, ScanError};
-use crate::replay::cause::Cause;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::Message;
-use crate::replay::plan::messages::MAX_LISTED_MESSAGES;
 
 /// How long the list may delay a prompt while another reader has the queue.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(10);

@@ -5,6 +5,15 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use kube::api::ListParams;
+use redrive_replay::dead_letter::failure::{Failure, FailureContext};
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::framework::FrameworkTable;
+use redrive_replay::inspection::export::ExportRules;
+use redrive_replay::inspection::key::{KeyLocation, WantedKey};
+use redrive_replay::inspection::search::{SearchGaps, SearchMatch, SearchableText, TextSearch};
+use redrive_replay::message::Message;
+use redrive_replay::message::trace_link::TraceUrl;
+use redrive_topology::read_safety::ReaderOptions;
 use tokio_util::sync::CancellationToken;
 
 use super::cluster::Connected;
@@ -15,15 +24,6 @@ use crate::api::{DlqReplay, MessageKey, MissingSettings, PolicyNeed, ReplayFrom,
 use crate::brokers::interface::{
     Broker, BrokerError, DeadLetterQueue, LockPolicy, OpenOptions, QueueLock, ScanError,
 };
-use crate::replay::export::ExportRules;
-use crate::replay::failure::{Failure, FailureContext};
-use crate::replay::framework::FrameworkTable;
-use crate::replay::key::{KeyLocation, WantedKey};
-use crate::replay::message::Message;
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::search::{SearchGaps, SearchMatch, SearchableText, TextSearch};
-use crate::replay::trace_link::TraceUrl;
-use crate::topology::read_safety::ReaderOptions;
 
 /// How long a reader waits for the lock before it reports the wait.
 const SILENT_WAIT: Duration = Duration::from_secs(2);

@@ -6,9 +6,10 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_replay::inspection::fill_level::FillLevel;
+
 pub(crate) use self::application::{ApplicationRetries, ApplicationRetryQueues, count_consumer_retries};
 use crate::api::{QueueRole, RetryMode, RetryPipeline};
-use crate::replay::fill_level::FillLevel;
 
 /// Why the number of retrying messages is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -4,7 +4,9 @@
 //! that divides it exactly (`336h` prints as `14d`), unless that takes more digits than the pattern allows. Not
 //! supported: fractions (`1.5s`), signs, weeks and months.
 
-use std::{borrow::Cow, fmt, str::FromStr};
+use std::borrow::Cow;
+use std::fmt;
+use std::str::FromStr;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use redrive_topology::model::Args;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
-
-use crate::topology::model::Args;
 
 /// An object with arbitrary fields, stored as a JSON string. The operator keeps the status of every pipeline in memory,
 /// and parsed fields would take twenty times as much.

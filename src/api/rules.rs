@@ -4,13 +4,13 @@
 //! so that it also applies when an optional field is added or removed. The controller performs the checks that need the
 //! broker, or expanded templates and backoffs.
 
+use redrive_replay::cause::ID_PATTERN;
+use redrive_replay::edit::PROTECTED_HEADERS;
+use redrive_replay::message::fingerprint::{FINGERPRINT_PATTERN, InvalidFingerprint};
+use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
 use serde_json::{Value, json};
 
 use super::schema;
-use crate::replay::cause::ID_PATTERN;
-use crate::replay::edit::PROTECTED_HEADERS;
-use crate::replay::fingerprint::{FINGERPRINT_PATTERN, InvalidFingerprint};
-use crate::replay::setting_names::{NamedSetting, SettingNames};
 
 /// The rule for the names of pipelines and replays, which become part of names on the broker and of worker Jobs.
 pub(super) const OBJECT_NAME: (&str, &str) =

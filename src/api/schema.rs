@@ -5,10 +5,10 @@
 //! server would write it into the object, and GitOps tools would report it as drift.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use schemars::{Schema, SchemaGenerator, json_schema, transform::transform_subschemas};
+use redrive_topology::validate::{MATCH_MODES, MAX_BINDING_ARGUMENTS};
+use schemars::transform::transform_subschemas;
+use schemars::{Schema, SchemaGenerator, json_schema};
 use serde_json::{Map, Value, json};
-
-use crate::topology::validate::{MATCH_MODES, MAX_BINDING_ARGUMENTS};
 
 /// CEL rules, each with the sentence that says what to write instead.
 pub(super) fn rules(rules: &[(&str, &str)]) -> Value {

@@ -199,8 +199,9 @@ fn embedded_v4(address: IpAddr) -> IpAddr {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use rstest::rstest;
+
+    use super::*;
 
     fn guard() -> AddressGuard {
         AddressGuard::new(false, ["10.96.0.1".parse().unwrap()])

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::replay::engine::Tag;
+use redrive_replay::engine::Tag;
 
 /// The current channel of a pass, with a `T` for each unacknowledged message. The engine leaves a channel only when all
 /// its messages stay, so earlier channels get no acknowledgements.

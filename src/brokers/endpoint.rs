@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use redrive_replay::sqs::format::address::{SqsAddress, SqsAddressError};
+
 use super::address_guard::AddressGuard;
 use super::interface::{Broker, Capabilities};
 #[cfg(feature = "kafka")]
@@ -13,7 +15,6 @@ use super::nats::{Nats, endpoint::NatsEndpoint};
 use super::rabbitmq::{Endpoint, EndpointError, RabbitMq};
 #[cfg(feature = "sqs")]
 use super::sqs::{Sqs, credentials::CredentialSourceError, endpoint::SqsEndpoint};
-use crate::replay::sqs::address::{SqsAddress, SqsAddressError};
 
 /// Why a build without the Cargo feature refuses Kafka.
 #[cfg(not(feature = "kafka"))]

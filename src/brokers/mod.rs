@@ -15,8 +15,6 @@ pub(crate) mod kafka_options;
 mod log_session;
 #[cfg(test)]
 pub(crate) mod memory;
-#[cfg(any(feature = "kafka", feature = "nats", feature = "sqs"))]
-mod mutex;
 #[cfg(feature = "nats")]
 pub(crate) mod nats;
 pub(crate) mod nats_url;

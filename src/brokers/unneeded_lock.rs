@@ -1,9 +1,9 @@
 //! The lock of a writer on a broker where new messages can't disturb a reader.
 
 use futures::future::BoxFuture;
+use redrive_replay::exits::{ExitQuery, OutgoingMessages};
 
 use super::interface::{BrokerError, QueueLock, QueueRoom};
-use crate::replay::exits::{ExitQuery, OutgoingMessages};
 
 /// The result of [`QueueLock::watch_room`].
 pub(super) type OpeningRoom = BoxFuture<'static, Result<Option<Box<dyn QueueRoom>>, BrokerError>>;

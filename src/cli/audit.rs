@@ -175,8 +175,9 @@ async fn show(arguments: &AuditArguments) -> Result<AuditCoverage, CommandError>
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn records_are_encoded_as_json_lines_or_yaml_documents() {

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use console::Term;
+use redrive_replay::sqs::format::address::SqsAddress;
 
 use self::address::GivenAddress;
 pub(super) use self::error::BrokerAccessError;
@@ -20,17 +21,15 @@ use self::nats::NatsArguments;
 use super::escape::clean;
 use super::suggested_command::SuggestedCommand;
 use crate::actions::cluster::Connected;
-use crate::actions::credentials;
 use crate::actions::error::ActionError;
-use crate::actions::input_file;
 use crate::actions::port_forward::ReachedBroker;
+use crate::actions::{credentials, input_file};
 use crate::api::{Broker, KafkaBroker, NatsBroker, RetryPipeline, SqsBroker};
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::{BrokerError, Capabilities};
 use crate::brokers::nats_url::NatsUrl;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::brokers::rabbitmq::connection::EndpointParts;
-use crate::replay::sqs::address::SqsAddress;
 
 /// The variable with the password of the broker user.
 const PASSWORD: &str = "REDRIVE_BROKER_PASSWORD";

@@ -4,12 +4,12 @@
 //! comes from RabbitMQ's documentation of quorum queues ("Resources that Quorum Queues Use"): at least 32 bytes of
 //! memory regardless of its size, and more with a TTL. Bodies are on disk, in a log that every member stores.
 
+use redrive_topology::model::QueueType;
+use redrive_topology::spec::Mode;
+use redrive_topology::validate::Pipeline;
 use serde::Serialize;
 
 use super::units::{Days, MessageRate, Percent, Size};
-use crate::topology::model::QueueType;
-use crate::topology::spec::Mode;
-use crate::topology::validate::Pipeline;
 
 /// Bytes of memory per message in a quorum queue, as documented.
 const MEMORY: f64 = 32.0;

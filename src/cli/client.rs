@@ -5,6 +5,11 @@ mod template;
 use std::io::Write as _;
 
 use clap::builder::PossibleValuesParser;
+use redrive_topology::names;
+use template::TemplateSyntax::{
+    self, Amqp10Python, Java, Json, Php, Quarkus, Ruby, Rust, SpringCloudStream, Symfony,
+};
+use template::{ClientCode, render_template};
 
 use super::cluster::{Cluster, DefaultNamespace, get_pipeline};
 use super::input_files::InputFiles;
@@ -12,11 +17,6 @@ use super::manifest::Manifests;
 use super::output::OutputFormat;
 use super::{CommandError, CommandOutcome, fail};
 use crate::api::{Ownership, RetryMode, RetryPipelineSpec};
-use crate::topology::names;
-use template::TemplateSyntax::{
-    self, Amqp10Python, Java, Json, Php, Quarkus, Ruby, Rust, SpringCloudStream, Symfony,
-};
-use template::{ClientCode, render_template};
 
 const AFTER_HELP: &str = concat!(
     "\

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use http::{HeaderName, HeaderValue};
 use kube::Config;
 use kube::config::{InferConfigError, KubeConfigOptions, Kubeconfig, KubeconfigError};
+use redrive_topology::names::shell_word;
 
 use super::escape::lines;
 use crate::actions::cluster::Connected;
@@ -13,7 +14,6 @@ use crate::actions::error::{API_SERVER, ActionError, chain};
 use crate::actions::missing;
 use crate::api::RetryPipeline;
 use crate::ops::kubernetes::{self, apply_no_proxy};
-use crate::topology::names::shell_word;
 
 /// Why the cluster can't be reached, or has refused a request.
 #[derive(Debug, thiserror::Error)]

@@ -7,6 +7,9 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use kube::config::Kubeconfig;
+use redrive_replay::inspection::key::KeyLocation;
+use redrive_replay::message::trace_link::TraceUrl;
+use redrive_topology::names::shell_word;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
@@ -20,9 +23,6 @@ use super::{CommandError, CommandOutcome, fail, print};
 use crate::actions::error::API_SERVER;
 use crate::actions::port_forward::ReachedBroker;
 use crate::console::{self, ConsoleReplays, ConsoleSource};
-use crate::replay::key::KeyLocation;
-use crate::replay::trace_link::TraceUrl;
-use crate::topology::names::shell_word;
 
 const AFTER_HELP: &str = "\
 Without --team-config, only this machine can reach the console. It acts

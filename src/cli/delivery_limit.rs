@@ -1,14 +1,15 @@
 //! Offers to lift the delivery limit that keeps `redrive inspect` or `redrive export` from reading a queue.
 
+use redrive_topology::model::Policy;
+use redrive_topology::queue_settings::{LiftingUserPolicy, SHOVEL_REMEDY};
+use redrive_topology::read_safety::{DELIVERY_LIMIT_CHECK, DeliveryLimit, read_refusals};
+
 use super::confirm::{ConfirmError, confirm, require_terminal};
 use super::escape::clean;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::{Management, WhoAmI};
-use crate::topology::model::Policy;
-use crate::topology::queue_settings::{LiftingUserPolicy, SHOVEL_REMEDY};
-use crate::topology::read_safety::{DELIVERY_LIMIT_CHECK, DeliveryLimit, read_refusals};
 
 /// The answer of a broker on which no user may change operator policies, such as Amazon MQ.
 const METHOD_NOT_ALLOWED: u16 = 405;

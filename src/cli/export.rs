@@ -3,6 +3,9 @@
 use std::fmt::Write as _;
 use std::io::{self, Write as _};
 
+use redrive_replay::inspection::coverage::CoverageGap;
+use redrive_replay::inspection::export::ExportedMessage;
+
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
 use super::queue_access::QueueAccess;
@@ -14,8 +17,6 @@ use crate::actions::collection::CollectionReport;
 use crate::actions::export::{ExportSummary, MessageExport};
 use crate::api::PolicyNeed;
 use crate::brokers::interface::ScanError;
-use crate::replay::coverage::CoverageGap;
-use crate::replay::export::ExportedMessage;
 
 const AFTER_HELP: &str = "\
 The command writes one line for each selected message to standard output, and
@@ -157,10 +158,10 @@ fn write_line(message: &ExportedMessage) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::inspection::coverage::ReadCoverage::{self, Complete, Partial, Unknown};
     use rstest::rstest;
 
     use super::*;
-    use crate::replay::coverage::ReadCoverage::{self, Complete, Partial, Unknown};
 
     #[rstest]
     #[case(Complete, "6 of 6 messages exported; all stay in the queue")]

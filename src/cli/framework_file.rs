@@ -1,11 +1,12 @@
 //! The file of `--framework-headers`, which has the same lines as a pipeline's spec.
 
+use redrive_replay::framework::FrameworkTable;
+
 use super::escape::clean;
 use super::schema;
 use super::yaml::{self, Segment, YamlDocument};
 use crate::actions::input_file::{InputFileError, SizeLimit, read_text};
 use crate::api::FrameworkHeaders;
-use crate::replay::framework::FrameworkTable;
 
 const FIELD: &str = "frameworkHeaders";
 const SIZE_LIMIT: SizeLimit = SizeLimit { mebibytes: 1, explanation: "" };

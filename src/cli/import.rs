@@ -13,6 +13,12 @@ use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
+use manifest::ImportedManifest;
+use redrive_topology::effective::PolicyIndex;
+use redrive_topology::import::{self, AdoptionEffect, ImportInput, ImportResult, QueueClients, UnfitQueue};
+use redrive_topology::observed::{BrokerFacts, Observed};
+use redrive_topology::read_safety::ReadVhost;
+
 pub(super) use self::error::ImportError;
 use super::broker_access::{BrokerAccess, BrokerAccessError};
 use super::cluster::Cluster;
@@ -20,11 +26,6 @@ use super::output::OutputError;
 use super::{CommandError, CommandOutcome, fail, print};
 use crate::actions::missing::suggest_vhost;
 use crate::api::{Broker, ClusterRef, SecretRef};
-use crate::topology::effective::PolicyIndex;
-use crate::topology::import::{self, AdoptionEffect, ImportInput, ImportResult, QueueClients, UnfitQueue};
-use crate::topology::observed::{BrokerFacts, Observed};
-use crate::topology::read_safety::ReadVhost;
-use manifest::ImportedManifest;
 
 const AFTER_HELP: &str = "\
 The command recognises three structures:

@@ -8,6 +8,11 @@ mod text;
 
 use std::io::IsTerminal as _;
 
+use redrive_replay::cause::cause_of_id;
+use redrive_replay::inspection::search::{TextSearch, TextSearchError};
+use redrive_replay::message::trace_link::TraceUrl;
+use redrive_replay::sqs::format::is_fifo;
+
 use self::commands::InspectCommands;
 use super::broker_access::{BrokerAccess, check_message_ids};
 use super::cluster::Cluster;
@@ -22,10 +27,6 @@ use crate::actions::inspect::{self, InspectReport, InspectRequest};
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::PolicyNeed;
 use crate::brokers::interface::ScanError;
-use crate::replay::cause::cause_of_id;
-use crate::replay::search::{TextSearch, TextSearchError};
-use crate::replay::sqs::is_fifo;
-use crate::replay::trace_link::TraceUrl;
 
 const AFTER_HELP: &str = "\
 On RabbitMQ the command requeues all messages, which marks them as redelivered.

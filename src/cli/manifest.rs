@@ -6,6 +6,9 @@ mod typos;
 use std::collections::HashMap;
 use std::fmt;
 
+use redrive_topology::names;
+use redrive_topology::spec::Identity;
+use redrive_topology::validate::{self, Pipeline};
 use serde::Serialize;
 use serde_json::{Map, Value};
 
@@ -13,14 +16,10 @@ use super::cluster::DefaultNamespace;
 use super::input_files::InputFiles;
 use super::yaml::{self, Lines, Segment, YamlDocument};
 use super::{rules, schema};
-use crate::api::BreakerMode;
 use crate::api::annotations::ALLOW_RECREATE;
 use crate::api::rules::PRESET_NEEDS_QUEUE;
-use crate::api::{GROUP, RetryPipelineSpec, VERSION};
+use crate::api::{BreakerMode, GROUP, RetryPipelineSpec, VERSION};
 use crate::brokers::interface::Capabilities;
-use crate::topology::names;
-use crate::topology::spec::Identity;
-use crate::topology::validate::{self, Pipeline};
 
 /// A problem that prevents planning a pipeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

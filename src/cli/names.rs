@@ -1,6 +1,6 @@
 //! Names of resources as kubectl takes them: `orders`, `rp/orders` or `retrypipeline.redrive.dev/orders`.
 
-use crate::replay::sqs::address::SqsAddress;
+use redrive_replay::sqs::format::address::SqsAddress;
 
 /// Parses the name of a pipeline.
 pub(super) fn pipeline(text: &str) -> Result<String, String> {

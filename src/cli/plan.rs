@@ -22,6 +22,8 @@ pub(super) mod text;
 use std::io::IsTerminal as _;
 
 use clap::ValueEnum;
+use compare::{DeclaredNames, PlanBroker};
+use report::PlanReport;
 
 use super::broker_access::BrokerAccess;
 use super::capacity::{Capacity, Load};
@@ -32,8 +34,6 @@ use super::output::{OutputFormat, print_json};
 use super::units::{Days, MessageRate, Percent, Size, Version};
 use super::{CommandError, CommandOutcome, fail, print_problem};
 use crate::brokers::rabbitmq::Endpoint;
-use compare::{DeclaredNames, PlanBroker};
-use report::PlanReport;
 
 const AFTER_HELP: &str = "\
 Exit codes:

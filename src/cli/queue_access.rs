@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use redrive_replay::inspection::key::KeyLocation;
 use tokio_util::sync::CancellationToken;
 
 use super::CommandError;
@@ -17,7 +18,6 @@ use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
 use crate::api::{Category, PolicyNeed, ReplayFrom, RetryPipeline, TargetQueue};
 use crate::brokers::interface::ScanError;
-use crate::replay::key::KeyLocation;
 
 /// Why the flags name no queue.
 #[derive(Debug, thiserror::Error)]

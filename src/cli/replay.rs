@@ -16,14 +16,13 @@ pub(super) mod selection;
 mod settings;
 pub(super) mod text;
 
+use std::io::{IsTerminal as _, stdin, stdout};
+
 pub(super) use batch::ReplayBatchError;
 pub(super) use ending::Ending;
 pub(super) use error::{ReplayFlagError, ReplayStartError};
-pub(super) use search::ReplaySearchError;
-
-use std::io::{IsTerminal as _, stdin, stdout};
-
 use k8s_openapi::jiff::Timestamp;
+pub(super) use search::ReplaySearchError;
 
 use self::batch::BatchArguments;
 use self::direct::DirectArguments;

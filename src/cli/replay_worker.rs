@@ -5,6 +5,8 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::plan::messages::PlannedMessages;
+use redrive_replay::run::ReadResources;
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
@@ -18,8 +20,6 @@ use crate::brokers::audit_address::AuditAddress;
 use crate::controller::api_server_addresses;
 use crate::kubernetes::replay::{INTERRUPTED, KubernetesWorkerError, MEMORY, WorkerInput, files, work};
 use crate::ops::kubernetes;
-use crate::replay::plan::messages::PlannedMessages;
-use crate::replay::run::ReadResources;
 use crate::replay_worker::WorkerEnd;
 
 #[derive(Debug, clap::Args)]

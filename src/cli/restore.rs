@@ -6,6 +6,7 @@ mod unfinished;
 use std::collections::BTreeSet;
 
 use indicatif::ProgressBar;
+use redrive_replay::inspection::export::ExportReader;
 use tokio_util::sync::CancellationToken;
 
 pub(super) use self::command_error::RestoreCommandError;
@@ -22,7 +23,6 @@ use crate::actions::restore::{
     CheckedExport, ExportFile, ExportMessages, QueueRestore, RestoreContext, RestoreError, RestoreEvent,
 };
 use crate::brokers::interface::QueueWriteError;
-use crate::replay::export::ExportReader;
 
 const AFTER_HELP: &str = "\
 The command checks the whole file, and then adds its messages, in order, to the

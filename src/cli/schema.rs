@@ -219,9 +219,10 @@ fn article(kind: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::cli::yaml::show;
-    use serde_json::json;
 
     fn found(mut spec: Value) -> Vec<String> {
         check_spec(&mut spec)

@@ -2,8 +2,9 @@
 
 use std::fmt;
 
+use redrive_topology::names::shell_word;
+
 use super::escape::clean;
-use crate::topology::names::shell_word;
 
 /// The width of output for a terminal.
 pub(super) const TERMINAL_COLUMNS: usize = 100;

@@ -19,7 +19,7 @@ impl FromStr for Version {
         let parts: Vec<u32> =
             text.split('.').map(str::parse).collect::<Result<_, _>>().map_err(|_| wrong())?;
         let numbers = match parts[..] {
-            [major, minor] => crate::topology::versions::release_of_series(major, minor),
+            [major, minor] => redrive_topology::versions::release_of_series(major, minor),
             [major, minor, patch] => (major, minor, patch),
             _ => return Err(wrong()),
         };
@@ -168,8 +168,9 @@ pub(super) fn span(milliseconds: i64) -> String {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
-    use super::*;
     use rstest::rstest;
+
+    use super::*;
 
     #[rstest]
     #[case("4.3", (4, 3, 1))]

@@ -284,8 +284,9 @@ impl<'de> Visitor<'de> for NodeVisitor {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     fn read(text: &str) -> Vec<(usize, Result<Value, YamlError>)> {
         let content = |document: YamlDocument| (document.number, document.content.map(|(value, _)| value));

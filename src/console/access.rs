@@ -1,13 +1,14 @@
 //! Admits only the user's own browser. Other users of the machine and other web pages can reach loopback too.
 
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::http::header::{COOKIE, HOST, ORIGIN, SET_COOKIE};
 use axum::http::{HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Redirect, Response};
+use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 
 const RESPONSE_HEADERS: [(&str, &str); 5] = [
@@ -43,7 +44,7 @@ impl BrowserAccess {
 
     /// Returns whether `given` is the current key. If so, replaces the key and announces the new URL.
     fn use_key(&self, given: &str) -> bool {
-        let mut key = self.key.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut key = self.key.lock();
         let Some(next) = secret().ok().filter(|_| is_same_secret(&key, given)) else { return false };
         (self.announce)(&address(self.port, &next), false);
         *key = next;
@@ -153,7 +154,7 @@ mod tests {
     #[test]
     fn a_key_works_once() {
         let access = BrowserAccess::new(8000, |_, _| {}).unwrap();
-        let uri = format!("/?key={}", access.key.lock().unwrap());
+        let uri = format!("/?key={}", access.key.lock());
         let open = |uri: &str| status(&access, "GET", uri, &[("cookie", "")]);
         assert_eq!([open("/?key="), open(&uri), open(&uri)], [401, 303, 401]);
     }

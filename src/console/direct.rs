@@ -1,10 +1,14 @@
 //! Replays without a cluster. One task plans, waits for the user and runs, so no request can start a replay twice.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::edit::json_difference::compact;
+use redrive_replay::run::setting_names::SettingNames;
+use redrive_topology::names::shell_word;
 use tokio_util::sync::CancellationToken;
 
 use super::filter::replay_flags;
@@ -19,9 +23,6 @@ use crate::api::conditions::ReplayReason;
 use crate::api::conditions::ReplayReason::{Cancelled, PreflightFailed};
 use crate::api::{DlqReplay, ReplayEdit, ReplaySummary, Time};
 use crate::brokers::interface::{Broker, BrokerError, Capabilities};
-use crate::replay::json_difference::compact;
-use crate::replay::setting_names::SettingNames;
-use crate::topology::names::shell_word;
 
 const MAX_REPLAYS: usize = 32;
 const PLAN_LIFETIME: Duration = Duration::from_secs(3_600);
@@ -65,7 +66,7 @@ pub(super) struct ConsoleReplay {
 
 impl ConsoleReplay {
     pub(super) fn state(&self) -> MutexGuard<'_, ConsoleReplayState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     pub(super) fn has_ended(&self) -> bool {
@@ -243,7 +244,7 @@ impl ConsoleReplays {
     }
 
     pub(super) fn recent(&self) -> MutexGuard<'_, Vec<Arc<ConsoleReplay>>> {
-        self.recent.lock().unwrap_or_else(PoisonError::into_inner)
+        self.recent.lock()
     }
 
     /// Starts planning, and returns the path of the replay's page. A resubmitted form gets the same path while its

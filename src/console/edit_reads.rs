@@ -1,8 +1,9 @@
 //! Reads the examples of an edit once for each plan, however often its page is updated.
 
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use kube::ResourceExt;
+use parking_lot::Mutex;
 
 use super::scans::{QueueSource, Scans};
 use super::team::ReadScope;
@@ -47,7 +48,7 @@ impl EditReads {
         let pipeline_generation = pipeline.ok().and_then(|pipeline| pipeline.metadata.generation);
         let scope = granted.as_ref().and_then(|source| source.access().scope().cloned());
         let key = EditReadKey { replay: replay.uid()?, plan, pipeline_generation, scope };
-        let mut recent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut recent = self.0.lock();
         if let Some((_, read)) = recent.iter().find(|(known, _)| *known == key) {
             return Some(read.clone());
         }
@@ -82,7 +83,7 @@ impl EditReads {
     }
 
     pub(super) fn forget_failures(&self, replay: &DlqReplay) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).retain(|(key, read)| {
+        self.0.lock().retain(|(key, read)| {
             Some(&key.replay) != replay.metadata.uid.as_ref() || !matches!(read.get(), Some(Err(_)))
         });
     }

@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
+use redrive_replay::edit::by_example::PathConflict;
+use redrive_replay::edit::json_difference::differences;
+use redrive_replay::edit::{EditFailure, JsonPatch, MessageEdit};
+use redrive_replay::inspection::export::ExportReader;
+use redrive_replay::message::fingerprint::Fingerprint;
+
 use super::index::MessageDetails;
 use super::scans::QueueScan;
 use crate::actions::edit_examples::{EditExample, MAX_CHANGES, shorten};
-use crate::replay::edit::by_example::PathConflict;
-use crate::replay::edit::{EditFailure, JsonPatch, MessageEdit};
-use crate::replay::export::ExportReader;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::json_difference::differences;
 
 const MAX_SHOWN: usize = 3;
 const CHUNK_MESSAGES: usize = 50;
@@ -164,10 +165,10 @@ fn describe_failure(patch: &JsonPatch, failure: EditFailure) -> String {
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::edit::by_example::{EqualValues, ExamplePatch, OtherValues};
     use rstest::rstest;
 
     use super::*;
-    use crate::replay::edit::by_example::{EqualValues, ExamplePatch, OtherValues};
 
     const BODIES: [&str; 4] = [r#"{"a":1}"#, r#"{"a":2}"#, r#"{"a":1,"b":3}"#, "not in the scan"];
 

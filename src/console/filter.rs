@@ -5,6 +5,13 @@ mod error;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
+use redrive_replay::cause::{self, MAX_SELECTED_CAUSES};
+use redrive_replay::inspection::body_traits::BodyTrait;
+use redrive_replay::inspection::search::TextSearch;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::run::RunFence;
+use redrive_replay::selection::Criteria;
+use redrive_topology::names::shell_word;
 use serde::{Deserialize, Serialize};
 
 use self::error::FilterError;
@@ -14,13 +21,6 @@ use crate::api::{
     Category, DlqReplaySpec, Duration, MAX_SELECTED_FINGERPRINTS, ReplayFrom, ReplayTo, Selection,
     TargetQueue, Time,
 };
-use crate::replay::body_traits::BodyTrait;
-use crate::replay::cause::{self, MAX_SELECTED_CAUSES};
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::run::RunFence;
-use crate::replay::search::TextSearch;
-use crate::replay::selection::Criteria;
-use crate::topology::names::shell_word;
 
 pub(super) const NEWEST_FIRST: &str = "newest";
 /// The maximum number of fingerprints in a command.
@@ -377,12 +377,12 @@ fn selection_flags(select: &Selection) -> String {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
+    use redrive_replay::message::Message;
+    use redrive_replay::sqs::format::{Arn, ReceivedMessage};
     use rstest::rstest;
 
     use super::*;
     use crate::actions::readable_queue::ReadableQueue;
-    use crate::replay::message::Message;
-    use crate::replay::sqs::{Arn, ReceivedMessage};
 
     const NOW: Timestamp = Timestamp::constant(1_000, 0);
 

@@ -10,6 +10,19 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
+use redrive_replay::cause::message_statistics::MessageStatistics;
+use redrive_replay::cause::{Cause, CauseSummary, CauseVariant, cause_of_id};
+use redrive_replay::dead_letter::origin;
+use redrive_replay::framework::redelivery_warning;
+use redrive_replay::inspection::body_traits::{BodyStatistics, TraitCount};
+use redrive_replay::inspection::search::{SearchGaps, SearchableText};
+use redrive_replay::kafka::record::is_record;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::message::{Message, body, truncate};
+use redrive_replay::selection::earliest_failure;
+use redrive_replay::sqs::format::{MissingTarget, SqsView, is_sqs_message, missing_target};
+use redrive_topology::routes::roles::QueueRoutes;
+
 use self::arrivals::RowArrivals;
 pub(super) use self::details::MessageDetails;
 use self::details::SHOWN_BODY_BYTES;
@@ -20,18 +33,6 @@ use crate::actions::expiry::OldestSend;
 use crate::actions::header_names::HeaderNameSample;
 use crate::actions::plan_listing::ListedMessage;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::replay::body_traits::{BodyStatistics, TraitCount};
-use crate::replay::cause::{Cause, CauseSummary, CauseVariant, cause_of_id};
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::framework::redelivery_warning;
-use crate::replay::message::{Message, truncate};
-use crate::replay::record::is_record;
-use crate::replay::search::{SearchGaps, SearchableText};
-use crate::replay::selection::earliest_failure;
-use crate::replay::sqs::{MissingTarget, SqsView, is_sqs_message, missing_target};
-use crate::replay::statistics::MessageStatistics;
-use crate::replay::{body, origin};
-use crate::topology::routes::roles::QueueRoutes;
 
 const MAX_ROWS: usize = 100_000;
 /// The memory limit for the rows of an index, including their causes and variants.
@@ -421,9 +422,10 @@ impl MessageIndex {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
+    use redrive_replay::inspection::search::TextSearch;
+    use redrive_replay::message::HeaderValue;
+
     use super::*;
-    use crate::replay::message::HeaderValue;
-    use crate::replay::search::TextSearch;
 
     fn message(number: usize, headers: &[(&str, &str)], body: &[u8]) -> Message {
         let mut message = Message { body: body.to_vec(), ..Message::default() };

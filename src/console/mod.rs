@@ -34,8 +34,9 @@ use self::access::BrowserAccess;
 pub(crate) use self::direct::ConsoleReplays;
 use self::error::PageError;
 pub(crate) use self::login::{LoginSetupError, TeamLogin};
-use self::pages::restore;
-use self::pages::{cause, direct_replay, export, history, message, new_replay, overview, queue, replay};
+use self::pages::{
+    cause, direct_replay, export, history, message, new_replay, overview, queue, replay, restore,
+};
 pub(crate) use self::settings::{TeamSettings, TeamSettingsError};
 use self::state::Console;
 pub(crate) use self::state::ConsoleSource;

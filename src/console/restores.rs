@@ -6,9 +6,10 @@ mod run;
 #[cfg(test)]
 mod tests;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Semaphore;
 
 pub(super) use self::rights::{require_body_reader, require_confirmer, require_restorer};
@@ -87,7 +88,7 @@ pub(super) struct ConsoleRestore {
 
 impl ConsoleRestore {
     pub(super) fn state(&self) -> MutexGuard<'_, RestoreState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     fn requester_name(&self) -> Option<&str> {
@@ -125,13 +126,13 @@ impl Default for ConsoleRestores {
 
 impl ConsoleRestores {
     pub(super) fn of_queue(&self, source: &QueueSource) -> Vec<Arc<ConsoleRestore>> {
-        let recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
+        let recent = self.recent.lock();
         recent.iter().filter(|restore| restore.belongs_to(source)).cloned().collect()
     }
 
     /// Withdraws the same user's earlier upload for the queue, so that a file that is sent twice starts only once.
     pub(super) fn add(&self, restore: Arc<ConsoleRestore>) -> Result<(), ActionError> {
-        let mut recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut recent = self.recent.lock();
         for earlier in recent.iter().filter(|earlier| {
             earlier.requester_name() == restore.requester_name() && earlier.belongs_to(&restore.source)
         }) {

@@ -7,11 +7,17 @@ mod memory;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
+use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::framework::FrameworkTable;
+use redrive_replay::inspection::coverage::ReadCoverage;
+use redrive_replay::inspection::fill_level::FillLevel;
+use redrive_replay::inspection::key::KeyLocation;
+use redrive_replay::message::Message;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -33,11 +39,6 @@ use crate::actions::{credentials, list};
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
 use crate::brokers::interface::{Capabilities, LedgerState, MessageVisitor};
-use crate::replay::coverage::ReadCoverage;
-use crate::replay::fill_level::FillLevel;
-use crate::replay::framework::FrameworkTable;
-use crate::replay::key::KeyLocation;
-use crate::replay::message::Message;
 
 /// The maximum number of messages that a scan reads. It exceeds what an index holds, because a partial read can reorder
 /// a quorum queue.
@@ -371,7 +372,7 @@ impl QueueScan {
     }
 
     pub(super) fn progress(&self) -> MutexGuard<'_, ScanProgress> {
-        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+        self.progress.lock()
     }
 
     /// The id that action URLs include, so that an old URL never selects the messages of another scan.
@@ -711,6 +712,6 @@ impl Scans {
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<Arc<QueueScan>>> {
-        self.recent.lock().unwrap_or_else(PoisonError::into_inner)
+        self.recent.lock()
     }
 }

@@ -5,6 +5,9 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use redrive_replay::framework::FrameworkTable;
+use redrive_replay::inspection::key::KeyLocation;
+use redrive_replay::message::trace_link::TraceUrl;
 use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 
@@ -23,9 +26,6 @@ use crate::actions::overview::OverviewMonitor;
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::{OidcAccount, ReplayFrom, RetryPipeline};
 use crate::brokers::interface::Capabilities;
-use crate::replay::framework::FrameworkTable;
-use crate::replay::key::KeyLocation;
-use crate::replay::trace_link::TraceUrl;
 
 pub(super) const READ_ONLY: &str =
     "To replay, discard or restore messages, start the console with --broker and --allow-writes.";

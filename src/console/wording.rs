@@ -5,10 +5,10 @@ use std::cell::Cell;
 use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
+use redrive_replay::run::setting_names::translate_form_labels;
 
 use crate::api::ReplayOperation;
 use crate::brokers::interface::Capabilities;
-use crate::replay::setting_names::translate_form_labels;
 
 tokio::task_local! {
     static BROKER: Cell<Capabilities>;

@@ -5,8 +5,9 @@
 use std::collections::HashMap;
 use std::collections::hash_map::RandomState;
 use std::hash::BuildHasher;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 const FIRST: Duration = Duration::from_secs(1);
 const LONGEST: Duration = Duration::from_secs(120);
@@ -21,7 +22,7 @@ pub(crate) struct ReconcileBackoff(Mutex<HashMap<String, u32>>);
 impl ReconcileBackoff {
     /// Counts a failure and returns the delay before the next attempt.
     pub(crate) fn next(&self, uid: &str) -> Duration {
-        let mut failures = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut failures = self.0.lock();
         let count = failures.entry(uid.to_owned()).or_default();
         *count += 1;
         jittered(delay(*count))
@@ -29,7 +30,7 @@ impl ReconcileBackoff {
 
     /// Resets the backoff of a resource that was reconciled or deleted.
     pub(crate) fn reset(&self, uid: &str) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(uid);
+        self.0.lock().remove(uid);
     }
 }
 

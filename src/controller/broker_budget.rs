@@ -3,10 +3,11 @@
 //! The polls of a broker run one at a time, in the order of their requests, so that the duration of a poll is its cost.
 //! Each poll and survey is followed by a pause in proportion to that duration.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -111,7 +112,7 @@ impl BrokerBudget {
     }
 
     fn account(&self) -> MutexGuard<'_, BudgetAccount> {
-        self.account.lock().unwrap_or_else(PoisonError::into_inner)
+        self.account.lock()
     }
 }
 

@@ -4,10 +4,11 @@
 //! smaller UID.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
-use crate::topology::model::ObjectKey;
-use crate::topology::ownership::{Inventory, QueueClaim, RecordState, winner};
+use parking_lot::Mutex;
+use redrive_topology::model::ObjectKey;
+use redrive_topology::ownership::{Inventory, QueueClaim, RecordState, winner};
 
 /// All claims of all pipelines.
 #[derive(Debug, Default)]
@@ -42,7 +43,7 @@ impl QueueClaims {
         vhost: &str,
         queues: impl IntoIterator<Item = String>,
     ) {
-        let mut index = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut index = self.0.lock();
         index.drop_claims(&claim.uid);
         let place = (broker.to_owned(), vhost.to_owned());
         let known = index.by_place.get_key_value(&place).map(|(known, _)| known.clone());
@@ -61,13 +62,13 @@ impl QueueClaims {
 
     /// Removes the claims of a deleted pipeline.
     pub(crate) fn remove(&self, uid: &str) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).drop_claims(uid);
+        self.0.lock().drop_claims(uid);
     }
 
     /// The queues that a pipeline claims, does not own yet, and loses to an older claim, each with the winning
     /// pipeline.
     pub(crate) fn contested(&self, uid: &str, inventory: &Inventory) -> BTreeMap<ObjectKey, String> {
-        let index = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let index = self.0.lock();
         let Some(claimed) = index.by_uid.get(uid) else { return BTreeMap::new() };
         let Some(names) = index.by_place.get(&claimed.place) else { return BTreeMap::new() };
         let has =
@@ -101,8 +102,9 @@ impl ClaimIndex {
 
 #[cfg(test)]
 mod tests {
+    use redrive_topology::ownership::ObjectRecord;
+
     use super::*;
-    use crate::topology::ownership::ObjectRecord;
 
     fn claim(created: i64, uid: &str) -> QueueClaim {
         QueueClaim { created, uid: uid.to_owned(), who: format!("shop/{uid}") }

@@ -1,16 +1,17 @@
 //! One task for each pipeline whose dead-letter queue the operator fills. A task writes only within the leader's term.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::plan::preflight::PreflightFinding;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::brokers::interface::{Broker, BrokerError};
 use crate::ops::term::Term;
-use crate::replay::plan::preflight::PreflightFinding;
 
 /// How long a reconciliation waits for the first pass of a task.
 const FIRST_PASS_WAIT: Duration = Duration::from_secs(2);
@@ -88,6 +89,6 @@ impl CollectorTasks {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<String, CollectorTask>> {
-        self.tasks.lock().unwrap_or_else(PoisonError::into_inner)
+        self.tasks.lock()
     }
 }

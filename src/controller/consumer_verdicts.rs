@@ -2,9 +2,9 @@
 //! spot, which the condition ConsumersHealthy has only as text.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use crate::topology::consumers::ConsumerVerdict;
+use parking_lot::{Mutex, MutexGuard};
+use redrive_topology::consumers::ConsumerVerdict;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum LastConsumerCheck {
@@ -33,6 +33,6 @@ impl ConsumerVerdicts {
     }
 
     fn lock(&self) -> MutexGuard<'_, VerdictsByUid> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }

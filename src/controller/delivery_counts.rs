@@ -2,8 +2,9 @@
 //! using another delivery.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::api::RetryPipeline;
 
@@ -29,7 +30,7 @@ impl DeliveryCounts {
     }
 
     fn current(&self) -> MutexGuard<'_, CountsByPipeline> {
-        let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut counts = self.0.lock();
         counts.retain(|_, (_, seen)| seen.elapsed() < RETENTION);
         counts
     }

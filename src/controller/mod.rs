@@ -39,6 +39,9 @@ mod watching;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use broker_events::EventSettings;
+pub use crds::check as check_crds;
+pub(crate) use crds::check_once as check_crds_once;
 use futures::{FutureExt, Stream, StreamExt};
 use kube::Client;
 use kube::core::DeserializeGuard;
@@ -46,6 +49,10 @@ use kube::runtime::controller::Controller;
 use kube::runtime::reflector::Store;
 use kube::runtime::reflector::store::Writer;
 use kube::runtime::watcher;
+pub(crate) use kubernetes_cluster::api_server_addresses;
+pub use replay_settings::{AuditStream, ReplaySettings, WorkerMode};
+pub use settings::OperatorSettings;
+pub(crate) use settings::{BROKER_TIME_PERCENT, PROOF_INTERVAL};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -60,17 +67,9 @@ use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::QueueObserver;
 use crate::brokers::rabbitmq::{BrokerMeter, WriteSupervision};
 use crate::kubernetes::rabbitmq_cluster;
+pub use crate::kubernetes::replay::job::WorkerPodTemplate;
 use crate::ops::metrics::{Metrics, Reconciles};
 use crate::ops::term::Term;
-
-pub use crate::kubernetes::replay::job::WorkerPodTemplate;
-pub use broker_events::EventSettings;
-pub use crds::check as check_crds;
-pub(crate) use crds::check_once as check_crds_once;
-pub(crate) use kubernetes_cluster::api_server_addresses;
-pub use replay_settings::{AuditStream, ReplaySettings, WorkerMode};
-pub use settings::OperatorSettings;
-pub(crate) use settings::{BROKER_TIME_PERCENT, PROOF_INTERVAL};
 
 /// A pipeline as the watch delivers it. One that can't be decoded does not stop the others.
 type GuardedPipeline = DeserializeGuard<SharedPipeline>;

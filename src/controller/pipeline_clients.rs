@@ -2,8 +2,9 @@
 //! records, or the session of an AWS role.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Semaphore;
 
 use super::broker_budget::BrokerBudget;
@@ -118,6 +119,6 @@ impl PipelineClients {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<String, PipelineClient>> {
-        self.clients.lock().unwrap_or_else(PoisonError::into_inner)
+        self.clients.lock()
     }
 }

@@ -1,13 +1,14 @@
 //! Figures of all queues for metrics, from the last read of each vhost.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
+use parking_lot::{Mutex, MutexGuard};
+use redrive_topology::desired::{Desired, DesiredQueue, QueuePurpose};
+use redrive_topology::observed::{Observed, Totals};
+use redrive_topology::validate::Pipeline;
+
 use super::vhost::QueueActivity;
-use crate::topology::desired::{Desired, DesiredQueue, QueuePurpose};
-use crate::topology::observed::{Observed, Totals};
-use crate::topology::validate::Pipeline;
 
 /// One queue of a pipeline.
 #[derive(Clone, Debug)]
@@ -34,7 +35,7 @@ pub(crate) struct QueueMetrics(Mutex<HashMap<String, Vec<QueueNumbers>>>);
 
 impl QueueMetrics {
     fn lock(&self) -> MutexGuard<'_, HashMap<String, Vec<QueueNumbers>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Records the figures of a pipeline's queues from one read.

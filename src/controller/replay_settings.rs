@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use redrive_replay::run::ReadResources;
+
 use crate::kubernetes::replay::job::{JobTemplate, WorkerPodTemplate};
-use crate::replay::run::ReadResources;
 
 /// Where workers run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

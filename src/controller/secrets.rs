@@ -4,11 +4,12 @@
 //! before the first write of a pipeline, because it may just have changed.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};
+use parking_lot::Mutex;
 
 use crate::api::RetryPipelineSpec;
 use crate::brokers::endpoint::BrokerEndpoint;
@@ -133,7 +134,7 @@ impl Secrets {
 
     /// The endpoint from the last successful read of a Secret for RabbitMQ.
     pub(crate) fn last_known(&self, key: &SecretKey) -> Option<Arc<Endpoint>> {
-        self.last.lock().unwrap_or_else(PoisonError::into_inner).get(key)?.rabbitmq().ok()
+        self.last.lock().get(key)?.rabbitmq().ok()
     }
 
     async fn read_in_turn(
@@ -142,7 +143,7 @@ impl Secrets {
         is_fresh: impl Fn(Instant) -> bool,
     ) -> Result<Arc<SecretConnection>, SecretError> {
         let gate = {
-            let mut reading = self.reading.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut reading = self.reading.lock();
             reading.entry(key.clone()).or_default().clone()
         };
         let _turn = gate.lock().await;
@@ -155,25 +156,22 @@ impl Secrets {
     async fn refresh(&self, key: &SecretKey) -> Result<Arc<SecretConnection>, SecretError> {
         let read = Instant::now();
         let result = self.fetch(key).await;
-        let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cache = self.cache.lock();
         match &result {
             Ok(connection) => {
                 cache.insert(key.clone(), Cached { connection: connection.clone(), read });
-                self.last
-                    .lock()
-                    .unwrap_or_else(PoisonError::into_inner)
-                    .insert(key.clone(), connection.clone());
+                self.last.lock().insert(key.clone(), connection.clone());
             }
             Err(_) => {
                 cache.remove(key);
-                self.reading.lock().unwrap_or_else(PoisonError::into_inner).remove(key);
+                self.reading.lock().remove(key);
             }
         }
         result
     }
 
     fn cached(&self, key: &SecretKey, is_fresh: impl Fn(Instant) -> bool) -> Option<Arc<SecretConnection>> {
-        let cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
+        let cache = self.cache.lock();
         cache.get(key).filter(|cached| is_fresh(cached.read)).map(|cached| cached.connection.clone())
     }
 

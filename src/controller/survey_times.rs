@@ -1,8 +1,9 @@
 //! When the DLQ of each pipeline was last surveyed by this process.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+use parking_lot::{Mutex, MutexGuard};
 
 /// For how long the management API may still show the counts of a survey that has ended.
 const STATISTICS_DELAY: Duration = Duration::from_secs(10);
@@ -51,6 +52,6 @@ impl SurveyTimes {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<String, SurveyTime>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }

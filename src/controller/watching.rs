@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::hash::Hash;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt, TryStreamExt};
@@ -12,6 +12,7 @@ use kube::runtime::WatchStreamExt;
 use kube::runtime::reflector::{ObjectRef, Store};
 use kube::runtime::watcher::{self, Event, watcher};
 use kube::{Api, Client, Resource, ResourceExt};
+use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 
 /// The namespaces whose objects the operator has listed at least once. A namespace that may not be watched is missing,
@@ -21,11 +22,11 @@ pub(crate) struct ListedNamespaces(Arc<Mutex<BTreeSet<String>>>);
 
 impl ListedNamespaces {
     fn add(&self, namespace: &str) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(namespace.to_owned());
+        self.0.lock().insert(namespace.to_owned());
     }
 
     pub(super) fn names(&self) -> BTreeSet<String> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0.lock().clone()
     }
 }
 

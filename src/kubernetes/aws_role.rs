@@ -3,10 +3,11 @@
 //! Any tenant can name any role, so only the external id separates tenants. It consists of the installation's cluster
 //! id and the resource's namespace, and never comes from a spec, a Secret or a status.
 
+use redrive_replay::sqs::format::Arn;
+use redrive_replay::sqs::format::address::{SqsAddress, SqsAddressError};
+
 use crate::api::Broker;
 use crate::brokers::endpoint::{BrokerEndpoint, SqsEndpointError};
-use crate::replay::sqs::Arn;
-use crate::replay::sqs::address::{SqsAddress, SqsAddressError};
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RoleReferenceError {

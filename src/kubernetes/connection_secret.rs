@@ -13,13 +13,12 @@ use std::sync::Arc;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, ResourceExt as _};
 
+pub(crate) use self::kafka::kafka_options;
 use crate::api::annotations::{BROKER_CREDENTIALS, GRANTS};
 use crate::api::{Broker, RetryPipelineSpec};
 use crate::brokers::endpoint::{BrokerEndpoint, KafkaSecretError, SqsEndpointError};
 use crate::brokers::interface::Capabilities;
 use crate::brokers::rabbitmq::{Endpoint, EndpointError};
-
-pub(crate) use self::kafka::kafka_options;
 
 /// The key of a connection Secret that names the second Secret.
 const REFERENCE_KEY: &str = "credentialsSecret";

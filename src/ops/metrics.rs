@@ -5,9 +5,10 @@
 //! disappear with the resource.
 
 use std::fmt;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Instant;
 
+use parking_lot::RwLock;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, prometheus_text, text};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::Counter;
@@ -84,7 +85,7 @@ impl MetricsFormat {
 impl Metrics {
     /// Registers the metrics of a layer.
     pub fn register(&self, add: impl FnOnce(&mut Registry)) {
-        add(&mut self.registry.write().unwrap_or_else(PoisonError::into_inner));
+        add(&mut self.registry.write());
     }
 
     /// Records whether this process leads under a Lease of this name.
@@ -97,7 +98,7 @@ impl Metrics {
     /// # Errors
     /// If a collector fails, which no current collector does.
     pub fn written(&self, format: MetricsFormat) -> Result<String, fmt::Error> {
-        let registry = self.registry.read().unwrap_or_else(PoisonError::into_inner);
+        let registry = self.registry.read();
         let mut out = String::new();
         match format {
             MetricsFormat::OpenMetrics => text::encode(&mut out, &registry)?,

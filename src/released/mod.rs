@@ -4,14 +4,7 @@
 
 pub(crate) mod aliases;
 pub mod broker;
-pub(crate) mod built_in_frameworks;
-mod circuit_breaker;
-pub mod drain;
-pub(crate) mod drift;
-mod engine;
-pub(crate) mod preflight;
-pub(crate) mod queue_troubles;
-pub(crate) mod recovery;
 mod renamed;
+pub mod replay;
 pub(crate) mod replay_run;
-pub(crate) mod retry_counters;
+pub mod topology;

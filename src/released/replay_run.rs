@@ -1,14 +1,15 @@
 //! The settings of a run as a public struct, which can't get further fields.
 
+use redrive_replay::dead_letter::compatibility::CompatibilityRules;
+use redrive_replay::edit::MessageEdit;
+use redrive_replay::plan::preflight::RequestedRun;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run as replay;
+use redrive_replay::selection::Criteria;
+use redrive_topology::pipeline::Pipeline;
+use redrive_topology::validate::Problem;
+
 use crate::api::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
-use crate::replay::compatibility::CompatibilityRules;
-use crate::replay::edit::MessageEdit;
-use crate::replay::plan::preflight::RequestedRun;
-use crate::replay::run as replay;
-use crate::replay::selection::Criteria;
-use crate::replay::settings::RunSettings;
-use crate::topology::pipeline::Pipeline;
-use crate::topology::validate::Problem;
 
 /// A run as its resource describes it.
 #[derive(Clone, Debug, PartialEq)]

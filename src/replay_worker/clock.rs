@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_replay::run::to_epoch_millis;
 use tokio::time::Instant;
-
-use crate::replay::run::to_epoch_millis;
 
 #[cfg(not(test))]
 pub(crate) fn now() -> Timestamp {

@@ -1,14 +1,14 @@
 //! Counts the causes of a whole queue, for the operator's surveys and the overview.
 
+use redrive_replay::cause::message_statistics::MessageStatistics;
+use redrive_replay::dead_letter::failure::FailureContext;
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::framework::FrameworkTable;
+use redrive_replay::message::Message;
 use tokio_util::sync::CancellationToken;
 
 use super::clock::epoch_millis;
 use crate::brokers::interface::{CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
-use crate::replay::failure::FailureContext;
-use crate::replay::framework::FrameworkTable;
-use crate::replay::message::Message;
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::statistics::MessageStatistics;
 
 /// The largest queue that is read. `docs/reference/benchmarks.md` has the cost for the broker.
 pub(crate) const MAX_MESSAGES: u64 = 20_000;

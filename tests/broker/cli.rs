@@ -3,11 +3,8 @@
 
 mod status;
 
-use crate::command;
-
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::command::{Ended, feed};
 use redrive::api::RetryPipelineSpec;
 use redrive::broker::connection::EndpointParts;
 use redrive::broker::{AddressGuard, Endpoint, Management};
@@ -21,6 +18,9 @@ use redrive::topology::validate;
 use reqwest::Url;
 use rstest::rstest;
 use serde_json::Value;
+
+use crate::command;
+use crate::command::{Ended, feed};
 
 /// A vhost on a real broker, deleted when the test ends.
 struct Vhost {

@@ -49,8 +49,9 @@ async fn a_broker_with_the_definitions_retries_and_then_keeps_the_message(#[case
 }
 
 mod alone {
+    use redrive_testkit::tls_listener::evaluate;
+
     use super::*;
-    use crate::tls_listener::evaluate;
 
     #[rstest]
     #[tokio::test]

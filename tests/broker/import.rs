@@ -3,14 +3,9 @@
 
 mod definitions;
 
-use crate::command;
-
 use std::collections::BTreeMap;
 use std::process::Command;
 
-use crate::command::{Ended, feed};
-
-use crate::support::{Version, Vhost, ack, eventually, in_vhost, requeue_by_reject};
 use lapin::options::{ExchangeDeclareOptions, QueueBindOptions, QueueDeclareOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Channel, ExchangeKind};
@@ -18,6 +13,10 @@ use redrive::topology::import::QueueTraffic;
 use redrive::topology::model::{ApplyTo, QueueType};
 use redrive::topology::observed::Observed;
 use rstest::rstest;
+
+use crate::command;
+use crate::command::{Ended, feed};
+use crate::support::{Version, Vhost, ack, eventually, in_vhost, requeue_by_reject};
 
 /// The broker's URI, with user and password.
 fn uri(version: Version) -> String {

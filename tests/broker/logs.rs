@@ -6,7 +6,6 @@
 use std::io::{self, Write};
 use std::sync::{Arc, Mutex};
 
-use crate::support::{Version, eventually, in_vhost};
 use lapin::BasicProperties;
 use lapin::options::BasicPublishOptions;
 use redrive::broker::is_loggable;
@@ -16,6 +15,8 @@ use tracing_subscriber::fmt::writer::BoxMakeWriter;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer as _, Registry, fmt};
+
+use crate::support::{Version, eventually, in_vhost};
 
 const BODY: &str = "card 4929-1234-5678-9012";
 

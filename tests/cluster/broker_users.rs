@@ -6,13 +6,13 @@ use std::process::{Command, Output};
 use k8s_openapi::api::core::v1::Secret;
 use kube::Api;
 use kube::api::PostParams;
+use redrive_testkit::full::full;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::support::amqp::Wire;
 use crate::support::broker::Broker;
 use crate::support::eventually;
-use crate::support::full::full;
 use crate::support::replays::{DLQ, moved, text_of};
 use crate::support::world::{World, inventory, message};
 

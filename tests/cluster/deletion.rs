@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::Api;
 use kube::api::DeleteParams;
+use redrive_testkit::full::size;
 use serde_json::{Value, json};
 
 use crate::support::eventually;
-use crate::support::full::size;
 use crate::support::proxy::Action;
 use crate::support::world::{World, condition, describe, message, verdict};
 

@@ -2,11 +2,11 @@
 //! orphaned objects are reported.
 
 use futures::StreamExt;
+use redrive_testkit::full::sample;
 use reqwest::Method;
 use serde_json::Value;
 
 use crate::deletion::{deletion, queue_names};
-use crate::support::full::sample;
 use crate::support::world::{POLL, SHORT_PROOF, World};
 
 /// The number of worlds that run in parallel.

@@ -11,6 +11,7 @@ use k8s_openapi::api::core::v1::{Namespace, Secret};
 use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding};
 use kube::Api;
 use kube::api::{DeleteParams, PostParams};
+use redrive_testkit::full::sample;
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -18,7 +19,6 @@ use crate::deletion::{deletion, nothing_is_left};
 use crate::operator_roles::{account_with, forget_roles};
 use crate::support::clusters::{CLUSTER, Owner};
 use crate::support::eventually;
-use crate::support::full::sample;
 use crate::support::proxy::Action;
 use crate::support::world::{SECRET, SHORT_PROOF, World, message};
 

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use redrive_testkit::authority::Authority;
 use serde_json::{Value, json};
 
 use crate::deletion::nothing_is_left;
 use crate::discovery::create_ready;
-use crate::support::authority::Authority;
 use crate::support::clusters::{CLUSTER, Owner};
 use crate::support::steadily;
 use crate::support::tls::Terminator;

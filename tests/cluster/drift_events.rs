@@ -2,18 +2,17 @@
 
 use std::time::{Duration, Instant};
 
+use redrive_testkit::full::size;
 use reqwest::Method;
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::support::amqp::Wire;
 use crate::support::broker::Broker;
-use crate::support::eventually;
-use crate::support::full::size;
 use crate::support::proxy::Action;
 use crate::support::scene::Scene;
-use crate::support::steadily;
 use crate::support::world::{message, verdict};
+use crate::support::{eventually, steadily};
 
 fn spec() -> Value {
     json!({"source": {"deliveryLimit": 5}, "deadLetter": {"retention": "14d"}})

@@ -120,7 +120,7 @@ async fn stuck_dead_letters_trigger_the_repair_of_a_bound_leaderless_dlq() {
     wire.publish("", SOURCE, numbered(0..3)).await;
     until_leader(&world, DLQ).await;
     failing.stop().await;
-    if crate::support::full::full("dead letters that were held for a queue without a leader") {
+    if redrive_testkit::full::full("dead letters that were held for a queue without a leader") {
         crate::support::eventually_within(Duration::from_secs(450), "the broker tries again", async || {
             let count = wire.ready(DLQ).await;
             if count >= 3 { Ok(()) } else { Err(count.to_string()) }

@@ -7,9 +7,9 @@ use kube::Api;
 use kube::api::{Patch, PatchParams};
 use redrive::api::RetryPipeline;
 use redrive::ops::metrics::MetricsFormat;
+use redrive_testkit::kafka::{Kafka, Listener, Resource, TestRecord, pki};
 use serde_json::{Value, json};
 
-use crate::kafka::{Kafka, Listener, Resource, TestRecord, pki};
 use crate::support::command::{Ended, redrive};
 use crate::support::eventually;
 use crate::support::world::{POLL, World, condition, message};

@@ -8,14 +8,12 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
+use redrive_testkit::full::long;
 use serde_json::{Value, json};
 
-use crate::support::full::long;
-use crate::support::kubernetes;
-use crate::support::log;
 use crate::support::proxy::Action;
 use crate::support::world::{World, describe, inventory, is_ready};
-use crate::support::{PATIENCE, eventually};
+use crate::support::{PATIENCE, eventually, kubernetes, log};
 
 /// The number of kill points that run in parallel, each in its own world. They mostly wait.
 const SIDE_BY_SIDE: usize = 8;

@@ -1,10 +1,9 @@
 //! Broker events: which credentials the listener uses, when there is no listener, and what happens after a gap.
 
+use redrive_testkit::authority::Authority;
+use rstest::rstest;
 use serde_json::json;
 
-use rstest::rstest;
-
-use crate::support::authority::Authority;
 use crate::support::clusters::{CLUSTER, addresses};
 use crate::support::eventually;
 use crate::support::scene::{PASSWORD, Scene, detection};

@@ -42,8 +42,6 @@ mod import;
 mod import_advice;
 mod inspect;
 mod interrupted;
-#[path = "../support/kafka.rs"]
-mod kafka;
 #[cfg(feature = "kafka")]
 mod kafka_pipeline;
 mod kafka_replays;
@@ -99,8 +97,6 @@ mod seeded;
 mod shared;
 mod size;
 mod soak;
-#[path = "../support/sqs.rs"]
-mod sqs;
 mod sqs_pipeline;
 mod status_command;
 mod stop;

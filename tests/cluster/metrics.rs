@@ -6,11 +6,10 @@ use redrive::ops::metrics::MetricsFormat;
 use serde_json::json;
 
 use crate::support::amqp::{Wire, numbered};
-use crate::support::eventually;
-use crate::support::promtool;
 use crate::support::proxy::Action;
 use crate::support::replays::DLQ;
 use crate::support::world::{SECRET, World};
+use crate::support::{eventually, promtool};
 
 /// The suffixes of counter and histogram series.
 const SUFFIXES: [&str; 4] = ["_total", "_bucket", "_sum", "_count"];

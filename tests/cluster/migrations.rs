@@ -7,10 +7,10 @@ use kube::ResourceExt;
 use redrive::api::RetryPipeline;
 use redrive::broker::AddressGuard;
 use redrive::broker::amqp::{connect, declared};
+use redrive_testkit::full::size;
 use serde_json::{Value, json};
 
 use crate::support::amqp::{Wire, endpoint, id, numbered};
-use crate::support::full::size;
 use crate::support::proxy::Request;
 use crate::support::world::{World, describe, inventory, is_ready, message, verdict};
 use crate::support::{eventually, steadily};

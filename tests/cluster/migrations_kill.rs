@@ -1,12 +1,12 @@
 //! `kill -9` while messages are being moved.
 
 use redrive::broker::moving::WINDOW;
+use redrive_testkit::full::size;
 use serde_json::json;
 
 use crate::kill::{Process, Stage};
 use crate::support::amqp::{Wire, numbered};
 use crate::support::eventually;
-use crate::support::full::size;
 use crate::support::world::verdict;
 
 /// The kill points, in thousandths of the messages.

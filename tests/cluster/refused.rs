@@ -1,5 +1,5 @@
 //! Spec edits that can't be applied yet are refused as a whole, and the status names the field. This module has one
-//! case for each reason: `internal/topology_edits/refused.rs` has all edits.
+//! case for each reason: `crates/topology/tests/topology/edits/refused.rs` has all edits.
 
 use serde_json::{Value, json};
 

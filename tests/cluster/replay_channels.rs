@@ -6,11 +6,11 @@ mod alone {
 
     use futures::FutureExt;
     use lapin::types::{AMQPValue, FieldTable};
+    use redrive_testkit::tls_listener::evaluate;
     use serde_json::json;
 
     use crate::support::amqp::{Wire, numbered};
     use crate::support::replays::{DLQ, SOURCE, moved};
-    use crate::support::tls_listener::evaluate;
     use crate::support::world::World;
 
     /// Each channel holds two windows of unselected messages, so this replay would otherwise need more than 20

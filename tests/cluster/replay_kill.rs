@@ -3,12 +3,12 @@
 use std::time::{Duration, Instant};
 
 use redrive::api::DlqReplay;
+use redrive_testkit::full::{long, size};
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::kill::Process;
 use crate::support::amqp::{Copies, Wire, numbered};
-use crate::support::full::{long, size};
 use crate::support::replays::{DLQ, SOURCE, phase_of, text_of};
 use crate::support::worker::Run;
 use crate::support::world::World;

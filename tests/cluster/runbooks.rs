@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use lapin::options::BasicAckOptions;
+use redrive_testkit::full::full;
 use serde_json::{Value, json};
 
 use crate::support::amqp::Wire;
-use crate::support::full::full;
 use crate::support::replays::{DLQ, SOURCE};
 use crate::support::variable;
 use crate::support::world::World;

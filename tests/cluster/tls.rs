@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use redrive_testkit::authority::Authority;
+use redrive_testkit::tls_listener::{Listener, Protocol, Shows};
 use serde_json::json;
 
 use crate::deletion::{deletion, nothing_is_left};
 use crate::support::at_rest;
-use crate::support::authority::Authority;
 use crate::support::replays::{DLQ, SOURCE};
 use crate::support::tls::Terminator;
-use crate::support::tls_listener::{Listener, Protocol, Shows};
 use crate::support::world::{World, describe, message, verdict};
 
 /// A world whose operator reaches the broker only over TLS.

@@ -1,16 +1,16 @@
 //! The output and exit codes of the binary, without a broker.
 //!
-//! `UPDATE_GOLDEN=1` rewrites the golden files in `tests/golden/cli`.
-
-use crate::command;
+//! `UPDATE_EXPECT=1` rewrites the golden files in `tests/golden/cli`.
 
 use std::fs;
 use std::path::Path;
 
+use expect_test::expect_file;
 use rstest::rstest;
 use serde_json::Value;
 
 use crate::cli_input::with;
+use crate::command;
 use crate::command::{Ended, feed};
 
 pub(crate) fn redrive_with(arguments: &[&str], input: &[u8], variables: &[(&str, &str)]) -> Ended {
@@ -30,12 +30,7 @@ pub(crate) fn plan(input: impl AsRef<[u8]>) -> Ended {
 /// Compares with a file below `tests/golden/cli`, or writes it.
 pub(crate) fn assert_golden(name: &str, found: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/cli").join(name);
-    if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        fs::write(&path, found).unwrap();
-        return;
-    }
-    let wanted = fs::read_to_string(&path).unwrap_or_default();
-    assert!(found == wanted, "{name} differs; is this right?\n{found}");
+    expect_file![path].assert_eq(found);
 }
 
 #[rstest]

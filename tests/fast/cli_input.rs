@@ -1,5 +1,6 @@
 //! The input that `redrive plan -f` accepts, and the errors that it reports.
 
+#[cfg(feature = "service-tests")]
 mod summary;
 
 use std::fs;

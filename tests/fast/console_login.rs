@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::authority::Authority;
+use redrive_testkit::authority::Authority;
 
 #[test]
 fn only_users_with_a_valid_login_reach_the_team_console() {

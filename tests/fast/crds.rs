@@ -1,6 +1,7 @@
 //! The generated CRDs are up to date, small, bounded and without defaults in a spec.
 
-use std::{fs, path::Path};
+use std::fs;
+use std::path::Path;
 
 use redrive::api::crds;
 use serde_json::Value;

@@ -1,14 +1,14 @@
 //! The documentation matches the code: it explains every condition reason, its links resolve, and its command output is
 //! what the command prints.
 
-use crate::command;
-
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::command::{Ended, feed};
 use redrive::api::conditions::{PipelineReason, ReplayReason};
+
+use crate::command;
+use crate::command::{Ended, feed};
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).to_path_buf()
@@ -175,8 +175,9 @@ fn alerts_link_to_their_own_runbook_sections_and_each_section_has_an_alert() {
 #[test]
 fn every_page_that_the_product_names_exists() {
     let path = regex::Regex::new(r"(docs/[\w/-]+\.md)(?:#([\w-]+))?").unwrap();
-    for file in
-        ["src", "charts", "admission", "examples"].iter().flat_map(|folder| files(&root().join(folder)))
+    for file in ["src", "crates", "charts", "admission", "examples"]
+        .iter()
+        .flat_map(|folder| files(&root().join(folder)))
     {
         let text = String::from_utf8_lossy(&fs::read(&file).unwrap()).into_owned();
         for found in path.captures_iter(&text) {

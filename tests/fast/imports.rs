@@ -1,4 +1,4 @@
-//! The imports between the files of `src`, read with the parser of `syn`.
+//! The imports between the files of `src` and of the pure crates, read with the parser of `syn`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -6,7 +6,10 @@ use std::path::Path;
 use syn::visit::{self, Visit};
 use syn::{Attribute, Item, ItemUse, UseTree, Visibility};
 
-/// A path from the root of the crate.
+/// The folders in `crates` that count as top-level modules.
+pub(crate) const PURE_CRATES: [&str; 2] = ["topology", "replay"];
+
+/// A path from the root of `src`.
 pub(crate) type Module = Vec<String>;
 
 /// The paths that one file names, outside of its tests.
@@ -75,8 +78,16 @@ impl Visit<'_> for Paths {
     }
 }
 
+/// The length of the path of the module's crate.
+fn crate_depth(module: &[String]) -> usize {
+    module.first().is_some_and(|first| PURE_CRATES.contains(&first.as_str())).into()
+}
+
 fn read(module: Module, files: &mut BTreeMap<Module, Paths>) {
-    let place = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(module.join("/"));
+    let folder =
+        if crate_depth(&module) == 0 { "src".to_owned() } else { format!("crates/{}/src", module[0]) };
+    let place =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join(folder).join(module[crate_depth(&module)..].join("/"));
     let candidates = [place.join("lib.rs"), place.join("mod.rs"), place.with_extension("rs")];
     let text = candidates.iter().find_map(|path| std::fs::read_to_string(path).ok()).expect("a source file");
     let mut paths = Paths::default();
@@ -89,13 +100,16 @@ fn read(module: Module, files: &mut BTreeMap<Module, Paths>) {
 
 /// The file that defines the item at `path` as seen from `from`, following re-exports. `None` for other crates.
 fn resolve(files: &BTreeMap<Module, Paths>, from: &[String], path: &[String]) -> Option<Module> {
+    if let Some(name) = path[0].strip_prefix("redrive_") {
+        return resolve(files, &[name.to_owned()], &[&["self".to_owned()], &path[1..]].concat());
+    }
     let mut at = from.to_vec();
     if !["crate", "super", "self"].contains(&path[0].as_str()) && !files[from].children.contains(&path[0]) {
         return None;
     }
     for (index, segment) in path.iter().enumerate() {
         match segment.as_str() {
-            "crate" => at.clear(),
+            "crate" => at.truncate(crate_depth(from)),
             "super" => drop(at.pop()),
             "self" => {}
             _ if files[&at].children.contains(segment) => at.push(segment.clone()),
@@ -113,6 +127,9 @@ fn resolve(files: &BTreeMap<Module, Paths>, from: &[String], path: &[String]) ->
 pub(crate) fn imports() -> BTreeSet<(Module, Module)> {
     let mut files = BTreeMap::new();
     read(Vec::new(), &mut files);
+    for name in PURE_CRATES {
+        read(vec![name.to_owned()], &mut files);
+    }
     let pairs = files.iter().flat_map(|(from, paths)| {
         paths.used.iter().filter_map(|path| Some((from.clone(), resolve(&files, from, path)?)))
     });

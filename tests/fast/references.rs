@@ -3,9 +3,9 @@
 mod frameworks;
 
 use std::fmt::Write as _;
-use std::fs;
 use std::path::Path;
 
+use expect_test::expect_file;
 use redrive::api::crds;
 use serde_json::Value;
 
@@ -13,14 +13,10 @@ use crate::cli_help::{commands, help};
 
 const HEADERS: &str = include_str!("references/annotations-and-headers.md");
 
-/// With `UPDATE_DOCS=1` the page is written instead of compared.
+/// With `UPDATE_EXPECT=1` the page is written instead of compared.
 fn check_fresh(page: &str, wanted: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference").join(page);
-    if std::env::var_os("UPDATE_DOCS").is_some() {
-        fs::write(&path, wanted).unwrap();
-    }
-    let found = fs::read_to_string(&path).unwrap_or_default();
-    assert!(found == wanted, "docs/reference/{page} is stale: run `make references`");
+    expect_file![path].assert_eq(wanted);
 }
 
 /// The groups of flags that many commands share, by their heading in the help texts.
@@ -213,8 +209,8 @@ fn every_annotation_and_header_is_documented() {
     let sources = [
         ("ANNOTATIONS", include_str!("../../src/api/annotations.rs")),
         ("LABELS", include_str!("../../src/kubernetes/replay/job/manifest.rs")),
-        ("HEADERS", include_str!("../../src/replay/rewrite.rs")),
-        ("ORIGINS", include_str!("../../src/replay/origin.rs")),
+        ("HEADERS", include_str!("../../crates/replay/src/dead_letter/rewrite.rs")),
+        ("ORIGINS", include_str!("../../crates/replay/src/dead_letter/origin.rs")),
     ];
     let mut page = HEADERS.to_owned();
     for (place, source) in sources {

@@ -100,6 +100,7 @@ fn exists(values: &Value, path: &str) -> bool {
     values.get(path).is_some() || path.match_indices('.').any(|(at, _)| below(at))
 }
 
+#[cfg(feature = "service-tests")]
 #[test]
 fn every_value_of_the_chart_is_accepted() {
     let values: Value = serde_yaml::from_str(&read("charts/redrive/values.yaml")).unwrap();

@@ -3,51 +3,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use regex::Regex;
 
-use crate::command::Ended;
-use crate::imports::{Module, imports};
+use crate::imports::{Module, PURE_CRATES, imports};
 
-/// Crates and modules that a pure module must not use, and what each provides.
-const FORBIDDEN: [(&str, &str); 13] = [
-    ("kube::", "a Kubernetes client"),
-    ("k8s_openapi", "Kubernetes types"),
-    ("lapin", "an AMQP client"),
-    ("reqwest", "an HTTP client"),
-    ("tokio", "a runtime"),
-    ("futures", "a runtime"),
+/// What a pure crate must not use. Its manifest keeps out clients and runtimes.
+const FORBIDDEN: [(&str, &str); 6] = [
     ("std::time::Instant", "a clock"),
     ("std::time::SystemTime", "a clock"),
     ("std::env", "the environment"),
     ("std::fs", "files"),
     ("std::net", "the network"),
-    ("rand::", "randomness"),
     ("::now(", "a clock"),
-];
-
-/// The pure modules, each with the crates that it may use.
-const ALLOWED: [(&str, &[&str]); 2] = [
-    ("topology", &["std", "serde", "serde_json", "sha2", "fancy_regex", "litemap", "thiserror"]),
-    (
-        "replay",
-        &[
-            "std",
-            "serde",
-            "serde_json",
-            "sha2",
-            "cel",
-            "regex",
-            "flate2",
-            "zstd",
-            "rmpv",
-            "encoding_rs",
-            "jiff",
-            "base64",
-            "thiserror",
-        ],
-    ),
 ];
 
 fn sources(folder: &Path) -> Vec<PathBuf> {
@@ -56,8 +24,15 @@ fn sources(folder: &Path) -> Vec<PathBuf> {
     paths.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] }).collect()
 }
 
-fn is_test_file(path: &Path) -> bool {
-    path.ends_with("tests.rs") || path.parent().is_some_and(|folder| folder.ends_with("tests"))
+fn pure_sources() -> Vec<PathBuf> {
+    let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates");
+    let files = PURE_CRATES.map(|name| sources(&crates.join(name).join("src")));
+    assert!(files.iter().all(|files| !files.is_empty()));
+    files.concat()
+}
+
+fn is_released(path: &Path) -> bool {
+    path.ancestors().any(|folder| folder.ends_with("src/released"))
 }
 
 fn code_lines(path: &Path) -> Vec<(usize, String)> {
@@ -67,11 +42,8 @@ fn code_lines(path: &Path) -> Vec<(usize, String)> {
 }
 
 #[test]
-fn pure_modules_use_no_client_no_clock_and_no_randomness() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let topology = sources(&root.join("topology"));
-    assert!(topology.len() > 10, "the topology is where it was");
-    for path in topology.into_iter().chain(sources(&root.join("replay"))) {
+fn pure_crates_use_no_io_and_no_clock() {
+    for path in pure_sources() {
         for (number, line) in code_lines(&path) {
             for (name, what) in FORBIDDEN {
                 assert!(!line.contains(name), "{}:{number} uses {what}: {line}", path.display());
@@ -140,23 +112,19 @@ fn only_the_folder_of_rabbitmq_uses_its_client() {
 }
 
 #[test]
-fn only_hidden_re_exports_import_the_released_names() {
+fn only_re_exports_import_the_released_names() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let is_current =
-        |path: &PathBuf| path.extension() == Some("rs".as_ref()) && !path.starts_with(root.join("released"));
+    let is_current = |path: &PathBuf| {
+        path.extension() == Some("rs".as_ref()) && !is_released(path) && !path.ends_with("tests.rs")
+    };
     // `crate::broker` is the released path of the client for RabbitMQ.
     let names_released = Regex::new(r"\breleased::|::released\b|\bcrate::broker\b").unwrap();
-    for path in sources(&root).into_iter().filter(is_current) {
-        let mut is_hidden = false;
-        for (number, line) in code_lines(&path) {
-            let place = format!("{}:{number}", path.display());
-            if is_hidden {
-                assert!(line.starts_with("pub use crate::released::"), "{place}: move this to src/released");
-            } else {
-                assert!(!names_released.is_match(&line), "{place} uses a released name: {line}");
-            }
-            is_hidden = line.trim_start() == "#[doc(hidden)]";
-        }
+    for path in sources(&root).into_iter().chain(pure_sources()).filter(is_current) {
+        let mut lines = code_lines(&path).into_iter().take_while(|(_, line)| line != "mod tests {");
+        let found = lines.find(|(_, line)| {
+            !line.starts_with("pub use crate::released::") && names_released.is_match(line)
+        });
+        assert_eq!(found, None, "{} uses a released name", path.display());
     }
 }
 
@@ -165,14 +133,12 @@ fn messages_are_never_read_without_the_users_framework() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let released = Regex::new(concat!(
         r"\b(Failure|Cause|CauseValues|CauseVariant)::of\b|\b(ExportedMessage|MessageStatistics)::new\b",
-        r"|::(error_type::error_type|error_message|is_error_text|is_failure_header)\b|\.recorded_headers\(",
-        r"|\bfailure::(time|attempts|has_outdated_error|is_assumed_own|is_hidden)\b",
+        r"|\.recorded_headers\(",
     ))
     .unwrap();
-    let is_exempt = |path: &PathBuf| {
-        path.starts_with(root.join("released")) || path.ends_with("tests.rs") || path.ends_with("fuzz.rs")
-    };
-    for path in sources(&root).into_iter().filter(|path| !is_exempt(path)) {
+    let is_exempt =
+        |path: &PathBuf| is_released(path) || path.ends_with("tests.rs") || path.ends_with("fuzz.rs");
+    for path in sources(&root).into_iter().chain(pure_sources()).filter(|path| !is_exempt(path)) {
         let mut lines = code_lines(&path).into_iter().take_while(|(_, line)| line != "mod tests {");
         let found = lines.find(|(_, line)| !line.starts_with("pub use") && released.is_match(line));
         assert_eq!(found, None, "{}: use a FailureContext", path.display());
@@ -191,43 +157,14 @@ fn channels_are_opened_through_open_channel() {
 }
 
 #[test]
-fn pure_modules_import_only_allowed_crates() {
-    for (module, crates) in ALLOWED {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(module);
-        // Test files may import anything.
-        for path in sources(&root).into_iter().filter(|path| !is_test_file(path)) {
-            for (number, line) in code_lines(&path) {
-                let Some(first) = imported(&line) else { continue };
-                let own = ["super", "crate", "self"].contains(&first) || is_module(&root, first);
-                let sibling = is_module(&path.with_extension(""), first)
-                    || path.parent().is_some_and(|folder| is_module(folder, first));
-                let allowed = own || sibling || crates.contains(&first);
-                assert!(allowed, "{}:{number} imports {first}", path.display());
-            }
-        }
-    }
-}
-
-/// The first segment of the path that a `use` line imports.
-fn imported(line: &str) -> Option<&str> {
-    let exported = || Some(line.strip_prefix("pub")?.split_once(" use ")?.1);
-    let imported = line.strip_prefix("use ").or_else(exported)?;
-    imported.split([':', ';', ' ']).next()
-}
-
-fn is_module(folder: &Path, name: &str) -> bool {
-    folder.join(format!("{name}.rs")).exists() || folder.join(name).join("mod.rs").exists()
-}
-
-#[test]
 fn the_layers_import_what_the_architecture_lists() {
     let text =
         std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("ARCHITECTURE.md")).unwrap();
     let quoted = |cell: &str| cell.split('`').skip(1).step_by(2).map(str::to_owned).collect::<Vec<_>>();
     let mut listed = BTreeSet::new();
-    for row in text.lines().filter(|line| line.starts_with("| `src/")) {
+    for row in text.lines().filter(|line| line.starts_with("| `src/") || line.starts_with("| `crates/")) {
         let cells: Vec<&str> = row.split('|').collect();
-        let layer = quoted(cells[1])[0].trim_start_matches("src/").trim_end_matches('/').to_owned();
+        let layer = quoted(cells[1])[0].split('/').nth(1).unwrap().to_owned();
         listed.extend(quoted(cells[3]).into_iter().map(|other| (layer.clone(), other)));
     }
     let layers = |(from, to): (Module, Module)| Some((from.first()?.clone(), to.first()?.clone()));
@@ -240,12 +177,22 @@ fn the_layers_import_what_the_architecture_lists() {
     );
 }
 
+/// Shared code uses the formats of a broker, and its checks use shared code. Each part is therefore a module of its own.
+fn split_broker_folder(mut module: Module) -> Module {
+    if module.len() > 2 && module[0] == "replay" && ["kafka", "nats", "sqs"].contains(&module[1].as_str()) {
+        let part = module.remove(2);
+        module[1] += &format!("/{part}");
+    }
+    module
+}
+
 /// A directory counts as one module for its siblings, so a cycle is found at every depth. A module and its own
 /// submodules may use each other.
 #[test]
 fn modules_have_no_import_cycles() {
     let mut edges: BTreeMap<(String, String), String> = BTreeMap::new();
     for (from, to) in imports() {
+        let [from, to] = [from, to].map(split_broker_folder);
         let depth = from.iter().zip(&to).take_while(|(left, right)| left == right).count();
         if depth < from.len() && depth < to.len() {
             let example = format!("{} imports {}", from.join("/"), to.join("/"));
@@ -262,10 +209,11 @@ fn modules_have_no_import_cycles() {
     assert!(edges.is_empty(), "{:#?}", edges.values());
 }
 
+#[cfg(feature = "service-tests")]
 #[test]
 fn a_checkout_on_windows_keeps_the_line_endings_of_scripts() {
-    let mut git = Command::new("git");
+    let mut git = std::process::Command::new("git");
     git.args(["-c", "core.autocrlf=true", "cat-file", "--filters", "HEAD:hack/release-binary"]);
-    let ended: Ended = git.current_dir(env!("CARGO_MANIFEST_DIR")).output().unwrap().into();
+    let ended: crate::command::Ended = git.current_dir(env!("CARGO_MANIFEST_DIR")).output().unwrap().into();
     assert!(ended.out.starts_with("#!/usr/bin/env bash\n"), "{}{}", ended.out, ended.err);
 }

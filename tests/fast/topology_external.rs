@@ -4,10 +4,9 @@ use redrive::api::RetryPipelineSpec;
 use redrive::topology::model::{Args, ObjectKey, Queue, QueueType};
 use redrive::topology::ownership::is_marked;
 use redrive::topology::validate::Pipeline;
+use redrive_testkit::lab::{Lab, checked};
+use redrive_testkit::world::Write;
 use serde_json::{Value, json};
-
-use crate::lab::{Lab, checked};
-use crate::world::Write;
 
 const PARKING_LOT: &str = "orders.redrive.parking";
 

@@ -5,8 +5,9 @@ use std::path::Path;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::SeqCst;
 
+use redrive_testkit::fake::{Answer, Fake};
+
 use crate::command::{Ended, feed, redrive};
-use crate::fake::{Answer, Fake};
 
 #[test]
 fn error_names_the_address_of_the_api_server() {

@@ -3,52 +3,23 @@
 
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
-#[path = "../support/bench.rs"]
-mod bench;
 mod contract;
-mod drift;
 mod framework_messages;
-#[path = "../support/full.rs"]
-pub(crate) mod full;
 pub(crate) mod harness;
-#[path = "../support/kafka.rs"]
-pub(crate) mod kafka;
-#[path = "../support/lab.rs"]
-mod lab;
-#[cfg(feature = "kafka")]
+#[cfg(feature = "service-tests")]
 mod ledger;
-#[cfg(feature = "nats")]
-#[path = "../support/nats.rs"]
-pub(crate) mod nats;
-#[cfg(feature = "kafka")]
+#[cfg(feature = "service-tests")]
 mod on_kafka;
-#[cfg(feature = "nats")]
+#[cfg(feature = "service-tests")]
 mod on_nats;
-#[path = "../support/patience.rs"]
-pub(crate) mod patience;
+#[path = "../../crates/replay/tests/replay/plans.rs"]
 mod plans;
-mod preflight;
+#[cfg(feature = "service-tests")]
 mod rabbitmq;
 mod recent_failures;
 mod recovery;
 mod released_data;
 mod released_wrappers;
-mod replay_engine;
 mod replay_examples;
 mod replay_golden;
-#[path = "../support/routing.rs"]
-mod routing;
-#[path = "../support/specs.rs"]
-mod specs;
-#[cfg(feature = "sqs")]
-#[path = "../support/sqs.rs"]
-pub(crate) mod sqs;
-mod topology_damage;
-mod topology_drift;
-mod topology_edits;
-mod topology_versions;
-#[path = "../support/ways.rs"]
-mod ways;
 mod worker;
-#[path = "../support/world.rs"]
-mod world;

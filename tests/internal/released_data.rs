@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use k8s_openapi::api::core::v1::ConfigMap;
+use redrive_replay::inspection::export::{ExportReader, LineIntegrity};
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::plan::messages::PlannedMessages;
 use rstest::rstest;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use crate::api::{DlqReplay, RetryPipeline};
-use crate::replay::export::{ExportReader, LineIntegrity};
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::plan::messages::PlannedMessages;
 use crate::replay_worker::audit::AuditRecord;
 use crate::replay_worker::plan::settings_hash;
 

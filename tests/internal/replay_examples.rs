@@ -4,16 +4,16 @@
 
 use std::fs;
 
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::ReplayTarget;
+use redrive_replay::selection::CompiledSelection;
+use redrive_topology::spec::Identity;
+use redrive_topology::validate::{Problem, validate};
 use rstest::rstest;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::api::{DlqReplay, ReplayPolicy, RetryPipeline, RunName};
-use crate::replay::run::ReplayTarget;
-use crate::replay::selection::CompiledSelection;
-use crate::replay::settings::RunSettings;
-use crate::topology::spec::Identity;
-use crate::topology::validate::{Problem, validate};
 
 fn documents<T: serde::de::DeserializeOwned>(name: &str) -> Vec<T> {
     let text = fs::read_to_string(format!("examples/{name}.yaml")).unwrap();

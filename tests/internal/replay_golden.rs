@@ -1,30 +1,33 @@
 //! Replay plans as the command line prints them, with one file per scenario in `tests/golden/replay`, and the fields
 //! that a plan's hash covers.
 //!
-//! `UPDATE_GOLDEN=1 cargo test --lib replay_golden::` rewrites the files. Review the diff before you commit it.
+//! `UPDATE_EXPECT=1 cargo test --lib replay_golden::` rewrites the files. Review the diff before you commit it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use expect_test::expect_file;
+use redrive_replay::dead_letter::rewrite::{Wire, header};
+use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
+use redrive_replay::plan::counts::SelectionCounter;
+use redrive_replay::plan::facts::{
+    ExchangeFacts, PreflightFacts, QueueFacts, QueueKind, Routes, TargetFacts,
+};
+use redrive_replay::plan::hash::hash;
+use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity, RequestedRun};
+use redrive_replay::plan::{PlanInput, PlannedReplay};
+use redrive_replay::run::{
+    FailureHandling, KeptReason, ReplayTarget, Rewriting, RunCanary, RunFence, RunGuard, RunPace, RunRamp,
+};
+use redrive_replay::selection::classifier::ReplayClassifier;
+use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_topology::read_safety::{DeliveryLimit, ReadFacts, ReadRefusal, ReaderOptions, read_refusals};
 use serde_json::{Value, json};
 
 use super::plans::plan_of;
 use crate::api::{DlqReplay, ReplayPlan};
 use crate::cli::replay_plan_text;
-use crate::replay::classifier::ReplayClassifier;
-use crate::replay::message::{HeaderTable, HeaderValue, Message, Properties};
-use crate::replay::plan::counts::SelectionCounter;
-use crate::replay::plan::facts::{ExchangeFacts, PreflightFacts, QueueFacts, QueueKind, Routes, TargetFacts};
-use crate::replay::plan::hash::hash;
-use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity, RequestedRun};
-use crate::replay::plan::{PlanInput, PlannedReplay};
-use crate::replay::rewrite::{Wire, header};
-use crate::replay::run::{
-    FailureHandling, KeptReason, ReplayTarget, Rewriting, RunCanary, RunFence, RunGuard, RunPace, RunRamp,
-};
-use crate::replay::selection::{CompiledSelection, Criteria};
-use crate::topology::read_safety::{DeliveryLimit, ReadFacts, ReadRefusal, ReaderOptions, read_refusals};
 
 const FENCE: RunFence = RunFence { count: 1_000, time: 1_764_460_800_000 };
 
@@ -42,17 +45,7 @@ fn golden(name: &str, to: &str, plan: PlannedReplay) {
     let text = replay_plan_text(&replay, &ReplayPlan::from(plan));
     let path =
         PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden/replay").join(format!("{name}.txt"));
-    if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        std::fs::create_dir_all(path.parent().expect("a folder")).expect("the folder can be made");
-        std::fs::write(&path, text).expect("the file can be written");
-        return;
-    }
-    let wanted = std::fs::read_to_string(&path).unwrap_or_default();
-    assert!(
-        wanted == text,
-        "{} differs; UPDATE_GOLDEN=1 writes it again.\n--- wanted\n{wanted}\n--- found\n{text}",
-        path.display()
-    );
+    expect_file![path].assert_eq(&text);
 }
 
 fn pace() -> RunPace {

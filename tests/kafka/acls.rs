@@ -1,7 +1,8 @@
 //! Each command works with the documented ACLs. With fewer, it names the missing one.
 
-use crate::kafka::Resource::{AllGroups, Cluster, Group, Topic};
-use crate::kafka::User;
+use redrive_testkit::kafka::Resource::{AllGroups, Cluster, Group, Topic};
+use redrive_testkit::kafka::User;
+
 use crate::orders::Orders;
 use crate::printed::Printed;
 

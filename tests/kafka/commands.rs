@@ -1,11 +1,11 @@
 //! `status`, `inspect`, `export`, `replay` and `restore` without a cluster.
 
+use redrive_testkit::kafka::{Kafka, Listener, Resource, TestRecord, pki};
 use rstest::rstest;
 use serde_json::Value;
 
 use crate::command::redrive;
 use crate::incident::{Incident, TIMEOUT_TEXT, assert_has, assert_kafka_words, expect_code};
-use crate::kafka::{Kafka, Listener, Resource, TestRecord, pki};
 
 const REPLAY: &str = "replay --without-consumers --wait-for-returns 0s";
 

@@ -1,7 +1,8 @@
 //! `redrive console --broker kafka://…`, as a browser without JavaScript uses it.
 
+use redrive_testkit::kafka::TestRecord;
+
 use crate::incident::{Incident, TIMEOUT_TEXT, assert_has, assert_kafka_words};
-use crate::kafka::TestRecord;
 use crate::plain_console::{Console, find};
 
 async fn start_console(incident: &Incident) -> Console {

@@ -3,13 +3,13 @@
 use std::fs::{self, File};
 use std::process::{Child, Command};
 
+use redrive_testkit::kafka::{Kafka, TestRecord};
+use redrive_testkit::patience::eventually;
 use rstest::rstest;
 use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::command::{Ended, redrive};
-use crate::kafka::{Kafka, TestRecord};
-use crate::patience::eventually;
 
 const PAYMENTS: usize = 3;
 

@@ -2,10 +2,10 @@
 
 use std::process::Command;
 
+use redrive_testkit::kafka::{Kafka, Listener, Resource, TestRecord};
 use tempfile::TempDir;
 
 use crate::command::{Ended, feed, redrive};
-use crate::kafka::{Kafka, Listener, Resource, TestRecord};
 
 /// Runs its arguments with a terminal as their input, and types its own input into that terminal.
 const TERMINAL: &str = "

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use redrive_testkit::kafka::{Kafka, TestRecord, dev_kafka};
+use redrive_testkit::patience::eventually;
 use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::command::{Ended, redrive};
-use crate::kafka::{Kafka, TestRecord, dev_kafka};
-use crate::patience::eventually;
 
 const RECORDS: i32 = 1_500;
 const WINDOW: usize = 20;

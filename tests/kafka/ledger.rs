@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::process::{Child, Command, Stdio};
 
+use redrive_testkit::kafka::{Resource, TestRecord, Transaction};
+use redrive_testkit::patience::eventually;
 use rstest::rstest;
 
-use crate::kafka::{Resource, TestRecord, Transaction};
 use crate::orders::{Orders, UNATTENDED};
-use crate::patience::eventually;
 
 const RECORDS: usize = 200;
 const WINDOW: usize = 5;

@@ -2,8 +2,9 @@
 
 use std::fs::File;
 
+use redrive_testkit::kafka::{Kafka, Resource, Transaction, dev_kafka};
+
 use crate::command::redrive;
-use crate::kafka::{Kafka, Resource, Transaction, dev_kafka};
 use crate::orders::Orders;
 use crate::plain_console::Console;
 

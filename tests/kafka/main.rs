@@ -6,13 +6,7 @@
 #[path = "../support/command.rs"]
 mod command;
 mod frameworks;
-#[path = "../support/full.rs"]
-mod full;
-#[path = "../support/kafka.rs"]
-mod kafka;
 mod killed_leader;
-#[path = "../support/patience.rs"]
-mod patience;
 #[path = "../support/plain_console.rs"]
 mod plain_console;
 #[path = "../support/printed.rs"]

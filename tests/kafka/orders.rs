@@ -2,10 +2,10 @@
 
 use std::process::Command;
 
+use redrive_testkit::kafka::{Kafka, Listener, TestRecord, User};
 use tempfile::{NamedTempFile, TempDir};
 
 use crate::command::redrive;
-use crate::kafka::{Kafka, Listener, TestRecord, User};
 use crate::printed::Printed;
 
 /// The flags of a replay that waits neither for a consumer nor for returns.

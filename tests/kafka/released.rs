@@ -1,8 +1,8 @@
 //! The ledgers and the archive that 3b39ebf has written.
 
+use redrive_testkit::kafka::TestRecord;
 use serde_json::Value;
 
-use crate::kafka::TestRecord;
 use crate::orders::Orders;
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/3b39ebf/kafka");

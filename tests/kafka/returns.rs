@@ -3,7 +3,8 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
-use crate::kafka::TestRecord;
+use redrive_testkit::kafka::TestRecord;
+
 use crate::orders::Orders;
 
 #[tokio::test]

@@ -2,10 +2,10 @@
 
 use std::process::Command;
 
+use redrive_testkit::kafka::{Kafka, TestRecord, python, registry_url};
 use serde_json::{Value, json};
 
 use crate::command::{Ended, redrive};
-use crate::kafka::{Kafka, TestRecord, python, registry_url};
 
 /// Order 4711 in three formats, an offer with a referenced schema, a deeply nested body, and one with an unknown id.
 fn bodies(registry: &str, prefix: &str) -> Vec<Vec<u8>> {

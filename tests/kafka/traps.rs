@@ -6,10 +6,10 @@ mod share_group;
 use std::fs::File;
 
 use jiff::Timestamp;
+use redrive_testkit::kafka::{TestRecord, Transaction};
+use redrive_testkit::patience::eventually;
 
-use crate::kafka::{TestRecord, Transaction};
 use crate::orders::{Orders, UNATTENDED};
-use crate::patience::eventually;
 
 const DAY_MILLIS: i64 = 86_400_000;
 

@@ -1,9 +1,9 @@
 //! The commands that declare, check and read the dead-letter queue of a consumer.
 
+use redrive_testkit::nats::{Answer, Nats, TestMessage};
 use regex::Regex;
 use serde_json::json;
 
-use crate::nats::{Answer, Nats, TestMessage};
 use crate::orders::{CONSUMER, Orders, QUEUE, STREAM, SUBJECT};
 use crate::printed::Printed;
 

@@ -1,9 +1,9 @@
 //! The replay guard, the adaptive pace, and the count of the messages that come back.
 
+use redrive_testkit::nats::Answer;
 use rstest::rstest;
 use serde_json::json;
 
-use crate::nats::Answer;
 use crate::orders::{Orders, STREAM, UNATTENDED};
 use crate::running_replay::{RunningReplay, add_dead_letters};
 

@@ -2,12 +2,12 @@
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use nkeys::KeyPair;
+use redrive_testkit::authority::Authority;
+use redrive_testkit::nats::Server;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::authority::Authority;
 use crate::command::redrive;
-use crate::nats::Server;
 use crate::printed::Printed;
 
 /// The working directory of the commands.

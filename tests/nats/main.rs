@@ -3,16 +3,8 @@
 #![cfg(feature = "nats")]
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
-#[path = "../support/authority.rs"]
-mod authority;
 #[path = "../support/command.rs"]
 mod command;
-#[path = "../support/full.rs"]
-mod full;
-#[path = "../support/nats.rs"]
-mod nats;
-#[path = "../support/patience.rs"]
-mod patience;
 #[path = "../support/plain_console.rs"]
 mod plain_console;
 #[path = "../support/printed.rs"]

@@ -2,11 +2,11 @@
 
 use std::process::Command;
 
+use redrive_testkit::nats::{Answer, Ledger, Nats, TestMessage, merged, sorted_bodies};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::command::redrive;
-use crate::nats::{Answer, Ledger, Nats, TestMessage, merged, sorted_bodies};
 use crate::printed::Printed;
 
 /// Stores `orders.>`, with the retention `limits`.

@@ -1,9 +1,9 @@
 //! Reads, deletions and restores with few permissions, or with little room.
 
 use async_nats::ConnectOptions;
+use redrive_testkit::nats::{Nats, TestMessage, sorted_bodies};
 use serde_json::{Value, json};
 
-use crate::nats::{Nats, TestMessage, sorted_bodies};
 use crate::orders::{Orders, QUEUE, UNATTENDED};
 use crate::printed::Printed;
 

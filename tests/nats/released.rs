@@ -1,9 +1,9 @@
 //! The streams and the archive that the commands of 3b39ebf have written.
 
+use redrive_testkit::nats::{Nats, merged};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::nats::{Nats, merged};
 use crate::orders::{Orders, STREAM};
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/3b39ebf/nats");

@@ -3,10 +3,10 @@
 use std::fs;
 use std::process::{Child, Command, Output};
 
+use redrive_testkit::patience::eventually;
 use tempfile::NamedTempFile;
 
 use crate::orders::Orders;
-use crate::patience::eventually;
 use crate::printed::Printed;
 
 /// Returns their sorted bodies once they are collected.

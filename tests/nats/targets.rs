@@ -1,12 +1,12 @@
 //! What a replay checks about its consumer and stream, in its plan and while its messages move.
 
 use async_nats::ConnectOptions;
+use redrive_testkit::nats::{Answer, Nats, TestMessage, sorted_bodies};
+use redrive_testkit::patience::eventually;
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use crate::nats::{Answer, Nats, TestMessage, sorted_bodies};
 use crate::orders::{CONSUMER, Orders, STREAM, SUBJECT, UNATTENDED};
-use crate::patience::eventually;
 use crate::running_replay::{RunningReplay, add_dead_letters};
 
 #[rstest]

@@ -4,11 +4,11 @@ use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
 use jiff::{SignedDuration, Timestamp};
+use redrive_testkit::sqs::{BROKER_URI, REGION, TestMessage};
 use regex::Regex;
 
 use crate::orders::{Orders, UNATTENDED};
 use crate::printed::Printed;
-use crate::sqs::{BROKER_URI, REGION, TestMessage};
 
 #[track_caller]
 pub(crate) fn assert_sqs_words(text: &str) {

@@ -1,9 +1,10 @@
 //! `redrive console --broker sqs://…`: only a button reads the queue.
 
+use redrive_testkit::sqs::{BROKER_URI, TestMessage};
+
 use crate::commands::{assert_sqs_words, fifo_incident};
 use crate::orders::Orders;
 use crate::plain_console::{Console, find};
-use crate::sqs::{BROKER_URI, TestMessage};
 
 const QUEUE: &str = "/queues/-/orders-dlq";
 const FIFO_QUEUE: &str = "/queues/-/orders-dlq.fifo";

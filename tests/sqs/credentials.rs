@@ -1,8 +1,9 @@
 //! The credentials, the endpoints and the accounts of commands.
 
+use redrive_testkit::sqs::{BROKER_URI, Effect, Injection, TestMessage};
+
 use crate::orders::{Orders, UNATTENDED};
 use crate::printed::Printed;
-use crate::sqs::{BROKER_URI, Effect, Injection, TestMessage};
 
 #[tokio::test]
 async fn profile_and_endpoints_of_single_services_apply() {

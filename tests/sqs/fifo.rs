@@ -3,11 +3,11 @@
 use std::ops::Range;
 use std::process::Stdio;
 
+use redrive_testkit::patience::eventually;
+use redrive_testkit::sqs::{Effect, Faults, Injection, TestMessage};
 use rstest::rstest;
 
 use crate::orders::Orders;
-use crate::patience::eventually;
-use crate::sqs::{Effect, Faults, Injection, TestMessage};
 
 const FAST: &str = "--rate=1000";
 const GUARDED: [&str; 5] = ["--yes", "--no-archive", "--wait-for-returns=2s", "--canary-messages=1", FAST];

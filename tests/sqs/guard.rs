@@ -2,14 +2,14 @@
 
 use std::process::Stdio;
 
+use redrive_testkit::full::full;
+use redrive_testkit::patience::eventually;
+use redrive_testkit::sqs::{Effect, Faults, Injection, TestMessage};
 use rstest::rstest;
 use serde_json::json;
 
-use crate::full::full;
 use crate::orders::{Orders, UNATTENDED};
-use crate::patience::eventually;
 use crate::printed::Printed;
-use crate::sqs::{Effect, Faults, Injection, TestMessage};
 
 const GUARDED: [&str; 4] = ["--yes", "--no-archive", "--wait-for-returns=2s", "--canary-tries=1"];
 

@@ -1,9 +1,9 @@
 //! A quick replay with `--yes` and an archive moves the messages that its plan has received.
 
+use redrive_testkit::sqs::Faults;
 use rstest::rstest;
 
 use crate::orders::Orders;
-use crate::sqs::Faults;
 
 const ARCHIVED: [&str; 2] = ["--yes", "--wait-for-returns=0s"];
 

@@ -5,16 +5,10 @@
 
 #[path = "../support/command.rs"]
 mod command;
-#[path = "../support/full.rs"]
-mod full;
-#[path = "../support/patience.rs"]
-mod patience;
 #[path = "../support/plain_console.rs"]
 mod plain_console;
 #[path = "../support/printed.rs"]
 mod printed;
-#[path = "../support/sqs.rs"]
-mod sqs;
 
 mod commands;
 mod console;

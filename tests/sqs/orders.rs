@@ -2,11 +2,11 @@
 
 use std::process::Command;
 
+use redrive_testkit::sqs::{BROKER_URI, Sqs, TestMessage, User};
 use tempfile::TempDir;
 
 use crate::command::redrive;
 use crate::printed::Printed;
-use crate::sqs::{BROKER_URI, Sqs, TestMessage, User};
 
 /// The flags of a replay that does not wait for returns.
 pub(crate) const UNATTENDED: [&str; 3] = ["--yes", "--no-archive", "--wait-for-returns=0s"];

@@ -2,12 +2,12 @@
 
 use std::process::{Child, Command, Stdio};
 
+use redrive_testkit::patience::eventually;
+use redrive_testkit::sqs::{Counts, Effect, Faults, Injection, TestMessage};
 use serde_json::json;
 
 use crate::orders::Orders;
-use crate::patience::eventually;
 use crate::printed::Printed;
-use crate::sqs::{Counts, Effect, Faults, Injection, TestMessage};
 
 async fn orders_with(count: u32) -> Orders {
     let orders = Orders::create().await;

@@ -1,9 +1,9 @@
 //! The archive that 3b39ebf has written.
 
+use redrive_testkit::sqs::TestMessage;
 use serde_json::Value;
 
 use crate::orders::Orders;
-use crate::sqs::TestMessage;
 
 const ARCHIVE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/3b39ebf/sqs/replay.archive.jsonl");
 

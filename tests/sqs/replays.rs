@@ -1,10 +1,10 @@
 //! Where the dead letters of a standard queue go, and what the plan says about them.
 
+use redrive_testkit::sqs::{Faults, TestMessage};
 use rstest::rstest;
 use serde_json::json;
 
 use crate::orders::{Orders, sorted_bodies};
-use crate::sqs::{Faults, TestMessage};
 
 const FOREIGN_QUEUE: &str = "arn:aws:sqs:eu-west-1:999999999999:orders";
 

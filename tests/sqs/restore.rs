@@ -1,7 +1,8 @@
 //! `redrive restore`.
 
+use redrive_testkit::sqs::{Effect, Faults, Injection, TestMessage};
+
 use crate::orders::Orders;
-use crate::sqs::{Effect, Faults, Injection, TestMessage};
 
 /// Leaves the DLQ empty.
 async fn export_and_remove(orders: &Orders, messages: &[TestMessage]) -> &'static str {

@@ -1,9 +1,9 @@
 //! What a replay checks about its target, and what it does when sends and deletes fail.
 
+use redrive_testkit::sqs::{Effect, Faults, Injection, TestMessage};
 use rstest::rstest;
 
 use crate::orders::Orders;
-use crate::sqs::{Effect, Faults, Injection, TestMessage};
 
 async fn orders_with(count: u32) -> (Orders, Vec<String>) {
     let orders = Orders::create().await;

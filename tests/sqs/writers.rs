@@ -1,9 +1,9 @@
 //! The dead letters of each writer: their causes, where they return, and what arrives there.
 
+use redrive_testkit::sqs::{REGION, TestMessage};
 use serde_json::{Value, json};
 
 use crate::orders::{Orders, sorted_bodies};
-use crate::sqs::{REGION, TestMessage};
 
 /// Parsing and printing it again would change the order, the spaces, both numbers and the escape.
 const PAYLOAD: &str = r#"{"total": 1.10, "id":12345678901234567890123, "name":"M\u00fcller"}"#;

@@ -23,11 +23,10 @@ use redrive::broker::{AddressGuard, Endpoint, Management, amqp};
 use redrive::topology::model::{
     ApplyTo, Arg, Args, Binding, Destination, Exchange, Policy, Queue, QueueType,
 };
+use redrive_testkit::patience;
+pub use redrive_testkit::patience::PATIENCE;
 use reqwest::Url;
 use serde_json::{Value, json};
-
-use super::patience;
-pub use super::patience::PATIENCE;
 
 /// The RabbitMQ series that the contract tests run against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

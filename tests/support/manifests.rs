@@ -5,7 +5,8 @@
 //! validation error, as `field: message`; without it, the object must be accepted. A case with `updates` creates the
 //! object first and then changes it, step by step.
 
-use std::{fs, path::PathBuf};
+use std::fs;
+use std::path::PathBuf;
 
 use serde::Deserialize;
 use serde_json::{Value, json};

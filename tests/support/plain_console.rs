@@ -4,10 +4,9 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 
+use redrive_testkit::patience::eventually;
 use regex::Regex;
 use reqwest::header::{CONTENT_TYPE, COOKIE, LOCATION, ORIGIN, SET_COOKIE};
-
-use crate::patience::eventually;
 
 pub(crate) struct Console {
     process: Child,

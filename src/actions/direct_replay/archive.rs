@@ -5,14 +5,15 @@ use std::io;
 use std::path::{self, Path, PathBuf};
 use std::sync::Arc;
 
+use redrive_replay::inspection::export::UnfinishedDiscard;
+use redrive_replay::message::fingerprint::Fingerprint;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::files::open_durable;
 use super::saved_messages::{SavedMessageIndex, SavedMessages, SelectedMessages};
 use super::{DirectReplay, DirectReplayError, DirectReplayPart};
-use crate::replay::export::UnfinishedDiscard;
-use crate::replay::fingerprint::Fingerprint;
+use crate::api::ReplayOperation;
 use crate::replay_worker::audit::GrowingArchive;
 
 #[derive(Clone)]
@@ -119,7 +120,7 @@ impl DirectReplayPart {
         }
         let Some(PartArchive::Planned(archive)) = self.archive.clone() else { return String::new() };
         let planned = archive.index.count();
-        let gone = self.run.operation().participle();
+        let gone = ReplayOperation::of(&self.run).participle();
         let reduced = spawn_blocking(move || archive.reduce(recorded, removed)).await;
         match reduced.unwrap_or_else(|error| Err(error.into())) {
             Ok(kept) if kept == 0 || removed == planned => String::new(),

@@ -4,6 +4,23 @@ use std::cmp::Reverse;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_replay::cause::{Cause, CauseStatistics, CauseSummary, CauseValues};
+use redrive_replay::dead_letter::failure::Failure;
+use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
+use redrive_replay::message::Message;
+use redrive_replay::message::body::schema;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::plan::counts::SelectionCounter;
+use redrive_replay::plan::groups::{GroupMember, MemberVerdict, SeenGroups};
+use redrive_replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES};
+use redrive_replay::plan::writers::is_target_unverified;
+use redrive_replay::run::RunFence;
+use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
+use redrive_replay::sqs::format::{is_sqs_message, missing_target};
+use redrive_topology::routes::notes::list_names;
+use redrive_topology::routes::unroutable::CurrentRoute;
+
 use super::DirectReplayError;
 use super::draft::ArchiveDraft;
 use super::unplanned::UnplannedMessages;
@@ -13,23 +30,7 @@ use crate::actions::readable_queue::ReadableQueue;
 use crate::api::conditions::cut;
 use crate::api::{CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity, VariantCount};
 use crate::brokers::interface::MessageVisitor;
-use crate::replay::body::schema;
-use crate::replay::cause::{Cause, CauseStatistics, CauseSummary, CauseValues};
-use crate::replay::coverage::{CoverageGap, LeaseGap, ReadCoverage};
-use crate::replay::failure::Failure;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::Message;
-use crate::replay::plan::counts::SelectionCounter;
-use crate::replay::plan::groups::{GroupMember, MemberVerdict, SeenGroups};
-use crate::replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES};
-use crate::replay::plan::writers::is_target_unverified;
-use crate::replay::run::RunFence;
-use crate::replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
-use crate::replay::setting_names::SettingNames;
-use crate::replay::sqs::{is_sqs_message, missing_target};
 use crate::replay_worker::clock;
-use crate::topology::routes::notes::list_names;
-use crate::topology::routes::unroutable::CurrentRoute;
 
 /// The maximum number of work queues that a finding names.
 const MAX_NAMED_QUEUES: usize = 5;

@@ -3,11 +3,12 @@
 use std::io;
 use std::path::Path;
 
+use redrive_replay::cause::CauseVariant;
+use redrive_replay::inspection::export::MessageLine;
+use redrive_replay::message::Message;
+use redrive_replay::message::fingerprint::Fingerprint;
+
 use super::saved_messages::{SavedMessageWriter, SavedMessages};
-use crate::replay::cause::CauseVariant;
-use crate::replay::export::MessageLine;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::Message;
 
 pub(super) struct ArchiveDraft {
     /// The first error replaces the writer, which frees its disk space. The plan can do without a draft.

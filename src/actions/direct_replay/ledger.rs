@@ -1,9 +1,10 @@
 //! What a user must know before a replay or a discard on a broker with a ledger.
 
+use redrive_replay::plan::preflight::UNKNOWN_CHECKS;
+
 use super::DirectReplay;
 use crate::api::{DlqReplaySpec, ReplayOperation};
 use crate::brokers::interface::{Broker, BrokerError};
-use crate::replay::plan::preflight::UNKNOWN_CHECKS;
 
 pub(crate) const DISCARD_ERASES_NOTHING: &str = "A discard erases nothing. The ledger hides the messages from Redrive, \
     and other clients can read them until they expire.";

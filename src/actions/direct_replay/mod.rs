@@ -22,6 +22,10 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::ReplayTarget;
+use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
+
 use self::archive::PartArchive;
 pub(crate) use self::run::PartObserver;
 use self::saved_messages::SavedMessages;
@@ -30,10 +34,7 @@ use super::edit_examples::EditExample;
 use super::plan_listing::PlanListing;
 use crate::api::{DlqReplay, InvalidRun, Severity};
 use crate::brokers::interface::{Broker, BrokerError, ScanError};
-use crate::replay::run::ReplayTarget;
-use crate::replay::settings::RunSettings;
 use crate::replay_worker::plan::NewPlan;
-use crate::topology::routes::roles::{QueueRoutes, RouteRole};
 
 /// Takes the place of the namespace in headers and audit records. No namespace can have this name.
 const NAMESPACE: &str = "redrive.cli";

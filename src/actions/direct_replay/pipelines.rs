@@ -1,11 +1,12 @@
 //! Refuses the dead letters of a pipeline, whose policy and approvals must apply.
 
+use redrive_topology::names::shell_word;
+
 use super::DirectReplayError;
 use super::assignment::TargetAssignment;
 use crate::actions::explanation::RefusalExplanation;
 use crate::api::{DlqReplaySpec, ReplayOperation, ReplayTo};
 use crate::brokers::interface::{PipelineClaim, PipelineOwner, QueueSurroundings};
-use crate::topology::names::shell_word;
 
 /// Only the cluster knows whether a pipeline exists, so the remedy must need rights in the cluster.
 const IF_DELETED: &str = "If the pipeline was deleted, create it again. It keeps all messages.\n\

@@ -4,6 +4,18 @@ use std::path::Path;
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::dead_letter::rewrite::header;
+use redrive_replay::inspection::coverage::ReadCoverage;
+use redrive_replay::plan::messages::MAX_LOCAL_TOPIC_PLAN;
+use redrive_replay::plan::preflight::NO_CONSUMER_CHECK;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::plan::writers::unverified_target_finding;
+use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::run::{ReplayTarget, RunFence};
+use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_topology::read_safety::ReaderOptions;
+use redrive_topology::validate::Problem;
 use tokio_util::sync::CancellationToken;
 
 use super::assignment::{AssignedMessages, TargetAssignment};
@@ -20,22 +32,10 @@ use crate::api::{
 use crate::brokers::interface::{
     Broker, Capabilities, CoveredScan, DeadLetterQueue, LockPolicy, QueueSurroundings, ScanError,
 };
-use crate::replay::coverage::ReadCoverage;
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::plan::messages::MAX_LOCAL_TOPIC_PLAN;
-use crate::replay::plan::preflight::NO_CONSUMER_CHECK;
-use crate::replay::plan::writers::unverified_target_finding;
-use crate::replay::rewrite::header;
-use crate::replay::run::{ReplayTarget, RunFence};
-use crate::replay::selection::{CompiledSelection, Criteria};
-use crate::replay::setting_names::SettingNames;
-use crate::replay::settings::RunSettings;
 use crate::replay_worker::clock;
 use crate::replay_worker::plan::{
     CountedSelection, INCOMPLETE_READ_CHECK, NewPlan, build_counter, complete_plan, make_plan, plan_time,
 };
-use crate::topology::read_safety::ReaderOptions;
-use crate::topology::validate::Problem;
 
 const TARGET_MISSING_CHECK: &str = "TargetMissing";
 

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use super::store::MemoryStore;
 use super::{DirectReplay, DirectReplayPart, NAMESPACE};
 use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ReplaySummary};
+use crate::api::{DlqReplay, ReplayOperation, ReplaySummary};
 use crate::brokers::interface::Broker;
 use crate::replay_worker::audit::{AuditFile, AuditSubject, AuditTrail, AuditedResource};
 use crate::replay_worker::store::ReplayStore;
@@ -196,7 +196,7 @@ impl RunningPart<'_> {
             queue: run.from.clone(),
             requested_by: replay.spec.requested_by.clone(),
             justification: replay.spec.justification.clone(),
-            operation: run.operation(),
+            operation: ReplayOperation::of(run),
             ..AuditSubject::default()
         }
     }

@@ -5,11 +5,10 @@ use std::io::{self, BufRead as _, BufReader, BufWriter, Read as _, Seek as _, Wr
 use std::path::Path;
 use std::sync::Arc;
 
+use redrive_replay::inspection::export::UnfinishedDiscard;
+use redrive_replay::message::fingerprint::Fingerprint;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
-
-use crate::replay::export::UnfinishedDiscard;
-use crate::replay::fingerprint::Fingerprint;
 
 const BUFFER_BYTES: usize = 256 << 10;
 

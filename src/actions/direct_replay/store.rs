@@ -4,13 +4,13 @@ use std::future::ready;
 
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream, StreamExt};
+use redrive_replay::run::ReplayControls;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::DirectReplayPart;
 use crate::api::conditions::{ReplayCondition, ReplayReason, put};
 use crate::api::{DlqReplay, ProgressState, ReplayProgress};
-use crate::replay::run::ReplayControls;
 use crate::replay_worker::store::{Directive, ReplayStore, RequestedEnd, StoreError};
 
 pub(super) struct MemoryStore {

@@ -1,11 +1,12 @@
 //! Checks a replay against the capabilities of its broker, and resolves the URL or ARN of its target.
 
+use redrive_replay::plan::named_target::{NamedTarget, TargetNameError};
+use redrive_replay::run::setting_names::SettingNames;
+use redrive_topology::validate::Problem;
+
 use super::DirectReplayError;
 use crate::api::{DlqReplaySpec, EditedTarget, InvalidRun, ReplayEdit, ReplayTo};
 use crate::brokers::interface::Broker;
-use crate::replay::plan::named_target::{NamedTarget, TargetNameError};
-use crate::replay::setting_names::SettingNames;
-use crate::topology::validate::Problem;
 
 pub(super) async fn resolve(
     mut spec: DlqReplaySpec,

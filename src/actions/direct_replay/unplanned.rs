@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::replay::body::schema::SchemaFailure;
-use crate::replay::coverage::CoverageGap;
-use crate::replay::edit::EditFailure;
-use crate::replay::plan::groups::{BLOCKED_ADVICE, LATE_ADVICE};
-use crate::replay::plan::preflight::SUPERSEDED_ADVICE;
-use crate::replay::selection::UNRECORDED_TIME_ADVICE;
-use crate::replay::setting_names::SettingNames;
-use crate::replay::sqs::MissingTarget;
+use redrive_replay::edit::EditFailure;
+use redrive_replay::inspection::coverage::CoverageGap;
+use redrive_replay::message::body::schema::SchemaFailure;
+use redrive_replay::plan::groups::{BLOCKED_ADVICE, LATE_ADVICE};
+use redrive_replay::plan::preflight::SUPERSEDED_ADVICE;
+use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::selection::UNRECORDED_TIME_ADVICE;
+use redrive_replay::sqs::format::MissingTarget;
 
 /// Messages that the user may expect to move, and that no plan covers.
 #[derive(Clone, Debug, Default)]

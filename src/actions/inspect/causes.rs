@@ -1,13 +1,13 @@
 //! The causes in an inspection. Unlike those in a status they include error texts.
 
 use k8s_openapi::jiff::Timestamp;
+use redrive_replay::cause::activity::{CauseActivity, CauseEvidence};
+use redrive_replay::cause::header_spread::HeaderSpread;
+use redrive_replay::cause::{Cause, CauseExample, CauseGroup, CauseSummary, SharedValue, VariantSummary};
+use redrive_replay::inspection::body_traits::TraitCount;
 use serde::Serialize;
 
 use crate::api::timestamp;
-use crate::replay::body_traits::TraitCount;
-use crate::replay::cause::activity::{CauseActivity, CauseEvidence};
-use crate::replay::cause::{Cause, CauseExample, CauseGroup, CauseSummary, SharedValue, VariantSummary};
-use crate::replay::header_spread::HeaderSpread;
 
 /// A cause, or a row of similar causes, and its messages.
 #[derive(Clone, Debug, Default, Serialize)]

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use redrive_replay::cause::header_spread::HeaderStatistics;
+use redrive_replay::framework::{FrameworkTable, counted_headers};
+use redrive_replay::inspection::body_traits::BodyStatistics;
+use redrive_replay::message::trace_link::{TraceUrl, trace_id};
+use redrive_replay::message::{HeaderValue, Message};
+
 use super::causes::{CauseReport, TraitReport};
 use crate::actions::header_names::HeaderNameSample;
-use crate::replay::body_traits::BodyStatistics;
-use crate::replay::framework::{FrameworkTable, counted_headers};
-use crate::replay::header_spread::HeaderStatistics;
-use crate::replay::message::{HeaderValue, Message};
-use crate::replay::trace_link::{TraceUrl, trace_id};
 
 const MAX_TRACED_CAUSES: usize = 1_000;
 const MAX_HIDDEN_HEADERS: usize = 10;

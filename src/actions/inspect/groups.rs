@@ -3,10 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use redrive_replay::message::Message;
+use redrive_replay::sqs::format::SqsView;
+
 use super::report::CountsBy;
 use crate::api::Bucket;
-use crate::replay::message::Message;
-use crate::replay::sqs::SqsView;
 
 const MAX_COUNTED_GROUPS: usize = 10_000;
 const MAX_SHOWN_GROUPS: usize = 10;

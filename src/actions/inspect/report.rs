@@ -3,6 +3,12 @@
 use std::collections::{BTreeMap, HashMap};
 
 use jiff::Timestamp;
+use redrive_replay::cause::message_statistics::MessageStatistics;
+use redrive_replay::cause::sketch::TopValues;
+use redrive_replay::framework::CustomFrameworkRow;
+use redrive_replay::inspection::coverage::ReadCoverage;
+use redrive_replay::sqs::format::MissingTarget;
+use redrive_topology::routes::roles::QueueRoutes;
 use serde::{Serialize, Serializer};
 
 use super::causes::CauseReport;
@@ -10,12 +16,6 @@ use super::sample::MessageSample;
 use crate::actions::collection::CollectionReport;
 use crate::actions::expiry::NextExpiry;
 use crate::api::Bucket;
-use crate::replay::coverage::ReadCoverage;
-use crate::replay::framework::CustomFrameworkRow;
-use crate::replay::sketch::TopValues;
-use crate::replay::sqs::MissingTarget;
-use crate::replay::statistics::MessageStatistics;
-use crate::topology::routes::roles::QueueRoutes;
 
 const MAX_ROWS: usize = 20;
 
@@ -221,8 +221,9 @@ fn values(top: &TopValues, all: u64) -> Vec<Bucket> {
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::cause::sketch::ValueCount;
+
     use super::*;
-    use crate::replay::sketch::ValueCount;
 
     #[test]
     fn messages_without_a_value_are_counted_too() {

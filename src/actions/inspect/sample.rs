@@ -1,17 +1,17 @@
 //! One message, limited to the parts that the pipeline permits. Pure.
 
 use k8s_openapi::jiff::Timestamp;
+use redrive_replay::dead_letter::failure::{Failure, FailureContext};
+use redrive_replay::dead_letter::origin;
+use redrive_replay::kafka::record::RecordView;
+use redrive_replay::message::body::DecodedBody;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::message::{HeaderValue, Message};
+use redrive_replay::nats::format::NatsView;
+use redrive_replay::sqs::format::SqsView;
 use serde::Serialize;
 
 use crate::api::timestamp;
-use crate::replay::body::DecodedBody;
-use crate::replay::failure::{Failure, FailureContext};
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::{HeaderValue, Message};
-use crate::replay::nats::NatsView;
-use crate::replay::origin;
-use crate::replay::record::RecordView;
-use crate::replay::sqs::SqsView;
 
 /// The longest body that is shown whole, in bytes.
 const MAX_BODY: usize = 1_024;
@@ -200,10 +200,10 @@ fn decoded_body(message: &Message) -> String {
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::message::HeaderTable;
     use serde_json::json;
 
     use super::*;
-    use crate::replay::message::HeaderTable;
 
     #[test]
     fn only_permitted_headers_and_bodies_are_kept() {

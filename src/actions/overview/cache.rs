@@ -3,10 +3,11 @@
 use std::cell::Cell;
 use std::collections::HashMap;
 use std::hash::Hash;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::replay_worker::clock::now;
@@ -46,10 +47,6 @@ pub(super) async fn build_within<T>(wait: Duration, build: impl Fn(&OverviewAtte
 /// The pause before a request or a read that has taken `duration` is repeated.
 pub(crate) fn pause_after(duration: Duration, min_pause: Duration) -> Duration {
     duration.saturating_mul(PAUSE_FACTOR).min(MAX_PAUSE).max(min_pause)
-}
-
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 pub(super) struct CachedAnswer<V> {
@@ -92,12 +89,12 @@ impl<K: Clone + Eq + Hash + Send + 'static, V: Send + Sync + 'static> AnswerCach
 
     /// The last answer, without a request.
     pub(super) fn peek(&self, key: &K) -> Option<Arc<CachedAnswer<V>>> {
-        lock(&self.entries).get(key)?.last.clone()
+        self.entries.lock().get(key)?.last.clone()
     }
 
     /// Holds back requests for a short time. Returns whether the last request and its pause have ended.
     pub(super) fn reserve(&self, key: K) -> bool {
-        let mut entries = lock(&self.entries);
+        let mut entries = self.entries.lock();
         let time = Instant::now();
         let entry = self.use_entry(&mut entries, key, time);
         entry.reserved_until = entry.reserved_until.max(time + RESERVED_FOR);
@@ -106,7 +103,7 @@ impl<K: Clone + Eq + Hash + Send + 'static, V: Send + Sync + 'static> AnswerCach
 
     /// Stores an answer of the caller, who then has the first turn after the pause.
     pub(super) fn put(&self, key: K, value: V) {
-        let mut entries = lock(&self.entries);
+        let mut entries = self.entries.lock();
         let time = Instant::now();
         let entry = self.use_entry(&mut entries, key, time);
         entry.last = Some(Arc::new(CachedAnswer { value, received: now() }));
@@ -142,7 +139,7 @@ impl<K: Clone + Eq + Hash + Send + 'static, V: Send + Sync + 'static> AnswerCach
         is_outdated: impl FnOnce(&CachedAnswer<V>) -> bool,
         request: impl Future<Output = V> + Send + 'static,
     ) -> Option<Arc<CachedAnswer<V>>> {
-        let mut entries = lock(&self.entries);
+        let mut entries = self.entries.lock();
         let began = Instant::now();
         let entry = self.use_entry(&mut entries, key.clone(), attempt.asked);
         let may_request =
@@ -156,7 +153,7 @@ impl<K: Clone + Eq + Hash + Send + 'static, V: Send + Sync + 'static> AnswerCach
             tokio::spawn(async move {
                 let value = request.await;
                 let pause = pause_after(began.elapsed().saturating_sub(idle_time(&value)), min_pause);
-                if let Some(entry) = lock(&entries).get_mut(&key) {
+                if let Some(entry) = entries.lock().get_mut(&key) {
                     entry.last = Some(Arc::new(CachedAnswer { value, received: now() }));
                     entry.requested = None;
                     entry.not_before = Instant::now() + pause;

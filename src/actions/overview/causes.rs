@@ -11,6 +11,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
+use redrive_replay::cause::activity::{CauseActivity, CauseEvidence};
+use redrive_replay::dead_letter::pipeline_queues::DeadLetterQueueUse;
+use redrive_replay::inspection::fill_level::FillLevel;
+use redrive_topology::read_safety::ReaderOptions;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
@@ -23,12 +27,8 @@ use crate::actions::leased_read::{UnrequestedRead, permit_read};
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::{DeadLetterSurvey, RetryPipeline, timestamp};
 use crate::brokers::interface::{CoveredScan, DeadLetterQueue, OpenOptions, ScanError};
-use crate::replay::cause::activity::{CauseActivity, CauseEvidence};
-use crate::replay::fill_level::FillLevel;
-use crate::replay::pipeline_queues::DeadLetterQueueUse;
 use crate::replay_worker::clock::now;
 use crate::replay_worker::survey::{SurveyCounter, count_causes};
-use crate::topology::read_safety::ReaderOptions;
 
 pub(crate) const MAX_CAUSES: usize = 10;
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use redrive_topology::routes::notes::list_names;
 use tokio::sync::Semaphore;
 
 use super::cache::{AnswerCache, OverviewAttempt};
@@ -12,7 +13,6 @@ use super::watched_broker::{PARALLEL_REQUESTS, REQUEST_PAUSE, in_turn};
 use crate::actions::collection::{CollectionNote, CollectionNoteLevel, CollectionReport};
 use crate::api::conditions::PipelineCondition;
 use crate::brokers::interface::Broker;
-use crate::topology::routes::notes::list_names;
 
 /// The reports of one broker.
 pub(super) struct CollectionReader {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use kube::{Client, ResourceExt};
+use redrive_topology::rights::UsedName;
 use tokio::sync::Semaphore;
 
 use super::cache::{AnswerCache, OverviewAttempt};
@@ -17,7 +18,6 @@ use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::RetryPipeline;
 use crate::kubernetes::rabbitmq_cluster::{ClusterFacts, ClusterName, Clusters, check_names, resource_of};
-use crate::topology::rights::UsedName;
 
 /// The maximum number of different credentials that one overview uses.
 const MAX_BROKERS: usize = 50;

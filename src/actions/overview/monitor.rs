@@ -5,6 +5,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use kube::ResourceExt;
+use redrive_replay::framework::FrameworkTable;
+use redrive_topology::routes::notes::list_names;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
@@ -23,8 +25,6 @@ use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::retries::RetryCountError;
 use crate::api::{DlqReplay, RetryPipeline};
-use crate::replay::framework::FrameworkTable;
-use crate::topology::routes::notes::list_names;
 
 /// The maximum number of pipelines whose messages one overview reads.
 const MAX_READ_PIPELINES: usize = 10;

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
+use redrive_topology::routes::notes::list_names;
+
 use super::cache::OverviewAttempt;
 use super::connections::{LiveAccess, TenantScope};
 use super::pipelines::CountedPipeline;
 use super::rows::DeadLetterOverview;
 use super::watched_broker::{WatchedBroker, value_of};
 use crate::brokers::interface::DiscoveredQueue;
-use crate::topology::routes::notes::list_names;
 
 /// The id or else the address of a broker, and a vhost.
 type VhostIdentity<'a> = (&'a str, String);

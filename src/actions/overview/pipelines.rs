@@ -4,6 +4,8 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
+use redrive_replay::inspection::depth_trend::DepthTrend;
+use redrive_replay::inspection::fill_level::FillLevel;
 
 use super::cache::OverviewAttempt;
 use super::causes::{CauseRead, CauseReadError, list_of_survey};
@@ -15,8 +17,6 @@ use crate::actions::error::ActionError;
 use crate::actions::leased_read::permit_read;
 use crate::actions::retries::{RetryCount, shows_all_failures};
 use crate::api::{QueueDepth, QueueRole, RetryPipeline};
-use crate::replay::depth_trend::DepthTrend;
-use crate::replay::fill_level::FillLevel;
 
 /// How old the count of a quorum queue can be.
 const COUNT_DELAY: SignedDuration = SignedDuration::from_secs(5);

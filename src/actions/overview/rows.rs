@@ -6,6 +6,9 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
+use redrive_replay::cause::activity::{CauseActivity, describe_age};
+use redrive_replay::inspection::depth_trend::DepthTrend;
+use redrive_topology::routes::notes::list_names;
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
@@ -14,9 +17,6 @@ use crate::actions::expiry::{NextExpiry, describe_bound};
 use crate::actions::retries::RetryCount;
 use crate::api::{DlqReplay, RetryPipeline};
 use crate::brokers::interface::{BrokerError, DiscoveredQueue};
-use crate::replay::cause::activity::{CauseActivity, describe_age};
-use crate::replay::depth_trend::DepthTrend;
-use crate::topology::routes::notes::list_names;
 
 /// For how long an answer of the broker counts as live.
 const LIVE_FOR: SignedDuration = SignedDuration::from_secs(10);

@@ -6,6 +6,9 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use kube::ResourceExt;
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::message::{Message, Outgoing, Properties};
+use redrive_topology::read_safety::ReaderOptions;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -17,10 +20,7 @@ use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::{Broker, BrokerError, OpenOptions};
 use crate::brokers::memory::MemoryBroker;
 use crate::brokers::rabbitmq::Endpoint;
-use crate::replay::message::{Message, Outgoing, Properties};
-use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay_worker::survey::SurveyCounter;
-use crate::topology::read_safety::ReaderOptions;
 
 const WAIT: Duration = Duration::from_secs(1);
 /// The broker of this namespace never answers.

@@ -3,20 +3,21 @@
 mod billed;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
+use parking_lot::Mutex;
+use redrive_replay::inspection::depth_trend::{DepthSample, DepthSeries, DepthTrend};
 use tokio::sync::Semaphore;
 
-use super::cache::{AnswerCache, CachedAnswer, OverviewAttempt, lock};
+use super::cache::{AnswerCache, CachedAnswer, OverviewAttempt};
 use super::rows::{DataAge, DeadLetterOverview, DroppingQueue, QueueOverviewRow, UnlistedVhost};
 use crate::actions::leased_read::BILLED_COUNT_PAUSE;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::retries::{ApplicationRetryQueues, RetryCount, RetryCountError, count_retries};
 use crate::api::RetryPipeline;
 use crate::brokers::interface::{Broker, BrokerError, DiscoveredQueue, EarlierDepth};
-use crate::replay::depth_trend::{DepthSample, DepthSeries, DepthTrend};
 use crate::replay_worker::clock::now;
 
 const COUNT_PAUSE: Duration = Duration::from_secs(1);
@@ -111,7 +112,7 @@ impl WatchedBroker {
     /// `None` unless the last count of the vhost includes the queue.
     pub(super) fn depth(&self, vhost: &str, queue: &str, attempt: &OverviewAttempt) -> Option<LiveDepth> {
         // Locked first, so that concurrent callers record their counts in order.
-        let mut all = lock(&self.series);
+        let mut all = self.series.lock();
         let counts = self.counts(vhost, attempt)?;
         let sample = DepthSample { time: counts.received, depth: *counts.value.as_ref().ok()?.get(queue)? };
         let key = (vhost.to_owned(), queue.to_owned());

@@ -2,10 +2,11 @@
 
 use std::collections::HashMap;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::{fmt, io};
 
 use futures::future::{BoxFuture, join_all};
+use parking_lot::Mutex;
 use tokio::sync::{OnceCell, watch};
 
 use super::{BrokerAddress, ForwardedPort, ReachedBroker, forward_address, is_reachable};
@@ -58,7 +59,7 @@ impl ServiceForwarder {
     }
 
     fn route_of(&self, address: &BrokerAddress) -> Result<Arc<AddressRoute>, ActionError> {
-        let mut routes = self.routes.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut routes = self.routes.lock();
         let key = address.to_string();
         if routes.len() >= MAX_ADDRESSES && !routes.contains_key(&key) {
             return Err(ActionError::Unavailable(format!(

@@ -2,10 +2,11 @@
 
 use std::io;
 
+use redrive_replay::inspection::export::ExportLineError;
+
 use crate::brokers::interface::{
     BrokerError, ContentRefusal, QueueWriteError, ScanError, UnpublishableMessage,
 };
-use crate::replay::export::ExportLineError;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RestoreError {

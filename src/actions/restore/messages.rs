@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_replay::dead_letter::relocate;
+use redrive_replay::dead_letter::rewrite::header::RESTORED_BY;
+use redrive_replay::inspection::export::{ExportReader, LineIntegrity, ParsedExportLine};
+use redrive_replay::message::{Properties, size};
+
 use super::error::RestoreError;
 use super::file::ExportFile;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::brokers::interface::{AppendedMessage, Capabilities, QueueWriter};
-use crate::replay::export::{ExportReader, LineIntegrity, ParsedExportLine};
-use crate::replay::message::Properties;
-use crate::replay::rewrite::header::RESTORED_BY;
-use crate::replay::{relocate, size};
 
 const WITHOUT_TYPES: &str = "the export has no headerTypes, so headers can change their type: integers and floats get \
     64 bits, strings that are not UTF-8 become byte arrays, and a table whose only key is base64, timestamp or decimal \

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use flate2::bufread::MultiGzDecoder;
+use redrive_replay::inspection::export::{ExportReader, UnfinishedDiscard};
+use redrive_replay::message::Message;
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
@@ -11,8 +13,6 @@ use super::file::{ExportFile, GZIP_MAGIC};
 use super::messages::ExportMessages;
 use crate::actions::input_file::{InputFileError, SizeLimit, read_limited, to_text};
 use crate::actions::readable_queue::ReadableQueue;
-use crate::replay::export::{ExportReader, UnfinishedDiscard};
-use crate::replay::message::Message;
 
 /// It applies before and after decompression.
 pub(crate) const UPLOAD_LIMIT: SizeLimit = SizeLimit { mebibytes: 16, explanation: ": use redrive restore" };

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use redrive_replay::nats::format::ConsumerName;
+use redrive_topology::routes::roles::RouteRole;
 use tokio::time::Instant;
 
 use super::{RetryCount, RetryCountError, needs_routes, retries_of_consumer, sum_depths};
 use crate::api::RetryPipeline;
 use crate::brokers::interface::{Broker, DiscoveredQueue};
-use crate::replay::nats::ConsumerName;
-use crate::topology::routes::roles::RouteRole;
 
 const MAX_ROUTES_AGE: Duration = Duration::from_mins(1);
 

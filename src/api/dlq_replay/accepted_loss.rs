@@ -1,9 +1,8 @@
 //! The exits of a target through which a user accepts that messages are lost.
 
+use redrive_replay::exits::ExitKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::replay::exits::ExitKind;
 
 /// A way in which a replay can lose messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]

@@ -3,6 +3,13 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::recovery::undated;
+use redrive_replay::results::progress::FailureTime;
+use redrive_topology::pipeline::Pipeline;
+use redrive_topology::spec::Mode;
+use redrive_topology::validate::Problem;
+
 use super::run::DEFAULT_DEADLINE;
 use super::run::numbers::DEFAULT_RATE;
 use super::run::originals::KEEP_ORIGINALS_FIELD;
@@ -14,12 +21,6 @@ use crate::api::{
     Duration, Guard, OnFailure, Pace, QueueRole, RecoveryOverload, ReplayFrom, ReplayOperation, RetryMode,
     RetryPipeline, RetryPipelineSpec,
 };
-use crate::replay::progress::FailureTime;
-use crate::replay::recovery::undated;
-use crate::replay::settings::RunSettings;
-use crate::topology::pipeline::Pipeline;
-use crate::topology::spec::Mode;
-use crate::topology::validate::Problem;
 
 const TIME_TO_LIVE: Duration = Duration::from_secs(24 * 3_600);
 

@@ -3,13 +3,13 @@
 //! An edit is a target, because older CRDs, operators and workers refuse an unknown target. They would ignore an unknown
 //! field, and replay without the edit.
 
+use redrive_replay::edit::{JsonPatch, MessageEdit, is_managed_header, is_protected_header};
+use redrive_topology::validate::Problem;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{DlqReplaySpec, ReplayTo, TargetExchange, TargetQueue};
 use crate::api::{ReplayPolicy, rules, schema};
-use crate::replay::edit::{JsonPatch, MessageEdit, is_managed_header, is_protected_header};
-use crate::topology::validate::Problem;
 
 const MAX_HEADERS: usize = 16;
 const MAX_VALUE: usize = 1_024;

@@ -1,11 +1,12 @@
 //! The plan for the groups of a FIFO queue. It has a cut-off, and a stored list of its groups.
 
+use redrive_replay::plan::groups::UNSEEN_CHECK;
+use redrive_replay::plan::hash;
+use redrive_replay::plan::messages::PlannedMessages;
+
 use super::plan::MAX_FINDING;
 use super::{Finding, ReplayPlan, Severity};
 use crate::api::conditions::cut;
-use crate::replay::plan::groups::UNSEEN_CHECK;
-use crate::replay::plan::hash;
-use crate::replay::plan::messages::PlannedMessages;
 
 /// This finding ends with the digest of the stored list.
 const GROUPS_CHECK: &str = "MessageGroups";

@@ -17,15 +17,14 @@ pub use accepted_loss::AcceptedLoss;
 pub(crate) use account::MAX_ACCOUNT_FIELD;
 pub use account::OidcAccount;
 pub use edit::{EditedHeader, EditedTarget, ReplayEdit};
+use kube::CustomResource;
 pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, buckets, timestamp};
 pub(crate) use run::InvalidRun;
 pub use run::RunName;
-pub use status::*;
-pub use stayed::{StayReason, StayedMessages};
-
-use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+pub use status::*;
+pub use stayed::{StayReason, StayedMessages};
 
 use super::conditions::{Condition, ReplayCondition, ReplayReason};
 use super::selection::{Selection, deserialize_selection};

@@ -1,6 +1,13 @@
 //! Converts a plan to its form in the status, within the limits of the schema.
 
 use k8s_openapi::jiff::Timestamp;
+use redrive_replay::cause::sketch::TopValues;
+use redrive_replay::cause::{CauseSummary, VariantSummary, cause_of_id};
+use redrive_replay::kafka::end_offsets::EndOffsets;
+use redrive_replay::plan::counts::SelectionCounts;
+use redrive_replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES, PlannedMessages};
+use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
+use redrive_replay::plan::{PlannedReplay, hash};
 
 use super::{
     Bucket, CauseCount, ExactPlan, Finding, HeaderBuckets, Histogram, PlannedOffsets, ReplayPlan, Severity,
@@ -8,14 +15,6 @@ use super::{
 };
 use crate::api::conditions::{cut, now};
 use crate::api::{Duration, ReplayOperation, Time};
-use crate::replay::cause::{CauseSummary, VariantSummary, cause_of_id};
-use crate::replay::end_offsets::EndOffsets;
-use crate::replay::plan::PlannedReplay;
-use crate::replay::plan::counts::SelectionCounts;
-use crate::replay::plan::hash;
-use crate::replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES, PlannedMessages};
-use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
-use crate::replay::sketch::TopValues;
 
 /// The maximum number of findings, and of routes, in a status.
 pub(crate) const MAX_PLAN_ITEMS: usize = 64;
@@ -212,8 +211,9 @@ pub(crate) fn buckets(top: &TopValues) -> Vec<Bucket> {
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::cause::{Cause, CauseExample};
+
     use super::*;
-    use crate::replay::cause::{Cause, CauseExample};
 
     fn bound(operation: &str, messages: Option<&[u8]>) -> ReplayPlan {
         let plan = serde_json::json!({

@@ -1,8 +1,9 @@
 //! What a replay needs from its pipeline's policy.
 
+use redrive_replay::selection::Expression;
+
 use super::{DlqReplaySpec, ReplayTo};
 use crate::api::{PolicyNeed, ReplayPolicy, RetryPipeline, Selection};
-use crate::replay::selection::Expression;
 
 impl DlqReplaySpec {
     pub(crate) fn policy_needs(&self, pipeline: &RetryPipeline) -> Vec<PolicyNeed> {

@@ -7,28 +7,26 @@ mod places;
 mod topics;
 
 use kube::ResourceExt;
-
-use crate::replay::compatibility::CompatibilityRules;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::framework::{FRAMEWORKS, FrameworkColumn, FrameworkTable};
-use crate::replay::header_types::HeaderTypes;
-use crate::replay::pipeline_queues::{OWN_HEADERS, PipelineQueues};
-use crate::replay::plan::preflight::RequestedRun;
-use crate::replay::rewrite;
-use crate::replay::run as replay;
-use crate::replay::selection::schedule::{RecoverySchedule, RecoveryScope};
-use crate::replay::selection::{CompiledSelection, Criteria};
-use crate::topology::pipeline::Pipeline;
-use crate::topology::validate::Problem;
+use redrive_replay::dead_letter::compatibility::CompatibilityRules;
+use redrive_replay::dead_letter::pipeline_queues::{OWN_HEADERS, PipelineQueues};
+use redrive_replay::dead_letter::rewrite;
+use redrive_replay::framework::{FRAMEWORKS, FrameworkTable};
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::message::header_types::HeaderTypes;
+use redrive_replay::plan::preflight::RequestedRun;
+use redrive_replay::plan::settings::{RunSettings, without_error_texts};
+use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
+use redrive_replay::selection::schedule::{RecoverySchedule, RecoveryScope};
+use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_replay::{cause, run as replay};
+use redrive_topology::pipeline::Pipeline;
+use redrive_topology::read_safety::ReaderOptions;
+use redrive_topology::validate::Problem;
 
 use self::places::ReplayPlaces;
 use super::{DlqReplay, DlqReplaySpec, Expiration, OnFailure, Selection};
 use crate::api::conditions::MAX_MESSAGE;
 use crate::api::{Duration, MissingSettings, ReplayOperation, ReplayPolicy, RetryPipeline, rules};
-use crate::replay::cause;
-use crate::replay::setting_names::{NamedSetting, SettingNames};
-use crate::replay::settings::RunSettings;
-use crate::topology::read_safety::ReaderOptions;
 
 /// The default of `select.scanLimit`.
 const DEFAULT_SCAN: i64 = 1_000_000;
@@ -116,28 +114,12 @@ impl DlqReplay {
     }
 }
 
-fn without_error_texts(headers: &[String], frameworks: &FrameworkTable) -> Vec<String> {
-    headers.iter().filter(|name| !frameworks.may_have_error_text(name)).cloned().collect()
-}
-
-impl RunSettings {
-    pub(crate) fn with_frameworks(self, frameworks: FrameworkTable) -> Result<Self, Vec<Problem>> {
-        if let Some(replay::IdempotencyHeader { header, .. }) = &self.rewriting.idempotency
-            && frameworks.custom_column(header) == Some(FrameworkColumn::RetryCount)
-        {
-            let message =
-                format!("{header:?} is the retry counter, which a replay removes: choose another header");
-            return Err(vec![Problem { field: "idempotency.header".to_owned(), message }]);
-        }
-        let audit_headers = without_error_texts(&self.audit_headers, &frameworks);
-        Ok(Self { frameworks, audit_headers, ..self })
-    }
-
-    pub(crate) fn operation(&self) -> ReplayOperation {
-        match self.target {
-            replay::ReplayTarget::Discard => ReplayOperation::Discard,
-            _ if self.compatibility.only_stores => ReplayOperation::SetAside,
-            _ => ReplayOperation::Replay,
+impl ReplayOperation {
+    pub(crate) fn of(run: &RunSettings) -> Self {
+        match run.target {
+            replay::ReplayTarget::Discard => Self::Discard,
+            _ if run.compatibility.only_stores => Self::SetAside,
+            _ => Self::Replay,
         }
     }
 }
@@ -154,7 +136,8 @@ impl DlqReplaySpec {
     ) -> Result<RunSettings, Vec<Problem>> {
         let places = ReplayPlaces::of_pipeline(self, pipeline, listed, policy);
         let mut settings = self.to_settings(name, places, policy, SettingNames::Fields)?;
-        settings.choose_originals_queue(pipeline, policy).map_err(|problem| vec![problem])?;
+        originals::choose_originals_queue(&mut settings, pipeline, policy)
+            .map_err(|problem| vec![problem])?;
         Ok(settings)
     }
 

@@ -1,13 +1,13 @@
 //! The broker of a pipeline, and the queues that the pipeline uses on a broker without a topology.
 
+use redrive_replay::capabilities::Capabilities;
+use redrive_topology::rights::UsedName;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::super::conditions::PipelineCondition;
 use super::super::schema;
 use super::{ClusterRef, KafkaBroker, NatsBroker, RetryPipelineSpec, SecretRef, SqsBroker};
-use crate::replay::capabilities::Capabilities;
-use crate::topology::rights::UsedName;
 
 /// How to find the broker and how to log in.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]

@@ -3,13 +3,13 @@
 //!
 //! The rules are generated from a list of the fields that apply, so a new field is refused until it is listed.
 
+use redrive_replay::capabilities::{BrokerWords, Capabilities};
+use redrive_topology::validate::Problem;
 use schemars::Schema;
 use serde_json::Value;
 
 use super::super::schema;
 use super::{RetryPipelineSpec, TargetKind};
-use crate::replay::capabilities::{BrokerWords, Capabilities};
-use crate::topology::validate::Problem;
 
 /// The fields that apply, by their parent. A field that is no parent here applies with all its members.
 const APPLICABLE_FIELDS: [(&str, &[&str]); 5] = [

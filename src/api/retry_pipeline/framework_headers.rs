@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use redrive_replay::edit::is_managed_header;
+use redrive_replay::framework::{FrameworkColumn, FrameworkTable};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::super::{rules, schema};
-use crate::replay::edit::is_managed_header;
-use crate::replay::framework::{FrameworkColumn, FrameworkTable};
 
 const NO_HEADER: &str = "no header is named: write at least one, such as errorMessage: x-failure-reason";
 const HEADER_TWICE: &str = "two fields name the same header: keep one of them";

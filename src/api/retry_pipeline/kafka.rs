@@ -1,11 +1,11 @@
 //! The Kafka cluster of a pipeline, and the topics that the pipeline uses.
 
+pub(super) use redrive_replay::kafka::topic::LEDGER_SUFFIX;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::super::schema;
 use super::{RetryPipelineSpec, SecretRef};
-pub(super) use crate::replay::topic::LEDGER_SUFFIX;
 
 /// A Kafka cluster, and how the application uses it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]

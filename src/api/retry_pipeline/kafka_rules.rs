@@ -1,5 +1,8 @@
 //! What a pipeline on Kafka may contain, as CEL rules for the API server and as checks for files.
 
+use redrive_replay::capabilities::Capabilities;
+use redrive_topology::names;
+use redrive_topology::validate::Problem;
 use schemars::Schema;
 use serde_json::Value;
 
@@ -7,9 +10,6 @@ use super::super::schema;
 use super::RetryPipelineSpec;
 use super::external_rules::{DEAD_LETTER_NAME, ExternalRules, has, problem};
 use super::kafka::LEDGER_SUFFIX;
-use crate::replay::capabilities::Capabilities;
-use crate::topology::names;
-use crate::topology::validate::Problem;
 
 const RULES: ExternalRules = ExternalRules {
     member: "kafka",

@@ -1,10 +1,10 @@
 //! Where the messages of a pipeline have their key.
 
+use redrive_replay::inspection::key::{INVALID_KEY_POINTER, KeyLocation};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::super::{rules, schema};
-use crate::replay::key::{INVALID_KEY_POINTER, KeyLocation};
 
 /// The value by which a team knows a message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -3,15 +3,15 @@
 use std::fmt;
 
 use kube::ResourceExt;
+use redrive_replay::inspection::key::KeyLocation;
+use redrive_replay::inspection::search::TextSearch;
+use redrive_topology::names::shell_word;
+use redrive_topology::read_safety::UNREADABLE_WARNING;
 use serde_json::{Value, json};
 
 use super::sqs_rules::is_target_name;
 use super::{ALL_HEADERS, ReplayPolicy, ReplayPreset, RetryPipeline, RetryPipelineSpec, TargetKind};
 use crate::api::conditions::PipelineCondition;
-use crate::replay::key::KeyLocation;
-use crate::replay::search::TextSearch;
-use crate::topology::names::shell_word;
-use crate::topology::read_safety::UNREADABLE_WARNING;
 
 /// Something that a job needs from its pipeline.
 #[derive(Clone, Debug, PartialEq, Eq)]

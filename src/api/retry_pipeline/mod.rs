@@ -28,26 +28,25 @@ pub use dead_letter::*;
 pub use drift::*;
 pub use framework_headers::*;
 pub use kafka::{KafkaBroker, RecordedLedger};
+use kube::CustomResource;
 pub use message_key::*;
 pub(crate) use missing_settings::{MissingSettings, PolicyNeed};
 pub use nats::{CollectorStatus, NatsBroker};
 pub use preset::ReplayPreset;
 pub use recovery::*;
+use redrive_replay::framework::FrameworkTable;
+use redrive_topology::read_safety::ReaderOptions;
 pub use replay_policy::*;
 pub use retry::*;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 pub use source::*;
 pub use sqs::SqsBroker;
 pub use status::*;
 pub use survey::*;
 
-use kube::CustomResource;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-
 use super::conditions::PipelineCondition;
 use super::{is_false, rules, schema};
-use crate::replay::framework::FrameworkTable;
-use crate::topology::read_safety::ReaderOptions;
 
 /// A retry pipeline: a work queue, its retries and its dead-letter queue.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -100,12 +100,12 @@ impl Serialize for RetryPipelineSpec {
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::nats::format::ConsumerName;
     use rstest::rstest;
     use serde_json::{Value, json};
 
     use super::*;
     use crate::api::{DlqReplay, RetryPipeline};
-    use crate::replay::nats::ConsumerName;
 
     fn example() -> Value {
         serde_yaml::from_str(include_str!("../../../examples/nats.yaml")).unwrap()

@@ -1,5 +1,7 @@
 //! What a pipeline on NATS may contain, as CEL rules for the API server and as checks for files.
 
+use redrive_replay::capabilities::Capabilities;
+use redrive_topology::validate::Problem;
 use regex::Regex;
 use schemars::Schema;
 use serde_json::Value;
@@ -7,8 +9,6 @@ use serde_json::Value;
 use super::super::schema;
 use super::external_rules::{ExternalRules, has, problem};
 use super::{DeletionPolicy, RetryPipelineSpec};
-use crate::replay::capabilities::Capabilities;
-use crate::topology::validate::Problem;
 
 const RULES: ExternalRules = ExternalRules {
     member: "nats",

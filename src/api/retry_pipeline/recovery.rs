@@ -1,11 +1,11 @@
 //! The recovery rule of a pipeline, and its status.
 
+use redrive_replay::recovery::retry_breaker::BreakerThresholds;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::super::selection::{Selection, deserialize_selection};
 use super::super::{Duration, Pace, Time, schema};
-use crate::replay::recovery::retry_breaker::BreakerThresholds;
 
 /// The default of `recovery.delays`, in minutes.
 const DEFAULT_DELAYS: [i64; 5] = [5, 30, 120, 480, 1_440];

@@ -1,10 +1,10 @@
 //! The work queue of a pipeline, its exchange and its bindings.
 
+use redrive_topology::model::BindingSpec;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::super::{Duration, JsonObject, is_false, rules, schema};
-use crate::topology::model::BindingSpec;
 
 /// The work queue, its exchange and its bindings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

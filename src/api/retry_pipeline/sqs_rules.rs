@@ -1,13 +1,13 @@
 //! What a pipeline on Amazon SQS may contain, as CEL rules for the API server and as checks for files.
 
+use redrive_replay::capabilities::Capabilities;
+use redrive_topology::validate::Problem;
 use regex::Regex;
 use schemars::Schema;
 use serde_json::Value;
 
 use super::external_rules::{DEAD_LETTER_NAME, ExternalRules, has, problem};
 use super::{RetryPipelineSpec, SqsBroker, TargetKind};
-use crate::replay::capabilities::Capabilities;
-use crate::topology::validate::Problem;
 
 const RULES: ExternalRules =
     ExternalRules { member: "sqs", broker: Capabilities::SQS, further_fields: &[], excluded_fields: &[] };

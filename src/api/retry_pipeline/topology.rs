@@ -1,10 +1,9 @@
 //! Converts a pipeline's spec to the topology's model, with the documented defaults.
 
 use kube::ResourceExt;
-
-use crate::topology::model::{Arg, QueueType as TopologyQueueType};
-use crate::topology::spec::{self as topology, Identity};
-use crate::topology::validate::{Pipeline, Problem, validate};
+use redrive_topology::model::{Arg, QueueType as TopologyQueueType};
+use redrive_topology::spec::{self as topology, Identity};
+use redrive_topology::validate::{Pipeline, Problem, validate};
 
 use super::{
     Backoff, ChosenQueueType, DeadLetter, DeletionPolicy, Jitter, NativeRetry, Ownership, Retry, RetryMode,
@@ -140,7 +139,7 @@ fn delays(retry: &Retry) -> topology::Delays {
         return topology::Delays::Backoff {
             initial: initial.as_millis(),
             factor: f64::from(*factor),
-            max: max.map_or(crate::topology::validate::MAX_TTL, Duration::as_millis),
+            max: max.map_or(redrive_topology::validate::MAX_TTL, Duration::as_millis),
             steps: steps.unsigned_abs(),
         };
     }

@@ -1,12 +1,12 @@
 //! Appending messages to one queue, as a restore does.
 
 use futures::future::BoxFuture;
+use redrive_replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExit, TargetExits, TargetPermit};
+use redrive_replay::message::{Message, Properties};
+use redrive_replay::nats::format::PublishRefusal;
+use redrive_replay::sqs::format::SendRefusal;
 
 use super::error::BrokerError;
-use crate::replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExit, TargetExits, TargetPermit};
-use crate::replay::message::{Message, Properties};
-use crate::replay::nats::PublishRefusal;
-use crate::replay::sqs::SendRefusal;
 
 /// A connection that publishes to one queue, and to no other.
 pub(crate) trait QueueWriter: Send + Sync {

@@ -1,11 +1,11 @@
 //! A dead-letter queue that Redrive declares and fills itself, because the broker only reports failures.
 
 use futures::future::BoxFuture;
+use redrive_replay::count::Count;
+use redrive_replay::plan::preflight::PreflightFinding;
 
 use super::error::BrokerError;
 use crate::ops::term::Term;
-use crate::replay::count::Count;
-use crate::replay::plan::preflight::PreflightFinding;
 
 /// Each `queue` is the name of a dead-letter queue. Every method is safe to cancel, and any number of processes may
 /// collect at the same time. Nothing is written after `term` has ended.

@@ -29,6 +29,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+pub(crate) use redrive_replay::capabilities::Capabilities;
+use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::results::progress::QueuePosition;
+use redrive_replay::sqs::format::queue_settings::QueueSettings;
+use redrive_topology::routes::roles::QueueRoutes;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::append::{
@@ -62,12 +68,6 @@ pub(crate) use self::session::{
 };
 pub(crate) use self::topics::TopicCheck;
 pub(crate) use self::transfer::{ExitWatch, TargetCheck, TargetReport, Transfer, TransferFacts};
-pub(crate) use crate::replay::capabilities::Capabilities;
-use crate::replay::plan::preflight::PreflightFinding;
-use crate::replay::progress::QueuePosition;
-use crate::replay::settings::RunSettings;
-use crate::replay::sqs::queue_settings::QueueSettings;
-use crate::topology::routes::roles::QueueRoutes;
 
 /// One broker, as one user reaches it. It connects when a method needs that.
 ///

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::exits::OutgoingMessages;
+use redrive_replay::plan::counts::SelectionCounts;
+use redrive_replay::plan::preflight::PreflightFinding;
 
 use super::error::BrokerError;
-use crate::replay::exits::OutgoingMessages;
-use crate::replay::plan::counts::SelectionCounts;
-use crate::replay::plan::preflight::PreflightFinding;
 
 /// The objects that a run would touch, as the broker has them. Nothing is written.
 pub(crate) trait PlanCheck: Send + Sync {

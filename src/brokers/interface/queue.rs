@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::inspection::fill_level::FillLevel;
+use redrive_replay::kafka::end_offsets::EndOffsets;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_topology::read_safety::ReaderOptions;
 use tokio_util::sync::CancellationToken;
 
 use super::error::BrokerError;
 use super::plan_check::PlanCheck;
 use super::scan::{CoveredScan, MessageVisitor, ReadResult, ScanSink, VisitorSink};
 use super::scan_error::ScanError;
-use crate::replay::end_offsets::EndOffsets;
-use crate::replay::fill_level::FillLevel;
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::settings::RunSettings;
-use crate::topology::read_safety::ReaderOptions;
 
 /// A queue whose lock this process has, until [`Self::close`].
 pub(crate) trait DeadLetterQueue: Send + Sync {

@@ -2,12 +2,11 @@
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
+use redrive_replay::inspection::coverage::{ReadCounts, ReadCoverage};
+use redrive_replay::message::{Message, size};
 use tokio_util::sync::CancellationToken;
 
 use super::scan_error::ScanError;
-use crate::replay::coverage::{ReadCounts, ReadCoverage};
-use crate::replay::message::Message;
-use crate::replay::size;
 
 /// A visitor gets its messages in batches of at most about this size.
 const BATCH_MESSAGES: usize = 256;
@@ -34,7 +33,8 @@ pub(crate) struct ReadResult {
 impl ReadResult {
     /// For a queue in which no other reader can hide a message.
     pub(in crate::brokers) fn of_free_read(counts: ReadCounts) -> Self {
-        let others = crate::replay::coverage::OtherClients { unacknowledged: Some(0), consumers: 0 };
+        let others =
+            redrive_replay::inspection::coverage::OtherClients { unacknowledged: Some(0), consumers: 0 };
         Self { coverage: ReadCoverage::of_queue(counts, others), counts }
     }
 }

@@ -1,7 +1,8 @@
 //! Errors of reading a queue.
 
+use redrive_replay::selection::ExpressionError;
+
 use super::error::BrokerError;
-use crate::replay::selection::ExpressionError;
 
 /// Why a queue can't be scanned.
 #[derive(Clone, Debug, thiserror::Error)]

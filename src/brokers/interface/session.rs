@@ -8,14 +8,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::engine::{DrainedRead, Tag, TargetQueueState};
+use redrive_replay::exits::QueueDepth;
+use redrive_replay::message::{Message, Outgoing};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use super::error::BrokerError;
 use super::queue::DeadLetterQueue;
 use super::scan_error::ScanError;
-use crate::replay::engine::{DrainedRead, Tag, TargetQueueState};
-use crate::replay::exits::QueueDepth;
-use crate::replay::message::{Message, Outgoing};
 
 /// The maximum size of the bodies that wait for their classification. A larger batch is admitted alone.
 const UNCLASSIFIED_BYTES: u32 = 4 << 20;

@@ -1,9 +1,9 @@
 //! The topics of a pipeline, on a broker that has topics instead of queues.
 
 use futures::future::BoxFuture;
+use redrive_replay::plan::preflight::PreflightFinding;
 
 use super::error::BrokerError;
-use crate::replay::plan::preflight::PreflightFinding;
 
 /// What a pipeline's conditions and `redrive check` read.
 pub(crate) trait TopicCheck: Send + Sync {

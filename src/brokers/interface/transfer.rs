@@ -4,18 +4,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::count::Count;
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::engine::{TargetObservation, TargetQueueState};
+use redrive_replay::exits::{RunDepth, TargetExits, UnverifiedExits};
+use redrive_replay::message::Outgoing;
+use redrive_replay::plan::full_queue::FullQueueRisk;
+use redrive_replay::run::RunFence;
 use tokio_util::sync::CancellationToken;
 
 use super::error::BrokerError;
 use super::scan_error::ScanError;
 use super::session::{SessionOutput, TransferSession};
-use crate::replay::count::Count;
-use crate::replay::engine::{TargetObservation, TargetQueueState};
-use crate::replay::exits::{RunDepth, TargetExits, UnverifiedExits};
-use crate::replay::message::Outgoing;
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::plan::full_queue::FullQueueRisk;
-use crate::replay::run::RunFence;
 
 /// A checked route from the replayed queue to the target. It outlasts lost connections.
 pub(crate) trait Transfer: TargetCheck {

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, try_join_all};
+use redrive_replay::kafka::record::NewRecord;
+use redrive_replay::kafka::topic::TopicLookup;
 use tokio::sync::Mutex;
 
 use super::client::{Operation, RecordProducer};
 use super::cluster_view::ClusterView;
 use crate::brokers::interface::{BrokerError, RecordStream, RecordStreamError};
-use crate::replay::record::NewRecord;
-use crate::replay::topic::TopicLookup;
 
 const CONFIGS: [(&str, &str); 3] =
     [("cleanup.policy", "delete"), ("retention.ms", "-1"), ("retention.bytes", "-1")];

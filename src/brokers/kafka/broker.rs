@@ -6,6 +6,13 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use jiff::Timestamp;
+use redrive_replay::kafka::topic::{
+    TopicLookup, check_dead_letter_topic, check_own_group, missing_topic_finding, unknown_expiry_finding,
+    unreadable_topic_finding,
+};
+use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::results::progress::QueuePosition;
 
 use super::KafkaOptions;
 use super::audit_topic::AuditTopic;
@@ -26,13 +33,6 @@ use crate::brokers::interface::{
     unless_missing,
 };
 use crate::brokers::unneeded_lock::without_lock;
-use crate::replay::plan::preflight::PreflightFinding;
-use crate::replay::progress::QueuePosition;
-use crate::replay::settings::RunSettings;
-use crate::replay::topic::{
-    TopicLookup, check_dead_letter_topic, check_own_group, missing_topic_finding, unknown_expiry_finding,
-    unreadable_topic_finding,
-};
 
 /// How long a check searches for the oldest dead letter, which can follow many records of other groups.
 const EXPIRY_CHECK_TIME: Duration = Duration::from_secs(10);

@@ -1,9 +1,13 @@
 //! Reads the settings, the consumer groups and the depth of topics.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
+use redrive_replay::kafka::topic::{
+    ReadingGroup, ReadingGroups, TopicFacts, TopicLookup, TopicSettings, is_dead_letter_name,
+};
 use tokio::time::Instant;
 
 use super::KafkaOptions;
@@ -12,9 +16,6 @@ use super::groups::GroupFinder;
 use super::ledger::{DeadLetterTopic, DeadLetterTopics, LEDGER_SUFFIX};
 use super::registry::SchemaReader;
 use crate::brokers::interface::{BrokerError, ClientActivity};
-use crate::replay::topic::{
-    ReadingGroup, ReadingGroups, TopicFacts, TopicLookup, TopicSettings, is_dead_letter_name,
-};
 
 /// The minimum time over which the rate of a topic's producers is measured.
 const RATE_INTERVAL: Duration = Duration::from_secs(5);
@@ -56,7 +57,7 @@ impl ClusterView {
     }
 
     pub(super) fn add_dead_letter_topic(&self, name: &str) {
-        self.opened.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_owned());
+        self.opened.lock().insert(name.to_owned());
     }
 
     pub(super) fn is_ledger(&self, name: &str) -> bool {
@@ -65,7 +66,7 @@ impl ClusterView {
 
     pub(super) fn has_dead_letters(&self, name: &str) -> bool {
         let is_named = self.options.dead_letter_topics.is_empty() && is_dead_letter_name(name);
-        is_named || self.opened.lock().unwrap_or_else(PoisonError::into_inner).contains(name)
+        is_named || self.opened.lock().contains(name)
     }
 
     /// The visible topics, without ledgers.
@@ -133,7 +134,7 @@ impl ClusterView {
         let group = self.read_watched_group(name).await?;
         let position =
             group.ok_or_else(|| self.uncounted(name, "Describe on it and on its consumer group"))?.position;
-        let rates = self.rates.lock().unwrap_or_else(PoisonError::into_inner);
+        let rates = self.rates.lock();
         Ok(ClientActivity {
             ready: position.lag,
             held: 0,
@@ -159,7 +160,7 @@ impl ClusterView {
 
     fn update_rate(&self, name: &str, produced: u64) {
         let measured_at = Instant::now();
-        let mut rates = self.rates.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut rates = self.rates.lock();
         let last =
             rates.entry(name.to_owned()).or_insert(ProduceRate { measured_at, produced, per_second: 0.0 });
         let elapsed = measured_at - last.measured_at;

@@ -3,15 +3,15 @@
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::exits::QueueDepth;
+use redrive_replay::kafka::topic::ReadingGroup;
+use redrive_replay::plan::settings::RunSettings;
 
 use super::cluster_view::ClusterView;
 use super::plan_check::KafkaPlanCheck;
 use super::queue::TopicContext;
 use crate::brokers::interface::{BrokerError, CountedQueue, PlanCheck, QueueSurroundings, ScanError};
-use crate::replay::exits::QueueDepth;
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::settings::RunSettings;
-use crate::replay::topic::ReadingGroup;
 
 pub(super) struct OtherTopics(pub(super) Arc<ClusterView>);
 

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
+use redrive_replay::kafka::topic::topic_routes;
+use redrive_topology::routes::roles::RouteRole;
 use tokio::time::Instant;
 
 use super::cluster_view::ClusterView;
 use super::ledger::LEDGER_SUFFIX;
 use crate::brokers::interface::{BrokerError, DiscoveredQueue};
-use crate::replay::topic::topic_routes;
-use crate::topology::routes::roles::RouteRole;
 
 /// The first count of a dead-letter topic reads it, and holds some megabytes.
 const PARALLEL_COUNTS: usize = 4;

@@ -1,15 +1,15 @@
 //! Finds the consumer groups of a topic. Kafka has no index for that, so a search asks about every group.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
+use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::kafka::topic::{GroupPosition, ReadingGroup, ReadingGroups};
 use tokio::time::Instant;
 
 use super::client::{GroupList, KafkaClient, OffsetRanges, Offsets, Topic};
 use crate::brokers::interface::BrokerError;
-use crate::replay::topic::{GroupPosition, ReadingGroup, ReadingGroups};
 
 const PARALLEL_REQUESTS: usize = 16;
 
@@ -98,7 +98,7 @@ impl GroupFinder {
 
     /// Drops the searches that are too old.
     fn searches(&self) -> MutexGuard<'_, HashMap<String, GroupSearch>> {
-        let mut searches = self.searches.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut searches = self.searches.lock();
         let now = Instant::now();
         searches.retain(|_, search| now < search.valid_until);
         searches

@@ -1,9 +1,10 @@
 //! The state of a ledger for commands and the console. Pure.
 
+use redrive_topology::names::shell_word;
+
 use super::config::KafkaEndpoint;
 use super::ledger::{LEDGER_CONFIGS, LedgerAccess, LedgerStatus};
 use crate::brokers::interface::LedgerState;
-use crate::topology::names::shell_word;
 
 pub(super) fn to_ledger_state(status: LedgerStatus, endpoint: &KafkaEndpoint) -> LedgerState {
     let is_forbidden =

@@ -4,13 +4,13 @@
 use std::collections::HashMap;
 
 use futures::future::BoxFuture;
+use redrive_replay::kafka::record::RecordSource;
+use redrive_replay::message::Outgoing;
 use tokio::sync::Mutex;
 
 use super::client::KafkaClient;
 use super::session::RecordPlacement;
 use crate::brokers::interface::BrokerError;
-use crate::replay::message::Outgoing;
-use crate::replay::record::RecordSource;
 
 pub(super) struct RecordedPartitions {
     client: KafkaClient,

@@ -2,16 +2,17 @@
 
 use std::sync::Arc;
 
+use redrive_replay::kafka::topic::{
+    TargetRequest, TopicLookup, TopicTarget, missing_topic_finding, unreadable_topic_finding,
+};
+use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::setting_names::NamedSetting;
+
 use super::cluster_view::ClusterView;
 use super::target_watch::{KafkaTargetReader, TopicWatch};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::polled_target::{PolledCheck, check_target_name};
-use crate::replay::plan::preflight::PreflightFinding;
-use crate::replay::setting_names::NamedSetting;
-use crate::replay::settings::RunSettings;
-use crate::replay::topic::{
-    TargetRequest, TopicLookup, TopicTarget, missing_topic_finding, unreadable_topic_finding,
-};
 
 pub(super) type KafkaPlanCheck = PolledCheck<KafkaTargetReader>;
 

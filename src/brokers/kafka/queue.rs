@@ -4,6 +4,11 @@ use std::sync::{Arc, OnceLock};
 
 use futures::future::BoxFuture;
 use jiff::Timestamp;
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::inspection::coverage::{CoverageGap, ReadCounts, ReadCoverage};
+use redrive_replay::inspection::fill_level::FillLevel;
+use redrive_replay::kafka::end_offsets::EndOffsets;
+use redrive_replay::plan::settings::RunSettings;
 use tokio_util::sync::CancellationToken;
 
 use super::ledger::{DeadLetterTopic, LedgerError, TopicSnapshot};
@@ -11,11 +16,6 @@ use crate::brokers::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, PlanCheck, QueueState, QueueSurroundings, ReadResult,
     ScanError, ScanSink,
 };
-use crate::replay::coverage::{CoverageGap, ReadCounts, ReadCoverage};
-use crate::replay::end_offsets::EndOffsets;
-use crate::replay::fill_level::FillLevel;
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::settings::RunSettings;
 
 /// A read that ends at its limit counts the rest only if that takes no more offsets than this.
 const MAX_COUNTED_BEYOND_LIMIT: u64 = 100_000;

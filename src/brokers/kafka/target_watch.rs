@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use redrive_replay::exits::{ExitQuery, TargetExit, TargetUse};
+use redrive_replay::kafka::topic::{TopicLookup, find_retry_topics, list_topic_exits, originals_problem};
 
 use super::cluster_view::ClusterView;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::polled_target::{PolledWatch, TargetReader};
-use crate::replay::exits::{ExitQuery, TargetExit, TargetUse};
-use crate::replay::topic::{TopicLookup, find_retry_topics, list_topic_exits, originals_problem};
 
 pub(super) type TopicWatch = PolledWatch<KafkaTargetReader>;
 

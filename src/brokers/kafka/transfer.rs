@@ -4,6 +4,12 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::engine::{TargetObservation, TargetQueueState};
+use redrive_replay::exits::{ConsumerBacklog, RetentionPace, RunDepth};
+use redrive_replay::kafka::end_offsets::EndOffsets;
+use redrive_replay::kafka::record::record_size;
+use redrive_replay::message::Outgoing;
+use redrive_replay::plan::settings::RunSettings;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -17,12 +23,6 @@ use crate::brokers::interface::{
     BrokerError, CountedQueue, ExitWatch, SessionOutput, TargetCheck, TargetReport, Transfer, TransferFacts,
     TransferSession,
 };
-use crate::replay::end_offsets::EndOffsets;
-use crate::replay::engine::{TargetObservation, TargetQueueState};
-use crate::replay::exits::{ConsumerBacklog, RetentionPace, RunDepth};
-use crate::replay::message::Outgoing;
-use crate::replay::record::record_size;
-use crate::replay::settings::RunSettings;
 
 /// A run checks its target after each batch, but consumers commit their offsets much less often.
 const LAG_INTERVAL: Duration = Duration::from_millis(500);

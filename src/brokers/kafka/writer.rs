@@ -3,6 +3,10 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use redrive_replay::exits::ExitQuery;
+use redrive_replay::kafka::record::{NewRecord, RecordSource, RecordView};
+use redrive_replay::kafka::topic::{ReadingGroups, TopicFacts, TopicLookup, is_dead_letter_name};
+use redrive_replay::message::Message;
 
 use super::client::{Operation, PendingRecord, ProduceError, RecordProducer};
 use super::cluster_view::ClusterView;
@@ -12,10 +16,6 @@ use crate::brokers::interface::{
     AppendedMessage, BatchReceipt, BrokerError, QueueRoom, QueueWriteError, QueueWriter, WriteOutcome,
 };
 use crate::brokers::unneeded_lock::OpeningRoom;
-use crate::replay::exits::ExitQuery;
-use crate::replay::message::Message;
-use crate::replay::record::{NewRecord, RecordSource, RecordView};
-use crate::replay::topic::{ReadingGroups, TopicFacts, TopicLookup, is_dead_letter_name};
 
 pub(super) struct TopicWriter {
     producer: RecordProducer,

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::message::Message;
 
 use crate::brokers::interface::{BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ScanError};
-use crate::replay::message::Message;
 
 /// A claim that is not renewed for this long has expired.
 pub(crate) const CLAIM_LEASE: Duration = Duration::from_secs(12);

@@ -5,10 +5,12 @@ mod consumer;
 mod log;
 mod publisher;
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use redrive_replay::engine::Tag;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -22,9 +24,7 @@ use super::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ReadCommand, Requeue, ScanError,
     SessionEnded, SessionOutput, SessionSignal, TransferSession,
 };
-use super::mutex::lock;
 use super::session_tasks::SessionTasks;
-use crate::replay::engine::Tag;
 
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -62,7 +62,7 @@ impl<L: DeadLetterLog> LogSession<L> {
     }
 
     fn claim(&self) -> Option<Arc<L::Claim>> {
-        lock(&self.held).as_ref().map(|held| held.claim.clone())
+        self.held.lock().as_ref().map(|held| held.claim.clone())
     }
 
     fn start_consumer(&self, claim: Arc<L::Claim>) -> DropGuard {
@@ -104,14 +104,14 @@ impl<L: DeadLetterLog> TransferSession for LogSession<L> {
             let claim = Arc::new(self.log.take_claim(wait).await?);
             let renewal = self.tasks.closed.child_token();
             self.tasks.spawn(&renewal, Box::pin(Self::keep_renewing(claim.clone())));
-            *lock(&self.held) = Some(HeldClaim { claim, consumer: None, _renewal: renewal.drop_guard() });
+            *self.held.lock() = Some(HeldClaim { claim, consumer: None, _renewal: renewal.drop_guard() });
             Ok(())
         })
     }
 
     fn unlock(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let Some(claim) = lock(&self.held).take().map(|held| held.claim) else { return };
+            let Some(claim) = self.held.lock().take().map(|held| held.claim) else { return };
             if !matches!(timeout(RELEASE_TIMEOUT, L::release_claim(&claim)).await, Ok(Ok(()))) {
                 tracing::info!("the claim is not released: the next replay waits until it has expired");
             }
@@ -128,7 +128,7 @@ impl<L: DeadLetterLog> TransferSession for LogSession<L> {
     }
 
     fn read(&self, command: ReadCommand) -> Result<(), SessionEnded> {
-        let mut held = lock(&self.held);
+        let mut held = self.held.lock();
         let HeldClaim { claim, consumer, .. } = held.as_mut().ok_or(SessionEnded)?;
         match command {
             ReadCommand::Consume { pass, channel, prefetch } => {
@@ -148,13 +148,13 @@ impl<L: DeadLetterLog> TransferSession for LogSession<L> {
 
     fn acknowledge(&self, channel: u16, number: u64, multiple: bool) {
         self.channel.send_modify(|current| {
-            lock(&self.acknowledged).extend(current.acknowledge(channel, number, multiple));
+            self.acknowledged.lock().extend(current.acknowledge(channel, number, multiple));
         });
     }
 
     fn flush(&self, requeues: Vec<Requeue>) -> BoxFuture<'_, Result<(), BrokerError>> {
         Box::pin(async move {
-            let entries = std::mem::take(&mut *lock(&self.acknowledged));
+            let entries = std::mem::take(&mut *self.acknowledged.lock());
             if !entries.is_empty() {
                 self.settle(entries).await?;
             }

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use futures::future::ready;
+use redrive_replay::engine::Tag;
 use tokio::sync::mpsc;
 
 use super::log::{BATCH_MESSAGES, DeadLetterLog, LogAnswer, PendingAnswer};
 use crate::brokers::interface::{
     BrokerError, PendingPublish, Published, ScanError, SessionOutput, SessionSignal,
 };
-use crate::replay::engine::Tag;
 
 /// The engine's window limits how many of these wait.
 pub(super) type QueuedPublish = (Tag, Arc<PendingPublish>);

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use redrive_replay::message::death::deaths;
+use redrive_replay::message::{HeaderTable, HeaderValue, Message, Outgoing};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::MemoryBroker;
 use super::state::{BrokerState, Connection, HeldMessage, MemoryQueue};
 use crate::brokers::interface::BrokerError;
-use crate::replay::death::deaths;
-use crate::replay::message::{HeaderTable, HeaderValue, Message, Outgoing};
 use crate::replay_worker::clock;
 
 /// How long a consumer works on each message.

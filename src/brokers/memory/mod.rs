@@ -14,6 +14,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::results::progress::QueuePosition;
+use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 
 pub(crate) use self::application::ConsumerVerdict;
 use self::queue::OpenQueue;
@@ -26,9 +29,6 @@ use super::interface::{
     Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, OpenOptions,
     QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
 };
-use crate::replay::progress::QueuePosition;
-use crate::replay::settings::RunSettings;
-use crate::topology::routes::roles::{QueueRoutes, RouteRole};
 
 const USER: &str = "tester";
 

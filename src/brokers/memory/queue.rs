@@ -4,6 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::exits::OutgoingMessages;
+use redrive_replay::inspection::coverage::{OtherClients, ReadCounts, ReadCoverage};
+use redrive_replay::plan::counts::SelectionCounts;
+use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::ReplayTarget;
 use tokio_util::sync::CancellationToken;
 
 use super::state::{BrokerState, Connection};
@@ -11,13 +18,6 @@ use crate::brokers::interface::{
     BrokerError, DeadLetterQueue, PlanCheck, PlanFacts, PlanFindings, QueueState, QueueSurroundings,
     ReadResult, ScanError, ScanSink,
 };
-use crate::replay::coverage::{OtherClients, ReadCounts, ReadCoverage};
-use crate::replay::exits::OutgoingMessages;
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::plan::counts::SelectionCounts;
-use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
-use crate::replay::run::ReplayTarget;
-use crate::replay::settings::RunSettings;
 
 pub(super) const MAX_HEADER_SIZE: u32 = 128 << 10;
 

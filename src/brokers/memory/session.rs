@@ -1,11 +1,16 @@
 //! Transfers. A channel is the list of the deliveries that one consumer has got.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::engine::{Tag, TargetObservation};
+use redrive_replay::exits::{QueueDepth, RunDepth, TargetExits, TargetPermit, UnverifiedExits};
+use redrive_replay::message::Outgoing;
+use redrive_replay::plan::settings::RunSettings;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
@@ -18,10 +23,6 @@ use crate::brokers::interface::{
     ScanError, SessionEnded, SessionOutput, SessionSignal, TargetCheck, TargetReport, Transfer,
     TransferFacts, TransferSession,
 };
-use crate::replay::engine::{Tag, TargetObservation};
-use crate::replay::exits::{QueueDepth, RunDepth, TargetExits, TargetPermit, UnverifiedExits};
-use crate::replay::message::Outgoing;
-use crate::replay::settings::RunSettings;
 
 /// The time between a publish and its confirm, in which a session can end.
 const CONFIRM_DELAY: Duration = Duration::from_millis(1);
@@ -153,7 +154,7 @@ struct SessionState {
 
 impl SessionState {
     fn channels(&self) -> MutexGuard<'_, BTreeMap<u16, Channel>> {
-        self.channels.lock().expect("no test has panicked")
+        self.channels.lock()
     }
 
     async fn run(

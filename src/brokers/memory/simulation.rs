@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use redrive_replay::message::{Message, Outgoing};
+
 use super::MemoryBroker;
 use super::application::to_rejected;
 use super::state::{Connection, HeldMessage, MemoryQueue};
 use crate::brokers::interface::{BrokerError, ClientActivity};
-use crate::replay::message::{Message, Outgoing};
 
 impl MemoryBroker {
     pub(crate) fn publish(&self, queue: &str, message: Message) {

@@ -4,15 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::exits::TargetPermit;
+use redrive_replay::message::{Message, Outgoing};
+use redrive_replay::results::progress::{QueueOrder, QueuePosition};
+use redrive_replay::run::thresholds::STATISTICS_DELAY;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
 use super::USER;
 use crate::brokers::interface::{BrokerError, ClientActivity};
-use crate::replay::exits::TargetPermit;
-use crate::replay::message::{Message, Outgoing};
-use crate::replay::progress::{QueueOrder, QueuePosition};
-use crate::replay::thresholds::STATISTICS_DELAY;
 
 pub(super) type ConnectionId = u64;
 

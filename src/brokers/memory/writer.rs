@@ -1,6 +1,8 @@
 //! Appends messages to one queue.
 
 use futures::future::BoxFuture;
+use redrive_replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
+use redrive_replay::message::Outgoing;
 
 use super::USER;
 use super::state::Connection;
@@ -8,8 +10,6 @@ use crate::brokers::interface::{
     AppendedMessage, BatchReceipt, BrokerError, QueueLock, QueueRoom, QueueWriteError, QueueWriter,
     WriteOutcome,
 };
-use crate::replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
-use crate::replay::message::Outgoing;
 
 pub(super) struct MemoryWriter {
     pub(super) connection: Connection,

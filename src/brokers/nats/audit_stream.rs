@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, try_join_all};
+use redrive_replay::nats::format::{NatsHeaders, NewStreamMessage, StreamRetention};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::Mutex;
 
 use super::client::{NatsClient, NatsError, NatsErrorKind};
 use crate::brokers::interface::{RecordStream, RecordStreamError};
-use crate::replay::nats::{NatsHeaders, NewStreamMessage, StreamRetention};
 
 const MAX_UNCONFIRMED: usize = 256;
 
@@ -126,9 +126,11 @@ impl From<NatsError> for RecordStreamError {
 }
 
 #[cfg(test)]
+#[cfg(feature = "service-tests")]
 mod on_nats {
+    use redrive_testkit::nats::Nats;
+
     use super::*;
-    use crate::internal_tests::nats::Nats;
 
     #[tokio::test]
     async fn records_are_read_by_key_and_a_stream_that_would_drop_them_is_refused() {

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::results::progress::QueuePosition;
 
 use super::client::NatsClient;
 use super::collector::NatsCollector;
@@ -20,8 +22,6 @@ use crate::brokers::interface::{
     OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer, unless_missing,
 };
 use crate::brokers::unneeded_lock::without_lock;
-use crate::replay::progress::QueuePosition;
-use crate::replay::settings::RunSettings;
 
 pub(crate) struct Nats {
     client: NatsClient,

@@ -7,6 +7,7 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use redrive_replay::nats::format::{ConsumerInfo, NatsTime};
 use serde_json::{Value, json};
 use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep};
@@ -15,7 +16,6 @@ use super::client::{NatsError, NatsErrorKind};
 use super::dead_letters::DeadLetterStream;
 use crate::brokers::interface::{BrokerError, ScanError};
 use crate::brokers::log_session::{CLAIM_LEASE, POLL_INTERVAL};
-use crate::replay::nats::{ConsumerInfo, NatsTime};
 
 const CONSUMER: &str = "redrive-replay";
 const TOKEN_KEY: &str = "redrive.dev/claim";

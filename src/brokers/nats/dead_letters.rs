@@ -1,13 +1,14 @@
 //! The stream with the dead letters of one consumer.
 
+use redrive_replay::inspection::coverage::CoverageGap;
+use redrive_replay::inspection::fill_level::QueueUsage;
+use redrive_replay::nats::format::desired::OWNER_KEY;
+use redrive_replay::nats::format::{ConsumerName, StreamInfo};
+use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
+
 use super::client::NatsClient;
 use super::collector::NatsCollector;
 use crate::brokers::interface::{BrokerError, DeadLetterCollector, PipelineOwner, unless_missing};
-use crate::replay::coverage::CoverageGap;
-use crate::replay::fill_level::QueueUsage;
-use crate::replay::nats::desired::OWNER_KEY;
-use crate::replay::nats::{ConsumerName, StreamInfo};
-use crate::topology::routes::roles::{QueueRoutes, RouteRole};
 
 #[derive(Clone)]
 pub(super) struct DeadLetterStream {

@@ -1,13 +1,13 @@
 //! Lists the dead-letter queues, and the application's durable consumers.
 
 use futures::{StreamExt, TryStreamExt, stream};
+use redrive_replay::nats::format::desired::{OWNER_KEY, QUEUE_KEY};
+use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StreamInfo};
 
 use super::client::{NatsClient, NatsErrorKind};
 use super::collector::NatsCollector;
 use super::dead_letters::DeadLetterStream;
 use crate::brokers::interface::{BrokerError, ClientActivity, DiscoveredQueue, unless_missing};
-use crate::replay::nats::desired::{OWNER_KEY, QUEUE_KEY};
-use crate::replay::nats::{ConsumerInfo, ConsumerName, StreamInfo};
 
 /// The lookup of a dead-letter queue collects its failures, which holds a batch of messages.
 const PARALLEL_LOOKUPS: usize = 4;

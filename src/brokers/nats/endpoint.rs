@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use redrive_replay::nats::format::is_literal_subject;
 use sha2::{Digest as _, Sha256};
 
 use super::credentials::{NatsCredentials, NatsSecretKeys};
@@ -11,7 +12,6 @@ use crate::brokers::rabbitmq::EndpointError;
 use crate::brokers::rabbitmq::connection::{
     BrokerAddress, ClientCertificate, hash_fields, parse_ca, parse_identity,
 };
-use crate::replay::nats::is_literal_subject;
 
 const KEYS: [&str; 11] = [
     "url",

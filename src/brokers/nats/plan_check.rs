@@ -1,15 +1,16 @@
 //! Checks the consumer and the stream that a run touches, for its plan and again before its start.
 
+use redrive_replay::nats::format::ConsumerName;
+use redrive_replay::nats::target::ConsumerRequest;
+use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::ReplayTarget;
+use redrive_replay::run::setting_names::NamedSetting;
+
 use super::client::NatsClient;
 use super::target_watch::NatsTargetReader;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::polled_target::{PolledCheck, PolledWatch};
-use crate::replay::nats::ConsumerName;
-use crate::replay::nats_target::ConsumerRequest;
-use crate::replay::plan::preflight::PreflightFinding;
-use crate::replay::run::ReplayTarget;
-use crate::replay::setting_names::NamedSetting;
-use crate::replay::settings::RunSettings;
 
 pub(super) type NatsPlanCheck = PolledCheck<NatsTargetReader>;
 

@@ -3,6 +3,10 @@
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
+use redrive_replay::inspection::coverage::ReadCounts;
+use redrive_replay::plan::settings::RunSettings;
 use tokio_util::sync::CancellationToken;
 
 use super::dead_letters::{CollectedStream, DeadLetterStream};
@@ -12,10 +16,6 @@ use crate::brokers::interface::{
     BrokerError, DeadLetterQueue, PlanCheck, QueueState, QueueSurroundings, ReadResult, ScanError, ScanSink,
     unless_missing,
 };
-use crate::replay::coverage::ReadCounts;
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::settings::RunSettings;
-use crate::replay::vhost_routes::VhostRoutes;
 
 const NANOS_PER_MILLISECOND: i64 = 1_000_000;
 

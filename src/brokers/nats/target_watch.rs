@@ -1,22 +1,23 @@
 //! Reads the consumer to which a run replays, with its stream and the other receivers of its subjects.
 
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use futures::future::BoxFuture;
+use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::exits::{ExitBuilder, ExitQuery, OutgoingSubjects, TargetExit, subject_and_size};
+use redrive_replay::message::Outgoing;
+use redrive_replay::nats::format::desired::{REPLAY_SUBJECT_KEY, captures_republished};
+use redrive_replay::nats::format::{ConsumerName, StreamInfo};
+use redrive_replay::nats::target::{
+    ConsumerTarget, OtherReceiver, StreamContext, StreamContextError, collection_problem,
+    list_other_receivers,
+};
 use tokio::time::Instant;
 
 use super::client::NatsClient;
 use super::collector::NatsCollector;
 use crate::brokers::interface::{BrokerError, DeadLetterCollector};
 use crate::brokers::polled_target::{REFRESH_INTERVAL, TargetReader};
-use crate::replay::exits::{ExitBuilder, ExitQuery, OutgoingSubjects, TargetExit, subject_and_size};
-use crate::replay::message::Outgoing;
-use crate::replay::nats::desired::{REPLAY_SUBJECT_KEY, captures_republished};
-use crate::replay::nats::{ConsumerName, StreamInfo};
-use crate::replay::nats_target::{
-    ConsumerTarget, OtherReceiver, StreamContext, StreamContextError, collection_problem,
-    list_other_receivers,
-};
 
 #[derive(Clone)]
 pub(super) enum ConsumerLookup {
@@ -71,7 +72,7 @@ impl NatsTargetReader {
 
     /// Of the messages that the run has selected so far.
     pub(super) fn subjects(&self) -> MutexGuard<'_, OutgoingSubjects> {
-        self.subjects.lock().unwrap_or_else(PoisonError::into_inner)
+        self.subjects.lock()
     }
 
     /// The subject and size of a message, if the consumer would get it.

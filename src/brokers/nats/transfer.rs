@@ -1,9 +1,15 @@
 //! The checks right before and during a run, and its sessions.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use redrive_replay::engine::{TargetObservation, TargetQueueState};
+use redrive_replay::exits::{ConsumerBacklog, RetentionPace, RunDepth, TargetPermit};
+use redrive_replay::message::Outgoing;
+use redrive_replay::nats::target::ConsumerTarget;
+use redrive_replay::plan::settings::RunSettings;
 use tokio::time::Instant;
 
 use super::client::NatsClient;
@@ -15,11 +21,6 @@ use crate::brokers::interface::{
     TransferSession,
 };
 use crate::brokers::polled_target::{PolledWatch, REFRESH_INTERVAL};
-use crate::replay::engine::{TargetObservation, TargetQueueState};
-use crate::replay::exits::{ConsumerBacklog, RetentionPace, RunDepth, TargetPermit};
-use crate::replay::message::Outgoing;
-use crate::replay::nats_target::ConsumerTarget;
-use crate::replay::settings::RunSettings;
 
 pub(super) struct NatsTransfer {
     setup: NatsSessionSetup,
@@ -51,7 +52,7 @@ impl NatsTransfer {
     }
 
     fn to_target_state(&self, target: &ConsumerTarget, earlier: Option<&ConsumerTarget>) -> TargetQueueState {
-        let mut seen_at = self.client_seen_at.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen_at = self.client_seen_at.lock();
         if target.has_client(earlier.unwrap_or(target)) {
             *seen_at = Some(Instant::now());
         }
@@ -96,7 +97,7 @@ impl TargetCheck for NatsTransfer {
             let state = self.to_target_state(&target, earlier.as_deref());
             let unfinished = state.ready + target.consumer.num_ack_pending;
             let backlog = Some(ConsumerBacklog { unfinished, consumers: state.consumers });
-            let mut retention = self.retention.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut retention = self.retention.lock();
             let pace = retention.permit(&watch.current(), backlog, run.moved, self.began.elapsed());
             let mut observation = observe_consumer(watch, &target);
             observation.permit = observation.permit.and(pace);

@@ -1,14 +1,14 @@
 //! Appends the messages of a restore to a dead-letter queue.
 
 use futures::future::{BoxFuture, join_all};
+use redrive_replay::message::Message;
+use redrive_replay::nats::format::{NatsView, NewStreamMessage, StreamState};
 
 use super::client::{NatsError, NatsErrorKind, PendingAck};
 use super::dead_letters::DeadLetterStream;
 use crate::brokers::interface::{
     AppendedMessage, BatchReceipt, BrokerError, ContentRefusal, QueueWriteError, QueueWriter, WriteOutcome,
 };
-use crate::replay::message::Message;
-use crate::replay::nats::{NatsView, NewStreamMessage, StreamState};
 
 type FailedWrite = (WriteOutcome, QueueWriteError);
 

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use futures::future::{BoxFuture, ready};
+use redrive_replay::exits::OutgoingMessages;
+use redrive_replay::plan::counts::SelectionCounts;
+use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity, TARGET_SUBJECT_CHECK};
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::ReplayTarget;
+use redrive_replay::run::setting_names::NamedSetting;
 
 use super::watch::{PolledWatch, TargetReader};
 use crate::brokers::interface::{BrokerError, PlanCheck, PlanFacts, PlanFindings, TransferFacts};
-use crate::replay::exits::OutgoingMessages;
-use crate::replay::plan::counts::SelectionCounts;
-use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity, TARGET_SUBJECT_CHECK};
-use crate::replay::run::ReplayTarget;
-use crate::replay::setting_names::NamedSetting;
-use crate::replay::settings::RunSettings;
 
 type OutgoingCheck = Box<dyn Fn(&OutgoingMessages) -> Vec<PreflightFinding> + Send + Sync>;
 

@@ -1,21 +1,21 @@
 //! Keeps the exits of the objects to which a run writes current.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use tokio::time::Instant;
-
-use crate::brokers::interface::{BrokerError, ExitWatch, QueueRoom};
-use crate::replay::exits::planned::ROUTE_CHANGED_CHECK;
-use crate::replay::exits::{
+use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::exits::planned::ROUTE_CHANGED_CHECK;
+use redrive_replay::exits::{
     ExitEffect, ExitQuery, OutgoingMessages, PaceRule, RunDepth, TargetExit, TargetExits, TargetPermit,
     UnverifiedExits,
 };
-use crate::replay::message::Outgoing;
-use crate::replay::plan::exit_findings::exit_findings;
-use crate::replay::plan::preflight::{FANOUT_CHECK, PreflightFinding};
+use redrive_replay::message::Outgoing;
+use redrive_replay::plan::exit_findings::exit_findings;
+use redrive_replay::plan::preflight::{FANOUT_CHECK, PreflightFinding};
+use tokio::time::Instant;
+
+use crate::brokers::interface::{BrokerError, ExitWatch, QueueRoom};
 
 /// How long a read of the settings permits messages to move.
 pub(in crate::brokers) const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
@@ -78,7 +78,7 @@ impl<R: TargetReader> PolledWatch<R> {
     }
 
     fn state(&self) -> MutexGuard<'_, PolledObjects<R::Lookup>> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     pub(in crate::brokers) fn add_delay_queue(&self, name: String, delay: Duration) {

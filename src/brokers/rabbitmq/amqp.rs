@@ -9,6 +9,7 @@ use lapin::tcp::{AsyncTcpStream, RustlsConnector, RustlsConnectorConfig};
 use lapin::types::{FieldTable, ShortString};
 use lapin::uri::{AMQPAuthority, AMQPQueryString, AMQPScheme, AMQPUri, AMQPUserInfo};
 use lapin::{Channel, Connection, ConnectionProperties, ErrorKind};
+use redrive_topology::names::MAX_NAME_BYTES;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio::time::timeout;
@@ -21,7 +22,6 @@ use super::refusal::{self, bounded};
 use super::tls;
 use crate::brokers::address_guard::{AddressGuard, AddressRefused};
 use crate::brokers::interface::BrokerError;
-use crate::topology::names::MAX_NAME_BYTES;
 
 /// How long a broker waits for the leader of a quorum queue before it answers a passive declaration
 /// with 0 messages and 0 consumers (`rabbit_quorum_queue:stat/1`, 4.0 to 4.3).

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::BoxFuture;
-use futures::future::try_join_all;
+use futures::future::{BoxFuture, try_join_all};
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions, QueueDeclareOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation, Connection};
+use redrive_replay::message::Message;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -15,7 +15,6 @@ use tokio_util::sync::CancellationToken;
 use super::{Endpoint, ReadingConnection, amqp, stream};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::{RecordStream, RecordStreamError};
-use crate::replay::message::Message;
 
 const STREAM: &str = "redrive.audit";
 

@@ -7,7 +7,7 @@ use std::io::{self, IoSlice, Read, Write};
 use std::net::SocketAddr;
 use std::os::fd::{AsFd, AsRawFd};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 use std::time::{Duration, Instant};
 
@@ -15,6 +15,7 @@ use async_rs::traits::{Reactor, RuntimeKit};
 use async_rs::util::RuntimeParts;
 use async_rs::{Runtime, Tokio};
 use futures::{AsyncRead, AsyncWrite, Stream};
+use parking_lot::{Mutex, MutexGuard};
 
 /// Bytes that are read after the consumer has last found no message.
 const READ_AHEAD: usize = 4 << 20;
@@ -75,7 +76,7 @@ impl Backpressure {
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<ReadAllowance>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

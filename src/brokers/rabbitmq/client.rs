@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use futures::future::BoxFuture;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::results::progress::QueuePosition;
+use redrive_topology::names::is_replay_lock;
 
 use super::queue_writer::ConfirmedWriter;
 use super::replay::scanner::Scanner;
@@ -14,9 +17,6 @@ use crate::brokers::interface::{
     Broker, BrokerError, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth, ListedQueue,
     OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
 };
-use crate::replay::progress::QueuePosition;
-use crate::replay::settings::RunSettings;
-use crate::topology::names::is_replay_lock;
 
 pub(crate) struct RabbitMq {
     endpoint: Arc<Endpoint>,

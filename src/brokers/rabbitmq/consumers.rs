@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use redrive_topology::consumers::{Consumer, QueueCounts};
+use redrive_topology::model::{Arg, Args};
 use serde::de::MapAccess;
 use serde_json::Value;
 
@@ -11,8 +13,6 @@ use super::lenient::{Row, Scalar, take, take_table};
 use super::management::Management;
 use super::path;
 use crate::brokers::interface::{BrokerError, ClientActivity};
-use crate::topology::consumers::{Consumer, QueueCounts};
-use crate::topology::model::{Arg, Args};
 
 const COUNTS: &str = "?columns=name,messages,messages_unacknowledged,messages_delayed,messages_ready_returned,message_stats.deliver,message_stats.redeliver,message_stats.ack,message_stats.deliver_no_ack";
 const TRAFFIC: &str = "?columns=name,messages,messages_unacknowledged,message_stats.deliver,message_stats.get,message_stats.ack,message_stats.publish_details";

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use redrive_topology::model::{Args, Policy};
+use redrive_topology::observed::{Observed, ObservedExchange};
+use redrive_topology::versions::VersionNumbers;
 use serde::Deserialize;
 use serde::de::MapAccess;
 use serde_json::{Map, Value};
@@ -9,9 +12,6 @@ use serde_json::{Map, Value};
 use super::lenient::{Lenient, Row, Scalar, take};
 use super::management::parse_version;
 use super::wire::{BindingArguments, BindingRow, ExchangeRow, PolicyRow, QueueRow};
-use crate::topology::model::{Args, Policy};
-use crate::topology::observed::{Observed, ObservedExchange};
-use crate::topology::versions::VersionNumbers;
 
 /// Every vhost has these exchanges, and exports omit them.
 const BUILT_IN_EXCHANGES: [(&str, &str); 5] = [

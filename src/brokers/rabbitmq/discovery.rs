@@ -3,20 +3,20 @@
 use std::collections::BTreeMap;
 
 use futures::{StreamExt, stream};
+use redrive_replay::inspection::fill_level::QueueUsage;
+use redrive_topology::effective::PolicyIndex;
+use redrive_topology::names::is_replay_lock;
+use redrive_topology::observed::Observed;
+use redrive_topology::queue_settings::QueueSettings;
+use redrive_topology::routes::QueueClients;
+use redrive_topology::routes::dropping::DroppingRoutes;
+use redrive_topology::routes::roles::{RouteRole, VhostRoles};
 
 use super::Management;
 use super::management::IN_FLIGHT;
 use super::reading::CONSUMER_TAG_PREFIX;
 use super::replay::has_pipeline;
 use crate::brokers::interface::{BrokerError, DiscoveredQueue};
-use crate::replay::fill_level::QueueUsage;
-use crate::topology::effective::PolicyIndex;
-use crate::topology::names::is_replay_lock;
-use crate::topology::observed::Observed;
-use crate::topology::queue_settings::QueueSettings;
-use crate::topology::routes::QueueClients;
-use crate::topology::routes::dropping::DroppingRoutes;
-use crate::topology::routes::roles::{RouteRole, VhostRoles};
 
 impl Management {
     pub(super) async fn discover(&self, vhost: &str) -> Result<Vec<DiscoveredQueue>, BrokerError> {

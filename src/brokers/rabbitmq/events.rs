@@ -16,6 +16,8 @@ use lapin::options::{
 };
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::{Channel, Connection, Consumer};
+use redrive_topology::changes::{BrokerChange, BrokerEvent};
+use redrive_topology::model::{Args, Binding, Destination};
 use tokio::time::timeout;
 
 use super::amqp::{self, classify_error, code, late, reply};
@@ -23,8 +25,6 @@ use super::connection::Endpoint;
 use super::http::REQUEST_TIMEOUT;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
-use crate::topology::changes::{BrokerChange, BrokerEvent};
-use crate::topology::model::{Args, Binding, Destination};
 
 /// The exchange of the plugin.
 pub const EXCHANGE: &str = "amq.rabbitmq.event";

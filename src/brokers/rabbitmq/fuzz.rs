@@ -4,6 +4,16 @@ use lapin::BasicProperties;
 use lapin::protocol::basic::{gen_properties, parse_properties};
 use lapin::types::FieldTable;
 use lapin::types::parsing::parse_field_table;
+use redrive_replay::dead_letter::relocate::relocate;
+use redrive_replay::dead_letter::rewrite::Wire;
+use redrive_replay::framework::php;
+use redrive_replay::message::size::header_frame;
+use redrive_replay::message::{Message, Properties};
+use redrive_replay::plan::counts::SelectionCounter;
+use redrive_replay::run::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
+use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
+use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_topology::observed::Observed;
 use serde_json::{Map, Value};
 
 use super::events;
@@ -11,16 +21,6 @@ use super::lenient::{Lenient, Row};
 use super::rows::RowSplitter;
 use super::wire::{BindingRow, ExchangeRow, PolicyRow, QueueRow};
 use crate::brokers::rabbitmq::convert;
-use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
-use crate::replay::framework::php;
-use crate::replay::message::{Message, Properties};
-use crate::replay::plan::counts::SelectionCounter;
-use crate::replay::relocate::relocate;
-use crate::replay::rewrite::Wire;
-use crate::replay::run::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
-use crate::replay::selection::{CompiledSelection, Criteria};
-use crate::replay::size::header_frame;
-use crate::topology::observed::Observed;
 
 const FENCE: RunFence = RunFence { count: 1, time: 1_800_000_000_000 };
 const WIRE: Wire = Wire { frame_max: 1_024, max_body: None };
@@ -97,7 +97,7 @@ pub(crate) fn headers(input: &[u8]) {
 
 /// Any body can be counted in the format of each framework. An edit keeps JSON valid, and keeps Symfony's other stamps.
 pub(crate) fn bodies(input: &[u8]) {
-    crate::replay::fuzz::encoded_body(input);
+    redrive_replay::fuzz::encoded_body(input);
     let errors = |body: &[u8]| php::stamp_values(body, "ErrorDetailsStamp", "exceptionMessage");
     if let Some(edited) = php::without_stamps(input, "RedeliveryStamp") {
         assert!(errors(&edited).is_some() && errors(&edited) == errors(input) && edited.len() <= input.len());

@@ -7,11 +7,10 @@
 use std::borrow::Cow;
 use std::fmt;
 
+use redrive_topology::model::{Arg, Args};
 use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
-
-use crate::topology::model::{Arg, Args};
 
 /// A JSON object that decodes only the fields it needs.
 pub(crate) trait Row: Default {
@@ -225,7 +224,7 @@ mod tests {
     use super::*;
     use crate::brokers::rabbitmq::wire::QueueRow;
 
-    fn queue(text: &str) -> crate::topology::observed::ObservedQueue {
+    fn queue(text: &str) -> redrive_topology::observed::ObservedQueue {
         let Lenient(row) = serde_json::from_str::<Lenient<QueueRow>>(text).unwrap();
         row.into_queue().unwrap().1
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use redrive_topology::names::is_replay_lock;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -10,7 +11,6 @@ use super::management::Management;
 use super::path;
 use super::wire::QueueRow;
 use crate::brokers::interface::{BrokerError, ListedQueue};
-use crate::topology::names::is_replay_lock;
 
 const COLUMNS: &str = "?disable_stats=true&enable_queue_totals=true&columns=vhost,name,state,messages";
 

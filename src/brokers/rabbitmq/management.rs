@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_topology::observed::{BrokerFacts, Totals};
+use redrive_topology::versions::NOT_RABBITMQ;
 use reqwest::StatusCode;
 use serde_json::Value;
 use tokio::sync::OwnedSemaphorePermit;
@@ -19,8 +21,6 @@ use super::path;
 use super::wire::QueueRow;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
-use crate::topology::observed::{BrokerFacts, Totals};
-use crate::topology::versions::NOT_RABBITMQ;
 
 /// The maximum number of concurrent calls to one broker.
 pub const IN_FLIGHT: usize = 16;

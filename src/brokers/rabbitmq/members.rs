@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt, TryStreamExt, stream};
+use redrive_topology::observed::Leaderless;
+use redrive_topology::versions::reports_raft_states;
 use serde_json::Value;
 
 use super::http::{CallDescription, ManagementCall};
 use super::management::{IN_FLIGHT, Management};
 use super::path;
 use crate::brokers::interface::BrokerError;
-use crate::topology::observed::Leaderless;
-use crate::topology::versions::reports_raft_states;
 
 impl Management {
     /// The nodes with a member of this queue that are currently down. Empty for a classic queue.

@@ -14,6 +14,9 @@ use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicPublishOptions, BasicQosOptions, ConfirmSelectOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::{Channel, Confirmation, Connection};
+use redrive_replay::dead_letter::relocate::relocate;
+use redrive_replay::message::size;
+use redrive_topology::plan::Move;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -24,9 +27,6 @@ use super::reading::{Deliveries, ReadingConnection, skipping};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::convert;
-use crate::replay::relocate::relocate;
-use crate::replay::size;
-use crate::topology::plan::Move;
 
 /// The maximum number of messages in flight.
 pub const WINDOW: u16 = 100;

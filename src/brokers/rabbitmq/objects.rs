@@ -3,6 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt, TryStreamExt, stream};
+use redrive_topology::model::Binding;
+use redrive_topology::names::OWNER_EXCHANGE;
+use redrive_topology::observed::Observed;
 
 use super::http::{CallDescription, ManagementCall};
 use super::lenient::{Lenient, Row};
@@ -11,9 +14,6 @@ use super::path;
 use super::snapshot::{EXCHANGES, QUEUES};
 use super::wire::{BindingRow, ExchangeRow, QueueRow};
 use crate::brokers::interface::BrokerError;
-use crate::topology::model::Binding;
-use crate::topology::names::OWNER_EXCHANGE;
-use crate::topology::observed::Observed;
 
 /// The objects to read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

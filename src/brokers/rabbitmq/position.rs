@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use redrive_replay::results::progress::{QueueOrder, QueuePosition};
+use redrive_replay::run::thresholds::STATISTICS_DELAY;
+
 use super::management::Management;
 use crate::brokers::interface::BrokerError;
-use crate::replay::progress::{QueueOrder, QueuePosition};
-use crate::replay::thresholds::STATISTICS_DELAY;
 
 const COUNTERS: &str = "?columns=name,message_stats.deliver_get,message_stats.redeliver";
 

@@ -4,6 +4,7 @@ use futures::future::BoxFuture;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::ShortString;
 use lapin::{Channel, Confirmation, Connection};
+use redrive_replay::message::{Properties, size};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::moving::PATIENCE;
@@ -13,8 +14,6 @@ use crate::brokers::interface::{
     AppendedMessage, BatchReceipt, BrokerError, QueueWriteError, QueueWriter, UnpublishableMessage,
     WriteOutcome,
 };
-use crate::replay::message::Properties;
-use crate::replay::size;
 
 pub(super) struct ConfirmedWriter {
     target: ReplayedQueue,

@@ -12,13 +12,13 @@ use lapin::options::BasicConsumeOptions;
 use lapin::types::{FieldTable, ShortString};
 use lapin::uri::AMQPQueryString;
 use lapin::{Channel, Connection, Consumer};
+use redrive_replay::message::Message;
 
 use super::backpressure::Backpressure;
 use super::frame_margin::BrokerFrameMax;
 use super::{Endpoint, amqp};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
-use crate::replay::message::Message;
 
 /// Distinguishes Redrive's consumers from those of applications.
 pub(super) const CONSUMER_TAG_PREFIX: &str = "redrive.";

@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use redrive_topology::model::Policy;
+use redrive_topology::observed::Observed;
+
 use super::http::{CallDescription, ManagementCall};
 use super::lenient::Row;
 use super::management::Management;
 use super::path;
 use super::wire::{BindingArguments, BindingRow, ExchangeRow, PolicyRow, QueueRow};
 use crate::brokers::interface::BrokerError;
-use crate::topology::model::Policy;
-use crate::topology::observed::Observed;
 
 /// Configuration without statistics is fresh (API-01: 0.01 s instead of up to
 /// 8.7 s after a change). The totals are current for classic queues and up to

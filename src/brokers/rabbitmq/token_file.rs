@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use super::connection::{Credentials, parse_token};
 
@@ -14,17 +15,14 @@ impl Credentials {
     /// Makes each request and connection with this token read `file` again, unless it is a pipe.
     pub(crate) fn renew_from(&self, file: &Path) {
         if let Some(token) = self.token().filter(|_| file.is_file()) {
-            TOKEN_FILES
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .insert(token.to_owned(), file.to_owned());
+            TOKEN_FILES.lock().insert(token.to_owned(), file.to_owned());
         }
     }
 
     /// The credentials to send now. While the file has no token, these are the original credentials.
     pub(super) fn current(&self) -> Self {
         let renewed = self.token().and_then(|token| {
-            let file = TOKEN_FILES.lock().unwrap_or_else(PoisonError::into_inner).get(token)?.clone();
+            let file = TOKEN_FILES.lock().get(token)?.clone();
             parse_token(&fs::read_to_string(file).ok()?).ok()
         });
         renewed.unwrap_or_else(|| self.clone())

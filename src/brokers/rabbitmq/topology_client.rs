@@ -1,13 +1,13 @@
 //! Topology writes over AMQP. If the client dies, the management API leaves a write half done, but a channel finishes
 //! it.
 
-use std::sync::{Mutex, PoisonError};
-
 use lapin::options::{
     ExchangeBindOptions, ExchangeDeleteOptions, ExchangeUnbindOptions, QueueBindOptions, QueueDeleteOptions,
 };
 use lapin::types::FieldTable;
 use lapin::{Channel, Connection};
+use parking_lot::Mutex;
+use redrive_topology::model::{Binding, Destination};
 use tokio::time::timeout;
 
 use super::amqp;
@@ -16,7 +16,6 @@ use super::http::REQUEST_TIMEOUT;
 use super::management::Management;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
-use crate::topology::model::{Binding, Destination};
 
 /// An AMQP connection for deletions and bindings.
 pub struct TopologyClient {
@@ -119,7 +118,7 @@ impl TopologyClient {
         amqp::close(&self.connection).await;
     }
 
-    fn idle(&self) -> std::sync::MutexGuard<'_, Vec<Channel>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    fn idle(&self) -> parking_lot::MutexGuard<'_, Vec<Channel>> {
+        self.idle.lock()
     }
 }

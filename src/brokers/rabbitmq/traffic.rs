@@ -5,13 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_topology::import::QueueTraffic;
+use redrive_topology::model::{Arg, Args};
 use serde::de::MapAccess;
 
 use super::lenient::{Row, Scalar, take, take_table};
 use super::management::Management;
 use crate::brokers::interface::BrokerError;
-use crate::topology::import::QueueTraffic;
-use crate::topology::model::{Arg, Args};
 
 const COLUMNS: &str = "?columns=name,message_stats.publish,message_stats.ack,message_stats.deliver_no_ack,message_stats.get_no_ack";
 

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_topology::model::{Arg, Args};
 use serde::de::MapAccess;
 
 use super::lenient::{Row, Scalar, take, take_table};
 use super::management::Management;
 use super::wire::QueueRow;
 use crate::brokers::interface::BrokerError;
-use crate::topology::model::{Arg, Args};
 
 /// Consumers come with the statistics, up to 5 s late.
 const CONSUMERS: &str = "?columns=queue.name,channel_details.user";

@@ -1,5 +1,6 @@
 //! The vhosts of a broker.
 
+use redrive_topology::model::QueueType;
 use serde::de::MapAccess;
 
 use super::http::{CallDescription, ManagementAnswer, ManagementCall};
@@ -8,7 +9,6 @@ use super::management::Management;
 use super::path;
 use super::wire::queue_type;
 use crate::brokers::interface::BrokerError;
-use crate::topology::model::QueueType;
 
 const DEFAULT_TYPES: &str = "?disable_stats=true&columns=name,default_queue_type";
 

@@ -2,12 +2,12 @@
 
 use std::collections::HashMap;
 
+use redrive_topology::model::{ApplyTo, Arg, Args, Binding, Destination, Policy, QueueType};
+use redrive_topology::observed::{Observed, ObservedExchange, ObservedQueue, Totals};
 use serde::de::MapAccess;
 use serde_json::value::RawValue;
 
 use super::lenient::{self, Row, Scalar, take, take_table};
-use crate::topology::model::{ApplyTo, Arg, Args, Binding, Destination, Policy, QueueType};
-use crate::topology::observed::{Observed, ObservedExchange, ObservedQueue, Totals};
 
 /// A queue of `/api/queues`.
 #[derive(Default)]

@@ -5,6 +5,7 @@
 
 use std::time::SystemTime;
 
+use redrive_topology::model::{ApplyTo, Args, Binding, Destination, Exchange, Policy, Queue};
 use reqwest::{Method, StatusCode};
 use serde_json::{Map, Value, json};
 
@@ -13,7 +14,6 @@ use super::management::Management;
 use super::path;
 use super::wire::BindingRow;
 use crate::brokers::interface::BrokerError;
-use crate::topology::model::{ApplyTo, Args, Binding, Destination, Exchange, Policy, Queue};
 
 /// The result of a declaration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

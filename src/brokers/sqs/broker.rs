@@ -5,6 +5,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::results::progress::{LEASED_COUNT_DELAY, QueueOrder, QueuePosition};
+use redrive_replay::sqs::format::function_name;
+use redrive_replay::sqs::format::queue_settings::{QueueCounts, QueueSettings};
 
 use super::client::SqsClient;
 use super::discovery::{check_queues, count_queues, discover_queue, discover_queues};
@@ -18,11 +23,6 @@ use crate::brokers::interface::{
     OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer, unless_missing,
 };
 use crate::brokers::unneeded_lock::without_lock;
-use crate::replay::plan::preflight::PreflightFinding;
-use crate::replay::progress::{LEASED_COUNT_DELAY, QueueOrder, QueuePosition};
-use crate::replay::settings::RunSettings;
-use crate::replay::sqs::function_name;
-use crate::replay::sqs::queue_settings::{QueueCounts, QueueSettings};
 
 pub(crate) struct Sqs {
     client: SqsClient,

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt, TryStreamExt, stream};
+use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_replay::sqs::checks::{self as sqs_checks, QueueLookup, unchecked_finding};
+use redrive_replay::sqs::routes::{DeadLetterSources, queue_routes};
+use redrive_topology::routes::roles::RouteRole;
 
 use super::client::SqsClient;
 use crate::brokers::interface::{BrokerError, DiscoveredQueue};
-use crate::replay::plan::preflight::PreflightFinding;
-use crate::replay::sqs_checks::{self, QueueLookup, unchecked_finding};
-use crate::replay::sqs_routes::{DeadLetterSources, queue_routes};
-use crate::topology::routes::roles::RouteRole;
 
 const PARALLEL_LOOKUPS: usize = 16;
 

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use redrive_replay::sqs::format::address::SqsAddress;
 use sha2::{Digest, Sha256};
 
 use super::credentials::{AccessKeys, CredentialSource, CredentialSourceError, PipelineRole};
-use crate::replay::sqs::address::SqsAddress;
 
 #[derive(Clone, Debug)]
 pub(crate) struct SqsEndpoint {

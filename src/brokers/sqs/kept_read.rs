@@ -1,12 +1,13 @@
 //! Passes the leases of a plan's read on to the first pass of its run, which saves two of five requests.
 
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
+use redrive_replay::run::RunPace;
 use tokio_util::sync::DropGuard;
 
-use super::leases::{LEASE, Leases, MessageSpool, MovedIds, lock};
-use crate::replay::run::RunPace;
+use super::leases::{LEASE, Leases, MessageSpool, MovedIds};
 
 /// Clones share their state.
 #[derive(Clone, Default)]
@@ -21,24 +22,24 @@ struct KeptReadState {
 
 impl KeptRead {
     pub(super) fn request(&self, directory: &Path) {
-        lock(&self.0).spool = MessageSpool::create(directory);
+        self.0.lock().spool = MessageSpool::create(directory);
     }
 
     pub(super) fn take_spool(&self) -> MessageSpool {
-        std::mem::take(&mut lock(&self.0).spool)
+        std::mem::take(&mut self.0.lock().spool)
     }
 
     pub(super) fn keep(&self, leases: Arc<Leases>, release_on_drop: DropGuard) {
-        lock(&self.0).leases = Some((leases, release_on_drop));
+        self.0.lock().leases = Some((leases, release_on_drop));
     }
 
     pub(super) fn take(&self) -> Option<(Arc<Leases>, DropGuard)> {
-        lock(&self.0).leases.take()
+        self.0.lock().leases.take()
     }
 
     /// Releases the messages unless the run is quick. Returns the set that all passes of the run must share.
     pub(super) async fn prepare_run(&self, pace: &RunPace) -> MovedIds {
-        let leases = lock(&self.0).leases.as_ref().map(|(leases, _)| leases.clone());
+        let leases = self.0.lock().leases.as_ref().map(|(leases, _)| leases.clone());
         if let Some(leases) = leases.filter(|leases| ends_before_renewal(leases.count(), pace)) {
             return leases.moved.clone();
         }

@@ -1,19 +1,20 @@
 //! Checks the queues or the function that a run touches, for its plan and again before its start.
 
+use redrive_replay::exits::{MIN_RETENTION, TargetExits, describe_time};
+use redrive_replay::plan::exit_findings::exit_findings;
+use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::ReplayTarget;
+use redrive_replay::run::setting_names::NamedSetting;
+use redrive_replay::sqs::format::is_fifo;
+use redrive_replay::sqs::format::queue_settings::QueueSettings;
+
 use super::client::SqsClient;
 use super::reader::read_refusal;
 use super::target_exits::{TargetLookup, list_target_exits};
 use super::target_watch::{SqsTargetReader, TargetWatch};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::polled_target::{PolledCheck, check_target_name};
-use crate::replay::exits::{MIN_RETENTION, TargetExits, describe_time};
-use crate::replay::plan::exit_findings::exit_findings;
-use crate::replay::plan::preflight::PreflightFinding;
-use crate::replay::run::ReplayTarget;
-use crate::replay::setting_names::NamedSetting;
-use crate::replay::settings::RunSettings;
-use crate::replay::sqs::is_fifo;
-use crate::replay::sqs::queue_settings::QueueSettings;
 
 pub(super) type SqsPlanCheck = PolledCheck<SqsTargetReader>;
 

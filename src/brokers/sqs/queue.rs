@@ -1,26 +1,27 @@
 //! A dead-letter queue that is open for reading. SQS has no lock: each read hides its messages, and releases them.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
+use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCounts, ReadCoverage};
+use redrive_replay::inspection::fill_level::FillLevel;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::sqs::format::queue_settings::{QueueCounts, QueueSettings};
+use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 use tokio_util::sync::CancellationToken;
 
 use super::client::SqsClient;
 use super::kept_read::KeptRead;
-use super::leases::{LEASE, Leases, MovedIds, lock};
+use super::leases::{LEASE, Leases, MovedIds};
 use super::plan_check::SqsPlanCheck;
 use super::reader::{MAX_LEASES, ReadStep, Reader};
 use crate::brokers::interface::{
     BrokerError, DeadLetterQueue, PlanCheck, QueueState, QueueSurroundings, ReadResult, ScanError, ScanSink,
 };
-use crate::replay::coverage::{CoverageGap, LeaseGap, ReadCounts, ReadCoverage};
-use crate::replay::fill_level::FillLevel;
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::settings::RunSettings;
-use crate::replay::sqs::queue_settings::{QueueCounts, QueueSettings};
-use crate::replay::vhost_routes::VhostRoutes;
-use crate::topology::routes::roles::{QueueRoutes, RouteRole};
 
 pub(super) struct SqsQueue {
     client: SqsClient,
@@ -121,7 +122,7 @@ impl DeadLetterQueue for SqsQueue {
     fn state(&self) -> Option<QueueState> {
         let retention = self.settings.as_ref()?.retention.and_then(|time| time.as_millis().try_into().ok());
         Some(QueueState {
-            ready: *lock(&self.depth),
+            ready: *self.depth.lock(),
             retention,
             has_limited_reads: true,
             room: FillLevel::Free,
@@ -160,7 +161,7 @@ impl DeadLetterQueue for SqsQueue {
     ) -> BoxFuture<'a, Result<Box<dyn PlanCheck + 'a>, ScanError>> {
         Box::pin(async move {
             let mut check = SqsPlanCheck::read(&self.client, settings).await?;
-            check.facts.ready = *lock(&self.depth);
+            check.facts.ready = *self.depth.lock();
             Ok(Box::new(check) as Box<dyn PlanCheck>)
         })
     }
@@ -188,7 +189,7 @@ impl DeadLetterQueue for SqsQueue {
             };
             let mut result = read.ok_or(ScanError::Cancelled)??;
             result.counts.unreleased = unreleased;
-            *lock(&self.depth) = Some(result.counts.ready_at_start);
+            *self.depth.lock() = Some(result.counts.ready_at_start);
             Ok(result)
         })
     }

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use crate::replay::exits::planned::{
+use redrive_replay::exits::planned::{
     DROPPED_CHECK, ELSEWHERE_CHECK, NO_REDRIVE_POLICY_CHECK, ROUTE_CHANGED_CHECK,
 };
-use crate::replay::exits::remedy::{RESTORE_ROUTE, test_first};
-use crate::replay::exits::{
+use redrive_replay::exits::remedy::{RESTORE_ROUTE, test_first};
+use redrive_replay::exits::{
     ExitBuilder, ExitKind, ExitQuery, MIN_RETENTION, OutgoingMessages, TargetExit, TargetUse,
 };
-use crate::replay::plan::preflight::SETTINGS_UNKNOWN_CHECK;
-use crate::replay::sqs::queue_settings::QueueSettings;
-use crate::replay::sqs::{function_name, is_fifo};
+use redrive_replay::plan::preflight::SETTINGS_UNKNOWN_CHECK;
+use redrive_replay::sqs::format::queue_settings::QueueSettings;
+use redrive_replay::sqs::format::{function_name, is_fifo};
 
 /// By default, Lambda retries a failed event after one minute, and after two more. The rest is for the three attempts.
 const FUNCTION_FAILURE_TIME: Duration = Duration::from_secs(240);
@@ -177,12 +177,12 @@ fn missing_policy_exit(builder: &ExitBuilder<'_>, queue: &str, messages: &Outgoi
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::exits::ExitEffect::{self, Accepted, Drops, Unverified};
+    use redrive_replay::exits::planned::PlannedRoutes;
+    use redrive_replay::sqs::format::queue_settings::RedrivePolicy;
     use rstest::rstest;
 
     use super::*;
-    use crate::replay::exits::ExitEffect::{self, Accepted, Drops, Unverified};
-    use crate::replay::exits::planned::PlannedRoutes;
-    use crate::replay::sqs::queue_settings::RedrivePolicy;
 
     fn query() -> ExitQuery {
         let replayed_queue = Some("dlq".to_owned());

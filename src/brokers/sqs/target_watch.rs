@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::exits::{ExitQuery, OutgoingMessages, TargetExit};
+use redrive_replay::message::Outgoing;
+use redrive_replay::sqs::format::{MAX_MESSAGE_BYTES, NewMessage, SendTarget, function_name, is_fifo};
 
 use super::client::SqsClient;
 use super::target_exits::{TargetLookup, list_target_exits};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::polled_target::{PolledWatch, TargetReader};
-use crate::replay::exits::{ExitQuery, OutgoingMessages, TargetExit};
-use crate::replay::message::Outgoing;
-use crate::replay::sqs::{MAX_MESSAGE_BYTES, NewMessage, SendTarget, function_name, is_fifo};
 
 pub(super) type TargetWatch = PolledWatch<SqsTargetReader>;
 

@@ -5,6 +5,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, ready};
+use redrive_replay::engine::{TargetObservation, TargetQueueState};
+use redrive_replay::exits::RunDepth;
+use redrive_replay::message::Outgoing;
+use redrive_replay::plan::settings::RunSettings;
 
 use super::client::SqsClient;
 use super::kept_read::KeptRead;
@@ -16,10 +20,6 @@ use crate::brokers::interface::{
     BrokerError, ExitWatch, ScanError, SessionOutput, TargetCheck, TargetReport, Transfer, TransferFacts,
     TransferSession,
 };
-use crate::replay::engine::{TargetObservation, TargetQueueState};
-use crate::replay::exits::RunDepth;
-use crate::replay::message::Outgoing;
-use crate::replay::settings::RunSettings;
 
 pub(super) struct SqsTransfer {
     setup: SessionSetup,

@@ -1,6 +1,10 @@
 //! Sends the messages of a restore to one queue.
 
 use futures::future::BoxFuture;
+use redrive_replay::exits::ExitQuery;
+use redrive_replay::message::Message;
+use redrive_replay::sqs::format::queue_settings::QueueSettings;
+use redrive_replay::sqs::format::{MAX_MESSAGE_BYTES, NewMessage, SendTarget, SqsView, is_fifo};
 
 use super::client::{EntryError, SqsClient, unique_id};
 use super::target_watch::TargetWatch;
@@ -9,10 +13,6 @@ use crate::brokers::interface::{
     WriteOutcome,
 };
 use crate::brokers::unneeded_lock::OpeningRoom;
-use crate::replay::exits::ExitQuery;
-use crate::replay::message::Message;
-use crate::replay::sqs::queue_settings::QueueSettings;
-use crate::replay::sqs::{MAX_MESSAGE_BYTES, NewMessage, SendTarget, SqsView, is_fifo};
 
 const LOSES_OWN_HEADERS: &str = "the message has no room for Redrive's attribute, so it loses its source queue and \
 its replay count: a replay may need --to";

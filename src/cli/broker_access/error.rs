@@ -3,6 +3,8 @@
 use std::io;
 use std::path::PathBuf;
 
+use redrive_replay::sqs::format::address::SqsAddressError;
+
 use super::PASSWORD;
 use super::address::GivenAddressError;
 use crate::actions::error::ActionError;
@@ -10,7 +12,6 @@ use crate::brokers::endpoint::SqsEndpointError;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::EndpointError;
 use crate::cli::escape::lines;
-use crate::replay::sqs::address::SqsAddressError;
 
 /// No variant has the broker's address as it was given, because it may contain a password.
 #[derive(Debug, thiserror::Error)]

@@ -1,11 +1,12 @@
 //! Amazon SQS, as `--broker` or `--queue` names it. Credentials and the endpoint come from the AWS SDK, not from flags.
 
+use redrive_replay::sqs::format::Arn;
+use redrive_replay::sqs::format::address::SqsAddress;
+
 use super::{BrokerAccess, BrokerAccessError};
 use crate::api::RetryPipelineSpec;
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::interface::Capabilities;
-use crate::replay::sqs::Arn;
-use crate::replay::sqs::address::SqsAddress;
 
 impl BrokerAccess {
     pub(super) fn is_sqs(&self) -> bool {

@@ -2,6 +2,9 @@
 
 use std::fmt::Write as _;
 
+use redrive_topology::consumers::{BlindSpot, Consumer, ConsumerMistake, QueueCounts};
+use redrive_topology::diff::default_type_advice;
+use redrive_topology::model::QueueType;
 use serde::Serialize;
 use serde_json::json;
 
@@ -14,9 +17,6 @@ use crate::brokers::interface::BrokerError;
 use crate::cli::CommandOutcome;
 use crate::cli::cluster::Cluster;
 use crate::cli::replay::text::clean;
-use crate::topology::consumers::{BlindSpot, Consumer, ConsumerMistake, QueueCounts};
-use crate::topology::diff::default_type_advice;
-use crate::topology::model::QueueType;
 
 /// The failure mode that broker statistics can't reveal.
 const ACKNOWLEDGED_FAILURES: &str = "Redrive can't see what a consumer does when its handler fails. One that \

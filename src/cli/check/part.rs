@@ -4,12 +4,12 @@ use std::fmt::Display;
 
 use k8s_openapi::api::apps::v1::Deployment;
 use kube::ResourceExt as _;
+use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use serde::Serialize;
 
 use super::write_finding;
 use crate::cli::CommandOutcome;
 use crate::cli::replay::text::clean;
-use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 
 /// One part of the installation.
 #[derive(Serialize)]

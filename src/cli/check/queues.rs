@@ -1,5 +1,9 @@
 //! Checks the dead-letter settings of queues that another tool declares. It reads no message.
 
+use redrive_replay::sqs::checks::check_source;
+use redrive_replay::sqs::format::function_name;
+use redrive_replay::sqs::format::queue_settings::QueueSettings;
+
 use super::part::{CheckedPart, PartState};
 use super::pipeline_report::PipelineCheckReport;
 use crate::api::RetryPipeline;
@@ -7,9 +11,6 @@ use crate::brokers::interface::{Broker, BrokerError};
 use crate::cli::CommandError;
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
-use crate::replay::sqs::function_name;
-use crate::replay::sqs::queue_settings::QueueSettings;
-use crate::replay::sqs_checks::check_source;
 
 /// Checks one queue, or all, without a cluster.
 pub(super) async fn check_broker(
@@ -77,8 +78,9 @@ async fn check(broker: &dyn Broker, names: &[String]) -> Result<Vec<CheckedPart>
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::sqs::format::queue_settings::RedrivePolicy;
+
     use super::*;
-    use crate::replay::sqs::queue_settings::RedrivePolicy;
 
     fn queue(name: &str, target: Option<&str>) -> QueueSettings {
         let redrive_policy = target.map(|name| RedrivePolicy {

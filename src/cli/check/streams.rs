@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use redrive_replay::nats::format::ConsumerName;
+
 use super::part::{self, CheckedPart, PartState};
 use crate::actions::collection::{CollectionNoteLevel, CollectionReport};
 use crate::actions::missing_dlq::ConsumerWithoutDlq;
 use crate::brokers::interface::Broker;
 use crate::cli::CommandError;
 use crate::cli::broker_access::BrokerAccess;
-use crate::replay::nats::ConsumerName;
 
 /// Checks one consumer, or all, without a cluster. Also returns the text, with the next step.
 pub(super) async fn check_broker(

@@ -1,11 +1,12 @@
 //! Checks a pipeline on a broker with topics: its dead-letter topic, its ledger and the consumers of replayed records.
 
+use redrive_replay::plan::preflight::PreflightSeverity;
+
 use super::part::{CheckedPart, PartState};
 use super::pipeline_report::PipelineCheckReport;
 use crate::api::{RetryPipeline, RetryPipelineSpec};
 use crate::brokers::interface::{Broker, BrokerError, LedgerState, TopicCheck};
 use crate::cli::cluster::Cluster;
-use crate::replay::plan::preflight::PreflightSeverity;
 
 const DEAD_LETTER_TOPIC: &str = "dead-letter topic";
 

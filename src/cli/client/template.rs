@@ -12,11 +12,11 @@
 
 use std::fmt::Write as _;
 
+use redrive_topology::model::PRIORITIES;
+use redrive_topology::pipeline::PipelineNames;
 use serde_json::Value;
 
 use crate::api::{Ownership, RetryPipelineSpec};
-use crate::topology::model::PRIORITIES;
-use crate::topology::pipeline::PipelineNames;
 
 const QUEUE_TYPE: &str = "x-queue-type";
 

@@ -7,8 +7,7 @@ use clap::builder::FalseyValueParser;
 use kube::Client;
 use tokio_util::sync::CancellationToken;
 
-use crate::actions::error::chain;
-use crate::actions::error::explain;
+use crate::actions::error::{chain, explain};
 use crate::cli::cluster::{ClusterAccess, ClusterError};
 use crate::cli::signals::{SignalError, stop_on_signals};
 use crate::controller::{self, ControllerError, OperatorProcess, OperatorSettings};

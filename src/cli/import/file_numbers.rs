@@ -1,7 +1,7 @@
 //! Limits that a handwritten or generated definitions file has in another type than an integer.
 
-use crate::topology::model::{Arg, Args};
-use crate::topology::observed::Observed;
+use redrive_topology::model::{Arg, Args};
+use redrive_topology::observed::Observed;
 
 /// Policy keys, and with `x-` queue arguments.
 const INTEGER_KEYS: [&str; 10] = [

@@ -1,17 +1,16 @@
 //! Converts an imported pipeline to a manifest.
 
+use redrive_topology::import::{AdoptionEffect, ImportedPipeline};
+use redrive_topology::model::{Arg, QueueType as TopologyQueueType};
+use redrive_topology::spec as topology;
 use serde::Serialize;
 
-use crate::api::ExchangeType;
 use crate::api::{
-    Broker, ChosenQueueType, DeadLetter, DeadLetterOwnership, DeathReason, Duration, GROUP, Jitter, Naming,
-    NativeRetry, Ownership, PolicySettings, Quarantine, Retry, RetryMode, RetryPipelineSpec, Settings,
-    Source, SourceBinding, SourceExchange, SourceQueue, VERSION,
+    Broker, ChosenQueueType, DeadLetter, DeadLetterOwnership, DeathReason, Duration, ExchangeType, GROUP,
+    Jitter, Naming, NativeRetry, Ownership, PolicySettings, Quarantine, Retry, RetryMode, RetryPipelineSpec,
+    Settings, Source, SourceBinding, SourceExchange, SourceQueue, VERSION,
 };
 use crate::cli::manifest::Manifests;
-use crate::topology::import::{AdoptionEffect, ImportedPipeline};
-use crate::topology::model::{Arg, QueueType as TopologyQueueType};
-use crate::topology::spec as topology;
 
 /// Why a recognised pipeline can't be written as a manifest.
 #[derive(Debug, thiserror::Error)]

@@ -1,6 +1,6 @@
 //! Imports of vhosts as applications and libraries declare them.
 //!
-//! `UPDATE_GOLDEN=1` rewrites the expected texts below `tests/golden/cli`.
+//! `UPDATE_EXPECT=1` rewrites the expected texts below `tests/golden/cli`.
 
 mod error_queues;
 mod roles;
@@ -9,9 +9,11 @@ mod traffic;
 
 use std::path::Path;
 
+use expect_test::expect_file;
+use redrive_topology::model::{ApplyTo, Args, Binding, Destination, Policy, QueueType};
+use redrive_topology::observed::{ObservedExchange, ObservedQueue, Totals};
+
 use super::*;
-use crate::topology::model::{ApplyTo, Args, Binding, Destination, Policy, QueueType};
-use crate::topology::observed::{ObservedExchange, ObservedQueue, Totals};
 
 /// A builder for a vhost.
 #[derive(Default)]
@@ -26,7 +28,7 @@ impl TestVhost {
         mut self,
         kind: QueueType,
         name: &str,
-        arguments: &[(&str, crate::topology::model::Arg)],
+        arguments: &[(&str, redrive_topology::model::Arg)],
     ) -> Self {
         let arguments = arguments.iter().map(|(key, value)| ((*key).to_owned(), value.clone())).collect();
         let queue = ObservedQueue {
@@ -106,7 +108,7 @@ impl TestVhost {
         name: &str,
         pattern: &str,
         priority: i64,
-        keys: &[(&str, crate::topology::model::Arg)],
+        keys: &[(&str, redrive_topology::model::Arg)],
     ) -> Self {
         self.observed.policies.push(Policy {
             name: name.to_owned(),
@@ -163,11 +165,7 @@ fn assert_golden(name: &str, vhost: TestVhost, ends: CommandOutcome) {
     let (out, err, outcome) = vhost.import(&all());
     let found = format!("{out}\n# on standard error:\n{err}");
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/cli").join(name);
-    if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        fs::write(&path, &found).unwrap();
-    }
-    let wanted = fs::read_to_string(&path).unwrap_or_default();
-    assert!(found == wanted, "{name} differs; is this right?\n{found}");
+    expect_file![path].assert_eq(&found);
     assert_eq!(outcome, ends);
 }
 
@@ -297,7 +295,7 @@ fn queue_without_dead_letter_arguments_is_imported_as_external() {
 
 #[test]
 fn report_explains_each_reason_for_not_importing_a_queue() {
-    let quorum = |vhost: TestVhost, name: &str, arguments: &[(&str, crate::topology::model::Arg)]| {
+    let quorum = |vhost: TestVhost, name: &str, arguments: &[(&str, redrive_topology::model::Arg)]| {
         vhost.queue(QueueType::Quorum, name, arguments)
     };
     let vhost = TestVhost::default().exchange("back", "topic");

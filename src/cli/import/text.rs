@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use redrive_topology::import::{AdoptionEffect, ImportResult, ImportedPipeline, UnfitQueue};
+
 use super::manifest::ImportedManifest;
 use crate::cli::replay::text::{clean, number};
-use crate::topology::import::{AdoptionEffect, ImportResult, ImportedPipeline, UnfitQueue};
 
 /// The maximum number of queues that the report lists individually.
 const LISTED: usize = 50;

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use redrive_replay::sqs::format::MissingTarget;
+use redrive_topology::routes::roles::RouteRole;
+
 use crate::actions::inspect::{CauseReport, InspectReport};
 use crate::cli::suggested_command::SuggestedCommand;
-use crate::replay::sqs::MissingTarget;
-use crate::topology::routes::roles::RouteRole;
 
 /// The numbers of cause ids and of fingerprints that fit on one terminal line.
 const CAUSES_PER_FLAG: usize = 7;

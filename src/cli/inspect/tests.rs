@@ -1,14 +1,14 @@
 use std::collections::HashMap;
 
+use redrive_replay::inspection::coverage::{CoverageGap, ReadCoverage};
+use redrive_replay::message::Message;
+use redrive_replay::message::fingerprint::Fingerprint;
 use serde_json::{Value, json};
 
 use super::*;
 use crate::actions::inspect::InspectionCounter;
 use crate::brokers::interface::MessageVisitor as _;
 use crate::cli::suggested_command::SuggestedCommand;
-use crate::replay::coverage::{CoverageGap, ReadCoverage};
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::Message;
 
 fn message(headers: &[(&str, &str)], body: &Value) -> Message {
     let mut message = Message { body: body.to_string().into_bytes(), ..Message::default() };

@@ -4,13 +4,14 @@ mod causes;
 
 use std::fmt::Write as _;
 
+use redrive_replay::framework::{CustomFrameworkRow, FrameworkColumn};
+
 use super::commands::InspectCommands;
 use crate::actions::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
 use crate::actions::leased_read::mark_count;
 use crate::cli::replay::text::{buckets, number, paragraph};
 use crate::cli::suggested_command::TERMINAL_COLUMNS;
 use crate::cli::wording::{capabilities, worded};
-use crate::replay::framework::{CustomFrameworkRow, FrameworkColumn};
 
 /// The height of the short output, without sample messages.
 const SCREEN_LINES: usize = 28;

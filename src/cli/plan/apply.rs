@@ -3,6 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
+use redrive_topology::model::Binding;
+use redrive_topology::observed::Observed;
+
 use super::compare::{self, DeclaredNames, PlanBroker, UnreadVhostError};
 use super::local::LocalPipelines;
 use super::report::PlannedPipeline;
@@ -12,8 +15,6 @@ use crate::brokers::rabbitmq::Endpoint;
 use crate::cli::manifest::Manifest;
 use crate::cli::{CommandError, CommandOutcome, fail, print};
 use crate::controller::vhost::{VhostError, write_plan};
-use crate::topology::model::Binding;
-use crate::topology::observed::Observed;
 
 const AFTER_HELP: &str = "\
 The command declares the same topology as the operator, with the same

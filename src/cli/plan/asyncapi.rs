@@ -1,12 +1,12 @@
 //! The pipelines as an AsyncAPI 3 document, from the view of their consumers.
 
+use redrive_replay::dead_letter::rewrite::header;
+use redrive_topology::desired::{DesiredQueue, QueuePurpose};
+use redrive_topology::model::BindingSpec;
+use redrive_topology::spec::Mode;
 use serde_json::{Map, Value, json};
 
 use super::report::{PlanReport, PlannedPipeline};
-use crate::replay::rewrite::header;
-use crate::topology::desired::{DesiredQueue, QueuePurpose};
-use crate::topology::model::BindingSpec;
-use crate::topology::spec::Mode;
 
 const BINDING_VERSION: &str = "0.3.0";
 

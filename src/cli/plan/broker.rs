@@ -2,16 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_topology::model::QueueType;
+use redrive_topology::observed::Observed;
+use redrive_topology::ownership::is_marked;
+use redrive_topology::spec::Identity;
+
 use super::compare::PlanBroker;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::{Endpoint, Management};
 use crate::cli::CommandError;
 use crate::cli::manifest::Manifest;
-use crate::topology::model::QueueType;
-use crate::topology::observed::Observed;
-use crate::topology::ownership::is_marked;
-use crate::topology::spec::Identity;
 
 /// Reads every vhost that has a pipeline, once.
 pub(super) fn read_broker(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result<PlanBroker, CommandError> {

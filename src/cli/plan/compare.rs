@@ -2,6 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_topology::diff::{ComparisonInput, Diff};
+use redrive_topology::effective::PolicyIndex;
+use redrive_topology::model::{Args, ObjectKey, PRIORITIES};
+use redrive_topology::observed::{BrokerFacts, Observed, ObservedExchange, ObservedQueue, Totals};
+use redrive_topology::ownership::Inventory;
+use redrive_topology::plan::{Blocked, BlockedBy};
+use redrive_topology::spec::SourceOwnership;
+use redrive_topology::validate::{Pipeline, Unsupported};
+use redrive_topology::warnings::warnings;
+use redrive_topology::{diff, validate};
+
 use super::cost::Cost;
 use super::notes::{self, NoteContext};
 use super::ownership;
@@ -10,16 +21,6 @@ use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::Overview;
 use crate::cli::manifest::Manifest;
 use crate::cli::units::Version;
-use crate::topology::diff::{ComparisonInput, Diff};
-use crate::topology::effective::PolicyIndex;
-use crate::topology::model::{Args, ObjectKey, PRIORITIES};
-use crate::topology::observed::{BrokerFacts, Observed, ObservedExchange, ObservedQueue, Totals};
-use crate::topology::ownership::Inventory;
-use crate::topology::plan::{Blocked, BlockedBy};
-use crate::topology::spec::SourceOwnership;
-use crate::topology::validate::{Pipeline, Unsupported};
-use crate::topology::warnings::warnings;
-use crate::topology::{diff, validate};
 
 /// Why the objects of a vhost are unknown.
 #[derive(Debug, thiserror::Error)]

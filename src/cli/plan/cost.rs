@@ -4,10 +4,9 @@
 //! 0.01 s with 10 queues and 10 policies, 0.08 s with 200 and 200, 1.14 s with 1,000 and 1,000. A linear fit gives 0.01
 //! s plus 1.13 µs for each pair of a queue and a policy.
 
+use redrive_topology::observed::Observed;
+use redrive_topology::plan::{Plan, Step};
 use serde::Serialize;
-
-use crate::topology::observed::Observed;
-use crate::topology::plan::{Plan, Step};
 
 const SECONDS_A_WRITE: f64 = 0.01;
 const SECONDS_A_PAIR: f64 = 1.13e-6;

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_topology::model::{Binding, Destination, Exchange, Policy, Queue};
 use serde_json::{Value, json};
 
 use super::report::{PlanReport, PlannedPipeline, ShownObjects};
-use crate::topology::model::{Binding, Destination, Exchange, Policy, Queue};
 
 /// Objects by vhost and name, so that an exchange that pipelines share is listed once.
 #[derive(Default)]

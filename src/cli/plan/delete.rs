@@ -3,6 +3,13 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
+use redrive_topology::model::ObjectKey;
+use redrive_topology::observed::Observed;
+use redrive_topology::ownership::{Inventory, RecordState};
+use redrive_topology::plan::Plan;
+use redrive_topology::removal::Removal;
+use redrive_topology::spec::Identity;
+
 use super::compare::{PlanBroker, UnreadVhostError};
 use super::local::LocalPipelines;
 use super::{broker, local, local_streams, ownership};
@@ -11,12 +18,6 @@ use crate::brokers::rabbitmq::Endpoint;
 use crate::cli::manifest::Manifest;
 use crate::cli::{CommandError, CommandOutcome, fail, print};
 use crate::controller::vhost::{VhostError, write_plan};
-use crate::topology::model::ObjectKey;
-use crate::topology::observed::Observed;
-use crate::topology::ownership::{Inventory, RecordState};
-use crate::topology::plan::Plan;
-use crate::topology::removal::Removal;
-use crate::topology::spec::Identity;
 
 const AFTER_HELP: &str = "\
 The command deletes only what `redrive apply` has declared. Without

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use redrive_replay::kafka::topic::FAILURE_HEADERS_ROOM;
 use serde::Serialize;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use crate::brokers::kafka_options::LEDGER_CONFIGS;
 use crate::cli::manifest::Manifest;
-use crate::replay::topic::FAILURE_HEADERS_ROOM;
 
 /// Kafka's default of `max.message.bytes`.
 const DEFAULT_MAX_MESSAGE_BYTES: u64 = 1_048_588;

@@ -3,6 +3,11 @@
 use std::collections::BTreeSet;
 use std::io::{IsTerminal as _, Write as _};
 
+use redrive_topology::model::{Binding, Destination};
+use redrive_topology::names::OWNER_EXCHANGE;
+use redrive_topology::observed::Observed;
+use redrive_topology::pipeline::PipelineNames;
+
 use super::compare::PlanBroker;
 use super::local_streams::LocalStreamError;
 use super::streams::StreamPipeline;
@@ -15,10 +20,6 @@ use crate::cli::cluster::Cluster;
 use crate::cli::input_files::InputFiles;
 use crate::cli::manifest::{Manifest, Manifests};
 use crate::controller::PROOF_INTERVAL;
-use crate::topology::model::{Binding, Destination};
-use crate::topology::names::OWNER_EXCHANGE;
-use crate::topology::observed::Observed;
-use crate::topology::pipeline::PipelineNames;
 
 /// The cluster id that these commands write into ownership markers, in place of an operator's.
 pub(super) const CLUSTER: &str = "redrive-apply";

@@ -3,17 +3,17 @@
 mod recovery;
 mod risks;
 
+use redrive_topology::desired::{DEFAULT_DELIVERY_LIMIT, Desired, delivery_limit};
+use redrive_topology::model::QueueType;
+use redrive_topology::observed::{BrokerFacts, Observed};
+use redrive_topology::plan::Plan;
+use redrive_topology::spec::Mode;
+use redrive_topology::validate::Pipeline;
+use redrive_topology::warnings::SpecWarning;
 use serde::Serialize;
 
 use crate::api::RetryPipelineSpec;
 use crate::cli::units::span;
-use crate::topology::desired::{DEFAULT_DELIVERY_LIMIT, Desired, delivery_limit};
-use crate::topology::model::QueueType;
-use crate::topology::observed::{BrokerFacts, Observed};
-use crate::topology::plan::Plan;
-use crate::topology::spec::Mode;
-use crate::topology::validate::Pipeline;
-use crate::topology::warnings::SpecWarning;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Note {

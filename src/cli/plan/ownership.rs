@@ -7,14 +7,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cli::manifest::Manifest;
-use crate::topology::model::{Binding, ObjectKey};
-use crate::topology::names::OWNER_EXCHANGE;
-use crate::topology::observed::Observed;
-use crate::topology::ownership::{
+use redrive_topology::model::{Binding, ObjectKey};
+use redrive_topology::names::OWNER_EXCHANGE;
+use redrive_topology::observed::Observed;
+use redrive_topology::ownership::{
     Inventory, ObjectRecord, RecordState, adopted_marker, is_policy_of, owner_of,
 };
-use crate::topology::spec::Identity;
+use redrive_topology::spec::Identity;
+
+use crate::cli::manifest::Manifest;
 
 /// The fallback id if the arguments, the file and the broker provide none.
 const UNKNOWN: &str = "plan";

@@ -24,6 +24,10 @@
 //! errors[]    file?, document?, line?, field?, message
 //! ```
 
+use redrive_topology::desired::{Desired, Slots};
+use redrive_topology::model::{Binding, Exchange, Policy, Queue};
+use redrive_topology::plan::{Plan, PlannedStep, Stage, Step};
+use redrive_topology::validate::Pipeline;
 use serde::Serialize;
 use serde::ser::{SerializeStruct, Serializer};
 
@@ -35,10 +39,6 @@ use super::streams::PlannedStreams;
 use crate::cli::CommandOutcome;
 use crate::cli::capacity::Capacity;
 use crate::cli::manifest::{ManifestProblem, Skipped};
-use crate::topology::desired::{Desired, Slots};
-use crate::topology::model::{Binding, Exchange, Policy, Queue};
-use crate::topology::plan::{Plan, PlannedStep, Stage, Step};
-use crate::topology::validate::Pipeline;
 
 const API_VERSION: &str = "plan.redrive.dev/v1";
 

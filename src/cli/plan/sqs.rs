@@ -1,12 +1,12 @@
 //! The queues and functions that a pipeline on SQS uses, as an IAM policy.
 
+use redrive_replay::sqs::format::{Arn, function_name};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::api::{RetryPipelineSpec, SqsBroker};
 use crate::cli::manifest::Manifest;
 use crate::kubernetes::aws_role::external_id;
-use crate::replay::sqs::{Arn, function_name};
 
 const READ_ACTIONS: [&str; 6] = [
     "sqs:GetQueueUrl",

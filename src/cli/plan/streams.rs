@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use redrive_replay::nats::format::ConsumerName;
+use redrive_replay::nats::format::desired::stream_names;
 use serde::Serialize;
 
 use crate::actions::collection::CollectionNote;
@@ -16,8 +18,6 @@ use crate::cli::replay::text::paragraph;
 use crate::cli::{CommandError, CommandOutcome};
 use crate::kubernetes::collector_spec::to_collector_spec;
 use crate::ops::term::Term;
-use crate::replay::nats::ConsumerName;
-use crate::replay::nats::desired::stream_names;
 
 /// A manifest, with the ownership marker of its streams.
 pub(super) struct StreamPipeline {

@@ -3,13 +3,14 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use redrive_topology::model::{Binding, Destination};
+use redrive_topology::plan::Step;
+
 use super::notes::Level;
 use super::report::{PlanReport, PlannedPipeline};
 use super::text::{capacity, paragraph};
 use crate::cli::CommandOutcome;
 use crate::cli::replay::text::clean;
-use crate::topology::model::{Binding, Destination};
-use crate::topology::plan::Step;
 
 /// The maximum number of steps, or of names in one group of steps, that are listed.
 const MAX_LISTED: usize = 6;

@@ -2,13 +2,14 @@
 
 use std::fmt::Write as _;
 
+use redrive_topology::model::Queue;
+
 use super::cost::Cost;
 use super::notes::{Level, Note};
 use super::report::{PlanReport, PlannedPipeline};
 use crate::cli::capacity::Capacity;
 use crate::cli::table::table;
 use crate::cli::units::{bytes, count, span};
-use crate::topology::model::Queue;
 
 /// The line width of wrapped text, in columns.
 const WIDTH: usize = 96;
@@ -178,8 +179,8 @@ pub(in crate::cli) fn paragraph(out: &mut String, mark: &str, text: &str) {
 
 #[cfg(test)]
 mod tests {
-    use crate::topology::diff::default_type_advice;
-    use crate::topology::model::QueueType;
+    use redrive_topology::diff::default_type_advice;
+    use redrive_topology::model::QueueType;
 
     #[test]
     fn command_is_quoted_and_not_wrapped() {

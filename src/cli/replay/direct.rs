@@ -10,6 +10,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::inspection::key::KeyLocation;
+use redrive_replay::plan::named_target::TargetNameError;
+use redrive_replay::run::setting_names::SettingNames;
+use redrive_topology::names::shell_word;
 use tokio_util::sync::CancellationToken;
 
 use self::joint_progress::JointProgress;
@@ -33,10 +37,6 @@ use crate::cli::queue_access::{ChosenQueue, request_read};
 use crate::cli::signals::stop_on_signals;
 use crate::cli::wording::{capabilities, worded};
 use crate::cli::{CommandError, print};
-use crate::replay::key::KeyLocation;
-use crate::replay::plan::named_target::TargetNameError;
-use crate::replay::setting_names::SettingNames;
-use crate::topology::names::shell_word;
 
 /// How long a stop may take before the command explains the wait.
 const SILENT_STOP: Duration = Duration::from_secs(2);

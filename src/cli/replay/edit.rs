@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use redrive_replay::run::setting_names::SettingNames;
 use tokio_util::sync::CancellationToken;
 
 use super::error::{ReplayFlagError, ReplayStartError};
@@ -13,7 +14,6 @@ use crate::api::{DlqReplay, DlqReplaySpec, EditedHeader, ReplayEdit};
 use crate::cli::escape::clean;
 use crate::cli::signals::stop_on_signals;
 use crate::cli::{CommandError, print};
-use crate::replay::setting_names::SettingNames;
 
 const PATCH_LIMIT: SizeLimit = SizeLimit { mebibytes: 1, explanation: " and can't be a patch" };
 

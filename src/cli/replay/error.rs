@@ -1,10 +1,11 @@
 //! Why `redrive replay` starts no replay.
 
+use redrive_replay::plan::named_target::TargetNameError;
+
 use crate::actions::input_file::InputFileError;
 use crate::api::ReplayOperation;
 use crate::cli::escape::lines;
 use crate::cli::queue_access::ExplainedScanError;
-use crate::replay::plan::named_target::TargetNameError;
 
 /// Why the flags describe no valid replay.
 #[derive(Debug, thiserror::Error)]

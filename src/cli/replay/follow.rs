@@ -325,8 +325,9 @@ impl ProgressLines {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::{Value, json};
+
+    use super::*;
 
     fn replay(reason: &str, replayed: Option<i64>, approval: Value) -> DlqReplay {
         let progress = replayed.map(|replayed| {

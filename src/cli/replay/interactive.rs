@@ -2,6 +2,7 @@
 
 use kube::ResourceExt;
 use kube::api::DeleteParams;
+use redrive_replay::plan::preflight::NO_SUCH_CAUSE_CHECK;
 
 use super::edit::print_examples;
 use super::error::ReplayStartError;
@@ -18,7 +19,6 @@ use crate::cli::confirm::ask;
 use crate::cli::signals::interruption;
 use crate::cli::suggested_command::SuggestedCommand;
 use crate::cli::{CommandError, print};
-use crate::replay::plan::preflight::NO_SUCH_CAUSE_CHECK;
 
 /// The time after which the operator ends a suspended replay that a killed command has left behind.
 const PLAN_LIFETIME: Duration = Duration::from_secs(3_600);

@@ -1,6 +1,7 @@
 //! Converts flags to a manifest. Pure: uses neither the cluster nor a clock.
 
 use k8s_openapi::jiff::Timestamp;
+use redrive_replay::sqs::format::function_name;
 
 use super::ReplayArguments;
 use super::error::ReplayFlagError;
@@ -12,7 +13,6 @@ use crate::api::{
 };
 use crate::cli::CommandError;
 use crate::cli::accept_loss::to_accepted_losses;
-use crate::replay::sqs::function_name;
 
 /// The minimum length of a justification, in characters.
 const MIN_JUSTIFICATION: usize = 5;

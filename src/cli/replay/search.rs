@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use redrive_replay::inspection::export::ExportedMessage;
+
 use super::error::ReplayStartError;
 use super::selection::{scan_limit, selection_gaps};
 use super::{Ending, ReplayArguments};
@@ -16,7 +18,6 @@ use crate::cli::cluster::get_pipeline;
 use crate::cli::escape::lines;
 use crate::cli::queue_access::ChosenQueue;
 use crate::cli::wording::worded;
-use crate::replay::export::ExportedMessage;
 
 /// How long an interrupted read of planned messages may take to requeue its messages in order.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -135,8 +136,9 @@ fn fingerprints(summary: &ExportSummary) -> Result<Vec<String>, ReplaySearchErro
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::message::fingerprint::Fingerprint;
+
     use super::*;
-    use crate::replay::fingerprint::Fingerprint;
 
     #[test]
     fn search_is_refused_without_a_match_and_with_more_than_a_replay_can_list() {

@@ -3,6 +3,10 @@
 use std::collections::BTreeMap;
 
 use jiff::{RoundMode, Timestamp, TimestampRound, Unit};
+use redrive_replay::cause;
+use redrive_replay::inspection::search::TextSearch;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::selection::UNRECORDED_TIME_ADVICE;
 
 use super::fingerprints::{FingerprintListError, read_list};
 use super::flags::{Header, Reason, moment};
@@ -12,10 +16,6 @@ use crate::api::{DeathReason, Duration, MAX_SELECTED_FINGERPRINTS, Selection, Ti
 use crate::brokers::interface::Capabilities;
 use crate::cli::broker_access::{BrokerAccessError, check_message_ids, refuse_flags};
 use crate::cli::wording::worded;
-use crate::replay::cause;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::search::TextSearch;
-use crate::replay::selection::UNRECORDED_TIME_ADVICE;
 
 /// The maximum number of messages to read without `--scan-limit`, as in a replay.
 const DEFAULT_SCAN_LIMIT: u64 = 1_000_000;

@@ -3,12 +3,13 @@
 
 use std::time::Duration;
 
+use redrive_replay::run::{RunGuard, RunPace};
+
 use crate::api::{
     AcceptedLoss, DlqReplaySpec, Expiration, OnFailure, ReplayOperation, ReplayPolicy, Selection,
 };
 use crate::cli::units;
 use crate::cli::wording::{capabilities, worded};
-use crate::replay::run::{RunGuard, RunPace};
 
 /// The maximum number of fingerprints that are listed individually.
 const MAX_SHOWN_FINGERPRINTS: usize = 3;

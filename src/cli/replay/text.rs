@@ -7,6 +7,10 @@ use std::io::IsTerminal;
 use std::sync::LazyLock;
 
 use jiff::Timestamp;
+use redrive_replay::cause::UNTYPED_ERROR;
+use redrive_replay::plan::counts::MAX_PLANNED_VARIANTS;
+use redrive_replay::sqs::format::function_name;
+use redrive_topology::remedy_command::RemedyCommand;
 use regex::Regex;
 
 use super::settings::settings;
@@ -21,10 +25,6 @@ pub(in crate::cli) use crate::cli::escape::{clean, is_invisible, lines};
 use crate::cli::suggested_command::SuggestedCommand;
 use crate::cli::units;
 use crate::cli::wording::{capabilities, worded, worded_effect};
-use crate::replay::cause::UNTYPED_ERROR;
-use crate::replay::plan::counts::MAX_PLANNED_VARIANTS;
-use crate::replay::sqs::function_name;
-use crate::topology::remedy_command::RemedyCommand;
 
 /// The maximum number of values in one section of the histogram.
 const SHOWN: usize = 10;

@@ -8,11 +8,11 @@ use std::fs::File;
 use std::io::{self, BufRead as _, BufReader};
 use std::path::Path;
 
+use redrive_replay::inspection::export::UnfinishedDiscard;
 use serde::Deserialize;
 use serde_json::Value;
 
 use crate::actions::restore::{ExportFile, RestoreError};
-use crate::replay::export::UnfinishedDiscard;
 
 const UNFINISHED: &str = "the replay or discard of this archive has not finished";
 const REMEDY: &str = "If its audit file is elsewhere, add --audit-file FILE. To restore all messages, even those that \

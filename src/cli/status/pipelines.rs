@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
+use redrive_replay::inspection::depth_trend::DepthTrend;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -20,7 +21,6 @@ use crate::actions::overview::{
 };
 use crate::actions::rights::is_permitted_on;
 use crate::api::{DlqReplay, RecoveryStatus, RetryPipeline};
-use crate::replay::depth_trend::DepthTrend;
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]

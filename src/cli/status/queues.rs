@@ -4,6 +4,8 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_topology::routes::notes::list_names;
+use redrive_topology::routes::roles::RouteRole;
 use serde_json::json;
 
 use super::text::{cause_cells, collection_notes, estimate_note, notes, queue_table};
@@ -15,8 +17,6 @@ use crate::actions::port_forward::ReachedBroker;
 use crate::brokers::interface::DiscoveredQueue;
 use crate::cli::replay::text::paragraph;
 use crate::cli::wording::worded;
-use crate::topology::routes::notes::list_names;
-use crate::topology::routes::roles::RouteRole;
 
 pub(super) async fn read(
     arguments: &StatusArguments,

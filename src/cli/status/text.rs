@@ -1,6 +1,7 @@
 //! The parts of the text that a cluster and a broker share.
 
 use jiff::Timestamp;
+use redrive_topology::routes::roles::RouteRole;
 
 use super::StatusArguments;
 use crate::actions::leased_read::{APPROXIMATE_COUNTS, mark_count};
@@ -9,7 +10,6 @@ use crate::brokers::interface::DiscoveredQueue;
 use crate::cli::escape::clean;
 use crate::cli::replay::text::{number, paragraph};
 use crate::cli::wording::worded;
-use crate::topology::routes::roles::RouteRole;
 
 /// The causes of one queue that are shown without `--all`, unless more of them still fail.
 const SHOWN_CAUSES: usize = 3;

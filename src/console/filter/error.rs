@@ -1,13 +1,14 @@
 //! Why a filter shows or selects no messages.
 
+use redrive_replay::cause::MAX_SELECTED_CAUSES;
+use redrive_replay::inspection::search::TextSearchError;
+use redrive_replay::message::fingerprint::InvalidFingerprint;
+
 use super::NEWEST_FIRST;
 use crate::api::MAX_SELECTED_FINGERPRINTS;
 use crate::api::duration::NotADuration;
 use crate::api::rules::NO_CAUSE_ID;
 use crate::console::index::MAX_HEADER_BYTES;
-use crate::replay::cause::MAX_SELECTED_CAUSES;
-use crate::replay::fingerprint::InvalidFingerprint;
-use crate::replay::search::TextSearchError;
 
 /// The message is shown next to the search form.
 #[derive(Debug, thiserror::Error)]

@@ -1,19 +1,19 @@
 //! The parts of a message that only its own page shows.
 
+use redrive_replay::cause::CauseVariant;
+use redrive_replay::dead_letter::{failure, origin, rewrite};
+use redrive_replay::inspection::export::{ExportRules, ExportedMessage, text_to_json};
+use redrive_replay::inspection::search::{SearchableText, body_start};
+use redrive_replay::kafka::record::{RecordSource, is_record};
+use redrive_replay::message::body::{BodyFormat, DecodedBody};
+use redrive_replay::message::trace_link::trace_id;
+use redrive_replay::message::{HeaderValue, Message, death};
+use redrive_replay::nats::format::{AdvisoryKind, NatsTime, NatsView};
+use redrive_replay::sqs::format::SqsView;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::actions::readable_queue::ReadableQueue;
-use crate::replay::body::{BodyFormat, DecodedBody};
-use crate::replay::cause::CauseVariant;
-use crate::replay::export::{ExportRules, ExportedMessage, text_to_json};
-use crate::replay::message::{HeaderValue, Message};
-use crate::replay::nats::{AdvisoryKind, NatsTime, NatsView};
-use crate::replay::record::{RecordSource, is_record};
-use crate::replay::search::{SearchableText, body_start};
-use crate::replay::sqs::SqsView;
-use crate::replay::trace_link::trace_id;
-use crate::replay::{death, failure, origin, rewrite};
 
 /// The maximum number of body bytes that are shown.
 pub(super) const SHOWN_BODY_BYTES: usize = 64 << 10;

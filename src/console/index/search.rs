@@ -1,8 +1,9 @@
 //! Searches the stored bodies and fields of an index.
 
+use redrive_replay::inspection::body_traits::BodyTrait;
+use redrive_replay::inspection::search::{SearchableText, TextSearch};
+
 use super::{MessageIndex, MessageRow};
-use crate::replay::body_traits::BodyTrait;
-use crate::replay::search::{SearchableText, TextSearch};
 
 /// The number of searches whose results are kept. Each open page repeats its search with every update.
 pub(super) const MAX_KEPT_SEARCHES: usize = 8;

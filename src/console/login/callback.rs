@@ -10,12 +10,12 @@ use axum::http::header::RETRY_AFTER;
 use axum::response::{AppendHeaders, IntoResponse, Redirect, Response};
 use serde::Deserialize;
 
+use super::TeamLogin;
 use super::cookies::{KNOWN_BROWSER_SECONDS, PendingLogin, SetCookie, random_secret};
 use super::notice::LoginNotice;
 use super::person::Person;
 use super::rate_limit::{LoginClient, WINDOW};
 use super::reported_claims::ReportedClaims;
-use super::{TeamLogin, lock};
 
 const REFUSED: &str = "a sign-in is refused";
 
@@ -60,7 +60,7 @@ pub(super) async fn finish_login(
     }
     let page = login.own_address(&pending.return_to);
     let client = identify_client(&login, peer, &headers);
-    let admission = lock(&login.rate_limit).admit(&client, Instant::now());
+    let admission = login.rate_limit.lock().admit(&client, Instant::now());
     if let Err(reached) = admission {
         if reached.should_log {
             tracing::warn!(client = client.describe(), "a client has reached the limit of failed sign-ins");
@@ -70,7 +70,7 @@ pub(super) async fn finish_login(
     }
     match authenticate(&login, query, &pending).await {
         Ok(person) => {
-            lock(&login.rate_limit).on_success(&client);
+            login.rate_limit.lock().on_success(&client);
             let cookies =
                 [start_session(&login, &headers, &person), remember_browser(&login, &headers, person)];
             (AppendHeaders(cookies), used, Redirect::to(&page)).into_response()
@@ -80,7 +80,7 @@ pub(super) async fn finish_login(
 }
 
 fn identify_client(login: &TeamLogin, peer: SocketAddr, headers: &HeaderMap) -> LoginClient {
-    match login.cookies.browser(headers).and_then(|id| lock(&login.known_browsers).find(id, Instant::now())) {
+    match login.cookies.browser(headers).and_then(|id| login.known_browsers.lock().find(id, Instant::now())) {
         Some(person) => LoginClient::Known(person.account),
         None => LoginClient::from_addresses(peer.ip(), headers),
     }
@@ -117,7 +117,7 @@ fn start_session(login: &TeamLogin, headers: &HeaderMap, person: &Person) -> Set
         groups = person.groups.join(","),
         "a user has signed in"
     );
-    let mut sessions = lock(&login.sessions);
+    let mut sessions = login.sessions.lock();
     // Ends the replaced session now, because signing out can't end it once its cookie is gone.
     if let Some(replaced) = login.cookies.session(headers) {
         sessions.remove(replaced);
@@ -129,7 +129,7 @@ fn start_session(login: &TeamLogin, headers: &HeaderMap, person: &Person) -> Set
 }
 
 fn remember_browser(login: &TeamLogin, headers: &HeaderMap, person: Person) -> SetCookie {
-    let mut browsers = lock(&login.known_browsers);
+    let mut browsers = login.known_browsers.lock();
     if let Some(replaced) = login.cookies.browser(headers) {
         browsers.remove(replaced);
     }

@@ -13,7 +13,7 @@ mod setup_error;
 mod signing_key;
 mod transport;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
 use axum::Router;
@@ -24,6 +24,7 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{AppendHeaders, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use openidconnect::url::Url;
+use parking_lot::Mutex;
 
 use self::callback::finish_login;
 use self::cookies::{LoginCookies, MAX_RETURN_BYTES, PendingLogin, random_secret};
@@ -107,10 +108,6 @@ impl TeamLogin {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name).map(|value| value.to_str().unwrap_or_default())
 }
@@ -151,7 +148,7 @@ async fn require_session(State(login): State<Arc<TeamLogin>>, mut request: Reque
     let person = login
         .cookies
         .session(request.headers())
-        .and_then(|id| lock(&login.sessions).find(id, Instant::now()));
+        .and_then(|id| login.sessions.lock().find(id, Instant::now()));
     if let Some(person) = person {
         if let Some(priority) = request.extensions().get::<ConnectionPriority>() {
             priority.raise();
@@ -168,7 +165,7 @@ async fn require_session(State(login): State<Arc<TeamLogin>>, mut request: Reque
 }
 
 async fn sign_out(State(login): State<Arc<TeamLogin>>, headers: HeaderMap) -> Response {
-    if let Some(person) = login.cookies.session(&headers).and_then(|id| lock(&login.sessions).remove(id)) {
+    if let Some(person) = login.cookies.session(&headers).and_then(|id| login.sessions.lock().remove(id)) {
         tracing::info!(user = person.name, "a user has signed out");
     }
     ([login.cookies.set_session("", 0)], Redirect::to(SIGNED_OUT_PATH)).into_response()

@@ -4,6 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use maud::{Markup, html};
+use redrive_replay::cause::Cause;
+use redrive_replay::cause::activity::CauseActivity;
+use redrive_replay::message::fingerprint::Fingerprint;
 
 use super::parts::{counted, number};
 use crate::api::Selection;
@@ -11,9 +14,6 @@ use crate::console::index::MessageRow;
 use crate::console::scans::{QueueSource, ScanProgress};
 use crate::console::state::Console;
 use crate::console::wording::worded;
-use crate::replay::cause::Cause;
-use crate::replay::cause::activity::CauseActivity;
-use crate::replay::fingerprint::Fingerprint;
 
 /// The maximum number of causes that a warning names.
 const MAX_NAMES: usize = 3;

@@ -5,9 +5,8 @@ use std::fmt::Write as _;
 use std::sync::LazyLock;
 
 use encoding_rs::{Encoding, UTF_8};
+use redrive_replay::message::body;
 use regex::{Captures, Regex};
-
-use crate::replay::body;
 
 /// The number of bytes per line in a hex dump.
 const HEX_LINE: usize = 16;

@@ -2,6 +2,9 @@
 
 use axum::extract::{Path, Query, State};
 use maud::{Markup, html};
+use redrive_replay::cause::activity::CauseActivity;
+use redrive_replay::cause::{Cause, cause_of_id};
+use redrive_replay::inspection::body_traits::TraitCount;
 
 use super::activity::mark;
 use super::cause_groups::{CauseOrder, MessageGroup};
@@ -17,9 +20,6 @@ use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::index::{MessageIndex, MessageRow};
 use crate::console::wording::worded;
-use crate::replay::body_traits::TraitCount;
-use crate::replay::cause::activity::CauseActivity;
-use crate::replay::cause::{Cause, cause_of_id};
 
 pub(in crate::console) async fn show(
     State(console): ConsoleState,

@@ -4,10 +4,11 @@ use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use redrive_replay::cause::{Cause, CauseVariant, cause_of_id, group_similar};
+
 use crate::console::error::PageError;
 use crate::console::index::{MessageIndex, MessageRow};
 use crate::console::wording::capabilities;
-use crate::replay::cause::{Cause, CauseVariant, cause_of_id, group_similar};
 
 /// The messages of a variant, a cause, or similar causes.
 pub(super) struct MessageGroup<'a> {

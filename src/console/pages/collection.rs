@@ -2,6 +2,7 @@
 
 use axum::response::Response;
 use maud::{Markup, html};
+use redrive_topology::names::shell_word;
 
 use super::BROKER_WAIT;
 use super::layout::{PageLayout, PageRefresh};
@@ -12,7 +13,6 @@ use crate::actions::overview::DeadLetterOverview;
 use crate::console::error::PageError;
 use crate::console::scans::QueueSource;
 use crate::console::state::{Console, ConsoleSource};
-use crate::topology::names::shell_word;
 
 /// The number of warnings that are not folded.
 const SHOWN_WARNINGS: usize = 3;

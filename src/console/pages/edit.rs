@@ -4,6 +4,8 @@ mod error;
 mod review;
 
 use maud::{Markup, html};
+use redrive_replay::edit::by_example::{EqualValues, ExamplePatch, OtherValues};
+use redrive_replay::edit::json_difference::{differences, to_patch};
 use serde::Deserialize;
 
 use self::error::EditFormError;
@@ -15,8 +17,6 @@ use crate::api::{EditedHeader, ReplayEdit, ReplayPolicy};
 use crate::console::edit_trial::ScannedBodies;
 use crate::console::team::{MessageData, QueueAccess};
 use crate::console::wording::worded;
-use crate::replay::edit::by_example::{EqualValues, ExamplePatch, OtherValues};
-use crate::replay::json_difference::{differences, to_patch};
 
 const EXAMPLE_PATCH: &str = r#"[{"op": "replace", "path": "/currency", "value": "EUR"}]"#;
 

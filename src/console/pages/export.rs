@@ -10,6 +10,7 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, HeaderName};
 use axum::response::IntoResponse;
 use futures::{Stream, StreamExt, stream};
 use jiff::Timestamp;
+use redrive_replay::inspection::export::ExportedMessage;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
@@ -19,7 +20,6 @@ use crate::actions::export::MessageExport;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::team::MessageData;
-use crate::replay::export::ExportedMessage;
 
 /// How long a stalled download may keep the queue locked.
 const SEND_TIMEOUT: Duration = Duration::from_secs(30);

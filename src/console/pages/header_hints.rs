@@ -1,10 +1,10 @@
 //! Advice for messages whose headers Redrive doesn't know.
 
 use maud::{Markup, html};
+use redrive_replay::sqs::format::MissingTarget;
 
 use super::parts::{command, counted};
 use crate::console::index::MessageIndex;
-use crate::replay::sqs::MissingTarget;
 
 pub(super) fn notices(index: &MessageIndex) -> Markup {
     let row = index.header_names.suggestion.row();

@@ -1,6 +1,8 @@
 //! The values of each visible header among the shown messages, with their counts and earliest failures.
 
 use maud::{Markup, html};
+use redrive_replay::cause::header_spread::{HeaderSpread, HeaderStatistics};
+use redrive_replay::message::HeaderValue;
 
 use super::lists::cause_path;
 use super::parts::{counted, date, number};
@@ -8,8 +10,6 @@ use super::search::QueueSearch;
 use crate::console::filter::MessageFilter;
 use crate::console::index::{MessageIndex, MessageRow};
 use crate::console::wording::worded;
-use crate::replay::header_spread::{HeaderSpread, HeaderStatistics};
-use crate::replay::message::HeaderValue;
 
 /// The maximum number of values for which a header is shown expanded.
 const MAX_OPEN_VALUES: usize = 8;

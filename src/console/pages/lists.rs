@@ -1,6 +1,8 @@
 //! The tables of causes, variants and body traits.
 
 use maud::{Markup, html};
+use redrive_replay::cause::activity::CauseActivity;
+use redrive_replay::message::truncate;
 
 use super::activity::mark;
 use super::cause_groups::{CauseOrder, MessageGroup};
@@ -13,8 +15,6 @@ use crate::console::filter::MessageFilter;
 use crate::console::index::MessageIndex;
 use crate::console::scans::ScanProgress;
 use crate::console::wording::{capabilities, worded};
-use crate::replay::cause::activity::CauseActivity;
-use crate::replay::message::truncate;
 
 const PAGE_SIZE: usize = 20;
 /// The maximum number of variants and body traits in the row of a cause.

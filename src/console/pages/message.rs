@@ -4,6 +4,7 @@ use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect};
 use base64::Engine as _;
 use maud::{Markup, html};
+use redrive_replay::message::fingerprint::Fingerprint;
 use serde_json::Value;
 
 use super::body::{FormattedBody, unformatted};
@@ -18,7 +19,6 @@ use crate::console::filter::MessageFilter;
 use crate::console::index::{MessageDetails, MessageIndex, MessageRow};
 use crate::console::scans::ScanProgress;
 use crate::console::wording::{capabilities, worded};
-use crate::replay::fingerprint::Fingerprint;
 
 pub(in crate::console) async fn show(
     State(console): ConsoleState,

@@ -5,6 +5,8 @@ use std::cmp::Reverse;
 use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
+use redrive_replay::inspection::search::{SearchableText, TextSearch, body_start, to_text};
+use redrive_replay::message::truncate;
 
 use super::parts::{ago, message_link, message_name, number};
 use super::search::{MessageAction, QueueSearch};
@@ -15,8 +17,6 @@ use crate::console::filter::{MessageFilter, NEWEST_FIRST};
 use crate::console::index::MessageRow;
 use crate::console::scans::ScanProgress;
 use crate::console::wording::{capabilities, worded};
-use crate::replay::message::truncate;
-use crate::replay::search::{SearchableText, TextSearch, body_start, to_text};
 
 const PAGE_SIZE: usize = 25;
 /// The longest error or preview in the table, in characters.

@@ -7,6 +7,7 @@ use axum::response::{IntoResponse, Redirect};
 use jiff::Timestamp;
 use kube::ResourceExt;
 use maud::{Markup, html};
+use redrive_replay::sqs::format::is_fifo;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -31,7 +32,6 @@ use crate::console::filter::{MessageFilter, ShownSelection};
 use crate::console::state::{Console, ShownQueue};
 use crate::console::team::MessageData;
 use crate::console::wording::{capabilities, worded};
-use crate::replay::sqs::is_fifo;
 
 /// The number of messages in a test replay.
 const TEST_MESSAGES: i64 = 5;

@@ -5,6 +5,8 @@ use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use jiff::Timestamp;
 use maud::html;
+use redrive_replay::cause::{cause_of_id, is_id};
+use redrive_replay::message::truncate;
 use serde::Deserialize;
 
 use super::layout::PageLayout;
@@ -21,8 +23,6 @@ use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::scans::QueueSource;
 use crate::console::state::Console;
-use crate::replay::cause::{cause_of_id, is_id};
-use crate::replay::message::truncate;
 
 #[derive(Deserialize)]
 pub(in crate::console) struct NoteForm {

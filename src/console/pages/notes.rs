@@ -1,6 +1,8 @@
 //! Notes and owners of causes, as parts of the pages of a pipeline and of a cause.
 
 use maud::{Markup, html};
+use redrive_replay::cause::{cause_of_id, is_id};
+use redrive_replay::message::truncate;
 
 use super::parts::{ago, badge, seconds};
 use super::search::QueueSearch;
@@ -9,8 +11,6 @@ use crate::actions::notes;
 use crate::api::cause_notes::{CauseNote, MAX_NOTES};
 use crate::console::index::MessageIndex;
 use crate::console::scans::QueueSource;
-use crate::replay::cause::{cause_of_id, is_id};
-use crate::replay::message::truncate;
 
 /// The longest note in a table, in characters.
 const MAX_EXCERPT: usize = 140;

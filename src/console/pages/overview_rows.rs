@@ -5,6 +5,10 @@ use std::cmp::Reverse;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use maud::{Markup, html};
+use redrive_replay::cause::activity::describe_age;
+use redrive_replay::inspection::depth_trend::DepthTrend;
+use redrive_topology::names::shell_word;
+use redrive_topology::routes::notes::list_names;
 
 use super::activity::mark;
 use super::charts::depth_trend;
@@ -16,10 +20,6 @@ use crate::actions::overview::{CauseList, DataAge, DeadLetterOverview, PipelineR
 use crate::actions::retries::may_hide_failures;
 use crate::console::state::Console;
 use crate::console::wording::worded;
-use crate::replay::cause::activity::describe_age;
-use crate::replay::depth_trend::DepthTrend;
-use crate::topology::names::shell_word;
-use crate::topology::routes::notes::list_names;
 
 /// The number of causes in a row, unless more than these still fail.
 const SHOWN_CAUSES: usize = 3;

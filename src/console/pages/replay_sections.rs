@@ -2,6 +2,8 @@
 
 use kube::ResourceExt;
 use maud::{Markup, html};
+use redrive_replay::edit::EditRecord;
+use redrive_replay::message::truncate;
 use serde_json::{Value, json};
 
 use super::parts::{
@@ -17,8 +19,6 @@ use crate::api::{
 };
 use crate::console::error::PageError;
 use crate::console::wording::{capabilities, participle, verb, worded, worded_effect};
-use crate::replay::edit::EditRecord;
-use crate::replay::message::truncate;
 
 /// The maximum number of audit records on the page.
 const MAX_RECORDS: usize = 20;

@@ -5,6 +5,12 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use maud::{Markup, html};
+use redrive_replay::inspection::body_traits::TraitCount;
+use redrive_replay::inspection::fill_level::FillLevel;
+use redrive_replay::inspection::search::SearchGaps;
+use redrive_replay::run::setting_names::SettingNames;
+use redrive_topology::names::shell_word;
+use redrive_topology::routes::roles::RouteRole;
 
 use super::activity::SelectedActivity;
 use super::layout::PageRefresh;
@@ -15,8 +21,7 @@ use crate::actions::leased_read::mark_count;
 use crate::actions::readable_queue::ASK_FOR_BODIES;
 use crate::actions::retries::unsearched_retries;
 use crate::actions::rights::is_permitted;
-use crate::api::MessageKey;
-use crate::api::TargetKind;
+use crate::api::{MessageKey, TargetKind};
 use crate::brokers::interface::LedgerState;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
@@ -24,12 +29,6 @@ use crate::console::index::MessageIndex;
 use crate::console::scans::{NextScan, QueueChange, QueueScan, QueueSource, ScanProgress};
 use crate::console::state::{Console, READ_ONLY, ShownQueue};
 use crate::console::wording::{capabilities, worded};
-use crate::replay::body_traits::TraitCount;
-use crate::replay::fill_level::FillLevel;
-use crate::replay::search::SearchGaps;
-use crate::replay::setting_names::SettingNames;
-use crate::topology::names::shell_word;
-use crate::topology::routes::roles::RouteRole;
 
 const STILL_READING: &str = "Wait until the queue is read.";
 const AGES: [&str; 5] = ["15m", "1h", "6h", "1d", "7d"];

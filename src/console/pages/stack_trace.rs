@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use maud::{Markup, html};
+use redrive_replay::cause::root_cause_offset;
 
 use super::parts::counted;
 use crate::console::index::{MessageDetails, MessageIndex};
-use crate::replay::cause::root_cause_offset;
 
 const OPEN_LINES: usize = 10;
 

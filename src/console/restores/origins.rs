@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use redrive_replay::dead_letter::failure::Failure;
+use redrive_replay::message::{Message, truncate};
+
 use crate::actions::readable_queue::ReadableQueue;
-use crate::replay::failure::Failure;
-use crate::replay::message::{Message, truncate};
 
 const MAX_QUEUES: usize = 5;
 const MAX_NAME_BYTES: usize = 255;
@@ -48,8 +49,9 @@ impl ExportOrigins {
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::message::{HeaderTable, HeaderValue};
+
     use super::*;
-    use crate::replay::message::{HeaderTable, HeaderValue};
 
     fn rejected_in(queue: &str) -> Message {
         let death = HeaderTable::from_iter([

@@ -1,10 +1,15 @@
 //! Checks an uploaded export, and publishes it in the background after its confirmation.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use axum::body::Bytes;
 use kube::ResourceExt;
+use parking_lot::Mutex;
+use redrive_replay::dead_letter::pipeline_queues::DeadLetterQueueUse;
+use redrive_replay::inspection::search::{SearchableText, to_text};
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::message::{Message, truncate};
 use tokio::task::{JoinError, spawn_blocking};
 use tokio_util::sync::CancellationToken;
 
@@ -18,10 +23,6 @@ use crate::brokers::interface::QueueWriteError;
 use crate::console::access::secret;
 use crate::console::scans::{QueueScanError, QueueSource, Scans};
 use crate::console::team::TeamUser;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::{Message, truncate};
-use crate::replay::pipeline_queues::DeadLetterQueueUse;
-use crate::replay::search::{SearchableText, to_text};
 
 const MAX_SAMPLES: usize = 10;
 const SAMPLE_BYTES: usize = 300;

@@ -67,5 +67,5 @@ async fn files_in_memory_are_limited_in_size_and_time() {
     assert_eq!(elsewhere, [true, true, true, false]);
     tokio::time::sleep(2 * UPLOAD_LIFETIME).await;
     (0..MAX_LISTED).for_each(|_| restores.add(upload("dan")).unwrap());
-    assert_eq!(restores.recent.lock().unwrap().len(), MAX_LISTED);
+    assert_eq!(restores.recent.lock().len(), MAX_LISTED);
 }

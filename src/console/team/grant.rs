@@ -1,10 +1,12 @@
 //! The proof that a user may read a queue. The console's Secrets and cached reads are accessible only with a grant.
 
 use std::collections::HashSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
+use parking_lot::Mutex;
+use redrive_replay::message::fingerprint::Fingerprint;
 
 use super::visibility::{BodyVisibility, MessageData, Visibility};
 use super::{TeamCluster, TeamUser};
@@ -16,7 +18,6 @@ use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::rights::{is_permitted, is_permitted_on};
 use crate::api::{Broker, ReplayFrom, RetryPipeline};
 use crate::brokers::interface::LockPolicy;
-use crate::replay::fingerprint::Fingerprint;
 
 const MAX_RECENT_READS: usize = 4_096;
 
@@ -87,7 +88,7 @@ pub(super) struct RecentReads(Mutex<(i64, HashSet<String>)>);
 
 impl RecentReads {
     fn is_first(&self, read: String, now: Timestamp) -> bool {
-        let (minute, reads) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let (minute, reads) = &mut *self.0.lock();
         if *minute != now.as_second() / 60 || reads.len() >= MAX_RECENT_READS {
             *minute = now.as_second() / 60;
             *reads = HashSet::new();

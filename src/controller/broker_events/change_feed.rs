@@ -1,16 +1,16 @@
 //! The feed of broker changes for one vhost worker: which pipelines to reconcile, and which user made each change.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Notify;
-use tokio::time::{Instant, sleep_until};
-
-use crate::topology::changes::{
+use parking_lot::{Mutex, MutexGuard};
+use redrive_topology::changes::{
     AffectedPipelines, BrokerChange, BrokerEvent, ChangeAuthors, OwnWrites, PipelineObjects,
 };
-use crate::topology::plan::Step;
+use redrive_topology::plan::Step;
+use tokio::sync::Notify;
+use tokio::time::{Instant, sleep_until};
 
 /// The debounce delay after the first change: changes often come in bursts.
 const GATHERING: Duration = Duration::from_millis(100);
@@ -75,11 +75,11 @@ impl ChangeFeed {
     }
 
     fn state(&self) -> MutexGuard<'_, ChangeFeedState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     fn own(&self) -> MutexGuard<'_, OwnWrites> {
-        self.own.lock().unwrap_or_else(PoisonError::into_inner)
+        self.own.lock()
     }
 
     /// Adds a change that was made by another client.
@@ -195,8 +195,9 @@ impl ChangeFeed {
 
 #[cfg(test)]
 mod tests {
+    use redrive_topology::model::Destination;
+
     use super::*;
-    use crate::topology::model::Destination;
 
     fn feed() -> ChangeFeed {
         let feed = ChangeFeed::new(Arc::default(), std::time::Instant::now(), true);

@@ -24,12 +24,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::task::{AbortHandle, JoinSet};
-use tokio_util::sync::CancellationToken;
-
 pub(crate) use change_feed::{ChangeFeed, ChangedPipelines};
 pub(crate) use registry::{BrokerEvents, Detection};
 pub(crate) use sources::EventSources;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio_util::sync::CancellationToken;
 
 use super::backoff::jittered;
 use super::secrets::{self, SecretKey, Secrets};

@@ -1,11 +1,13 @@
 //! Which vhost workers get the events of which broker, and how drift is detected there.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
+use parking_lot::{Mutex, MutexGuard};
+use redrive_topology::changes::{BrokerEvent, OwnWrites};
+
 use super::ChangeFeed;
-use crate::topology::changes::{BrokerEvent, OwnWrites};
 
 /// How drift is detected.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,7 +34,7 @@ struct ListenedBrokers {
 
 impl BrokerEvents {
     fn lock(&self) -> MutexGuard<'_, ListenedBrokers> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Creates the feed of a vhost worker. The feed receives changes until it is dropped.
@@ -134,7 +136,7 @@ impl Default for ListenedVhost {
 
 impl ListenedBroker {
     fn state(&self) -> MutexGuard<'_, ListenedBrokerState> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     fn is_in_use(&self) -> bool {
@@ -195,7 +197,7 @@ impl ListenedBroker {
         for event in events {
             let Some(vhost) = state.vhosts.get(&event.vhost) else { continue };
             let now: Duration = vhost.began.elapsed();
-            let is_own = vhost.own.lock().unwrap_or_else(PoisonError::into_inner).is_own(&event.change, now);
+            let is_own = vhost.own.lock().is_own(&event.change, now);
             for feed in vhost.feeds.iter().filter_map(Weak::upgrade) {
                 if is_own { feed.record_own_change(&event.change) } else { feed.record_change(event) }
             }
@@ -215,10 +217,11 @@ impl ListenedBroker {
 
 #[cfg(test)]
 mod tests {
+    use redrive_topology::changes::{BrokerChange, PipelineObjects};
+    use redrive_topology::model::Destination;
+    use redrive_topology::plan::Step;
+
     use super::*;
-    use crate::topology::changes::{BrokerChange, PipelineObjects};
-    use crate::topology::model::Destination;
-    use crate::topology::plan::Step;
 
     fn deleted(vhost: &str, queue: &str) -> BrokerEvent {
         let change = BrokerChange::Deleted(Destination::Queue(queue.to_owned()));

@@ -1,8 +1,9 @@
 //! The RabbitmqClusters that pipelines use. Their events are read with the clusters' own credentials.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 use super::{DEFAULT_VHOST, EventSource};
@@ -25,7 +26,7 @@ struct EventSourcesState {
 
 impl EventSources {
     fn state(&self) -> MutexGuard<'_, EventSourcesState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Records the cluster of a pipeline, with the endpoint from the cluster's own Secret.

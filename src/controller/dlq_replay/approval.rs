@@ -2,6 +2,9 @@
 //! messages that may move without approval in 24 hours.
 
 use kube::ResourceExt;
+use redrive_replay::plan::preflight::{
+    GROUPS_UNKNOWN_CHECK, PARTITION_UNKNOWN_CHECK, SETTINGS_UNKNOWN_CHECK,
+};
 
 use super::conditions::ReplayConditionUpdate;
 use super::facts::ReplayFacts;
@@ -9,7 +12,6 @@ use super::finished_replays::MAY_HAVE_RUN;
 use super::history;
 use crate::api::conditions::{ReplayCondition, ReplayReason};
 use crate::api::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline, Time};
-use crate::replay::plan::preflight::{GROUPS_UNKNOWN_CHECK, PARTITION_UNKNOWN_CHECK, SETTINGS_UNKNOWN_CHECK};
 
 /// Whether a replay is approved.
 #[derive(Clone, Debug, PartialEq, Eq)]

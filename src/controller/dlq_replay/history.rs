@@ -6,6 +6,7 @@
 
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::{Api, Client, ResourceExt};
+use redrive_replay::capabilities::Capabilities;
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
@@ -15,7 +16,6 @@ use crate::api::{
 };
 use crate::controller::api_server::{WriteError, written};
 use crate::controller::patch_status::{patch_status, set};
-use crate::replay::capabilities::Capabilities;
 
 /// Replays with a full record.
 const MAX_RECORDS: usize = 50;
@@ -197,8 +197,7 @@ pub(super) async fn remember(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::conditions::ReplayReason;
-    use crate::api::conditions::now;
+    use crate::api::conditions::{ReplayReason, now};
 
     fn record(number: usize) -> ReplayRecord {
         ReplayRecord {

@@ -6,9 +6,9 @@
 //! An adaptive replay releases its queue between rounds, so one other replay at a time is planned while it runs.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
 
 use kube::ResourceExt;
+use parking_lot::Mutex;
 
 use super::{finalizer, history};
 use crate::api::conditions::ReplayReason;
@@ -35,7 +35,7 @@ pub(super) struct TurnClaims(Mutex<HashMap<ReplayedPipeline, Option<String>>>);
 impl TurnClaims {
     /// The turn of a replay among `all` replays.
     pub(super) fn turn(&self, replay: &DlqReplay, all: &[&DlqReplay]) -> Turn {
-        let claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let claims = self.0.lock();
         turn(replay, claims.get(&pipeline(replay)), all)
     }
 
@@ -46,7 +46,7 @@ impl TurnClaims {
 
     /// Claims the turn if it is still free for a plan. An admitted replay takes precedence over the claim.
     pub(super) fn claim(&self, replay: &DlqReplay, all: &[&DlqReplay]) {
-        let mut claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut claims = self.0.lock();
         if turn(replay, claims.get(&pipeline(replay)), &delaying_plans(all)) == Turn::Free {
             claims.insert(pipeline(replay), replay.uid());
         }
@@ -54,7 +54,7 @@ impl TurnClaims {
 
     /// Releases the pipeline for the next replay.
     pub(super) fn release(&self, replay: &DlqReplay) {
-        let mut claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut claims = self.0.lock();
         if claims.get(&pipeline(replay)) == Some(&replay.metadata.uid) {
             claims.remove(&pipeline(replay));
         }

@@ -3,6 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::framework::is_sqs_error_text;
+use redrive_replay::plan::preflight::PARTITION_UNKNOWN_CHECK;
+use redrive_replay::run::ReplayTarget;
+use redrive_topology::routes::notes::RETRY_QUEUE_CHECK;
 use tokio_util::sync::CancellationToken;
 
 use super::planning::PlanFailure;
@@ -13,12 +17,8 @@ use crate::api::{DlqReplay, Finding, MAX_FINDING, ReplayPlan, RetryPipeline, Sev
 use crate::brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError};
 use crate::controller::Context;
 use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
-use crate::replay::framework::is_sqs_error_text;
-use crate::replay::plan::preflight::PARTITION_UNKNOWN_CHECK;
-use crate::replay::run::ReplayTarget;
 use crate::replay_worker::plan;
 use crate::replay_worker::plan::NewPlan;
-use crate::topology::routes::notes::RETRY_QUEUE_CHECK;
 
 /// How long one attempt waits for the end of a round.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(60);

@@ -38,6 +38,7 @@ use kube::ResourceExt;
 use kube::runtime::controller::Action;
 use kube::runtime::reflector::{ObjectRef, Store};
 use tokio::sync::mpsc;
+pub(crate) use wiring::{parts, work};
 
 use super::Context;
 use super::api_server::WriteError;
@@ -46,9 +47,6 @@ use crate::api::DlqReplay;
 use crate::brokers::address_guard::AddressGuard;
 use crate::kubernetes::replay::job;
 use crate::ops::metrics::ReconcileResult;
-
-pub(crate) use wiring::{parts, work};
-
 #[doc(hidden)]
 pub use crate::released::aliases::{AuditStream, ReplaySettings, WorkerMode};
 

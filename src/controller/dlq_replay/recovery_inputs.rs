@@ -1,15 +1,16 @@
 //! The messages that the plan of an automatic replay leaves out. Only the operator knows them, so the plan must be exact.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use kube::ResourceExt;
+use parking_lot::Mutex;
+use redrive_replay::message::fingerprint::Fingerprint;
 
 use super::decoded;
 use crate::api::{DlqReplay, RetryPipeline};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
-use crate::replay::fingerprint::Fingerprint;
 
 type MessageSet = Arc<HashSet<Fingerprint>>;
 
@@ -19,7 +20,7 @@ pub(crate) struct OldUndatedMessages(Mutex<HashMap<String, MessageSet>>);
 
 impl OldUndatedMessages {
     pub(crate) fn set(&self, pipeline: &str, messages: Option<MessageSet>) {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         match messages {
             Some(messages) => all.insert(pipeline.to_owned(), messages),
             None => all.remove(pipeline),
@@ -27,7 +28,7 @@ impl OldUndatedMessages {
     }
 
     pub(super) fn get(&self, pipeline: &RetryPipeline) -> Option<MessageSet> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(&pipeline.uid()?).cloned()
+        self.0.lock().get(&pipeline.uid()?).cloned()
     }
 }
 

@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Api, ResourceExt};
+use redrive_topology::read_safety::ReaderOptions;
+use redrive_topology::rights::UsedName;
 
 use super::ReplayError;
 use super::verifiability::{self, Verifiability};
@@ -15,8 +17,6 @@ use crate::brokers::interface::{Broker, DeadLetterQueue, OpenOptions, ScanError}
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
 use crate::controller::retry_pipeline::{ResolveError, check_also, replay_endpoint};
-use crate::topology::read_safety::ReaderOptions;
-use crate::topology::rights::UsedName;
 
 /// The pipeline of a replay as the API server has it now, or `None` if it does not exist.
 pub(super) async fn pipeline(

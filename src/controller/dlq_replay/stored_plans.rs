@@ -2,18 +2,19 @@
 //! The status has their digest, so an edit of the ConfigMap can only make the replay fail.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{DeleteParams, ObjectMeta, PostParams};
 use kube::{Api, Client, ResourceExt};
+use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::plan::messages::PlannedMessages;
 
 use super::uid;
 use crate::api::{DlqReplay, Finding, ReplayOperation, ReplayPlan, Severity};
 use crate::controller::api_server::{WriteError, written};
 use crate::kubernetes::replay::job::{LABEL_NAME, LABEL_NAMESPACE};
-use crate::replay::plan::messages::PlannedMessages;
 
 const KEY: &str = "fingerprints";
 
@@ -120,7 +121,7 @@ impl StoredPlans {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<String, Arc<PlannedMessages>>> {
-        self.in_memory.lock().unwrap_or_else(PoisonError::into_inner)
+        self.in_memory.lock()
     }
 }
 

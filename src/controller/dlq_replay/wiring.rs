@@ -18,8 +18,7 @@ use super::stored_plans::StoredPlans;
 use super::workers::ReplayWorkers;
 use super::{GuardedReplay, Replays, line, on_error, planning, reconcile};
 use crate::brokers::address_guard::AddressGuard;
-use crate::controller::WorkerMode;
-use crate::controller::{Context, OperatorSettings, watching};
+use crate::controller::{Context, OperatorSettings, WorkerMode, watching};
 use crate::kubernetes::replay::{in_process, job};
 
 /// The maximum number of concurrent reconciliations of replays.

@@ -1,9 +1,9 @@
 //! The time from a change of a pipeline's specification to Ready.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
+use parking_lot::Mutex;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
 
@@ -31,7 +31,7 @@ impl Convergence {
     /// Starts the timer for a new generation. A generation that was applied before this process started is not
     /// measured.
     pub(crate) fn begin(&self, uid: &str, generation: i64, is_done: bool) {
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen = self.seen.lock();
         let known = seen.get(uid).is_some_and(|(known, _)| *known == generation);
         if !known {
             seen.insert(uid.to_owned(), (generation, (!is_done).then(Instant::now)));
@@ -40,13 +40,13 @@ impl Convergence {
 
     /// Records the convergence time once the generation is applied.
     pub(crate) fn end(&self, uid: &str) {
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen = self.seen.lock();
         if let Some(began) = seen.get_mut(uid).and_then(|(_, began)| began.take()) {
             self.time.observe(began.elapsed().as_secs_f64());
         }
     }
 
     pub(crate) fn forget(&self, uid: &str) {
-        self.seen.lock().unwrap_or_else(PoisonError::into_inner).remove(uid);
+        self.seen.lock().remove(uid);
     }
 }

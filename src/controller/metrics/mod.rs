@@ -7,12 +7,12 @@ use std::fmt;
 use std::sync::Weak;
 use std::time::UNIX_EPOCH;
 
+pub(crate) use convergence::Convergence;
 use kube::ResourceExt;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, LabelSetEncoder};
 use prometheus_client::metrics::MetricType;
-
-pub(crate) use convergence::Convergence;
+use redrive_topology::desired::QueuePurpose;
 
 use super::Context;
 use super::queue_metrics::QueueNumbers;
@@ -22,7 +22,6 @@ use crate::api::{
     RecoveryStatus, RetryPipeline, TargetKind, Time,
 };
 use crate::ops::metrics::family;
-use crate::topology::desired::QueuePurpose;
 
 /// Collects the metrics of all resources of one controller.
 pub(super) struct Resources(pub(super) Weak<Context>);

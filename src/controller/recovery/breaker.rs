@@ -1,13 +1,14 @@
 //! The next state of a pipeline's circuit breaker. Pure.
 
+use redrive_replay::recovery::retry_breaker::RetryBreaker;
+use redrive_replay::recovery::traffic::TrafficHistory;
+use redrive_topology::consumers::{BlindSpot, ConsumerVerdict};
+
 use crate::api::conditions::ReplayReason;
 use crate::api::{
     BreakerMode, BreakerState, BreakerStatus, DlqReplay, RecoveryState, RecoveryStatus, RetryPipeline, Time,
 };
 use crate::controller::consumer_verdicts::LastConsumerCheck;
-use crate::replay::recovery::retry_breaker::RetryBreaker;
-use crate::replay::recovery::traffic::TrafficHistory;
-use crate::topology::consumers::{BlindSpot, ConsumerVerdict};
 
 /// The state that the status reports.
 pub(super) fn current(pipeline: &RetryPipeline) -> Option<&BreakerStatus> {

@@ -4,17 +4,17 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::message::Message;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::recovery::count::DeadLetterCensus;
+use redrive_replay::recovery::undated;
+use redrive_replay::selection::classifier::ReplayClassifier;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::api::{DlqReplay, RetryPipeline, UndatedMessages};
 use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError};
-use crate::replay::classifier::ReplayClassifier;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::Message;
-use crate::replay::recovery::count::DeadLetterCensus;
-use crate::replay::recovery::undated;
-use crate::replay::settings::RunSettings;
 use crate::replay_worker::clock::epoch_millis;
 use crate::replay_worker::plan::build_classifier;
 

@@ -2,6 +2,11 @@
 
 use k8s_openapi::jiff::Timestamp;
 use kube::{Resource, ResourceExt};
+use redrive_replay::recovery::count::DeadLetterCensus;
+use redrive_replay::recovery::timing::{RecoveryAction, RecoveryTiming};
+use redrive_replay::recovery::usual_traffic::UsualTraffic;
+use redrive_replay::selection::schedule::GiveUpReason;
+use redrive_topology::pipeline::REPLAY_LIMIT_CATEGORY;
 use sha2::{Digest, Sha256};
 
 use super::explanation::{self, describe_time, to_time};
@@ -11,11 +16,6 @@ use crate::api::{
     BreakerMode, DlqReplay, QueueRole, Recovery, RecoveryOverload, RecoveryState, RecoveryStatus,
     ReplayRecovery, RetryMode, RetryPipeline, Time, timestamp,
 };
-use crate::replay::recovery::count::DeadLetterCensus;
-use crate::replay::recovery::timing::{RecoveryAction, RecoveryTiming};
-use crate::replay::recovery::usual_traffic::UsualTraffic;
-use crate::replay::selection::schedule::GiveUpReason;
-use crate::topology::pipeline::REPLAY_LIMIT_CATEGORY;
 
 /// The number of ended automatic replays that are kept for each pipeline.
 const KEPT_REPLAYS: usize = 10;

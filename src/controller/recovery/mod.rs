@@ -17,6 +17,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use futures::FutureExt;
+use redrive_replay::run::thresholds::TICK;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -24,7 +25,6 @@ use tokio_util::sync::CancellationToken;
 use self::task::{RecoveryLimits, RecoveryTask};
 use super::Context;
 use super::retry_pipeline::uid;
-use crate::replay::thresholds::TICK;
 
 /// Runs the tasks until the shutdown.
 pub(super) async fn run(context: Arc<Context>, shutdown: &CancellationToken) {

@@ -1,15 +1,15 @@
 //! Reads the counters of a pipeline's queues, at a limited rate for each broker.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
+use redrive_replay::recovery::traffic::TrafficSample;
+use redrive_replay::run::thresholds::STATISTICS_INTERVAL;
 use tokio::time::{Instant, sleep_until};
 
 use crate::api::{QueueRole, RetryPipeline};
 use crate::brokers::interface::{BrokerError, QueueObserver};
-use crate::replay::recovery::traffic::TrafficSample;
-use crate::replay::thresholds::STATISTICS_INTERVAL;
 use crate::replay_worker::clock::epoch_millis;
 
 /// The minimum time between two samples on one broker.
@@ -24,7 +24,7 @@ impl SampleTurns {
     pub(super) async fn wait(&self, pipeline: &RetryPipeline) {
         let broker = pipeline.status.as_ref().and_then(|status| status.broker_id.clone());
         let turn = {
-            let mut turns = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut turns = self.0.lock();
             let now = Instant::now();
             let next = turns.entry(broker).or_insert(now);
             std::mem::replace(next, now.max(*next) + SAMPLE_SPACING)

@@ -5,6 +5,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::recovery::count::DeadLetterCensus;
+use redrive_replay::recovery::retry_breaker::RetryBreaker;
+use redrive_replay::recovery::timing::{AttemptResult, RecoveryTiming};
+use redrive_replay::recovery::traffic::TrafficHistory;
+use redrive_replay::recovery::usual_traffic::UsualTraffic;
+use redrive_replay::run::thresholds::{
+    HOLD_TIME, RATE_MEMORY, STATISTICS_INTERVAL, TEST_INTERVAL, TICK, WINDOW,
+};
+use redrive_replay::run::{millis, to_epoch_millis};
 
 use super::breaker;
 use super::count::{CountRequest, CountedDeadLetters, OldUndated};
@@ -17,14 +27,6 @@ use crate::api::{
 };
 use crate::brokers::interface::{BrokerError, ScanError};
 use crate::controller::consumer_verdicts::LastConsumerCheck;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::recovery::count::DeadLetterCensus;
-use crate::replay::recovery::retry_breaker::RetryBreaker;
-use crate::replay::recovery::timing::{AttemptResult, RecoveryTiming};
-use crate::replay::recovery::traffic::TrafficHistory;
-use crate::replay::recovery::usual_traffic::UsualTraffic;
-use crate::replay::run::{millis, to_epoch_millis};
-use crate::replay::thresholds::{HOLD_TIME, RATE_MEMORY, STATISTICS_INTERVAL, TEST_INTERVAL, TICK, WINDOW};
 
 /// What follows from one generation of a pipeline's spec.
 struct CheckedRule {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt};
+use redrive_replay::run::thresholds::TICK;
 use serde_json::json;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
@@ -25,7 +26,6 @@ use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
 use crate::controller::dlq_replay::{recovery_inputs, resolve};
 use crate::controller::pipeline_name::PipelineName;
 use crate::controller::retry_pipeline::{current, uid};
-use crate::replay::thresholds::TICK;
 use crate::replay_worker::clock::epoch_millis;
 
 type CountResult = Result<CountedDeadLetters, ScanError>;

@@ -1,10 +1,10 @@
 //! The last applied spec, as the status stores it. While an edit waits, Redrive repairs the objects of this spec.
 
+use redrive_topology::model::ObjectKey;
+use redrive_topology::ownership::Inventory;
 use serde_json::{Map, Value, json};
 
 use crate::api::{JsonObject, RetryPipeline, RetryPipelineSpec, SourceBinding};
-use crate::topology::model::ObjectKey;
-use crate::topology::ownership::Inventory;
 
 /// The fields that determine the objects on the broker.
 const PARTS: [&str; 5] = ["source", "retry", "deadLetter", "settings", "mergePolicy"];
@@ -66,11 +66,11 @@ mod tests {
             serde_json::from_value(resource).expect("a pipeline")
         };
         let before = object(&spec);
-        let record = crate::topology::ownership::ObjectRecord {
-            state: crate::topology::ownership::RecordState::Created,
+        let record = redrive_topology::ownership::ObjectRecord {
+            state: redrive_topology::ownership::RecordState::Created,
             generation: 1,
         };
-        let binding = ObjectKey::Binding(crate::topology::model::BindingSpec::new("shop", "order.created"));
+        let binding = ObjectKey::Binding(redrive_topology::model::BindingSpec::new("shop", "order.created"));
         let inventory = Inventory::from([(binding, record)]);
         let mut edited = spec;
         edited["retry"] = json!({"mode": "Application", "delays": ["9s"]});

@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::runtime::controller::Action;
+use redrive_topology::model::ObjectKey;
 
 use super::super::Context;
 use super::super::api_server::WriteError;
@@ -28,7 +29,6 @@ use super::{
 use crate::api::annotations::RELEASE;
 use crate::api::conditions::{PipelineReason, now};
 use crate::api::{Cleanup, CleanupStage, DeletionPolicy, RetryPipeline};
-use crate::topology::model::ObjectKey;
 
 /// The next action of a deletion.
 enum CleanupNext {

@@ -3,6 +3,19 @@
 use std::collections::BTreeSet;
 
 use kube::ResourceExt;
+use redrive_topology::consumers::{BlindSpot, ConsumerVerdict};
+use redrive_topology::desired::{Desired, QueuePurpose};
+use redrive_topology::diff::{self, ComparisonInput, Diff, diff};
+use redrive_topology::drift;
+use redrive_topology::external::has_other_senders;
+use redrive_topology::observed::{Observed, Totals};
+use redrive_topology::ownership::Inventory;
+use redrive_topology::plan::{BlockedBy, Plan, PlannedStep, Step};
+use redrive_topology::queue_troubles::{QueueTrouble, troubles};
+use redrive_topology::read_safety::ReadVhost;
+use redrive_topology::retired_queues::{self, RetiredQueue};
+use redrive_topology::validate::{Unsupported, check_broker, check_manageable};
+use redrive_topology::warnings::{SpecWarning, warnings};
 
 use super::conditions::describe_error;
 use super::drift::{blocked_drift, repairable_drift};
@@ -12,19 +25,6 @@ use crate::api::annotations::ALLOW_RECREATE;
 use crate::api::{DriftAction, DriftPolicy};
 use crate::controller::claims::QueueClaims;
 use crate::controller::vhost::{Observation, VhostError, VhostState};
-use crate::topology::consumers::{BlindSpot, ConsumerVerdict};
-use crate::topology::desired::{Desired, QueuePurpose};
-use crate::topology::diff::{self, ComparisonInput, Diff, diff};
-use crate::topology::drift;
-use crate::topology::external::has_other_senders;
-use crate::topology::observed::{Observed, Totals};
-use crate::topology::ownership::Inventory;
-use crate::topology::plan::{BlockedBy, Plan, PlannedStep, Step};
-use crate::topology::queue_troubles::{QueueTrouble, troubles};
-use crate::topology::read_safety::ReadVhost;
-use crate::topology::retired_queues::{self, RetiredQueue};
-use crate::topology::validate::{Unsupported, check_broker, check_manageable};
-use crate::topology::warnings::{SpecWarning, warnings};
 
 /// The result of a comparison.
 pub(super) struct Comparison {

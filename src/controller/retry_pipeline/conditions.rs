@@ -3,6 +3,10 @@
 //! Messages name what a user can act on. They contain no times or counts that change on their own, because a condition
 //! is written only when it changes.
 
+use redrive_topology::consumers::{ConsumerMistake, ConsumerVerdict};
+use redrive_topology::plan::{Blocked, BlockedBy, Move};
+use redrive_topology::validate::Unsupported;
+
 use super::obstacle::Obstacle;
 use super::state::PipelineState;
 use crate::api::conditions::{PipelineCondition, PipelineReason, put, shortened};
@@ -10,9 +14,6 @@ use crate::api::field_phrase::FieldPhrase;
 use crate::api::{Broker, Condition, RetryPipeline};
 use crate::brokers::interface::BrokerError;
 use crate::controller::vhost::VhostError;
-use crate::topology::consumers::{ConsumerMistake, ConsumerVerdict};
-use crate::topology::plan::{Blocked, BlockedBy, Move};
-use crate::topology::validate::Unsupported;
 
 /// The maximum number of findings that one message lists.
 const NAMED: usize = 4;

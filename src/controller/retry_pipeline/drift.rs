@@ -1,12 +1,13 @@
 //! Drift to report, with the user who caused it and what Redrive does about it.
 
+use redrive_topology::diff::Diff;
+use redrive_topology::drift::ObjectDrift;
+use redrive_topology::plan::{Blocked, BlockedBy};
+use redrive_topology::queue_troubles::QueueTrouble;
+
 use super::state::DetectedDrift;
 use crate::api::DriftAction;
 use crate::controller::broker_events::ChangeFeed;
-use crate::topology::diff::Diff;
-use crate::topology::drift::ObjectDrift;
-use crate::topology::plan::{Blocked, BlockedBy};
-use crate::topology::queue_troubles::QueueTrouble;
 
 /// Adds the findings whose objects `known` does not name yet.
 pub(super) fn add_drift(known: &mut Vec<DetectedDrift>, findings: &[DetectedDrift]) {

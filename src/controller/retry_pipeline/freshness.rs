@@ -4,9 +4,10 @@
 //! lacks the last write would treat an object that was just removed as lost, or choose a deleted generation.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use kube::{Api, ResourceExt};
+use parking_lot::Mutex;
 
 use super::super::Context;
 use super::super::api_server::{WriteError, written};
@@ -20,18 +21,18 @@ pub(crate) struct LastWritten(Mutex<HashMap<String, u64>>);
 impl LastWritten {
     pub(crate) fn record(&self, object: &RetryPipeline) {
         if let Some(version) = version(object) {
-            let mut written = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut written = self.0.lock();
             let last = written.entry(uid(object)).or_default();
             *last = version.max(*last);
         }
     }
 
     pub(super) fn forget(&self, uid: &str) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(uid);
+        self.0.lock().remove(uid);
     }
 
     fn is_newer_than(&self, object: &RetryPipeline) -> bool {
-        let written = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let written = self.0.lock();
         match (written.get(&uid(object)), version(object)) {
             (Some(written), Some(seen)) => seen < *written,
             _ => false,

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use redrive_topology::model::{Args, BindingSpec, ObjectKey};
+use redrive_topology::ownership::{Inventory, ObjectRecord, RecordState};
+
 use crate::api::{InventoryEntry, InventoryState, ObjectKind, RetryPipeline};
-use crate::topology::model::{Args, BindingSpec, ObjectKey};
-use crate::topology::ownership::{Inventory, ObjectRecord, RecordState};
 
 /// The inventory in a pipeline's status.
 pub(crate) fn read(object: &RetryPipeline) -> Inventory {

@@ -34,10 +34,22 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(crate) use changes::watch_pipelines;
+pub(crate) use cleanup::{deleted, leaves_unreplayed_queues};
+pub(crate) use connections::run as watch_connections;
+pub(crate) use freshness::{LastWritten, current};
 use kube::runtime::controller::Action;
 use kube::{Resource, ResourceExt};
+use redrive_topology::changes::PipelineObjects;
+use redrive_topology::desired::Desired;
+use redrive_topology::ownership::Inventory;
+use redrive_topology::unlisted_bindings::UnlistedRoutes;
+pub(crate) use report::{DriftNumbers, Reported};
+pub(crate) use resolve::{ResolveError, check_also, replay_endpoint};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::Instrument as _;
+pub(crate) use unlisted_bindings::UnlistedBindings;
+pub(crate) use watched::WatchedPipelines;
 
 use self::compare::{Comparison, PlannedWrite, compare, compare_and_prove};
 use self::obstacle::Obstacle;
@@ -45,28 +57,14 @@ use self::own_objects::{holds_for_vhost, own_objects};
 use self::prepared::PreparedPipeline;
 use self::state::{DetectedDrift, PipelineState};
 use super::api_server::WriteError;
-use super::backoff;
 use super::dlq_identity::DlqIdentity;
 use super::events::EventKind;
 use super::pipeline_name::PipelineName;
 use super::vhost::{Observation, OwnObjects, VhostError, VhostReader, VhostState};
-use super::{Context, GuardedPipeline};
+use super::{Context, GuardedPipeline, backoff};
 use crate::api::RetryPipeline;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::ops::metrics::ReconcileResult;
-use crate::topology::changes::PipelineObjects;
-use crate::topology::desired::Desired;
-use crate::topology::ownership::Inventory;
-use crate::topology::unlisted_bindings::UnlistedRoutes;
-
-pub(crate) use changes::watch_pipelines;
-pub(crate) use cleanup::{deleted, leaves_unreplayed_queues};
-pub(crate) use connections::run as watch_connections;
-pub(crate) use freshness::{LastWritten, current};
-pub(crate) use report::{DriftNumbers, Reported};
-pub(crate) use resolve::{ResolveError, check_also, replay_endpoint};
-pub(crate) use unlisted_bindings::UnlistedBindings;
-pub(crate) use watched::WatchedPipelines;
 
 /// The maximum number of write rounds. A pipeline needs fewer: build, switch over, remove.
 const MOST_WRITES: usize = 5;

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use redrive_topology::generations;
+use redrive_topology::model::ObjectKey;
+use redrive_topology::names::OWNER_EXCHANGE;
+use redrive_topology::observed::{BrokerFacts, Observed};
+use redrive_topology::ownership::{Inventory, RecordState};
+use redrive_topology::plan::Step;
+
 use super::compare::Comparison;
 use super::prepared::PreparedPipeline;
 use crate::brokers::rabbitmq::ObjectNames;
-use crate::topology::generations;
-use crate::topology::model::ObjectKey;
-use crate::topology::names::OWNER_EXCHANGE;
-use crate::topology::observed::{BrokerFacts, Observed};
-use crate::topology::ownership::{Inventory, RecordState};
-use crate::topology::plan::Step;
 
 /// The names of all objects that a comparison of this pipeline needs.
 pub(super) fn own_objects(pipeline: &PreparedPipeline, facts: &BrokerFacts) -> ObjectNames {

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use kube::ResourceExt;
+use redrive_topology::model::Args;
+use redrive_topology::ownership::{Inventory, QueueClaim};
+use redrive_topology::spec::Identity;
+use redrive_topology::validate::{Pipeline, Problem, validate};
 
 use super::{applied, inventory, takeover, uid};
 use crate::api::{ContractQueue, Ownership, RetryPipeline, RetryPipelineSpec};
-use crate::topology::model::Args;
-use crate::topology::ownership::{Inventory, QueueClaim};
-use crate::topology::spec::Identity;
-use crate::topology::validate::{Pipeline, Problem, validate};
 
 /// A pipeline to compare with its vhost.
 pub(crate) struct PreparedPipeline {

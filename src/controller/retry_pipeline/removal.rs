@@ -2,6 +2,13 @@
 
 use std::sync::Arc;
 
+use redrive_topology::changes::PipelineObjects;
+use redrive_topology::model::Arg;
+use redrive_topology::observed::Observed;
+use redrive_topology::ownership::Inventory;
+use redrive_topology::removal::Removal;
+use redrive_topology::spec::Identity;
+
 use super::obstacle::Obstacle;
 use super::prepared::identity;
 use super::{changed_broker, inventory, uid};
@@ -11,12 +18,6 @@ use crate::brokers::rabbitmq::Endpoint;
 use crate::controller::Context;
 use crate::controller::pipeline_name::PipelineName;
 use crate::controller::vhost::{EmptinessProof, Observation, VhostError, VhostReader};
-use crate::topology::changes::PipelineObjects;
-use crate::topology::model::Arg;
-use crate::topology::observed::Observed;
-use crate::topology::ownership::Inventory;
-use crate::topology::removal::Removal;
-use crate::topology::spec::Identity;
 
 /// The maximum number of write rounds. A step needs fewer.
 const MOST_WRITES: usize = 5;

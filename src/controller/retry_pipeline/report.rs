@@ -1,7 +1,12 @@
 //! Reports the result of a reconciliation: the status if it differs, events on transitions.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
+use redrive_topology::ownership::Inventory;
+use redrive_topology::plan::Blocked;
+use redrive_topology::temporary_queues;
+use redrive_topology::validate::Pipeline;
 
 use super::super::Context;
 use super::super::api_server::WriteError;
@@ -14,10 +19,6 @@ use super::state::{DetectedDrift, PipelineState};
 use super::{inventory, uid, update_status};
 use crate::api::conditions::{PipelineCondition, PipelineReason};
 use crate::api::{DeletionPolicy, DriftAction, RetryPipeline, RetryPipelineStatus};
-use crate::topology::ownership::Inventory;
-use crate::topology::plan::Blocked;
-use crate::topology::temporary_queues;
-use crate::topology::validate::Pipeline;
 
 /// The maximum number of findings that wait to be reported. The next check finds unrepaired drift again.
 const MOST_UNREPORTED: usize = 256;
@@ -69,7 +70,7 @@ pub(crate) struct DriftNumbers {
 
 impl Reported {
     pub(crate) fn drift(&self, uid: &str) -> DriftNumbers {
-        let reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let reported = self.0.lock();
         let numbers = |memory: &ReportedDrift| DriftNumbers {
             open: memory.open.as_ref().map_or(0, BTreeSet::len),
             repaired: memory.repaired,
@@ -79,7 +80,7 @@ impl Reported {
 
     /// Remembers drift before the first write of its repair.
     pub(super) fn begin_repair(&self, object: &RetryPipeline, findings: &[DetectedDrift]) {
-        let mut reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reported = self.0.lock();
         let in_repair = &mut reported.entry(uid(object)).or_default().in_repair;
         add_drift(in_repair, findings);
         in_repair.retain(|finding| !finding.is_open());
@@ -88,7 +89,7 @@ impl Reported {
 
     /// The findings that are new compared with the previous status.
     fn new_drift(&self, object: &RetryPipeline, state: &PipelineState) -> Vec<DetectedDrift> {
-        let mut reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reported = self.0.lock();
         let memory = reported.entry(uid(object)).or_default();
         let findings = memory.with_earlier_repairs(&state.drift, state.is_applied());
         let open: BTreeSet<String> =
@@ -110,7 +111,7 @@ impl Reported {
         object: &RetryPipeline,
         repairs: impl Iterator<Item = DetectedDrift>,
     ) {
-        let mut reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reported = self.0.lock();
         let memory = reported.entry(uid(object)).or_default();
         for repair in repairs {
             memory.repaired += 1;
@@ -119,7 +120,7 @@ impl Reported {
     }
 
     fn take_unreported(&self, object: &RetryPipeline) -> Vec<DetectedDrift> {
-        let mut reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reported = self.0.lock();
         reported
             .get_mut(&uid(object))
             .map(|memory| std::mem::take(&mut memory.unreported))
@@ -129,13 +130,13 @@ impl Reported {
     /// Keeps new drift for the next report.
     fn keep_for_later(&self, object: &RetryPipeline, mut new_drift: Vec<DetectedDrift>) {
         new_drift.truncate(MOST_UNREPORTED);
-        let mut reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reported = self.0.lock();
         reported.entry(uid(object)).or_default().unreported = new_drift;
     }
 
     /// Removes the state of a deleted pipeline.
     pub(super) fn forget(&self, uid: &str) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(uid);
+        self.0.lock().remove(uid);
     }
 }
 
@@ -374,10 +375,10 @@ pub(super) async fn orphaned(
 
 #[cfg(test)]
 mod tests {
+    use DriftAction::{Blocked, Repaired, Reported};
     use rstest::rstest;
 
     use super::*;
-    use DriftAction::{Blocked, Repaired, Reported};
 
     #[rstest]
     #[case::no_longer_found("is missing", None, true, &["is missing"], 0)]

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use kube::ResourceExt;
+use redrive_topology::rights::{UsedName, uses};
+use redrive_topology::validate::Pipeline;
 
 use super::super::Context;
 use super::super::secrets::{self, SecretKey};
@@ -16,8 +18,6 @@ use crate::kubernetes::rabbitmq_cluster;
 use crate::kubernetes::rabbitmq_cluster::{
     ClusterFacts, ClusterName, check_names, check_namespace, resource_of,
 };
-use crate::topology::rights::{UsedName, uses};
-use crate::topology::validate::Pipeline;
 
 /// Why the broker of a pipeline can't be found, or may not be used by it.
 #[derive(Debug, thiserror::Error)]

@@ -2,8 +2,9 @@
 //!
 //! Grants have the syntax of a RabbitmqCluster's, with the word `topics` or `queues` in the place of the vhost.
 
+use redrive_topology::rights::{Grants, Malformed, UsedName};
+
 use crate::api::annotations::GRANTS;
-use crate::topology::rights::{Grants, Malformed, UsedName};
 
 /// Why a namespace may not use a topic or queue with a Secret.
 #[derive(Debug, thiserror::Error)]

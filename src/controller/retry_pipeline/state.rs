@@ -2,17 +2,18 @@
 
 use std::fmt;
 
+use redrive_topology::consumers::ConsumerVerdict;
+use redrive_topology::desired::QueuePurpose;
+use redrive_topology::model::Queue;
+use redrive_topology::observed::Totals;
+use redrive_topology::ownership::Inventory;
+use redrive_topology::plan::{Blocked, Move, PendingEdit};
+use redrive_topology::retired_queues::RetiredQueue;
+use redrive_topology::validate::Unsupported;
+use redrive_topology::warnings::SpecWarning;
+
 use crate::api::{DriftAction, UnlistedBinding};
 use crate::controller::broker_events::Detection;
-use crate::topology::consumers::ConsumerVerdict;
-use crate::topology::desired::QueuePurpose;
-use crate::topology::model::Queue;
-use crate::topology::observed::Totals;
-use crate::topology::ownership::Inventory;
-use crate::topology::plan::{Blocked, Move, PendingEdit};
-use crate::topology::retired_queues::RetiredQueue;
-use crate::topology::validate::Unsupported;
-use crate::topology::warnings::SpecWarning;
 
 /// The state of a pipeline on its broker.
 #[derive(Debug)]

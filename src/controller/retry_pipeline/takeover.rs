@@ -4,6 +4,9 @@
 //! ownership markers for ever.
 
 use kube::ResourceExt;
+use redrive_topology::ownership::owner_of;
+use redrive_topology::plan::{Plan, Step};
+use redrive_topology::spec::Identity;
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
@@ -15,9 +18,6 @@ use crate::api::conditions::{cut, now};
 use crate::controller::Context;
 use crate::controller::events::EventKind;
 use crate::controller::patch_status::{patch_status, set};
-use crate::topology::ownership::owner_of;
-use crate::topology::plan::{Plan, Step};
-use crate::topology::spec::Identity;
 
 /// The longest UID that a status holds. Any user of the broker can write a marker with a longer one.
 const MAX_UID: usize = 64;

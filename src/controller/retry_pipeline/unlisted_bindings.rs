@@ -5,9 +5,16 @@
 //! names the bindings that can't be restored.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use kube::ResourceExt;
+use parking_lot::{Mutex, MutexGuard};
+use redrive_topology::changes::PipelineObjects;
+use redrive_topology::desired::Desired;
+use redrive_topology::model::Binding;
+use redrive_topology::plan::{Plan, Stage, Step};
+use redrive_topology::unlisted_bindings::{
+    UnlistedRoutes, are_lost, are_marked, bindable_queues, is_bound, route, routes, unlisted,
+};
 use serde_json::json;
 
 use super::Reconciliation;
@@ -18,13 +25,6 @@ use crate::api::{Broker, DriftPolicy, RetryPipeline, UnlistedBinding};
 use crate::controller::events::EventKind;
 use crate::controller::patch_status::{patch_status, set};
 use crate::controller::vhost::{VhostError, VhostState};
-use crate::topology::changes::PipelineObjects;
-use crate::topology::desired::Desired;
-use crate::topology::model::Binding;
-use crate::topology::plan::{Plan, Stage, Step};
-use crate::topology::unlisted_bindings::{
-    UnlistedRoutes, are_lost, are_marked, bindable_queues, is_bound, route, routes, unlisted,
-};
 
 /// The unlisted bindings of one pipeline.
 #[derive(Debug, Default)]
@@ -41,7 +41,7 @@ pub(crate) struct UnlistedBindings(Mutex<HashMap<String, KnownBindings>>);
 
 impl UnlistedBindings {
     fn lock(&self) -> MutexGuard<'_, HashMap<String, KnownBindings>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Records the unlisted bindings of a pipeline that has nothing left to repair.

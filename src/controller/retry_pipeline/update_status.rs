@@ -4,6 +4,13 @@
 mod size;
 
 use kube::{Client, ResourceExt};
+use redrive_topology::desired::{DEFAULT_DELIVERY_LIMIT, QueuePurpose as TopologyRole};
+use redrive_topology::model::Queue;
+use redrive_topology::observed::Totals;
+use redrive_topology::ownership::Inventory;
+use redrive_topology::plan::PendingEdit;
+use redrive_topology::spec::SettingsSpec as TopologySettings;
+use redrive_topology::validate::Pipeline;
 use serde_json::json;
 
 use super::conditions::{self, ConditionUpdate};
@@ -18,13 +25,6 @@ use crate::api::{
 use crate::controller::api_server::WriteError;
 use crate::controller::broker_events::Detection;
 use crate::controller::patch_status::{self, patch_status, set};
-use crate::topology::desired::{DEFAULT_DELIVERY_LIMIT, QueuePurpose as TopologyRole};
-use crate::topology::model::Queue;
-use crate::topology::observed::Totals;
-use crate::topology::ownership::Inventory;
-use crate::topology::plan::PendingEdit;
-use crate::topology::spec::SettingsSpec as TopologySettings;
-use crate::topology::validate::Pipeline;
 
 /// Keys of the status that replays, surveys and recovery write, and that must not be overwritten.
 const OF_OTHERS: [&str; 5] = ["replays", "earlierReplays", "earlierUnapproved", "deadLetters", "recovery"];
@@ -208,7 +208,7 @@ fn default_limit() -> i32 {
 }
 
 fn contract(queue: &Queue) -> ContractQueue {
-    let classic = queue.kind == crate::topology::model::QueueType::Classic;
+    let classic = queue.kind == redrive_topology::model::QueueType::Classic;
     ContractQueue {
         name: queue.name.clone(),
         type_: if classic { ChosenQueueType::Classic } else { ChosenQueueType::Quorum },

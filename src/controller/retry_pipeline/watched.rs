@@ -6,6 +6,9 @@ use std::time::Duration;
 use futures::FutureExt;
 use kube::ResourceExt;
 use kube::runtime::reflector::Store;
+use redrive_topology::model::ObjectKey;
+use redrive_topology::ownership::ExistingPipelines;
+use redrive_topology::queue_troubles::StoredQueueProblem;
 
 use super::cleanup::is_about_to_delete;
 use super::conditions::reported_mistake;
@@ -16,9 +19,6 @@ use crate::controller::GuardedPipeline;
 use crate::controller::pipeline_name::PipelineName;
 use crate::controller::vhost::{Pipelines, ReportedProblems, WatchedQueues};
 use crate::controller::watching::ListedNamespaces;
-use crate::topology::model::ObjectKey;
-use crate::topology::ownership::ExistingPipelines;
-use crate::topology::queue_troubles::StoredQueueProblem;
 
 /// The pipelines that are watched.
 pub(crate) struct WatchedPipelines {

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
+use redrive_replay::cause::message_statistics::MessageHistogram;
+use redrive_replay::cause::sketch::TopValues;
+use redrive_replay::inspection::coverage::ReadCoverage;
 
 use crate::api::conditions::shortened;
 use crate::api::{self, CauseCount, DeadLetterSurvey, RetryPipeline, Time, buckets, timestamp};
-use crate::replay::coverage::ReadCoverage;
-use crate::replay::sketch::TopValues;
-use crate::replay::statistics::MessageHistogram;
 
 /// The maximum number of causes, and of error types, that a status lists.
 const MAX_LISTED: usize = 10;
@@ -143,12 +143,12 @@ fn most_frequent(mut types: TopValues) -> TopValues {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
+    use redrive_replay::inspection::coverage::CoverageGap;
     use rstest::rstest;
     use serde_json::{Value, json};
 
     use super::SurveyStep::{Clear, Nothing, Read};
     use super::*;
-    use crate::replay::coverage::CoverageGap;
 
     const NOW: &str = "2026-01-01T12:00:00Z";
 

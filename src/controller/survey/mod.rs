@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use kube::ResourceExt;
+use redrive_topology::pipeline::Pipeline;
 use serde_json::json;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -23,7 +24,6 @@ use crate::api::conditions::now;
 use crate::api::{DeadLetterSurvey, RetryPipeline};
 use crate::brokers::interface::{BrokerError, CoveredScan, DeadLetterQueue, ScanError};
 use crate::replay_worker::survey::count_causes;
-use crate::topology::pipeline::Pipeline;
 
 /// The interval between checks for queues that are due. A check reads only in-memory state.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);

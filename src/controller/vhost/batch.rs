@@ -10,6 +10,8 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use redrive_topology::effective::PolicyIndex;
+use redrive_topology::plan::{Plan, Stage, Step};
 use tokio::sync::{mpsc, oneshot};
 use tracing::{Instrument as _, Span};
 
@@ -18,12 +20,9 @@ use super::gathering::DELETIONS;
 use super::observation::{
     EmptinessProof, ObserveRequest, ProofRequest, ReaderAnswer, WriteRequest, WriteResult,
 };
-use super::state::KnownBroker;
-use super::state::VhostState;
+use super::state::{KnownBroker, VhostState};
 use super::worker::VhostWorker;
 use super::writer::{PLANS, Writer};
-use crate::topology::effective::PolicyIndex;
-use crate::topology::plan::{Plan, Stage, Step};
 
 /// How long a batch accepts late requests.
 const JOINING: Duration = Duration::from_secs(20);

@@ -9,9 +9,9 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
+use super::BATCH;
 use super::observation::ObserveRequest;
 use super::worker::VhostWorker;
-use super::{BATCH, lock};
 
 /// The time without a request to any worker that ends the wait: `ALONE` for a worker with one request, `IN_COMPANY` for
 /// a worker with more. A request that arrives a little later still joins the batch; see `batch`.
@@ -83,7 +83,7 @@ impl VhostWorker {
                 Ok(None) => break,
                 Err(_) => {
                     let last =
-                        lock(&self.shared.arrivals).last.filter(|last| *last > quiet_since && until < end);
+                        self.shared.arrivals.lock().last.filter(|last| *last > quiet_since && until < end);
                     match last {
                         Some(last) if !batch[0].reader.deletes => quiet_since = last,
                         _ => break,
@@ -111,7 +111,7 @@ impl VhostWorker {
 
     fn pause(&self, batch: &[ObserveRequest]) -> Duration {
         let is_repair = batch.iter().any(|request| request.reader.is_settled);
-        let arrivals = if is_repair { Arrivals::default() } else { *lock(&self.shared.arrivals) };
+        let arrivals = if is_repair { Arrivals::default() } else { *self.shared.arrivals.lock() };
         let for_burst = arrivals.pause(batch.len(), Instant::now());
         match batch {
             _ if !self.triggered.is_empty() => TRIGGERED,

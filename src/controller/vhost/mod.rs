@@ -27,19 +27,20 @@ mod state;
 mod worker;
 mod writer;
 
-pub(crate) use observation::{EmptinessProof, Observation, ObserveRequest, OwnObjects, VhostReader};
-pub(crate) use queue_activity::{QueueActivity, ReportedProblems, WatchedQueues};
-pub(crate) use state::VhostState;
-pub(crate) use writer::write_plan;
-
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+pub(crate) use observation::{EmptinessProof, Observation, ObserveRequest, OwnObjects, VhostReader};
+use parking_lot::Mutex;
+pub(crate) use queue_activity::{QueueActivity, ReportedProblems, WatchedQueues};
+use redrive_topology::ownership::ExistingPipelines;
+pub(crate) use state::VhostState;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tracing::Span;
+pub(crate) use writer::write_plan;
 
 use self::gathering::Arrivals;
 use self::worker::VhostWorker;
@@ -50,7 +51,6 @@ use super::pipeline_name::PipelineName;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::{Endpoint, Management, WriteSupervision};
-use crate::topology::ownership::ExistingPipelines;
 
 /// The maximum number of requests in one batch.
 const BATCH: usize = 2_048;
@@ -181,9 +181,9 @@ impl VhostWorkers {
             worker: key.clone(),
             budget: self.shared.budget(endpoint),
         };
-        let is_new = lock(&self.shared.members).insert(reader.uid.clone(), member).is_none();
+        let is_new = self.shared.members.lock().insert(reader.uid.clone(), member).is_none();
         if !reader.deletes && !reader.is_settled {
-            lock(&self.shared.arrivals).record(is_new, tokio::time::Instant::now());
+            self.shared.arrivals.lock().record(is_new, tokio::time::Instant::now());
         }
         let (reply, answer) = oneshot::channel();
         let mut request = ObserveRequest { reader, span: Span::current(), reply };
@@ -199,23 +199,23 @@ impl VhostWorkers {
 
     /// The fingerprint of the endpoint that a pipeline was last read with.
     pub(crate) fn endpoint_of(&self, uid: &str) -> Option<String> {
-        lock(&self.shared.members).get(uid).map(|member| member.worker.endpoint.clone())
+        self.shared.members.lock().get(uid).map(|member| member.worker.endpoint.clone())
     }
 
     /// The client that a pipeline was last read with. A pipeline that is suspended or lacks a grant has none.
     pub(crate) fn client_of(&self, uid: &str) -> Option<Management> {
         let endpoint = self.endpoint_of(uid)?;
-        lock(&self.shared.clients).get(&endpoint).cloned()
+        self.shared.clients.lock().get(&endpoint).cloned()
     }
 
     /// The budget of the broker that a pipeline was last read from.
     pub(crate) fn budget_of(&self, uid: &str) -> Option<Arc<BrokerBudget>> {
-        lock(&self.shared.members).get(uid).map(|member| member.budget.clone())
+        self.shared.members.lock().get(uid).map(|member| member.budget.clone())
     }
 
     /// The time between two polls of a vhost, by the address of the management API.
     pub(crate) fn poll_intervals(&self) -> Vec<(String, Duration)> {
-        let budgets = lock(&self.shared.budgets);
+        let budgets = self.shared.budgets.lock();
         budgets
             .iter()
             .filter_map(|(address, budget)| Some((address.clone(), budget.upgrade()?.interval())))
@@ -224,22 +224,22 @@ impl VhostWorkers {
 
     /// Unregisters a pipeline, and cancels the moves of its messages.
     pub(crate) fn forget(&self, uid: &str) {
-        if let Some(moves) = lock(&self.shared.moving).remove(uid) {
+        if let Some(moves) = self.shared.moving.lock().remove(uid) {
             moves.cancel();
         }
         self.shared.worker_context.claims.remove(uid);
-        lock(&self.shared.members).remove(uid);
+        self.shared.members.lock().remove(uid);
     }
 
     /// Whether each vhost could be read, by the address of the management API and the vhost's name.
     pub(crate) fn reachable(&self) -> Vec<((String, String), bool)> {
-        lock(&self.shared.reachable).iter().map(|(vhost, reachable)| (vhost.clone(), *reachable)).collect()
+        self.shared.reachable.lock().iter().map(|(vhost, reachable)| (vhost.clone(), *reachable)).collect()
     }
 
     /// Returns when all vhost workers have stopped after the shutdown. Dropping the future early cancels them.
     pub(crate) async fn finish(&self) {
-        lock(&self.open).clear();
-        let mut running = std::mem::take(&mut *lock(&self.running));
+        self.open.lock().clear();
+        let mut running = std::mem::take(&mut *self.running.lock());
         while running.join_next().await.is_some() {}
     }
 
@@ -248,14 +248,14 @@ impl VhostWorkers {
         key: &WorkerKey,
         endpoint: &Arc<Endpoint>,
     ) -> Result<mpsc::Sender<ObserveRequest>, BrokerError> {
-        let mut open = lock(&self.open);
+        let mut open = self.open.lock();
         if let Some(worker) = open.get(key).filter(|worker| !worker.is_closed()) {
             return Ok(worker.clone());
         }
         let management = self.shared.management(endpoint)?;
         let (sender, requests) = mpsc::channel(BATCH);
         let worker = VhostWorker::new(self.shared.clone(), key.clone(), endpoint.clone(), management);
-        let mut running = lock(&self.running);
+        let mut running = self.running.lock();
         while running.try_join_next().is_some() {}
         running.spawn(worker.run(requests));
         drop(running);
@@ -266,7 +266,7 @@ impl VhostWorkers {
 
 impl SharedByWorkers {
     fn management(&self, endpoint: &Endpoint) -> Result<Management, BrokerError> {
-        let mut clients = lock(&self.clients);
+        let mut clients = self.clients.lock();
         let fingerprint = endpoint.fingerprint();
         if let Some(client) = clients.get(&fingerprint) {
             return Ok(client.clone());
@@ -278,7 +278,7 @@ impl SharedByWorkers {
     }
 
     fn budget(&self, endpoint: &Endpoint) -> Arc<BrokerBudget> {
-        let mut budgets = lock(&self.budgets);
+        let mut budgets = self.budgets.lock();
         let address = endpoint.management.to_string();
         if let Some(budget) = budgets.get(&address).and_then(Weak::upgrade) {
             return budget;
@@ -292,36 +292,32 @@ impl SharedByWorkers {
 
     /// The token that cancels a pipeline's moves when it is suspended.
     fn move_stop(&self, uid: &str) -> CancellationToken {
-        lock(&self.moving).entry(uid.to_owned()).or_default().clone()
+        self.moving.lock().entry(uid.to_owned()).or_default().clone()
     }
 
     /// The pipelines of a worker, by UID.
     fn members_of(&self, key: &WorkerKey) -> Vec<(String, PipelineName)> {
-        let members = lock(&self.members);
+        let members = self.members.lock();
         let here = members.iter().filter(|(_, member)| member.worker == *key);
         here.map(|(uid, member)| (uid.clone(), member.name.clone())).collect()
     }
 
     fn count_members(&self, key: &WorkerKey) -> usize {
-        lock(&self.members).values().filter(|member| member.worker == *key).count()
+        self.members.lock().values().filter(|member| member.worker == *key).count()
     }
 
     /// Records whether a vhost could be read; `true` if that has changed.
     fn set_reachable(&self, address: &str, vhost: &str, is_reachable: bool) -> bool {
-        let before = lock(&self.reachable).insert((address.to_owned(), vhost.to_owned()), is_reachable);
+        let before = self.reachable.lock().insert((address.to_owned(), vhost.to_owned()), is_reachable);
         before != Some(is_reachable)
     }
 
     /// Removes the state of a worker that ends, and its client if no other worker uses it.
     fn close(&self, key: &WorkerKey, address: &str) {
-        lock(&self.reachable).remove(&(address.to_owned(), key.vhost.clone()));
-        let is_in_use = lock(&self.members).values().any(|member| member.worker.endpoint == key.endpoint);
+        self.reachable.lock().remove(&(address.to_owned(), key.vhost.clone()));
+        let is_in_use = self.members.lock().values().any(|member| member.worker.endpoint == key.endpoint);
         if !is_in_use {
-            lock(&self.clients).remove(&key.endpoint);
+            self.clients.lock().remove(&key.endpoint);
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

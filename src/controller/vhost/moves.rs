@@ -5,13 +5,13 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use redrive_topology::plan::{Blocked, BlockedBy, Move};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::rabbitmq::moving::{MoveError, move_all};
 use crate::brokers::rabbitmq::{Endpoint, moving};
-use crate::topology::plan::{Blocked, BlockedBy, Move};
 
 /// The maximum number of concurrent moves of one vhost worker.
 const AT_ONCE: usize = 4;

@@ -3,6 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use redrive_topology::changes::PipelineObjects;
+use redrive_topology::observed::BrokerFacts;
+use redrive_topology::ownership::QueueClaim;
+use redrive_topology::plan::{Move, Plan};
 use tokio::sync::{mpsc, oneshot};
 use tracing::Span;
 
@@ -12,10 +16,6 @@ use super::proof::Emptiness;
 use super::state::VhostState;
 use crate::brokers::rabbitmq::{Management, ObjectNames};
 use crate::controller::pipeline_name::PipelineName;
-use crate::topology::changes::PipelineObjects;
-use crate::topology::observed::BrokerFacts;
-use crate::topology::ownership::QueueClaim;
-use crate::topology::plan::{Move, Plan};
 
 /// Returns the names of the objects that are enough to declare a pipeline on a broker with these capabilities.
 pub(crate) type OwnObjects = Box<dyn FnOnce(&BrokerFacts) -> ObjectNames + Send>;

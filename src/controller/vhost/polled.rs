@@ -79,6 +79,7 @@ fn counts(state: &VhostState, queue: &str) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use redrive_topology::changes::PipelineObjects;
     use rstest::rstest;
     use tokio::sync::oneshot;
     use tracing::Span;
@@ -86,7 +87,6 @@ mod tests {
     use super::*;
     use crate::controller::pipeline_name::PipelineName;
     use crate::controller::vhost::observation::VhostReader;
-    use crate::topology::changes::PipelineObjects;
 
     fn unchanged() -> ObserveRequest {
         let reader = VhostReader {

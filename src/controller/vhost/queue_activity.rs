@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::topology::consumers::{ConsumerHistory, ConsumerMistake};
-use crate::topology::queue_troubles::{ConsumerChecks, HeldDeadLetters, QueueFindings, UnavailableQueues};
+use redrive_topology::consumers::{ConsumerHistory, ConsumerMistake};
+use redrive_topology::queue_troubles::{ConsumerChecks, HeldDeadLetters, QueueFindings, UnavailableQueues};
 
 /// The queues of a pipeline whose activity is watched.
 #[derive(Clone, Debug)]

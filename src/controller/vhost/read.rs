@@ -7,14 +7,15 @@
 
 use std::time::{Duration, Instant};
 
+use redrive_topology::effective::PolicyIndex;
+use redrive_topology::observed::{BrokerFacts, Observed};
+
 use super::observation::ObserveRequest;
 use super::state::{KnownBroker, VhostState};
 use super::worker::VhostWorker;
 use super::{SharedByWorkers, VhostError};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::ObjectNames;
-use crate::topology::effective::PolicyIndex;
-use crate::topology::observed::{BrokerFacts, Observed};
 
 /// The maximum number of pipelines whose objects are read one by one. One pipeline takes the broker about a quarter of
 /// the time of its whole vhost, whatever the size.

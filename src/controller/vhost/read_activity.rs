@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_topology::consumers::{QueueCounts, WorkQueue};
+use redrive_topology::observed::Observed;
+use redrive_topology::queue_troubles::QueueFindings;
+
 use super::queue_activity::{QueueActivity, WatchedQueues};
 use super::worker::VhostWorker;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq;
-use crate::topology::consumers::{QueueCounts, WorkQueue};
-use crate::topology::observed::Observed;
-use crate::topology::queue_troubles::QueueFindings;
 
 /// The maximum number of work queues whose consumers are read individually in one check.
 const MOST_SUSPECTS: usize = 16;

@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use redrive_topology::effective::PolicyIndex;
+use redrive_topology::observed::{BrokerFacts, Observed};
+use redrive_topology::ownership::ExistingPipelines;
+
 use super::queue_activity::QueueActivity;
 use crate::brokers::rabbitmq::ObjectNames;
 use crate::controller::broker_events::ChangeFeed;
-use crate::topology::effective::PolicyIndex;
-use crate::topology::observed::{BrokerFacts, Observed};
-use crate::topology::ownership::ExistingPipelines;
 
 /// The objects and the activity of a vhost.
 #[derive(Clone)]

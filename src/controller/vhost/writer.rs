@@ -1,22 +1,22 @@
 //! Writes change lists: the stages of each list in order, and many lists in parallel.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use futures::StreamExt;
+use parking_lot::Mutex;
+use redrive_topology::changes::BrokerChange;
+use redrive_topology::model::{Binding, Destination, Exchange, ObjectKey, Queue, QueueType};
+use redrive_topology::names::OWNER_EXCHANGE;
+use redrive_topology::observed::{BrokerFacts, Observed};
+use redrive_topology::plan::{Plan, Step};
 use tokio::sync::{OnceCell, Semaphore};
 
+use super::VhostError;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::management::IN_FLIGHT;
 use crate::brokers::rabbitmq::{Declared, Endpoint, Management, TopologyClient};
-use crate::topology::changes::BrokerChange;
-use crate::topology::model::{Binding, Destination, Exchange, ObjectKey, Queue, QueueType};
-use crate::topology::names::OWNER_EXCHANGE;
-use crate::topology::observed::{BrokerFacts, Observed};
-use crate::topology::plan::{Plan, Step};
-
-use super::VhostError;
 use crate::controller::broker_events::{BrokerEvents, ChangeFeed};
 
 /// The maximum number of concurrent change lists, and of their concurrent steps. It is enough to saturate the
@@ -238,7 +238,7 @@ impl Writer {
     }
 
     async fn declare_once(&self, exchange: &Exchange, step: &Step) -> Declaration {
-        let cell = super::lock(&self.exchanges).entry(exchange.name.clone()).or_default().clone();
+        let cell = self.exchanges.lock().entry(exchange.name.clone()).or_default().clone();
         let declare = || async {
             self.changes.expect_write(step);
             self.management.put_exchange(&self.vhost, exchange).await.map_err(VhostError::Broker)

@@ -12,16 +12,16 @@ mod locate;
 mod rights;
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
-
-use k8s_openapi::api::core::v1::{Secret, Service};
-use kube::core::DynamicObject;
-use kube::{Api, Client, ResourceExt};
 
 pub(crate) use error::ClusterError;
 pub(crate) use facts::{ClusterFacts, ClusterName};
+use k8s_openapi::api::core::v1::{Secret, Service};
+use kube::core::DynamicObject;
+use kube::{Api, Client, ResourceExt};
 use locate::{ClusterData, ClusterReferences, SecretData};
+use parking_lot::Mutex;
 pub(crate) use rights::{check_names, check_namespace};
 
 use crate::api::{Broker, RetryPipeline};
@@ -133,7 +133,7 @@ impl Clusters {
         let mut memory = self.memory();
         if !is_referred_to() {
             memory.clusters.remove(key);
-            self.reading.lock().unwrap_or_else(PoisonError::into_inner).remove(key);
+            self.reading.lock().remove(key);
         }
     }
 
@@ -148,12 +148,12 @@ impl Clusters {
         self.memory().clusters.keys().cloned().collect()
     }
 
-    fn memory(&self) -> std::sync::MutexGuard<'_, ClusterMemory> {
-        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
+    fn memory(&self) -> parking_lot::MutexGuard<'_, ClusterMemory> {
+        self.memory.lock()
     }
 
     fn gate(&self, key: &ClusterName) -> Arc<tokio::sync::Mutex<()>> {
-        self.reading.lock().unwrap_or_else(PoisonError::into_inner).entry(key.clone()).or_default().clone()
+        self.reading.lock().entry(key.clone()).or_default().clone()
     }
 
     fn fresh_facts(&self, key: &ClusterName) -> Option<Arc<ClusterFacts>> {

@@ -4,10 +4,11 @@
 //! namespace other than the cluster's must be in the list of allowed namespaces, and needs a grant for
 //! every name that it uses.
 
+use redrive_topology::rights::{Grants, Missing, UsedName, lists_namespace};
+
 use super::error::ClusterError;
 use super::facts::ClusterFacts;
 use crate::api::annotations::{GRANTS, TOPOLOGY_ALLOWED_NAMESPACES};
-use crate::topology::rights::{Grants, Missing, UsedName, lists_namespace};
 
 /// The maximum number of names that a message lists.
 const NAMED: usize = 4;

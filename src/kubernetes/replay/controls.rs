@@ -1,6 +1,7 @@
 //! The controls of a running worker, from live edits of the replay and from what its pipeline allows. Pure.
 
 use kube::ResourceExt;
+use redrive_replay::run::{ReplayControls, RunGuard, RunPace};
 
 use crate::api::annotations::TEST_NOW;
 use crate::api::conditions::{PipelineCondition, PipelineReason, ReplayReason, cut};
@@ -8,7 +9,6 @@ use crate::api::field_phrase::FieldPhrase;
 use crate::api::{
     AuditLevel, Broker, DlqReplay, DlqReplaySpec, MAX_PLAN_VALUE, ReplayPolicy, ReplayTo, RetryPipeline,
 };
-use crate::replay::run::{ReplayControls, RunGuard, RunPace};
 use crate::replay_worker::store::{Directive, RequestedEnd};
 
 /// Whether an edit asks for the test messages: a user has resumed the replay, or set the annotation.
@@ -155,10 +155,10 @@ fn forbidden(replay: &DlqReplay, pipeline: &RetryPipeline, has_stream: bool) -> 
 mod tests {
     use std::time::Duration;
 
+    use redrive_replay::run::RunCanary;
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::replay::run::RunCanary;
 
     fn replay(spec: Value, status: Value) -> DlqReplay {
         let mut object = json!({

@@ -3,11 +3,11 @@
 //! It runs the same code as in a Job. A failed run is retried like a Job, with the same limit on failures.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::FutureExt;
 use kube::ResourceExt;
+use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -138,7 +138,7 @@ impl InProcessWorkers {
         }
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Runs> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> parking_lot::MutexGuard<'_, Runs> {
+        self.0.lock()
     }
 }

@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kube::{Api, Client, ResourceExt};
+use redrive_replay::plan::messages::PlannedMessages;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::ReadResources;
 use tokio_util::sync::CancellationToken;
 
 use super::controls::{in_force, is_checked_by_operator};
 use super::store::KubernetesStore;
 use crate::api::conditions::ReplayReason;
-use crate::api::{AdmittedBy, AuditLevel, DlqReplay, InvalidRun, RetryMode, RetryPipeline};
+use crate::api::{AdmittedBy, AuditLevel, DlqReplay, InvalidRun, ReplayOperation, RetryMode, RetryPipeline};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::audit_address::AuditAddress;
 use crate::brokers::endpoint::BrokerEndpoint;
-use crate::replay::plan::messages::PlannedMessages;
-use crate::replay::run::ReadResources;
-use crate::replay::settings::RunSettings;
 use crate::replay_worker;
 use crate::replay_worker::audit::{AuditSubject, AuditTrail, AuditedResource};
 use crate::replay_worker::store::{Directive, RequestedEnd};
@@ -166,7 +166,7 @@ fn audit_subject(replay: &DlqReplay, pipeline: &RetryPipeline, run: &RunSettings
             .filter(|_| is_approved)
             .map(|approval| approval.approved_by.clone()),
         justification: replay.spec.justification.clone(),
-        operation: run.operation(),
+        operation: ReplayOperation::of(run),
         headers: run.audit_headers.clone(),
         replay_limit_queue: run.rewriting.replay_limit_queue.clone(),
     }

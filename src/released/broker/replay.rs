@@ -2,12 +2,13 @@
 
 mod run;
 
+pub use redrive_replay::run::ReplayControls;
+pub use redrive_replay::selection::classifier::MessageClassifier;
+
 #[allow(deprecated, reason = "the released path of the wrapper")]
 pub use self::run::{Assignment, Journal, run};
 pub use crate::brokers::rabbitmq::convert;
 pub use crate::brokers::rabbitmq::replay::{ReplayedQueue, ReplayedQueue as ReplaySource, lock, preflight};
-pub use crate::replay::classifier::MessageClassifier;
-pub use crate::replay::run::ReplayControls;
 pub use crate::replay_worker::transfer::{MovedMessage, RunReport};
 
 #[doc(hidden)]

@@ -3,16 +3,17 @@
 use std::collections::HashSet;
 use std::fs::File;
 use std::io::{self, Write as _};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
-use crate::replay::cause::{Cause, CauseVariant};
-use crate::replay::export::MessageLine;
-use crate::replay::failure::FailureContext;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::framework::FrameworkTable;
-use crate::replay::message::Message;
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::settings::RunSettings;
+use parking_lot::Mutex;
+use redrive_replay::cause::{Cause, CauseVariant};
+use redrive_replay::dead_letter::failure::FailureContext;
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::framework::FrameworkTable;
+use redrive_replay::inspection::export::MessageLine;
+use redrive_replay::message::Message;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::plan::settings::RunSettings;
 
 /// Each batch is a complete export, so the file can be restored whenever the run ends.
 pub(crate) struct GrowingArchive {
@@ -40,7 +41,7 @@ impl GrowingArchive {
 
     /// Appends and syncs. The file is unchanged after an error.
     pub(super) fn add(&self, messages: &[Arc<Message>]) -> io::Result<()> {
-        let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut saved = self.saved.lock();
         let all = messages.iter().map(|message| (Fingerprint::of(message), message));
         let new = Vec::from_iter(all.filter(|(fingerprint, _)| !saved.contains(fingerprint)));
         let context = FailureContext { queues: &self.queues, frameworks: &self.frameworks };

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use redrive_replay::edit::EditRecord;
+use redrive_replay::message::{HeaderTable, HeaderValue};
+use redrive_replay::run::from_epoch_millis;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use crate::api::ReplayOperation;
 use crate::api::conditions::cut;
-use crate::replay::edit::EditRecord;
-use crate::replay::message::{HeaderTable, HeaderValue};
-use crate::replay::run::from_epoch_millis;
 use crate::replay_worker::transfer::MovedMessage;
 
 /// The version of the schema of records.
@@ -162,8 +162,9 @@ fn json(value: &HeaderValue) -> Json {
 mod tests {
     use std::sync::Arc;
 
+    use redrive_replay::message::{Message, Properties};
+
     use super::*;
-    use crate::replay::message::{Message, Properties};
 
     fn about() -> AuditSubject {
         AuditSubject {

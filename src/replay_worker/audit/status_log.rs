@@ -78,11 +78,11 @@ pub(crate) fn stored_records(stored: &[u8]) -> impl Iterator<Item = AuditRecord>
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::message::Message;
     use sha2::{Digest, Sha256};
 
     use super::super::record::AuditSubject;
     use super::*;
-    use crate::replay::message::Message;
     use crate::replay_worker::transfer::MovedMessage;
 
     /// A record with two random ids.

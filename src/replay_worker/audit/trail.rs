@@ -4,13 +4,13 @@ use std::fs::File;
 use std::io::{self, Write};
 use std::sync::Arc;
 
+use redrive_replay::message::fingerprint::Fingerprint;
 use serde::Serialize;
 use tokio::sync::Mutex;
 
 use super::growing_archive::GrowingArchive;
 use super::record::{AuditRecord, AuditSubject};
 use crate::brokers::interface::{RecordStream, RecordStreamError};
-use crate::replay::fingerprint::Fingerprint;
 use crate::replay_worker::transfer::MovedMessage;
 
 /// Why records can't be written. Their messages must then stay in the queue.

@@ -3,11 +3,11 @@
 //! The finding depends on the time, so the hash of a plan leaves it out.
 
 use jiff::Timestamp;
+use redrive_replay::cause::CauseSummary;
+use redrive_replay::cause::activity::{CauseActivity, CauseEvidence};
+use redrive_replay::plan::settings::RunSettings;
 
 use crate::api::{CauseCount, Finding, ReplayOperation, Severity, timestamp};
-use crate::replay::cause::CauseSummary;
-use crate::replay::cause::activity::{CauseActivity, CauseEvidence};
-use crate::replay::settings::RunSettings;
 
 const MAX_NAMES: usize = 3;
 
@@ -17,7 +17,10 @@ pub(super) fn check_failing_causes(
     causes: &[CauseSummary],
     made: Timestamp,
 ) -> Option<Finding> {
-    if run.operation() != ReplayOperation::Replay || run.edit.is_some() || run.criteria.recovery.is_some() {
+    if ReplayOperation::of(run) != ReplayOperation::Replay
+        || run.edit.is_some()
+        || run.criteria.recovery.is_some()
+    {
         return None;
     }
     let is_failing = |cause: &&CauseSummary| {

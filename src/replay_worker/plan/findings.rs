@@ -1,14 +1,15 @@
 //! The findings that the hash of a plan leaves out, and that no broker words itself.
 
+use redrive_replay::exits::ORIGINALS_CHECK;
+use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
+use redrive_replay::plan::counts::SelectionCounter;
+use redrive_replay::plan::preflight::PreflightFinding;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::setting_names::NamedSetting;
+use redrive_replay::sqs::format::function_name;
+
 use crate::api::conditions::cut;
 use crate::api::{Finding, MAX_FINDING, ReplayPlan, Severity};
-use crate::replay::coverage::{CoverageGap, LeaseGap, ReadCoverage};
-use crate::replay::exits::ORIGINALS_CHECK;
-use crate::replay::plan::counts::SelectionCounter;
-use crate::replay::plan::preflight::PreflightFinding;
-use crate::replay::setting_names::NamedSetting;
-use crate::replay::settings::RunSettings;
-use crate::replay::sqs::function_name;
 
 /// The finding for messages that the plan's read has missed.
 pub(crate) const INCOMPLETE_READ_CHECK: &str = "ReadIncomplete";

@@ -8,6 +8,23 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use redrive_replay::dead_letter::rewrite::Wire;
+use redrive_replay::inspection::coverage::ReadCoverage;
+use redrive_replay::message::Message;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::plan::counts::SelectionCounter;
+use redrive_replay::plan::duration::guard_waits;
+use redrive_replay::plan::messages::PlannedMessages;
+use redrive_replay::plan::preflight::{
+    COLLIDING_IDS_CHECK, NO_CONSUMER_CHECK, PlannedRead, PreflightFinding, with_message_findings,
+};
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::plan::writers::header_name_finding;
+use redrive_replay::plan::{self, PlannedReplay};
+use redrive_replay::run::{ReplayTarget, RunFence};
+use redrive_replay::selection::classifier::ReplayClassifier;
+use redrive_replay::selection::{CompiledSelection, ExpressionError};
+use redrive_replay::sqs::message_groups::GroupScope;
 use tokio_util::sync::CancellationToken;
 
 use self::failing_causes::check_failing_causes;
@@ -22,23 +39,6 @@ use crate::api::{Duration, MAX_PLAN_ITEMS, ReplayOperation, ReplayPlan, Time};
 use crate::brokers::interface::{
     CoveredScan, DeadLetterQueue, MessageVisitor, OpenOptions, PlanCheck, PlanFacts, ScanError,
 };
-use crate::replay::classifier::ReplayClassifier;
-use crate::replay::coverage::ReadCoverage;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::Message;
-use crate::replay::message_groups::GroupScope;
-use crate::replay::plan::counts::SelectionCounter;
-use crate::replay::plan::duration::guard_waits;
-use crate::replay::plan::messages::PlannedMessages;
-use crate::replay::plan::preflight::{
-    COLLIDING_IDS_CHECK, NO_CONSUMER_CHECK, PlannedRead, PreflightFinding, with_message_findings,
-};
-use crate::replay::plan::writers::header_name_finding;
-use crate::replay::plan::{self, PlannedReplay};
-use crate::replay::rewrite::Wire;
-use crate::replay::run::{ReplayTarget, RunFence};
-use crate::replay::selection::{CompiledSelection, ExpressionError};
-use crate::replay::settings::RunSettings;
 
 /// The room for findings that are added to those of the preflight checks.
 const LATER_FINDINGS: usize = 8;
@@ -155,7 +155,7 @@ pub(crate) async fn complete_plan(
     let mut shown = ReplayPlan {
         settings_hash: Some(settings_hash(run)),
         framework_hash: run.frameworks.custom_hash(),
-        operation: Some(run.operation()),
+        operation: Some(ReplayOperation::of(run)),
         is_edit: run.edit.is_some(),
         made: Time(made),
         end_offsets: queue.end_offsets().map(Into::into),
@@ -198,7 +198,7 @@ fn add_guard_waits(
     check: &dyn PlanCheck,
     counter: &SelectionCounter,
 ) -> Duration {
-    if check.failure_time().is_none() || run.operation() != ReplayOperation::Replay {
+    if check.failure_time().is_none() || ReplayOperation::of(run) != ReplayOperation::Replay {
         return paced;
     }
     let groups = counter.groups.count_planned();

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use redrive_replay::exits::planned::PlannedRoutes;
+use redrive_replay::plan::messages::PlannedMessages;
+use redrive_replay::plan::settings::RunSettings;
 
 use super::LATER_FINDINGS;
 use crate::api::{MAX_PLAN_ITEMS, ReplayPlan};
 use crate::brokers::interface::Broker;
-use crate::replay::exits::planned::PlannedRoutes;
-use crate::replay::plan::messages::PlannedMessages;
-use crate::replay::settings::RunSettings;
 
 /// Everything about a replay that does not change while a worker runs.
 pub(crate) struct WorkerPlan {

@@ -3,12 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_replay::message::Message;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::plan::messages::{PlanChecklist, PlanPosition};
+use redrive_replay::run::{KeptReason, MessageDecision, RunFence};
+use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
+
 use crate::api::{ReplayProgress, StayReason, StayedMessages};
-use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::Message;
-use crate::replay::plan::messages::{PlanChecklist, PlanPosition};
-use crate::replay::run::{KeptReason, MessageDecision, RunFence};
 use crate::replay_worker::transfer::UnmovedMessages;
 
 /// Counts the planned messages of a queue that have not moved.

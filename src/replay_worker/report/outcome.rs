@@ -1,11 +1,12 @@
 //! How a run ended, as the status reports it.
 
+use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_replay::plan::preflight::{COLLIDING_IDS_CHECK, STAYING_CHECKS};
+use redrive_replay::run::ReplayTarget;
+use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
+
 use crate::api::conditions::{ReplayReason, now, shortened};
-use crate::api::{ProgressOutcome, ReplayProgress, StayReason};
-use crate::replay::outcome::ReplayOutcome;
-use crate::replay::plan::preflight::{COLLIDING_IDS_CHECK, STAYING_CHECKS};
-use crate::replay::run::ReplayTarget;
-use crate::replay::setting_names::{NamedSetting, SettingNames};
+use crate::api::{ProgressOutcome, ReplayOperation, ReplayProgress, StayReason};
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::store::RequestedEnd;
 
@@ -40,8 +41,8 @@ pub(in crate::replay_worker) fn outcome_of(
     requested_end: Option<RequestedEnd>,
     plan: &WorkerPlan,
 ) -> ProgressOutcome {
-    let noun = plan.run.operation().noun();
-    let moved = &plan.broker.capabilities().translate_effect(plan.run.operation().participle());
+    let noun = ReplayOperation::of(&plan.run).noun();
+    let moved = &plan.broker.capabilities().translate_effect(ReplayOperation::of(&plan.run).participle());
     match ended {
         ReplayOutcome::Completed => match plan.limit().filter(|limit| plan.shown.matching > *limit) {
             Some(limit) => outcome(
@@ -174,7 +175,7 @@ fn with_staying(reached: ProgressOutcome, plan: &WorkerPlan) -> ProgressOutcome 
 
 /// The results of the planned messages, with one clause for each result.
 fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
-    let moved = &plan.broker.capabilities().translate_effect(plan.run.operation().participle());
+    let moved = &plan.broker.capabilities().translate_effect(ReplayOperation::of(&plan.run).participle());
     let planned = plan.shown.exact.as_ref().map_or(plan.shown.matching, |exact| exact.messages);
     let stayed = progress.stayed_because.iter().map(|one| match one.reason {
         StayReason::Unchecked if is_leased(plan) => (one.count, NOT_FOUND.to_owned()),
@@ -216,8 +217,9 @@ fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::run::setting_names::assert_names_no_field;
+
     use super::*;
-    use crate::replay::setting_names::tests::assert_names_no_field;
 
     #[test]
     fn result_with_flags_names_no_field() {

@@ -1,16 +1,17 @@
 //! The progress of a run, and when it is written to the store: with each checkpoint, and otherwise only if it differs.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use parking_lot::Mutex;
+use redrive_replay::engine::outcome::{Activity, Checkpoint, Counts};
+use redrive_replay::run::{RunFence, from_epoch_millis, to_epoch_millis};
 use tokio::time::Instant;
 
 use crate::api;
 use crate::api::conditions::{cut, now, shortened};
 use crate::api::{ByteString, ProgressOutcome, ProgressState, ReplayProgress, Time};
-use crate::replay::outcome::{Activity, Checkpoint, Counts};
-use crate::replay::run::{RunFence, from_epoch_millis, to_epoch_millis};
 use crate::replay_worker::audit::{AuditRecord, StatusLog};
 use crate::replay_worker::clock;
 use crate::replay_worker::store::{ReplayStore, StoreError};
@@ -68,7 +69,7 @@ impl Progress {
 
     /// Changes the progress for the next write.
     pub(in crate::replay_worker) fn update<T>(&self, change: impl FnOnce(&mut ReplayProgress) -> T) -> T {
-        change(&mut self.current.lock().unwrap_or_else(PoisonError::into_inner))
+        change(&mut self.current.lock())
     }
 
     /// Records a count of the messages that have failed again, unless an earlier count was higher.
@@ -86,7 +87,7 @@ impl Progress {
 
     /// Adds audit records to the next write.
     pub(in crate::replay_worker) fn keep_records(&self, records: &[AuditRecord]) {
-        let mut log = self.records.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut log = self.records.lock();
         records.iter().for_each(|record| log.add(record));
     }
 
@@ -171,7 +172,7 @@ impl Progress {
 
     /// The current checkpoint, from this worker or an earlier one; `None` if the run has not begun.
     pub(in crate::replay_worker) fn checkpoint_so_far(&self) -> Option<Checkpoint> {
-        checkpoint_of(&self.current.lock().unwrap_or_else(PoisonError::into_inner))
+        checkpoint_of(&self.current.lock())
     }
 
     /// Replaces the counts for the next write.
@@ -195,8 +196,7 @@ impl Progress {
     async fn write(&self, written: &mut WrittenProgress) -> Result<(), StoreError> {
         let mut progress = self.update(|progress| progress.clone());
         // Read after the counts, so that each counted message has its record.
-        progress.audit_records =
-            self.records.lock().unwrap_or_else(PoisonError::into_inner).bytes().map(ByteString);
+        progress.audit_records = self.records.lock().bytes().map(ByteString);
         let checklist =
             self.checklist.as_ref().filter(|_| progress.fence.is_some() && progress.outcome.is_none());
         progress.moved_positions = checklist.map(|checklist| {

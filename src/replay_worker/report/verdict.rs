@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use redrive_replay::count::Count;
+use redrive_replay::exits::UnverifiedExits;
+use redrive_replay::results::returns::ReturnCauses;
+
 use super::outcome::{outcome, with};
 use crate::api::conditions::{ReplayReason, now};
 use crate::api::{self, ProgressOutcome};
-use crate::replay::count::Count;
-use crate::replay::exits::UnverifiedExits;
-use crate::replay::returns::ReturnCauses;
 
 /// The result of the check for failures at the end of a replay.
 #[derive(Clone, Debug)]

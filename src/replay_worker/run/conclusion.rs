@@ -1,10 +1,11 @@
 //! From the end of a transfer to the outcome of its runs.
 
+use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_replay::plan::preflight::SCAN_LIMIT_CHECK;
+
 use super::{WorkResult, Worker};
 use crate::api::StayReason;
 use crate::api::conditions::ReplayReason;
-use crate::replay::outcome::ReplayOutcome;
-use crate::replay::plan::preflight::SCAN_LIMIT_CHECK;
 use crate::replay_worker::report::outcome::{at_end, outcome_of, with, with_counts};
 use crate::replay_worker::report::verdict::with_exits;
 

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::try_join_all;
+use redrive_replay::results::progress::{
+    ConsumerProgress, FailureTime, FinishedMessages, ProgressSample, QueuePosition,
+};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use crate::brokers::interface::{Broker, BrokerError, unless_missing};
-use crate::replay::progress::{
-    ConsumerProgress, FailureTime, FinishedMessages, ProgressSample, QueuePosition,
-};
 
 pub(super) const MIN_SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 const MAX_SAMPLE_INTERVAL: Duration = Duration::from_secs(2);

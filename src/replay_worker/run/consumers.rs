@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use redrive_replay::results::progress::{LEASED_COUNT_DELAY, MAX_JOB_TIME};
+use redrive_replay::results::returns::ReleasedQueue;
+use redrive_replay::run::thresholds::STATISTICS_DELAY;
 use tokio::time::Instant;
 
 use super::Worker;
 use super::consumer_watch::{ConsumerReport, MIN_SAMPLE_INTERVAL};
 use crate::api::ProgressState;
 use crate::api::conditions::shortened;
-use crate::replay::progress::{LEASED_COUNT_DELAY, MAX_JOB_TIME};
-use crate::replay::returns::ReleasedQueue;
-use crate::replay::thresholds::STATISTICS_DELAY;
 use crate::replay_worker::report::verdict::{FinalCheck, span};
 use crate::replay_worker::transfer::left_in_queue;
 

@@ -5,6 +5,12 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::count::Count;
+use redrive_replay::engine::ConsumerEvidence;
+use redrive_replay::exits::{ExitEffect, ExitKind, RunDepth};
+use redrive_replay::plan::duration::leaves_no_time_to_wait;
+use redrive_replay::results::returns::EarlierMessages;
+use redrive_replay::run::RunFence;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -17,12 +23,6 @@ use crate::brokers::interface::{
     Broker, BrokerError, CountedQueue, OpenOptions, ScanError, TargetCheck, TargetReport, Transfer,
     TransferSession,
 };
-use crate::replay::count::Count;
-use crate::replay::engine::ConsumerEvidence;
-use crate::replay::exits::{ExitEffect, ExitKind, RunDepth};
-use crate::replay::plan::duration::leaves_no_time_to_wait;
-use crate::replay::returns::EarlierMessages;
-use crate::replay::run::RunFence;
 use crate::replay_worker::report::progress::Progress;
 use crate::replay_worker::transfer::ReturnTracker;
 

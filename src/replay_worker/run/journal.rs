@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use redrive_replay::engine::outcome::Checkpoint;
 
 use crate::api::conditions::shortened;
-use crate::replay::outcome::Checkpoint;
 use crate::replay_worker::audit::{AuditTrail, Recorded};
 use crate::replay_worker::report::progress::Progress;
 use crate::replay_worker::transfer::{JournalError, MovedMessage, TransferJournal};

@@ -1,9 +1,10 @@
 //! The settings of a run from a leased queue, and the runs that such a queue refuses. Pure.
 
+use redrive_replay::engine::LeasedRun;
+use redrive_replay::run::RunGuard;
+
 use crate::api::{ProgressState, ReplayOperation, ReplayProgress};
 use crate::brokers::interface::Transfer;
-use crate::replay::engine::LeasedRun;
-use crate::replay::run::RunGuard;
 use crate::replay_worker::plan::WorkerPlan;
 
 pub(super) fn to_leased_run(
@@ -19,7 +20,7 @@ pub(super) fn to_leased_run(
     LeasedRun {
         planned: plan.shown.exact.as_ref().map(|exact| exact.messages.unsigned_abs()),
         failure_time: transfer.failure_time(),
-        tests_first: plan.run.operation() == ReplayOperation::Replay
+        tests_first: ReplayOperation::of(&plan.run) == ReplayOperation::Replay
             && transfer.failure_time().is_some()
             && guard.waits_for_evidence()
             && most - saved.moved() > test_messages

@@ -24,6 +24,8 @@ use std::time::Duration;
 
 use futures::stream::BoxStream;
 use futures::{FutureExt, StreamExt};
+use redrive_replay::engine::outcome::{Activity, ReplayOutcome, RunEnd};
+use redrive_replay::recovery::adaptive::ReplayRound;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -45,8 +47,6 @@ use super::transfer::{RunReport, TransferSteering};
 use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{ProgressOutcome, ProgressState, ReplayProgress};
 use crate::brokers::interface::{BrokerError, ScanError};
-use crate::replay::adaptive::ReplayRound;
-use crate::replay::outcome::{Activity, ReplayOutcome, RunEnd};
 
 /// The interval between checks for unsaved progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

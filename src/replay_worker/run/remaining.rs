@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use redrive_replay::message::Message;
+use redrive_replay::run::RunFence;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::{RETRY_DELAY, Worker, WorkerGroup};
 use crate::api::{ProgressState, StayReason};
 use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, OpenOptions, ScanError};
-use crate::replay::message::Message;
-use crate::replay::run::RunFence;
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::report::accounting::{FoundMessages, RemainingMessages, account};
 use crate::replay_worker::transfer::SharedChecklist;

@@ -1,7 +1,8 @@
 //! A worker that starts after the last move of its replay. Another replay may have the queue by now.
 
+use redrive_replay::engine::outcome::ReplayOutcome;
+
 use super::{WorkResult, Worker, WorkerGroup};
-use crate::replay::outcome::ReplayOutcome;
 use crate::replay_worker::report::outcome::at_end;
 
 impl Worker {

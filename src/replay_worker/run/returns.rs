@@ -1,17 +1,17 @@
 //! After the last message: counts the moved messages that are dead letters again.
 
 use futures::future::join_all;
+use redrive_replay::count::Count;
+use redrive_replay::engine::outcome::Checkpoint;
+use redrive_replay::exits::UnverifiedExits;
+use redrive_replay::results::returns::ReturnObservation;
+use redrive_replay::run::setting_names::NamedSetting;
 use tokio_util::sync::CancellationToken;
 
 use super::{RETRY_DELAY, WorkResult, Worker, WorkerGroup};
 use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{ProgressOutcome, ReplayOperation};
 use crate::brokers::interface::{BrokerError, ExitWatch, ScanError};
-use crate::replay::count::Count;
-use crate::replay::exits::UnverifiedExits;
-use crate::replay::outcome::Checkpoint;
-use crate::replay::returns::ReturnObservation;
-use crate::replay::setting_names::NamedSetting;
 use crate::replay_worker::report::outcome::with;
 use crate::replay_worker::report::verdict::{FinalCheck, with_exits};
 use crate::replay_worker::store::RequestedEnd;
@@ -179,7 +179,7 @@ impl Worker {
         if published == 0 {
             return FinalStep::Report(reached);
         }
-        if run.operation() != ReplayOperation::Replay {
+        if ReplayOperation::of(run) != ReplayOperation::Replay {
             return FinalStep::Report(with_exits(reached, &self.unverified_exits()));
         }
         let mut check = FinalCheck::new(counts.replayed, run.criteria.recovery.is_some());

@@ -2,12 +2,12 @@
 
 use std::collections::HashMap;
 
-use crate::replay::adaptive::ReplayRound;
-use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
-use crate::replay::edit::AppliedEdit;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::Message;
-use crate::replay::run::{KeptReason, MessageDecision, ReplayControls, RunFence};
+use redrive_replay::edit::AppliedEdit;
+use redrive_replay::message::Message;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::recovery::adaptive::ReplayRound;
+use redrive_replay::run::{KeptReason, MessageDecision, ReplayControls, RunFence};
+use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
 
 /// Leaves the messages that don't belong to the round. It never selects more than the replay's classifier.
 pub(super) struct RoundClassifier {

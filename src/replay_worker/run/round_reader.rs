@@ -2,22 +2,23 @@
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
+use redrive_replay::cause::Cause;
+use redrive_replay::count::Count;
+use redrive_replay::dead_letter::failure::Failure;
+use redrive_replay::dead_letter::rewrite::{header, replays};
+use redrive_replay::engine::outcome::Checkpoint;
+use redrive_replay::message::Message;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::message::header_types::read_integer;
+use redrive_replay::plan::messages::PlanChecklist;
+use redrive_replay::recovery::adaptive::{AdaptivePace, GroupKey, PacedMessage};
+use redrive_replay::results::returns::{ReturnCounter, ReturnKey};
+use redrive_replay::run::{MessageDecision, RunFence};
+use redrive_replay::selection::ExpressionError;
+use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
+
 use super::task::ReplayTask;
 use crate::brokers::interface::MessageVisitor;
-use crate::replay::adaptive::{AdaptivePace, GroupKey, PacedMessage};
-use crate::replay::cause::Cause;
-use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
-use crate::replay::count::Count;
-use crate::replay::failure::Failure;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::header_types::read_integer;
-use crate::replay::message::Message;
-use crate::replay::outcome::Checkpoint;
-use crate::replay::plan::messages::PlanChecklist;
-use crate::replay::returns::{ReturnCounter, ReturnKey};
-use crate::replay::rewrite::{header, replays};
-use crate::replay::run::{MessageDecision, RunFence};
-use crate::replay::selection::ExpressionError;
 use crate::replay_worker::clock;
 
 pub(super) struct RoundReader {

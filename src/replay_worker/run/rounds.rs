@@ -2,17 +2,19 @@
 
 use std::time::Duration;
 
+use redrive_replay::count::Count;
+use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
+use redrive_replay::recovery::adaptive::{
+    AdaptivePace, AdaptiveSettings, AdaptiveStep, ReplayRound, TargetSample,
+};
+use redrive_replay::results::progress::FinishedMessages;
+use redrive_replay::run::RunPace;
 use tokio::time::Instant;
 
 use super::round_reader::RoundReader;
 use super::{RETRY_DELAY, StartedRun, Worker};
 use crate::api::ProgressState;
 use crate::brokers::interface::ScanError;
-use crate::replay::adaptive::{AdaptivePace, AdaptiveSettings, AdaptiveStep, ReplayRound, TargetSample};
-use crate::replay::count::Count;
-use crate::replay::outcome::{ReplayOutcome, RunEnd};
-use crate::replay::progress::FinishedMessages;
-use crate::replay::run::RunPace;
 use crate::replay_worker::transfer::left_in_queue;
 
 /// The interval at which a wait checks for a pause and the deadline.

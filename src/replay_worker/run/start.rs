@@ -1,11 +1,12 @@
 //! Decides whether a run may start or continue. Hours may have passed since its plan. Pure.
 
+use redrive_replay::exits::{ExitKind, ORIGINALS_CHECK};
+use redrive_replay::plan::preflight::{PreflightSeverity, TARGET_SUBJECT_CHECK};
+
 use super::leased::refuse_leased_run;
 use crate::api::conditions::cut;
 use crate::api::{MAX_PLAN_ITEMS, MAX_PLAN_VALUE, Severity};
 use crate::brokers::interface::Transfer;
-use crate::replay::exits::{ExitKind, ORIGINALS_CHECK};
-use crate::replay::plan::preflight::{PreflightSeverity, TARGET_SUBJECT_CHECK};
 use crate::replay_worker::plan::WorkerPlan;
 use crate::replay_worker::plan::findings::{check_originals, check_planned_originals};
 

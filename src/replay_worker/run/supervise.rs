@@ -4,12 +4,12 @@ use std::sync::{Arc, OnceLock};
 
 use futures::StreamExt;
 use futures::stream::BoxStream;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::ReplayControls;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::api::ReplayOperation;
-use crate::replay::run::ReplayControls;
-use crate::replay::settings::RunSettings;
 use crate::replay_worker::store::{Directive, RequestedEnd};
 
 /// The current controls of a worker.
@@ -31,7 +31,7 @@ impl ReplaySupervision {
             test_requests: Default::default(),
             ended: Default::default(),
             requested_end: Default::default(),
-            operation: run.operation(),
+            operation: ReplayOperation::of(run),
         };
         supervision.apply(first.unwrap_or(Directive::Go(planned)));
         supervision

@@ -4,6 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::engine::{EngineOptions, PendingTest, ReadExtent, Setup};
+use redrive_replay::plan::messages::PlanChecklist;
+use redrive_replay::recovery::adaptive::{ReplayRound, TargetSample};
+use redrive_replay::results::returns::{EarlierMessages, ReturnCriteria};
+use redrive_replay::run::{Limits, ReplayControls, ReplayTarget, RunFence};
+use redrive_replay::selection::ExpressionError;
+use redrive_replay::selection::classifier::{PlanScope, ReplayClassifier};
+
 use super::leased::to_leased_run;
 use super::round::RoundClassifier;
 use super::start::needs_duplicate_room;
@@ -11,13 +19,6 @@ use crate::api::{ReplayPlan, ReplayProgress};
 use crate::brokers::interface::{
     BrokerError, ExitWatch, LockPolicy, OpenOptions, ScanError, TargetCheck, Transfer,
 };
-use crate::replay::adaptive::{ReplayRound, TargetSample};
-use crate::replay::classifier::{PlanScope, ReplayClassifier};
-use crate::replay::engine::{EngineOptions, PendingTest, ReadExtent, Setup};
-use crate::replay::plan::messages::PlanChecklist;
-use crate::replay::returns::{EarlierMessages, ReturnCriteria};
-use crate::replay::run::{Limits, ReplayControls, ReplayTarget, RunFence};
-use crate::replay::selection::ExpressionError;
 use crate::replay_worker::plan::{WorkerPlan, build_classifier};
 use crate::replay_worker::report::progress::Progress;
 use crate::replay_worker::transfer::{

@@ -1,11 +1,12 @@
 //! Shares the checklist of an exact plan, and checks off the messages that the broker has removed.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
-use crate::replay::engine::Tag;
-use crate::replay::plan::messages::{PlanChecklist, PlanPosition};
-use crate::replay::run::KeptReason;
+use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::engine::Tag;
+use redrive_replay::plan::messages::{PlanChecklist, PlanPosition};
+use redrive_replay::run::KeptReason;
 
 /// The classifier's thread finds messages in it, the driver checks them off, and the worker saves it.
 #[derive(Clone)]
@@ -24,11 +25,11 @@ impl SharedChecklist {
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, PlanChecklist> {
-        self.checklist.lock().unwrap_or_else(PoisonError::into_inner)
+        self.checklist.lock()
     }
 
     pub(crate) fn unmoved(&self) -> MutexGuard<'_, UnmovedMessages> {
-        self.unmoved.lock().unwrap_or_else(PoisonError::into_inner)
+        self.unmoved.lock()
     }
 }
 

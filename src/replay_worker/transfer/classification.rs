@@ -5,26 +5,24 @@ mod leased;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
+use redrive_replay::dead_letter::origin;
+use redrive_replay::dead_letter::rewrite::header;
+use redrive_replay::edit::{AppliedEdit, EditRecord};
+use redrive_replay::engine::{DrainedRead, MessageAction, Tag};
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::message::{HeaderValue, Message, Outgoing, Properties, size};
+use redrive_replay::nats::format::NatsView;
+use redrive_replay::plan::messages::PlanPosition;
+use redrive_replay::results::returns::ReturnKey;
+use redrive_replay::run::{KeptReason, MessageDecision, RunFence};
+use redrive_replay::selection::classifier::arrived_later;
+use redrive_replay::sqs::message_groups::GroupKey;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::task::spawn_blocking;
 
 pub(super) use self::leased::LeasedClassification;
 use super::part::TransferPart;
 use crate::brokers::interface::{Delivered, PendingPublish, Transfer};
-use crate::replay::classifier::arrived_later;
-use crate::replay::edit::{AppliedEdit, EditRecord};
-use crate::replay::engine::{DrainedRead, MessageAction, Tag};
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::HeaderValue;
-use crate::replay::message::{Message, Outgoing, Properties};
-use crate::replay::message_groups::GroupKey;
-use crate::replay::nats::NatsView;
-use crate::replay::origin;
-use crate::replay::plan::messages::PlanPosition;
-use crate::replay::returns::ReturnKey;
-use crate::replay::rewrite::header;
-use crate::replay::run::{KeptReason, MessageDecision, RunFence};
-use crate::replay::size;
 
 /// The parts of a selected message that are kept until it is settled.
 #[derive(Debug, Default)]

@@ -10,6 +10,12 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
+use redrive_replay::engine::outcome::{Activity, Checkpoint, RunEnd};
+use redrive_replay::engine::{
+    CommandNumber, Engine, EngineCommand, EngineEvent, ReturnCount, Tag, TargetObservation,
+};
+use redrive_replay::results::returns::{ReturnObservation, SentMessage};
+use redrive_replay::run::{ReplayControls, RunFence};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
@@ -24,12 +30,6 @@ use crate::brokers::interface::{
     BrokerError, Published, ReadCommand, Requeue, ScanError, SessionSignal, TargetCheck, TargetReport,
     TransferSession,
 };
-use crate::replay::engine::{
-    CommandNumber, Engine, EngineCommand, EngineEvent, ReturnCount, Tag, TargetObservation,
-};
-use crate::replay::outcome::{Activity, Checkpoint, RunEnd};
-use crate::replay::returns::{ReturnObservation, SentMessage};
-use crate::replay::run::{ReplayControls, RunFence};
 use crate::replay_worker::clock::WallClock;
 
 const REPORT_INTERVAL: Duration = Duration::from_millis(200);

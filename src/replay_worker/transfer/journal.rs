@@ -4,12 +4,11 @@ use std::error::Error;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-
-use crate::replay::edit::EditRecord;
-use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::Message;
-use crate::replay::outcome::{Activity, Checkpoint, Counts};
-use crate::replay::run::RunFence;
+use redrive_replay::edit::EditRecord;
+use redrive_replay::engine::outcome::{Activity, Checkpoint, Counts};
+use redrive_replay::message::Message;
+use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::run::RunFence;
 
 /// One moved message as the audit trail keeps it: never the body.
 #[derive(Clone, Debug, PartialEq)]

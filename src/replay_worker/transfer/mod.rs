@@ -14,6 +14,9 @@ mod returns;
 
 use std::sync::Arc;
 
+use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
+use redrive_replay::engine::{Engine, EngineOptions, Setup};
+use redrive_replay::run::ReplayControls;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -28,9 +31,6 @@ pub(crate) use self::part::TransferPart;
 pub(crate) use self::returns::{ReturnTracker, left_in_queue};
 use super::clock::WallClock;
 use crate::brokers::interface::{BrokerError, SessionOutput, TargetCheck};
-use crate::replay::engine::{Engine, EngineOptions, Setup};
-use crate::replay::outcome::{ReplayOutcome, RunEnd};
-use crate::replay::run::ReplayControls;
 
 /// The classified batches that may wait for the driver.
 const CLASSIFIED_CAPACITY: usize = 16;

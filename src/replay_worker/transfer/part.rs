@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use redrive_replay::selection::classifier::MessageClassifier;
+
 use super::checklist::SharedChecklist;
 use super::returns::ReturnTracker;
 use crate::brokers::interface::Transfer;
-use crate::replay::classifier::MessageClassifier;
 
 pub(crate) struct TransferPart {
     pub(super) classifier: Box<dyn MessageClassifier>,

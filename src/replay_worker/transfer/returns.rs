@@ -1,19 +1,20 @@
 //! Counts the messages of a run that are dead letters again.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::engine::outcome::Counts;
+use redrive_replay::inspection::coverage::{CoverageGap, ReadCoverage};
+use redrive_replay::message::Message;
+use redrive_replay::results::returns::{
+    EarlierMessages, MovedKeys, ReturnCauses, ReturnCounter, ReturnCriteria, ReturnObservation,
+};
+use redrive_replay::run::RunFence;
+use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
 use tokio_util::sync::CancellationToken;
 
 use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError};
-use crate::replay::coverage::{CoverageGap, ReadCoverage};
-use crate::replay::message::Message;
-use crate::replay::outcome::Counts;
-use crate::replay::returns::{
-    EarlierMessages, MovedKeys, ReturnCauses, ReturnCounter, ReturnCriteria, ReturnObservation,
-};
-use crate::replay::run::RunFence;
-use crate::replay::setting_names::{NamedSetting, SettingNames};
 
 /// Remembers the messages that a worker moves, and finds them again. Clones share the remembered messages.
 #[derive(Clone)]
@@ -46,7 +47,7 @@ impl ReturnTracker {
     }
 
     pub(super) fn moved(&self) -> MutexGuard<'_, MovedKeys> {
-        self.moved.lock().unwrap_or_else(PoisonError::into_inner)
+        self.moved.lock()
     }
 
     /// Why a read of the queue may have missed returns.
@@ -93,14 +94,14 @@ impl ReturnTracker {
     }
 
     pub(crate) fn record_causes(&self, queue: &str, observed: &ReturnObservation) {
-        let mut causes = self.causes.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut causes = self.causes.lock();
         causes.insert(queue.to_owned(), observed.causes.clone());
     }
 
     /// Why the returns that the last reads have found have failed.
     pub(crate) fn causes(&self) -> ReturnCauses {
         let mut all = ReturnCauses::default();
-        for causes in self.causes.lock().unwrap_or_else(PoisonError::into_inner).values() {
+        for causes in self.causes.lock().values() {
             all.merge(causes.clone());
         }
         all

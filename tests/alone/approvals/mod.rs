@@ -1,18 +1,18 @@
 //! Two users, the operator and its roles, with the admission policies installed cluster-wide.
 //!
 //! The policies apply to every replay, including those of other tests, so nothing else may use the cluster meanwhile:
-//! `cargo test --test alone approvals::`. The cluster must be that of `hack/dev`, which creates the users.
+//! `hack/cargo test --test alone approvals::`. The cluster must be that of `hack/dev`, which creates the users.
 //! `tests/cluster/admission` tests the policies in detail.
 
 mod people;
 mod policies;
 
+use people::{APPROVER, Person, REQUESTER};
+use policies::Policies;
 use serde_json::json;
 
 use crate::support::replays::{DLQ, SOURCE, text_of, verdict_of};
 use crate::support::world::World;
-use people::{APPROVER, Person, REQUESTER};
-use policies::Policies;
 
 /// A world whose operator has only the roles of `admission/`, and whose pipeline requires an approval for every replay.
 async fn world() -> World {

@@ -6,10 +6,10 @@ use std::process::Command;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use redrive_testkit::full::sample;
 use serde_json::json;
 
 use crate::chart::{Namespace, PATIENCE, turn};
-use crate::support::full::sample;
 use crate::support::helm::{CHART, HELMS, Helm};
 use crate::support::kubectl;
 

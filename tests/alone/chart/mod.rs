@@ -2,7 +2,7 @@
 //! 4.
 //!
 //! CRDs and admission policies are cluster-wide, so nothing else may use the cluster meanwhile:
-//! `cargo test --test alone chart::`.
+//! `hack/cargo test --test alone chart::`.
 
 mod accepted;
 use crate::support::kubectl;

@@ -1,7 +1,7 @@
 //! End-to-end tests: the built image, installed by Helm, on a real node.
 //!
 //! They install the chart's CRDs and admission policies cluster-wide, so nothing else may use the cluster meanwhile:
-//! `cargo test --test alone e2e::`. The cluster must be that of `hack/dev`, whose node receives the image.
+//! `hack/cargo test --test alone e2e::`. The cluster must be that of `hack/dev`, whose node receives the image.
 
 mod node;
 mod platform;
@@ -12,20 +12,18 @@ mod strict;
 mod team_console;
 mod tutorial;
 mod upgrade;
-use crate::support;
-
 use std::fs::File;
 use std::time::Instant;
 
-use serde_json::{Value, json};
-
-use crate::support::amqp::Wire;
-use crate::support::eventually;
-use crate::support::kubectl;
-use crate::support::replays::{DLQ, SOURCE};
-use crate::support::world::{World, is_ready};
 use node::Drained;
 use release::Release;
+use serde_json::{Value, json};
+
+use crate::support;
+use crate::support::amqp::Wire;
+use crate::support::replays::{DLQ, SOURCE};
+use crate::support::world::{World, is_ready};
+use crate::support::{eventually, kubectl};
 
 /// Messages of each replay.
 const MESSAGES: usize = 200;

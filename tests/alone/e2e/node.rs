@@ -3,9 +3,9 @@
 use std::process::Command;
 use std::sync::OnceLock;
 
+use redrive_testkit::full::long;
 use serde_json::{Value, json};
 
-use crate::support::full::long;
 use crate::support::{kubectl, variable};
 
 /// Runs a command, which has to succeed.

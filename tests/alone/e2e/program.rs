@@ -2,9 +2,8 @@
 
 use std::process::Command;
 
+use redrive_testkit::full::long;
 use rstest::rstest;
-
-use crate::support::full::long;
 
 /// `machine` is the `e_machine` value of the ELF header.
 #[rstest]

@@ -10,9 +10,8 @@ use std::time::Duration;
 use procfs::process::{FDTarget, Process, all_processes};
 use serde_json::json;
 
-use crate::e2e::node;
 use crate::e2e::release::Release;
-use crate::e2e::turn;
+use crate::e2e::{node, turn};
 use crate::support::kubectl;
 use crate::support::replays::{DLQ, SOURCE};
 use crate::support::world::World;

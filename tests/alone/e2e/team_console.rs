@@ -6,12 +6,12 @@ use std::process::Command;
 use futures::StreamExt;
 use lapin::options::BasicAckOptions;
 use lapin::types::{AMQPValue, FieldTable};
+use redrive_testkit::authority::Authority;
 use serde_json::{Value, json};
 
 use super::release::{Release, free_port};
 use super::{node, turn};
 use crate::support::amqp::{Wire, id, numbered};
-use crate::support::authority::Authority;
 use crate::support::browser::{Started, browse};
 use crate::support::command::{feed, redrive};
 use crate::support::helm::{Helm, objects};

@@ -2,7 +2,7 @@
 //!
 //! A proxy injects only the failures that a test selects, while a real restart has its own. Every other user of these
 //! services fails meanwhile, so these tests run one at a time and nothing else may run in parallel:
-//! `cargo test --test alone outages::`. `hack/dev` must have started the services.
+//! `hack/cargo test --test alone outages::`. `hack/dev` must have started the services.
 
 mod api_server;
 mod brokers;

@@ -6,11 +6,11 @@
 use std::time::Duration;
 
 use redrive::api::CleanupStage;
+use redrive_testkit::full::full;
 use serde_json::json;
 
 use crate::outages::parts::alone;
 use crate::support::broker::Broker;
-use crate::support::full::full;
 use crate::support::steadily;
 use crate::support::world::{World, describe, inventory, message, verdict};
 use crate::trio::Trio;

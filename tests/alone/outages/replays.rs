@@ -4,12 +4,12 @@
 //! connection, the publishing connection or neither, and may or may not be the queues' leader.
 
 use redrive::api::ReplayProgress;
+use redrive_testkit::full::{full, long, size};
 use serde_json::{Value, json};
 
 use crate::outages::parts::alone;
 use crate::support::amqp::{Wire, numbered};
 use crate::support::broker::Broker;
-use crate::support::full::{full, long, size};
 use crate::support::replays::{DLQ, SOURCE, phase_of};
 use crate::support::tcp::Tunnel;
 use crate::support::world::World;

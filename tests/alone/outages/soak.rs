@@ -1,8 +1,9 @@
 //! A short run of `make soak` on three nodes, which are killed at random.
 
+use redrive_testkit::full::full;
+
 use crate::outages::parts::alone;
 use crate::support::broker::Broker;
-use crate::support::full::full;
 use crate::support::soak::{Extent, soak};
 use crate::support::tcp::Tunnel;
 use crate::support::world::World;

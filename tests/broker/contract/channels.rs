@@ -4,10 +4,10 @@ use lapin::{Connection, ConnectionProperties};
 use redrive::broker::replay::lock;
 use redrive::broker::{BrokerError, amqp};
 use redrive::topology::model::QueueType;
+use redrive_testkit::tls_listener::evaluate;
 
 use crate::support::Version::V43;
 use crate::support::*;
-use crate::tls_listener::evaluate;
 
 const CHANNEL_MAX: u16 = 8;
 

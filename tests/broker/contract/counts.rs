@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use redrive::topology::model::QueueType;
+use redrive_testkit::tls_listener::evaluate;
 use rstest::rstest;
 
 use crate::support::Version::{self, V40, V43};
 use crate::support::*;
-use crate::tls_listener::evaluate;
 
 /// The broker answers 0 after 250 ms if the leader doesn't respond, so a queue with messages would look empty.
 #[rstest]

@@ -4,11 +4,11 @@ use std::process::Command;
 
 use redrive::broker::BrokerError;
 use redrive::topology::model::{Queue, QueueType};
+use redrive_testkit::tls_listener::evaluate;
 use rstest::rstest;
 
 use crate::support::Version::{self, V40, V43};
 use crate::support::*;
-use crate::tls_listener::evaluate;
 
 const RUNBOOK: &str = include_str!("../../../docs/runbooks/stuck-messages.md");
 

@@ -222,8 +222,9 @@ async fn queue_of(v: &Vhost, user: &str) -> Option<serde_json::Value> {
 
 /// Tests that need exclusive use of the broker.
 mod alone {
+    use redrive_testkit::tls_listener::evaluate;
+
     use super::*;
-    use crate::tls_listener::evaluate;
 
     const DOCS: &str = include_str!("../../../docs/operate/broker-settings.md");
 

@@ -155,7 +155,7 @@ async fn interrupted_topic_binding_is_listed_and_routed_inconsistently_which_dif
 async fn other_interrupted_writes_are_atomic(#[case] version: Version, #[case] kinds: &[&str]) {
     in_vhost(version, "cut-others", async |v| {
         v.queue("q", QueueType::Classic, []).await;
-        for number in 0..crate::full::size("moments at which a write is cut", 8, 42) {
+        for number in 0..redrive_testkit::full::size("moments at which a write is cut", 8, 42) {
             for (kind, method) in kinds.iter().flat_map(|kind| [(kind, "POST"), (kind, "DELETE")]) {
                 let timing = cut_binding(&v, kind, method, number, moment(number)).await;
                 assert_ne!(timing, Timing::Hit, "{kind} {method} {number}");

@@ -4,13 +4,13 @@ use lapin::options::{QueueDeclareOptions, QueueDeleteOptions};
 use lapin::types::FieldTable;
 use redrive::broker::connection::EndpointParts;
 use redrive::broker::{BrokerError, Endpoint, Management, amqp};
+use redrive_testkit::authority::Authority;
+use redrive_testkit::tls_listener::{Listener, Protocol, Shows};
 use rstest::rstest;
 
-use crate::authority::Authority;
 use crate::command::{Ended, redrive};
 use crate::support::Version::{self, V40, V43};
 use crate::support::*;
-use crate::tls_listener::{Listener, Protocol, Shows};
 
 type Identity = (String, String);
 

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use redrive::broker::amqp;
+use redrive_testkit::full::{long, size};
 
-use crate::full::{long, size};
 use crate::messages::lab::{Act, Audit, Broker, Consumer, Lab, Publisher, Trio, eventually_within, ids};
 
 const LADDER: &str = "

@@ -6,13 +6,12 @@ use std::time::{Duration, Instant};
 use futures::StreamExt;
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable};
-use redrive::topology::desired::Generations;
-use redrive::topology::desired::{self, Slots};
+use redrive::topology::desired::{self, Generations, Slots};
 use redrive::topology::model::Binding;
 use redrive::topology::names::OWNER_EXCHANGE;
+use redrive_testkit::full::sample;
 use rstest::rstest;
 
-use crate::full::sample;
 use crate::messages::lab::{
     Act, Audit, Broker, Consumer, Control, DEAD_LETTER_PATIENCE, Lab, Lateness, PATIENCE, Publisher, Seen,
     eventually, eventually_within, full, ids,

@@ -53,7 +53,8 @@ impl Load {
     }
 
     pub(crate) async fn of(lab: &Lab, script: impl Fn(&Seen) -> Act + Send + Sync + 'static) -> Self {
-        let batch = if crate::full::long("20 messages for each write instead of 4") { 20 } else { 4 };
+        let batch =
+            if redrive_testkit::full::long("20 messages for each write instead of 4") { 20 } else { 4 };
         let consumer = Consumer::start(lab, "orders", 100, script);
         let publisher = Publisher::new(lab.connect().await).await.expect("a publisher");
         let (due, published) = (Arc::new(Semaphore::new(1)), Arc::default());

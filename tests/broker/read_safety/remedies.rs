@@ -1,6 +1,7 @@
 //! Each test provokes a refusal, does what it advises, and tries again.
 
 use redrive::topology::model::QueueType::{Classic, Quorum};
+use redrive_testkit::tls_listener::evaluate;
 use rstest::rstest;
 use serde_json::{Value, json};
 
@@ -9,7 +10,6 @@ use crate::command::{Ended, feed};
 use crate::replay_queues::{empty, fill};
 use crate::support::Version::{V40, V43};
 use crate::support::*;
-use crate::tls_listener::evaluate;
 
 async fn put(v: &Vhost, kind: &str, name: &str, body: Value) {
     let answer = v.raw("PUT", &format!("/{kind}/{}/{name}", v.name), Some(body)).await;

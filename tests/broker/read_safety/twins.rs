@@ -8,11 +8,11 @@ use futures::StreamExt;
 use lapin::BasicProperties;
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions};
 use lapin::types::FieldTable;
+use redrive_testkit::full::size;
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::{command, inspect};
-use crate::full::size;
 use crate::support::Version::{self, *};
 use crate::support::*;
 

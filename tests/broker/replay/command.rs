@@ -10,16 +10,16 @@ use lapin::BasicProperties;
 use lapin::options::QueueDeclareOptions;
 use lapin::types::{AMQPValue, FieldTable};
 use redrive::topology::model::QueueType::{Classic, Quorum};
+use redrive_testkit::authority::Authority;
+use redrive_testkit::tls_listener::{Listener, Protocol, Shows};
 use rstest::rstest;
 use serde_json::Value;
 use tokio::signal::unix;
 
-use crate::authority::Authority;
 use crate::command::{Ended, redrive};
 use crate::replay_queues::{DLQ, WORK, deliveries, empty, fill, queues};
 use crate::support::Version::{self, V40, V43};
 use crate::support::{Vhost, eventually, in_vhost};
-use crate::tls_listener::{Listener, Protocol, Shows};
 
 pub(super) fn directory(v: &Vhost) -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join(&v.name)

@@ -14,11 +14,11 @@ mod team_console;
 mod verified;
 mod written;
 
+use cluster::Cluster;
 use redrive::api::crds;
 use serde_json::Value;
 
 use crate::manifests::{Case, base, cases, documents, merged, yaml_files};
-use cluster::Cluster;
 
 fn verdict(case: &Case, found: &[String]) -> Option<String> {
     let mut expected = case.refused.clone();

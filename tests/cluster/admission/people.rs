@@ -3,13 +3,12 @@
 use std::process::Command;
 
 use k8s_openapi::api::authorization::v1::SelfSubjectAccessReview;
-use kube::{
-    Api, Client,
-    api::{DynamicObject, Patch, PatchParams, PostParams},
-};
+use kube::api::{DynamicObject, Patch, PatchParams, PostParams};
+use kube::{Api, Client};
 use serde_json::{Value, json};
 
-use crate::admission::{base, cluster, merged, place::any};
+use crate::admission::place::any;
+use crate::admission::{base, cluster, merged};
 
 pub(crate) const REQUESTER: &str = "requester@example.com";
 pub(crate) const APPROVER: &str = "approver@example.com";

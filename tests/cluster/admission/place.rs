@@ -4,11 +4,9 @@
 //! copies that match only its own namespaces. The copies are otherwise identical to `admission/`.
 
 use k8s_openapi::api::core::v1::{Namespace, ServiceAccount};
-use kube::{
-    Api, Client,
-    api::{ApiResource, DynamicObject, Patch, PatchParams, PostParams},
-    core::GroupVersionKind,
-};
+use kube::api::{ApiResource, DynamicObject, Patch, PatchParams, PostParams};
+use kube::core::GroupVersionKind;
+use kube::{Api, Client};
 use redrive::api::GROUP;
 use serde::Deserialize;
 use serde_json::{Value, json};

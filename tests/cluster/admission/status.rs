@@ -2,16 +2,16 @@
 
 use http::Request;
 use k8s_openapi::ByteString;
-use kube::{
-    Api, Resource,
-    api::{Patch, PatchParams, PostParams},
-};
+use kube::api::{Patch, PatchParams, PostParams};
+use kube::{Api, Resource};
 use redrive::api::conditions::PipelineReason;
 use redrive::api::{DlqReplay, DlqReplayStatus, RetryPipeline, RetryPipelineStatus};
-use serde::{Serialize, de::DeserializeOwned};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::admission::{base, cluster::Cluster};
+use crate::admission::base;
+use crate::admission::cluster::Cluster;
 use crate::support::kubectl;
 
 const NOW: &str = "2026-11-29T22:00:00Z";

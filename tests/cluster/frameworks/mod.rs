@@ -15,15 +15,14 @@ mod taskiq;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rstest::rstest;
-use serde_json::{Value, json};
-
-use crate::support::eventually;
-use crate::support::eventually_within;
-use crate::support::world::{World, condition, describe, merge, message};
 use app::{App, Release};
 use causes::{assert_causes, check_foreign_properties, check_missing_exchange};
+use rstest::rstest;
+use serde_json::{Value, json};
 use source::Source;
+
+use crate::support::world::{World, condition, describe, merge, message};
+use crate::support::{eventually, eventually_within};
 
 const QUEUE: &str = "orders.queue";
 const DLQ: &str = "orders.queue.dlq";

@@ -2,10 +2,10 @@
 
 use std::process::Command;
 
+use redrive_testkit::kafka::TestRecord;
 use serde_json::json;
 
 use super::scene::{KafkaScene, SECRET, numbered};
-use crate::kafka::TestRecord;
 use crate::support::browser::{Started, browse};
 
 #[tokio::test]

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use redrive::api::RetryPipeline;
 use redrive::controller::AuditStream;
+use redrive_testkit::kafka::{Listener, Resource};
 use serde_json::json;
 
 use self::scene::{KafkaScene, SECRET, numbered};
-use crate::kafka::{Listener, Resource};
 use crate::status_command::until_status;
 use crate::support::replays::{moved, text_of};
 use crate::support::worker::Run;

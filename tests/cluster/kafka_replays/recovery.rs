@@ -2,10 +2,10 @@
 
 use kube::api::ListParams;
 use redrive::api::RetryPipeline;
+use redrive_testkit::kafka::TestRecord;
 use serde_json::{Value, json};
 
 use super::scene::{KafkaScene, numbered};
-use crate::kafka::TestRecord;
 
 async fn until_recovery(scene: &KafkaScene, what: &str, holds: impl Fn(&Value) -> bool) -> Value {
     let recovery = |pipeline: &RetryPipeline| json!(pipeline.recovery_status());

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use redrive_testkit::kafka::{Kafka, TestRecord};
 use serde_json::{Value, json};
 
 use crate::inspect::run;
-use crate::kafka::{Kafka, TestRecord};
 use crate::support::world::{POLL, World, merge};
 
 pub(crate) const SECRET: &str = "kafka";

@@ -1,12 +1,12 @@
 //! The commands and the team console, by the name of a pipeline.
 
+use redrive_testkit::nats::Answer;
 use serde_json::json;
 
 use super::scene::{CONSUMER, DLQ_STREAM, NatsScene, SECRET, STREAM};
 use crate::inspect::run;
 use crate::kafka_replays::scene::numbered;
 use crate::support::browser::browse;
-use crate::support::nats::Answer;
 
 /// Three messages are dead letters. The stream has deleted a fourth while no operator ran.
 async fn scene_with_a_loss(purpose: &str) -> NatsScene {

@@ -1,12 +1,12 @@
 //! The operator is killed or replaced while its collector works.
 
+use redrive_testkit::nats::{Answer, TestMessage};
 use rstest::rstest;
 use serde_json::json;
 
 use super::scene::{CONSUMER, DLQ_STREAM, NatsScene, STREAM, to_messages};
 use crate::kafka_replays::scene::numbered;
 use crate::kill::Process;
-use crate::support::nats::{Answer, TestMessage};
 use crate::support::{eventually, kubectl, variable};
 
 /// Nine of ten messages fail.

@@ -7,13 +7,13 @@ mod receivers;
 mod released;
 pub(crate) mod scene;
 
+use redrive_testkit::nats::Answer;
 use serde_json::json;
 
 use self::scene::{CONSUMER, DLQ_STREAM, NatsScene, STREAM};
 use crate::inspect::run;
 use crate::kafka_replays::scene::numbered;
 use crate::sqs_pipeline::scene::without_wait;
-use crate::support::nats::Answer;
 use crate::support::replays::moved;
 use crate::support::worker::Run;
 use crate::support::world::{is_ready, message, verdict};

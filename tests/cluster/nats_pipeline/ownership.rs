@@ -1,10 +1,10 @@
 //! Which pipeline may use a consumer's streams.
 
+use redrive_testkit::nats::Answer;
 use serde_json::json;
 
 use super::scene::{DLQ_STREAM, NatsScene, SECRET, STREAM};
 use crate::kafka_replays::scene::numbered;
-use crate::support::nats::Answer;
 use crate::support::world::{POLL, message};
 use crate::support::{kubectl, steadily};
 

@@ -1,12 +1,12 @@
 //! A replay reaches only the receivers that are granted and approved.
 
+use redrive_testkit::nats::Answer;
 use serde_json::json;
 
 use super::scene::{DLQ_STREAM, NatsScene, SECRET};
 use crate::kafka_replays::scene::numbered;
 use crate::sqs_pipeline::scene::without_wait;
 use crate::support::kubectl;
-use crate::support::nats::Answer;
 use crate::support::replays::text_of;
 use crate::support::worker::Run;
 

@@ -3,10 +3,10 @@
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, ResourceExt};
+use redrive_testkit::nats::Answer;
 use serde_json::{Value, json};
 
 use super::scene::{NatsScene, STREAM};
-use crate::support::nats::Answer;
 use crate::support::replays::moved;
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/3b39ebf/nats");

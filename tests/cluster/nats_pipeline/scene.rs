@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use redrive::api::RetryPipeline;
+use redrive_testkit::nats::{Answer, Nats, TestMessage, sorted_bodies};
 use serde_json::{Value, json};
 
-use crate::support::nats::{Answer, Nats, TestMessage, sorted_bodies};
 use crate::support::world::{POLL, World, merge, verdict};
 
 pub(crate) const STREAM: &str = "ORDERS";

@@ -11,14 +11,12 @@ use serde_json::{Value, json};
 
 use crate::own::replay_job::{IMAGE, make_image, until_nothing_is_left};
 use crate::support::clusters::{CLUSTER, Owner};
-use crate::support::eventually;
 use crate::support::helm::{Helm, objects};
-use crate::support::kubectl;
-use crate::support::kubernetes;
 use crate::support::log::audit_log;
 use crate::support::replays::DLQ;
 use crate::support::rights::{Rights, granted};
 use crate::support::world::World;
+use crate::support::{eventually, kubectl, kubernetes};
 
 const WORKER: &str = "redrive-replay-worker";
 

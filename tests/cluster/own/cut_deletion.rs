@@ -2,6 +2,7 @@
 
 use redrive::broker::{AddressGuard, Management, TopologyClient};
 use redrive::topology::model::Destination;
+use redrive_testkit::tls_listener::evaluate;
 use reqwest::Method;
 use rstest::rstest;
 use serde_json::json;
@@ -9,7 +10,6 @@ use serde_json::json;
 use crate::support::amqp::endpoint;
 use crate::support::eventually;
 use crate::support::tcp::Tunnel;
-use crate::support::tls_listener::evaluate;
 use crate::support::world::World;
 
 #[rstest]

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use redrive::controller::{AuditStream, WorkerMode};
+use redrive_testkit::kafka::{Listener, pki};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::replay_job::{IMAGE, make_account, make_image, until_nothing_is_left};
-use crate::kafka::{Listener, pki};
 use crate::kafka_replays::scene::{KafkaScene, SECRET, numbered};
 use crate::support::{eventually, kubectl};
 

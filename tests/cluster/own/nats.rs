@@ -1,13 +1,13 @@
 //! The worker of a pipeline on NATS in a pod.
 
 use redrive::controller::WorkerMode;
+use redrive_testkit::nats::Answer;
 use serde_json::json;
 
 use super::replay_job::{IMAGE, make_account, make_image, until_nothing_is_left};
 use crate::kafka_replays::scene::numbered;
 use crate::nats_pipeline::scene::NatsScene;
 use crate::sqs_pipeline::scene::without_wait;
-use crate::support::nats::Answer;
 
 #[tokio::test]
 async fn job_replays_the_collected_messages() {

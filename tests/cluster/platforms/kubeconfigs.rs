@@ -4,14 +4,14 @@ use std::sync::{Arc, OnceLock};
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use redrive_testkit::authority::{Authority, server_config};
+use redrive_testkit::fake::{Answer, Fake};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::file;
 use crate::inspect::run;
-use crate::support::authority::{Authority, server_config};
-use crate::support::fake::{Answer, Fake};
 use crate::support::kubectl;
 use crate::support::world::World;
 

@@ -1,10 +1,10 @@
 //! A pipeline reaches only the role that trusts its namespace, or the account of its Secret.
 
 use redrive::api::RetryPipeline;
+use redrive_testkit::sqs::{REGION, Sqs};
 use serde_json::json;
 
 use super::scene::{ROLE, SECRET, SqsScene, with_secret};
-use crate::sqs::{REGION, Sqs};
 use crate::support::kubectl;
 use crate::support::world::{message, verdict};
 

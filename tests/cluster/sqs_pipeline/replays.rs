@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use redrive_testkit::sqs::{Effect, Injection, TestMessage};
 use serde_json::json;
 
 use super::scene::{DLQ, QUEUE, SqsScene, with_secret, without_wait};
 use crate::inspect::run;
 use crate::kafka_replays::scene::numbered;
-use crate::sqs::{Effect, Injection, TestMessage};
 use crate::support::replays::{moved, text_of};
 use crate::support::worker::Run;
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use redrive_testkit::sqs::{REGION, Sqs, TestMessage};
 use serde_json::{Value, json};
 
-use crate::sqs::{REGION, Sqs, TestMessage};
 use crate::support::command::{Ended, feed, redrive};
 use crate::support::world::{POLL, World, merge};
 use crate::support::{eventually, kubectl, variable};

@@ -2,17 +2,11 @@
 
 pub(crate) mod amqp;
 pub(crate) mod application;
-#[path = "../../support/authority.rs"]
-pub(crate) mod authority;
 pub(crate) mod broker;
 pub(crate) mod browser;
 pub(crate) mod clusters;
 #[path = "../../support/command.rs"]
 pub(crate) mod command;
-#[path = "../../support/fake.rs"]
-pub(crate) mod fake;
-#[path = "../../support/full.rs"]
-pub(crate) mod full;
 #[path = "../../support/helm.rs"]
 pub(crate) mod helm;
 #[path = "../../support/interrupt.rs"]
@@ -22,11 +16,6 @@ pub(crate) mod kubectl;
 #[path = "../../support/kubernetes.rs"]
 pub(crate) mod kubernetes;
 pub(crate) mod log;
-#[cfg(feature = "nats")]
-#[path = "../../support/nats.rs"]
-pub(crate) mod nats;
-#[path = "../../support/patience.rs"]
-mod patience;
 #[path = "../../support/promtool.rs"]
 pub(crate) mod promtool;
 pub(crate) mod proxy;
@@ -37,8 +26,6 @@ pub(crate) mod scene;
 pub(crate) mod soak;
 pub(crate) mod tcp;
 pub(crate) mod tls;
-#[path = "../../support/tls_listener.rs"]
-pub(crate) mod tls_listener;
 pub(crate) mod worker;
 pub(crate) mod world;
 
@@ -46,8 +33,8 @@ use std::future::Future;
 use std::hash::{BuildHasher, RandomState};
 use std::time::{Duration, Instant};
 
-use patience::STEP;
-pub(crate) use patience::{PATIENCE, eventually, eventually_within};
+use redrive_testkit::patience::STEP;
+pub(crate) use redrive_testkit::patience::{PATIENCE, eventually, eventually_within};
 
 /// A variable that `hack/dev env` sets. Fails, never skips, where it is missing.
 pub(crate) fn variable(name: &str) -> String {

@@ -4,10 +4,10 @@ use kube::Api;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use redrive::api::DlqReplay;
 use redrive::controller::{ReplaySettings, WorkerMode};
+use redrive_testkit::full::long;
 use serde_json::{Value, json};
 
 use super::broker::Broker;
-use super::full::long;
 use super::world::{SLOW_POLL, World, merge};
 use super::{eventually, kubernetes};
 

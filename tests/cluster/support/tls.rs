@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 
+use redrive_testkit::authority::{Authority, server_config};
 use rustls::ServerConfig;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 use tokio_rustls::TlsAcceptor;
-
-use super::authority::{Authority, server_config};
 
 /// The TLS listeners. They stop on drop.
 pub(crate) struct Terminator {

@@ -14,14 +14,13 @@ use redrive::api::RetryPipeline;
 use redrive::controller::{self, OperatorProcess, OperatorSettings, ShutdownResult};
 use redrive::ops::metrics::Metrics;
 use serde_json::{Value, json};
+pub(crate) use status::{condition, describe, inventory, is_ready, message, verdict};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::broker::Broker;
-use super::log;
 use super::proxy::Proxy;
-use super::{eventually, kubernetes, steadily};
-pub(crate) use status::{condition, describe, inventory, is_ready, message, verdict};
+use super::{eventually, kubernetes, log, steadily};
 
 /// The Secret that all manifests of these tests name, as the examples do.
 pub(crate) const SECRET: &str = "rabbit-connection";

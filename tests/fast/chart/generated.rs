@@ -23,7 +23,7 @@ fn chart_has_current_copies_of_the_crds_and_admission_policies() {
     for directory in COPIES {
         for name in names(directory) {
             let wanted = fs::read_to_string(folder(directory).join(&name)).unwrap();
-            check_fresh(&format!("{CHART}/files/{directory}/{name}"), &wanted, "UPDATE_CHART");
+            check_fresh(&format!("{CHART}/files/{directory}/{name}"), &wanted);
         }
         assert_eq!(names(&format!("{CHART}/files/{directory}")), names(directory), "{directory}");
     }

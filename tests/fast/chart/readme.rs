@@ -9,8 +9,7 @@ use crate::chart::{check_fresh, folder};
 use crate::helm::CHART;
 
 /// The README's text before this mark is not generated.
-const MARK: &str =
-    "<!-- From here on generated from values.yaml: UPDATE_CHART=1 cargo test --test fast chart:: -->\n";
+const MARK: &str = "<!-- From here on generated from values.yaml: make chart -->\n";
 
 /// A line of `values.yaml` that has a key.
 struct Line<'a> {
@@ -70,5 +69,5 @@ fn the_readme_describes_every_value() {
     let path = format!("{CHART}/README.md");
     let readme = fs::read_to_string(folder(&path)).unwrap();
     let (written, _) = readme.split_once(MARK).expect("the mark");
-    check_fresh(&path, &format!("{written}{MARK}{table}"), "UPDATE_CHART");
+    check_fresh(&path, &format!("{written}{MARK}{table}"));
 }

@@ -5,11 +5,11 @@ use std::fmt::Write as _;
 use std::fs;
 use std::process::Command;
 
+use redrive_testkit::full::{full, sample};
 use serde_json::Value;
 
 use crate::chart::check_fresh;
 use crate::command::tool;
-use crate::full::{full, sample};
 use crate::helm::{CHART, HELMS, Helm, name_of, objects, text, value_files};
 
 /// The oldest supported Kubernetes version, and a recent one.
@@ -69,7 +69,7 @@ fn each_values_file_renders_its_golden_file() {
         for object in by_default.keys().filter(|object| !found.contains_key(*object)) {
             writeln!(golden, "# not there: {object}").unwrap();
         }
-        check_fresh(&format!("tests/golden/chart/{name}.yaml"), &golden, "UPDATE_GOLDEN");
+        check_fresh(&format!("tests/golden/chart/{name}.yaml"), &golden);
     }
 }
 

@@ -19,7 +19,7 @@ fn the_chart_renders_the_same_without_the_consoles_defaults() {
     values["admission"].as_object_mut().unwrap().remove("teamConsole").unwrap();
     let defaults = serde_yaml::to_string(&values.as_object_mut().unwrap().remove("console")).unwrap();
     let defaults = format!("# Generated from values.yaml by `make chart`.\n{defaults}");
-    check_fresh(&format!("{CHART}/files/console-defaults.yaml"), &defaults, "UPDATE_CHART");
+    check_fresh(&format!("{CHART}/files/console-defaults.yaml"), &defaults);
 
     let copy = std::env::temp_dir().join(format!("redrive-reused-values-{}", std::process::id()));
     assert!(Command::new("cp").arg("-R").arg(folder(CHART)).arg(&copy).status().unwrap().success());

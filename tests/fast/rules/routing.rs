@@ -6,12 +6,12 @@ use std::path::PathBuf;
 use std::process::{Child, Command};
 use std::sync::{Arc, Mutex};
 
+use redrive_testkit::patience::eventually;
 use serde_json::{Value, json};
 
 use super::alerts::alerts;
 use super::{array, path, text, yaml};
 use crate::command::tool;
-use crate::patience::eventually;
 
 struct Alertmanager {
     process: Child,

@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use redrive::broker::{BrokerError, ObjectNames, Removed};
 use redrive::topology::model::{Args, Queue, QueueType};
 use redrive::topology::observed::Totals;
+use redrive_testkit::fake::{Answer, Fake, OVERVIEW};
 use rstest::rstest;
 
 use super::{client, endpoint, local};
-use crate::fake::{Answer, Fake, OVERVIEW};
 
 const FOREIGN: &str = "words of a foreign server";
 

@@ -2,10 +2,10 @@
 
 use redrive::broker::connection::EndpointParts;
 use redrive::broker::{BrokerError, Endpoint, Management, amqp};
+use redrive_testkit::authority::{Authority, server_config};
+use redrive_testkit::fake::{Answer, Fake, OVERVIEW};
 
 use super::local;
-use crate::authority::{Authority, server_config};
-use crate::fake::{Answer, Fake, OVERVIEW};
 
 /// An HTTPS server that returns an overview. With `clients`, it requires a client certificate from that CA.
 fn server(identity: &(String, String), clients: Option<&Authority>) -> Fake {

@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use redrive::broker::{AddressGuard, BrokerError, Management, amqp};
+use redrive_testkit::fake::{Answer, Fake, OVERVIEW};
 use rstest::rstest;
 
 use super::{client, client_within, endpoint, local};
-use crate::fake::{Answer, Fake, OVERVIEW};
 
 const LIMIT: Duration = Duration::from_millis(500);
 

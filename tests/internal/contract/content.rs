@@ -1,5 +1,9 @@
 use std::sync::mpsc;
 
+use redrive_replay::dead_letter::relocate;
+use redrive_replay::inspection::export::{ExportReader, ExportedMessage};
+use redrive_replay::message::body::Compression;
+use redrive_replay::message::{HeaderTable, HeaderValue, Message, Properties};
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
@@ -8,10 +12,6 @@ use crate::actions::readable_queue::ReadableQueue;
 use crate::api::Selection;
 use crate::brokers::interface::{AppendedMessage, WriteOutcome};
 use crate::internal_tests::harness::{BrokerFixture, DLQ, ROUTING_KEY, TestReplay, WORK_QUEUE};
-use crate::replay::body::Compression;
-use crate::replay::export::{ExportReader, ExportedMessage};
-use crate::replay::message::{HeaderTable, HeaderValue, Message, Properties};
-use crate::replay::relocate;
 
 fn message_with_every_type() -> Message {
     let headers = [

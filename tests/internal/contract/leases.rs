@@ -1,5 +1,6 @@
 //! The contract for a broker whose reads hide messages, and whose attributes have other types than AMQP's headers.
 
+use redrive_testkit::sqs::{Counts, Faults, TestMessage};
 use serde_json::json;
 
 use super::content::export_and_restore;
@@ -7,7 +8,6 @@ use crate::api::conditions::ReplayReason;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, HoldingFixture, SqsFixture, TestReplay, WORK_QUEUE, orders, wait_until,
 };
-use crate::internal_tests::sqs::{Counts, Faults, TestMessage};
 
 fn message_with_every_type() -> TestMessage {
     TestMessage::new(" größe\t\r\n\u{1f4e6}")

@@ -1,5 +1,6 @@
 //! What a log promises in place of the tests that only queues run.
 
+use redrive_testkit::kafka::TestRecord;
 use serde_json::json;
 
 use super::content::export_and_restore;
@@ -7,7 +8,6 @@ use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, KafkaFixture, TestReplay, WORK_QUEUE, orders, wait_until,
 };
-use crate::internal_tests::kafka::TestRecord;
 
 /// Has a binary key, no value, and headers that are repeated, empty, null and not sorted.
 fn unusual_record() -> TestRecord {

@@ -3,15 +3,15 @@
 //! A new broker implements `BrokerFixture`, and gets a module in [`contract!`].
 
 mod content;
-#[cfg(feature = "sqs")]
+#[cfg(feature = "service-tests")]
 mod leases;
-#[cfg(feature = "kafka")]
+#[cfg(feature = "service-tests")]
 mod logs;
 mod moves;
 mod progress;
 mod reads;
 mod results;
-#[cfg(feature = "nats")]
+#[cfg(feature = "service-tests")]
 mod streams;
 
 macro_rules! on_queues {
@@ -27,6 +27,7 @@ macro_rules! on_queues {
             )*
         }
 
+        #[cfg(feature = "service-tests")]
         mod on_broker {
             use crate::internal_tests::harness::RabbitMqFixture;
             use crate::internal_tests::rabbitmq::support::Version;
@@ -47,7 +48,7 @@ macro_rules! on_queues {
 
 macro_rules! on_logs {
     ($($module:ident::$test:ident,)*) => {
-        #[cfg(feature = "kafka")]
+        #[cfg(feature = "service-tests")]
         mod on_kafka {
             use crate::internal_tests::harness::KafkaFixture;
 
@@ -63,7 +64,7 @@ macro_rules! on_logs {
 
 macro_rules! on_leases {
     ($($module:ident::$test:ident,)*) => {
-        #[cfg(feature = "sqs")]
+        #[cfg(feature = "service-tests")]
         mod on_sqs {
             use crate::internal_tests::harness::SqsFixture;
 
@@ -81,7 +82,7 @@ macro_rules! on_leases {
 
 macro_rules! on_streams {
     ($($module:ident::$test:ident,)*) => {
-        #[cfg(feature = "nats")]
+        #[cfg(feature = "service-tests")]
         mod on_nats {
             use crate::internal_tests::harness::NatsFixture;
 

@@ -1,9 +1,9 @@
 use std::time::Duration;
 
+use redrive_replay::results::progress::{ConsumerProgress, FailureTime, ProgressSample};
 use tokio::time::{Instant, sleep};
 
 use crate::internal_tests::harness::{BrokerFixture, wait_until};
-use crate::replay::progress::{ConsumerProgress, FailureTime, ProgressSample};
 
 const BACKLOG: u32 = 30;
 const MOVED: u32 = 5;

@@ -2,6 +2,8 @@ use std::future::pending;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::message::Message;
+use redrive_topology::read_safety::ReaderOptions;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
@@ -13,8 +15,6 @@ use crate::brokers::interface::{
 use crate::internal_tests::harness::{
     BrokerFixture, DLQ, HoldingFixture, QueueFixture, TestReplay, number_of, orders, wait_until,
 };
-use crate::replay::message::Message;
-use crate::topology::read_safety::ReaderOptions;
 
 #[derive(Default)]
 struct SeenNumbers(Vec<u32>);

@@ -1,12 +1,12 @@
 //! What a stream with a collector promises in place of the tests that only queues run.
 
+use redrive_testkit::nats::{Answer, TestMessage};
 use serde_json::json;
 
 use super::content::export_and_restore;
 use crate::internal_tests::harness::{
     BrokerFixture, NatsFixture, ROUTING_KEY, TestReplay, orders, wait_until,
 };
-use crate::internal_tests::nats::{Answer, TestMessage};
 
 /// Has a binary body, and headers that are repeated, empty, and differ only in case.
 fn unusual_message() -> TestMessage {

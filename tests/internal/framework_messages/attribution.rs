@@ -2,17 +2,18 @@
 
 use std::sync::Arc;
 
+use redrive_replay::cause::Cause;
+use redrive_replay::dead_letter::failure::Failure;
+use redrive_replay::dead_letter::origin::origin;
+use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
+use redrive_replay::released::built_in_frameworks::is_hidden;
+use redrive_replay::run::KeptReason;
+use redrive_replay::selection::SelectionAnswer;
+use redrive_topology::model::{Arg, Args, Binding, Destination, QueueType};
+use redrive_topology::observed::{Observed, ObservedExchange, ObservedQueue};
 use rstest::rstest;
 
 use super::*;
-use crate::replay::cause::Cause;
-use crate::replay::failure::{Failure, is_hidden};
-use crate::replay::origin::origin;
-use crate::replay::run::KeptReason;
-use crate::replay::selection::SelectionAnswer;
-use crate::replay::vhost_routes::VhostRoutes;
-use crate::topology::model::{Arg, Args, Binding, Destination, QueueType};
-use crate::topology::observed::{Observed, ObservedExchange, ObservedQueue};
 
 /// `orders`, `mails` and `audit` share the DLQ `dead`. `wait` delays messages for `orders`.
 fn routes() -> Option<Arc<VhostRoutes>> {
@@ -125,7 +126,7 @@ fn discard_leaves_a_message_that_only_bindings_attribute() {
 
 #[test]
 fn variant_id_of_an_export_selects_one_fault_and_the_cause_id_selects_all() {
-    use crate::replay::export::{ExportRules, ExportedMessage};
+    use redrive_replay::inspection::export::{ExportRules, ExportedMessage};
     let failed = |text: &str| message(&json!({"headers": {"x-error-message": text}}));
     let (lock, lost) = (failed("(1205, 'Lock wait timeout')"), failed("(2013, 'Lost connection')"));
     let rules = ExportRules { headers: None, with_bodies: false };

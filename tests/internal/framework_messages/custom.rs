@@ -1,13 +1,13 @@
 //! A row that a user has described.
 
+use redrive_replay::dead_letter::failure::FailureContext;
+use redrive_replay::framework::FrameworkTable;
+use redrive_replay::recovery::count::DeadLetterCensus;
+use redrive_replay::run::KeptReason;
 use rstest::rstest;
 
 use super::*;
 use crate::api::FrameworkHeaders;
-use crate::replay::failure::FailureContext;
-use crate::replay::framework::FrameworkTable;
-use crate::replay::recovery::count::DeadLetterCensus;
-use crate::replay::run::KeptReason;
 
 fn table() -> FrameworkTable {
     let headers = json!({

@@ -1,15 +1,15 @@
 //! Redrive's headers have the types that the consumer accepts, and mean the same in both forms.
 
+use redrive_replay::dead_letter::origin::{OriginWitness, origin};
+use redrive_replay::dead_letter::rewrite::{header, replays};
+use redrive_replay::framework::FrameworkTable;
+use redrive_replay::selection::classifier::was_moved_by;
+use redrive_replay::selection::schedule::{
+    MessageSchedule, MessageScheduler, RecoveryContext, RecoverySchedule, recoveries,
+};
 use rstest::rstest;
 
 use super::*;
-use crate::replay::classifier::was_moved_by;
-use crate::replay::framework::FrameworkTable;
-use crate::replay::origin::{OriginWitness, origin};
-use crate::replay::rewrite::{header, replays};
-use crate::replay::selection::schedule::{
-    MessageSchedule, MessageScheduler, RecoveryContext, RecoverySchedule, recoveries,
-};
 
 /// A rejected message with the headers of earlier replays, in the released types.
 fn replayed_before(marker: &str) -> Value {

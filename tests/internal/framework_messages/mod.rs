@@ -7,17 +7,17 @@ mod header_types;
 mod reading;
 mod replaying;
 
+use redrive_replay::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use redrive_replay::dead_letter::rewrite::Wire;
+use redrive_replay::message::{HeaderValue, Message, Outgoing, Properties};
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::{MessageDecision, ReplayTarget, RunFence};
+use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
+use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_testkit::lab::checked;
 use serde_json::{Value, json};
 
 use crate::api::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
-use crate::internal_tests::lab::checked;
-use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
-use crate::replay::message::{HeaderValue, Message, Outgoing, Properties};
-use crate::replay::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
-use crate::replay::rewrite::Wire;
-use crate::replay::run::{MessageDecision, ReplayTarget, RunFence};
-use crate::replay::selection::{CompiledSelection, Criteria};
-use crate::replay::settings::RunSettings;
 
 const FENCE: RunFence = RunFence { count: 1, time: 1_900_000_000_000 };
 

@@ -1,14 +1,15 @@
 //! Errors, attempts and cause ids.
 
+use redrive_replay::cause::Cause;
+use redrive_replay::dead_letter::failure;
+use redrive_replay::released::built_in_frameworks;
+use redrive_replay::released::built_in_frameworks::{
+    error_message, error_type, is_error_text, is_failure_header,
+};
+use redrive_replay::run::KeptReason;
 use rstest::rstest;
 
 use super::*;
-use crate::replay::cause::Cause;
-use crate::replay::error_text::{error_message, is_error_text};
-use crate::replay::error_type::error_type;
-use crate::replay::export::is_failure_header;
-use crate::replay::failure;
-use crate::replay::run::KeptReason;
 
 #[rstest]
 #[case("celery", "rejected", Some(4))]
@@ -32,7 +33,7 @@ fn a_recorded_error_is_the_cause_and_its_released_id_still_selects(
     let cause = Cause::of(&message, &queues);
     assert!(cause.summary().ends_with(summary), "{cause:?}");
     assert_eq!(error_message(&message).as_deref(), (summary != "rejected").then_some("can't handle bad-01"));
-    assert_eq!(failure::attempts(&message, &queues), attempts);
+    assert_eq!(built_in_frameworks::attempts(&message, &queues), attempts);
     for id in [&json!(cause.id()), &dead_letter["releasedCause"]] {
         moved(queues.clone(), &json!({"select": {"causes": [id]}}), &dead_letter);
     }
@@ -55,7 +56,7 @@ fn a_corrected_error_type_keeps_its_released_id(#[case] dead_letter: Value, #[ca
 #[test]
 fn symfony_records_the_time_of_the_failure_in_its_body() {
     let body = include_str!("recorded/references.txt").lines().next();
-    assert_eq!(failure::time(&message(&json!({"body": body}))), Some(1_767_312_000));
+    assert_eq!(built_in_frameworks::time(&message(&json!({"body": body}))), Some(1_767_312_000));
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! The retry state that a replay resets, and the messages that it leaves in the queue.
 
+use redrive_replay::dead_letter::compatibility::Incompatibility;
+use redrive_replay::plan::counts::SelectionCounter;
+use redrive_replay::run::KeptReason;
 use rstest::rstest;
 
 use super::*;
-use crate::replay::compatibility::Incompatibility;
-use crate::replay::plan::counts::SelectionCounter;
-use crate::replay::run::KeptReason;
 
 const MASSTRANSIT: &str = "application/vnd.masstransit+json";
 const PAST: &str = "2020-01-02T10:00:00+00:00";

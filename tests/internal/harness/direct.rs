@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
+use redrive_replay::run::setting_names::SettingNames;
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
@@ -14,7 +15,6 @@ use crate::actions::direct_replay::{DirectReplay, PartObserver};
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::{DlqReplay, ReplaySummary};
 use crate::brokers::interface::Broker;
-use crate::replay::setting_names::SettingNames;
 
 pub(crate) struct TestDirectReplay {
     pub(crate) cancel: CancellationToken,

@@ -3,9 +3,10 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use redrive_replay::message::{Message, Properties};
+
 use crate::brokers::interface::Broker;
 use crate::brokers::memory::ConsumerVerdict;
-use crate::replay::message::{Message, Properties};
 
 pub(crate) const WORK_QUEUE: &str = "orders";
 pub(crate) const DLQ: &str = "orders-dead";

@@ -2,6 +2,8 @@ use std::fs::File;
 use std::ops::Range;
 use std::sync::Arc;
 
+use redrive_replay::message::Message;
+use redrive_testkit::kafka::{Kafka, Resource, TestRecord, User, pki};
 use tokio_util::sync::CancellationToken;
 
 use super::fixture::{BrokerFixture, DLQ, WORK_QUEUE};
@@ -11,8 +13,6 @@ use crate::brokers::interface::{Broker, MessageVisitor};
 use crate::brokers::kafka::config::ClientConfig;
 use crate::brokers::kafka::{Kafka as KafkaBroker, KafkaOptions};
 use crate::brokers::memory::ConsumerVerdict;
-use crate::internal_tests::kafka::{Kafka, Resource, TestRecord, User, pki};
-use crate::replay::message::Message;
 
 /// Topics of one partition, and a user who sees no others.
 ///

@@ -2,10 +2,11 @@ use std::future::ready;
 use std::ops::Range;
 use std::sync::Arc;
 
+use redrive_replay::message::{Message, Outgoing};
+
 use super::fixture::{BrokerFixture, DLQ, EXCHANGE, HoldingFixture, QueueFixture, ROUTING_KEY, WORK_QUEUE};
 use crate::brokers::interface::Broker;
 use crate::brokers::memory::{ConsumerVerdict, MemoryBroker};
-use crate::replay::message::{Message, Outgoing};
 
 pub(crate) struct MemoryFixture {
     pub(crate) broker: MemoryBroker,

@@ -2,6 +2,8 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use async_nats::ConnectOptions;
+use redrive_replay::message::Message;
+use redrive_testkit::nats::{Answer, Nats, TestMessage};
 use serde_json::{Value, json};
 
 use super::fixture::{BrokerFixture, DLQ, ROUTING_KEY};
@@ -11,9 +13,7 @@ use crate::brokers::interface::{Broker, CollectorSpec};
 use crate::brokers::memory::ConsumerVerdict;
 use crate::brokers::nats::Nats as NatsBroker;
 use crate::brokers::nats::endpoint::NatsEndpoint;
-use crate::internal_tests::nats::{Answer, Nats, TestMessage};
 use crate::ops::term::Term;
-use crate::replay::message::Message;
 
 const USERS: &str = r#"
     no_auth_user: admin

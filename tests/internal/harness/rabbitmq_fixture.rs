@@ -8,6 +8,8 @@ use lapin::options::{
     BasicRejectOptions,
 };
 use lapin::types::FieldTable;
+use redrive_replay::message::Message;
+use redrive_topology::model::{ApplyTo, QueueType};
 use serde_json::json;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -17,8 +19,6 @@ use crate::brokers::interface::Broker;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::brokers::rabbitmq::{RabbitMq, convert};
 use crate::internal_tests::rabbitmq::support::{Version, Vhost, encode, guard, in_vhost, open_channel};
-use crate::replay::message::Message;
-use crate::topology::model::{ApplyTo, QueueType};
 
 pub(crate) struct RabbitMqFixture {
     pub(crate) vhost: Vhost,

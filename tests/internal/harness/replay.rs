@@ -5,6 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::ReplayControls;
+use redrive_replay::run::setting_names::SettingNames;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
@@ -13,9 +16,6 @@ use super::storage::{ReplayStorage, WorkerStorage};
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplaySpec, ProgressOutcome, ProgressState, ReplayProgress, RunName};
 use crate::brokers::interface::{Broker, ScanError};
-use crate::replay::run::ReplayControls;
-use crate::replay::setting_names::SettingNames;
-use crate::replay::settings::RunSettings;
 use crate::replay_worker::audit::{AuditSubject, AuditTrail};
 use crate::replay_worker::plan::{NewPlan, make_plan, open_options};
 use crate::replay_worker::store::{Directive, RequestedEnd};

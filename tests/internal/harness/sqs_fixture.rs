@@ -2,13 +2,14 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::{Arc, Mutex};
 
+use redrive_replay::message::Message;
+use redrive_testkit::sqs::{Faults, REGION, Sqs, TestMessage, User};
+
 use super::fixture::{BrokerFixture, DLQ, HoldingFixture, WORK_QUEUE};
 use crate::brokers::interface::Broker;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::brokers::sqs::Sqs as SqsBroker;
 use crate::brokers::sqs::endpoint::SqsEndpoint;
-use crate::internal_tests::sqs::{Faults, REGION, Sqs, TestMessage, User};
-use crate::replay::message::Message;
 
 /// Standard queues in an account of their own, with [`Faults::USUAL`].
 pub(crate) struct SqsFixture {

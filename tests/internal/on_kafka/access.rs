@@ -1,7 +1,8 @@
+use redrive_testkit::kafka::{Kafka, Listener, Resource, TestRecord};
+
 use super::{Detour, client, endpoint, new_topic, open_reader, record};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::Operation;
-use crate::internal_tests::kafka::{Kafka, Listener, Resource, TestRecord};
 
 #[track_caller]
 fn assert_needs<T>(result: Result<T, impl ToString>, acl: &str) {

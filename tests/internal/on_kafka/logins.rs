@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, StatusCode};
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD, Engine};
+use redrive_testkit::kafka::{Kafka, Listener, pki};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -14,7 +15,6 @@ use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::KafkaClient;
 use crate::brokers::kafka::config::{KafkaEndpoint, SecretSource};
-use crate::internal_tests::kafka::{Kafka, Listener, pki};
 
 const PASSWORD: &str = "sasl.username=redrive\nsasl.password=redrive";
 

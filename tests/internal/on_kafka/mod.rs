@@ -10,12 +10,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use redrive_replay::kafka::record::NewRecord;
+use redrive_testkit::kafka::{Kafka, TestRecord};
 
 use crate::brokers::address_guard::{AddressGuard, PortForwarder};
 use crate::brokers::kafka::client::{KafkaClient, RecordReader};
 use crate::brokers::kafka::config::{ClientConfig, KafkaEndpoint};
-use crate::internal_tests::kafka::{Kafka, TestRecord};
-use crate::replay::record::NewRecord;
 
 fn endpoint(address: &str, config: &str) -> KafkaEndpoint {
     let file = tempfile::NamedTempFile::new().unwrap();

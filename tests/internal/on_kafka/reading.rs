@@ -1,8 +1,9 @@
+use redrive_testkit::kafka::{Kafka, TestRecord, Transaction};
+
 use super::{client, new_topic, open_reader, read_all};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::OffsetRanges;
 use crate::brokers::kafka::session::PartitionLeaders;
-use crate::internal_tests::kafka::{Kafka, TestRecord, Transaction};
 
 #[tokio::test]
 async fn records_are_read_exactly_with_every_compression_and_timestamp_type() {
@@ -40,7 +41,7 @@ for end in [producer.abort_transaction, producer.commit_transaction] * 2 + [prod
     producer.produce(sys.argv[2], 'second')
     producer.flush(60)
     end(60)";
-    let mut python = std::process::Command::new(crate::internal_tests::kafka::python());
+    let mut python = std::process::Command::new(redrive_testkit::kafka::python());
     assert!(python.args(["-c", script, kafka.address(), &name]).status().unwrap().success());
     kafka.produce_in_transaction(&name, &[TestRecord::new("open")], Transaction::LeaveOpen).await;
 

@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::ReplayTarget;
+use redrive_testkit::lab::checked;
 use serde_json::json;
 
 use super::replay_queues::WORK;
@@ -9,9 +12,6 @@ use super::support::{Vhost, guard};
 use crate::api::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
 use crate::brokers::interface::{Broker, DeadLetterQueue};
 use crate::brokers::rabbitmq::RabbitMq;
-use crate::internal_tests::lab::checked;
-use crate::replay::run::ReplayTarget;
-use crate::replay::settings::RunSettings;
 use crate::replay_worker::plan::open_options;
 
 pub(super) fn broker(vhost: &Vhost) -> Arc<dyn Broker> {

@@ -1,7 +1,5 @@
 //! Tests that need RabbitMQ: `hack/dev up brokers`, then `eval "$(hack/dev env)"`.
 
-#[path = "../../support/authority.rs"]
-mod authority;
 mod client;
 #[path = "../../support/readable_queue.rs"]
 mod readable_queue;
@@ -12,8 +10,3 @@ mod replay_plan;
 mod replay_queues;
 #[path = "../../support/broker.rs"]
 pub(super) mod support;
-#[path = "../../support/tls_listener.rs"]
-mod tls_listener;
-
-// For `support`.
-use super::patience;

@@ -4,6 +4,9 @@
 
 use std::sync::Arc;
 
+use redrive_replay::engine::outcome::{Checkpoint, ReplayOutcome, RunEnd};
+use redrive_replay::message::Message;
+use redrive_topology::model::QueueType;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -14,9 +17,6 @@ use super::support::{Version, Vhost, guard, in_vhost};
 use crate::broker::replay::returns::ReturnSearch;
 use crate::broker::replay::scanner::{LockPolicy, MessageVisitor, Scanner};
 use crate::broker::replay::{Assignment, Journal, MovedMessage, ReplayedQueue, RunReport, run};
-use crate::replay::message::Message;
-use crate::replay::outcome::{Checkpoint, ReplayOutcome, RunEnd};
-use crate::topology::model::QueueType;
 
 struct MessageCount(usize);
 

@@ -1,11 +1,11 @@
 //! The circuit breaker, on counters that the broker updates every five seconds.
 
+use redrive_replay::recovery::retry_breaker::RetryBreaker;
+use redrive_replay::recovery::traffic::{TrafficHistory, TrafficSample};
 use rstest::rstest;
 
 use super::{SECOND, START};
 use crate::api::CircuitBreakerSpec;
-use crate::replay::recovery::retry_breaker::RetryBreaker;
-use crate::replay::recovery::traffic::{TrafficHistory, TrafficSample};
 
 const RETRIES: u64 = 4;
 

@@ -6,16 +6,16 @@ mod schedule;
 mod simulation;
 mod thresholds;
 
+use redrive_replay::dead_letter::rewrite::Wire;
+use redrive_replay::message::{HeaderValue, Message};
+use redrive_replay::recovery::count::{DeadLetterCensus, RecoveryCount};
+use redrive_replay::run::{MessageDecision, RunFence};
+use redrive_replay::selection::CompiledSelection;
+use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
+use redrive_testkit::lab::checked;
 use serde_json::{Value, json};
 
 use crate::api::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName, Time};
-use crate::internal_tests::lab::checked;
-use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
-use crate::replay::message::{HeaderValue, Message};
-use crate::replay::recovery::count::{DeadLetterCensus, RecoveryCount};
-use crate::replay::rewrite::Wire;
-use crate::replay::run::{MessageDecision, RunFence};
-use crate::replay::selection::CompiledSelection;
 
 const SECOND: u64 = 1_000;
 const MINUTE: u64 = 60 * SECOND;

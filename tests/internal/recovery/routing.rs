@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use redrive_testkit::lab::{Lab, checked};
+use redrive_testkit::routing::Fate;
+use redrive_testkit::ways::{assert_right, deaths, ways};
+use redrive_topology::diff::has_paused_retries;
+use redrive_topology::validate::Pipeline;
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::{pipeline, with_quarantine};
-use crate::internal_tests::lab::{Lab, checked};
-use crate::internal_tests::routing::Fate;
-use crate::internal_tests::ways::{assert_right, deaths, ways};
-use crate::topology::diff::has_paused_retries;
-use crate::topology::validate::Pipeline;
 
 fn switched(closed: &Pipeline, pauses_retries: bool) -> Pipeline {
     Pipeline { pauses_retries, switches_retries: true, ..closed.clone() }

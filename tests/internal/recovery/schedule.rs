@@ -1,10 +1,10 @@
 //! What recovery does with one message.
 
+use redrive_replay::message::{HeaderTable, HeaderValue, Message};
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::{HOUR, MINUTE, Replay, START, count, failed, pipeline, with_quarantine};
-use crate::replay::message::{HeaderTable, HeaderValue, Message};
 
 fn dead_letter() -> Message {
     failed(Message::default(), "Timeout", START)

@@ -7,8 +7,10 @@ fn manual_lists_every_threshold_and_there_are_at_most_twenty() {
     let names = |pattern: &str, text: &str| {
         Vec::from_iter(Regex::new(pattern).unwrap().captures_iter(text).map(|found| found[1].to_owned()))
     };
-    let in_code =
-        names(r"const (\w+): \w+ = (?:Duration::|\d)", include_str!("../../../src/replay/thresholds.rs"));
+    let in_code = names(
+        r"const (\w+): \w+ = (?:Duration::|\d)",
+        include_str!("../../../crates/replay/src/run/thresholds.rs"),
+    );
     let in_manual =
         names(r"(?m)^\| `([A-Z_]+)`", include_str!("../../../docs/reference/recovery-thresholds.md"));
     assert_eq!(in_code, in_manual);

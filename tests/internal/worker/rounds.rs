@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use redrive_replay::message::{HeaderTable, Message};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
@@ -10,7 +11,6 @@ use super::{present_numbers, with_dead_letters};
 use crate::api::conditions::ReplayReason;
 use crate::brokers::memory::ConsumerVerdict;
 use crate::internal_tests::harness::{BrokerFixture, DLQ, TestReplay, WORK_QUEUE, number_of, orders};
-use crate::replay::message::{HeaderTable, Message};
 
 fn adaptive() -> Value {
     json!({"adaptivePace": true, "pace": {"messagesPerSecond": 100}, "guard": null})

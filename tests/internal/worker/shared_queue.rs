@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use redrive_replay::message::{Message, Outgoing};
 use serde_json::{Value, json};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -12,7 +13,6 @@ use crate::brokers::memory::{ConsumerVerdict, MemoryBroker};
 use crate::internal_tests::harness::{
     DLQ, EndedPart, TestDirectReplay, number_of, numbers_of, order, wait_until,
 };
-use crate::replay::message::{Message, Outgoing};
 
 const WORK_QUEUES: u32 = 20;
 const EACH: u32 = 40;

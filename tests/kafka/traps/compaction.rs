@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::kafka::TestRecord;
+use redrive_testkit::kafka::TestRecord;
+use redrive_testkit::patience::eventually;
+
 use crate::orders::Orders;
-use crate::patience::eventually;
 
 const RECORDS: usize = 200;
 

@@ -2,11 +2,11 @@
 
 use std::process::Command;
 
+use redrive_testkit::kafka::TestRecord;
+use redrive_testkit::patience::eventually;
 use rstest::rstest;
 
-use crate::kafka::TestRecord;
 use crate::orders::Orders;
-use crate::patience::eventually;
 use crate::printed::Printed;
 
 /// Lets the share group reject one record, and waits for its dead letter.

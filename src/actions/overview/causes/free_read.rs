@@ -3,6 +3,8 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use redrive_replay::framework::FrameworkTable;
+use redrive_topology::routes::notes::list_names;
 use tokio_util::sync::CancellationToken;
 
 use super::{CauseRead, CauseReadError};
@@ -11,10 +13,8 @@ use crate::actions::overview::rows::{CauseList, DeadLetterOverview, OmissionReas
 use crate::actions::overview::watched_broker::{REQUEST_PAUSE, SETTINGS_AGE};
 use crate::actions::readable_queue::ReadableQueue;
 use crate::brokers::interface::Broker;
-use crate::replay::framework::FrameworkTable;
 use crate::replay_worker::clock::now;
 use crate::replay_worker::survey::SurveyCounter;
-use crate::topology::routes::notes::list_names;
 
 /// An overview reads only the fullest queues, and only their first messages.
 const MAX_QUEUES: usize = 10;

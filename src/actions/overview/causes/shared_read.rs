@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use redrive_replay::inspection::coverage::ReadCoverage;
+use redrive_replay::message::Message;
+
 use super::{CauseRead, CauseReadOutcome, CauseReader, version_of};
 use crate::api::RetryPipeline;
 use crate::brokers::interface::{CoveredScan, DeadLetterQueue, MessageVisitor, ScanError};
-use crate::replay::coverage::ReadCoverage;
-use crate::replay::message::Message;
-use crate::replay::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use crate::replay_worker::clock::now;
 use crate::replay_worker::survey::{MAX_MESSAGES, SurveyCounter};
 

@@ -1,8 +1,9 @@
 //! The fields that a broker without exchanges can't honour, with and without a pipeline.
 
+use redrive_replay::capabilities::Capabilities;
+use redrive_topology::validate::Problem;
+
 use super::super::{AcceptedLoss, DlqReplaySpec, OnFailure};
-use crate::replay::capabilities::Capabilities;
-use crate::topology::validate::Problem;
 
 impl DlqReplaySpec {
     pub(crate) fn problems_with_broker(&self, broker: Capabilities) -> Vec<Problem> {

@@ -1,15 +1,16 @@
 //! Resolves the queue that a run reads and its target to names on the broker.
 
+use redrive_replay::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use redrive_replay::run::ReplayTarget;
+use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
+use redrive_topology::names;
+use redrive_topology::pipeline::{Pipeline, PipelineNames, REPLAY_LIMIT_CATEGORY};
+use redrive_topology::spec::Mode;
+use redrive_topology::validate::Problem;
+
 use super::super::{DlqReplaySpec, ReplayFrom, ReplayTo};
 use super::add;
 use crate::api::{ReplayPolicy, rules};
-use crate::replay::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
-use crate::replay::run::ReplayTarget;
-use crate::replay::setting_names::{NamedSetting, SettingNames};
-use crate::topology::names;
-use crate::topology::pipeline::{Pipeline, PipelineNames, REPLAY_LIMIT_CATEGORY};
-use crate::topology::spec::Mode;
-use crate::topology::validate::Problem;
 
 /// The queues of a run, by a pipeline or by the names that a user has given.
 pub(super) struct ReplayPlaces {

@@ -1,13 +1,14 @@
 //! What differs for the replay of a pipeline without exchanges: its target, and the fields that don't apply.
 
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::framework::is_sqs_error_text;
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::ReplayTarget;
+use redrive_topology::pipeline::Pipeline;
+use redrive_topology::validate::Problem;
+
 use super::super::{DlqReplaySpec, Expiration, ReplayFrom, ReplayTo};
 use crate::api::{RetryPipelineSpec, TargetKind};
-use crate::replay::framework::is_sqs_error_text;
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::run::ReplayTarget;
-use crate::replay::settings::RunSettings;
-use crate::topology::pipeline::Pipeline;
-use crate::topology::validate::Problem;
 
 impl RetryPipelineSpec {
     /// The queues in which this pipeline's messages can fail, including its replay topic.

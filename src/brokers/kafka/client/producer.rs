@@ -10,6 +10,7 @@ use futures::future::BoxFuture;
 use krafka::error::ErrorCode;
 use krafka::producer::{Acks, Producer};
 use krafka::{CloseOptions, KrafkaError, ProtocolErrorKind};
+use redrive_replay::kafka::record::NewRecord;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -17,7 +18,6 @@ use super::connection::KafkaClient;
 use super::errors::{KafkaCall, Operation};
 use super::metadata::describe;
 use crate::brokers::interface::BrokerError;
-use crate::replay::record::NewRecord;
 
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
 /// For each topic. It is also the size limit of a record.

@@ -1,6 +1,7 @@
 //! Reads ranges of offsets.
 
 use krafka::error::ErrorCode;
+use redrive_replay::kafka::record::{Record, RecordPosition};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::batches::FetchedBatches;
@@ -10,7 +11,6 @@ use super::fetch::PartitionFetch;
 use super::metadata::Topic;
 use super::offsets::OffsetRanges;
 use crate::brokers::interface::BrokerError;
-use crate::replay::record::{Record, RecordPosition};
 
 /// Reads committed records, ordered by partition and offset. It holds up to two fetches and one decoded batch.
 pub(crate) struct RecordReader {

@@ -7,6 +7,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::kafka::end_offsets::EndOffsets;
+use redrive_replay::kafka::record::NewRecord;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -21,8 +23,6 @@ use super::status::LedgerAccess;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::{OffsetRanges, Operation, RecordProducer};
 use crate::brokers::log_session::{CLAIM_LEASE, POLL_INTERVAL};
-use crate::replay::end_offsets::EndOffsets;
-use crate::replay::record::NewRecord;
 
 /// An entry is extended and written again under its key until it has this many gaps. Compaction thus leaves one entry of
 /// a replay that has taken all records.

@@ -1,10 +1,12 @@
 //! A dead-letter topic with its ledger, and with the caches that outlast a single read.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use parking_lot::Mutex;
+use redrive_replay::kafka::topic::LEDGER_SUFFIX;
 use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::{Instant, sleep};
 
@@ -22,7 +24,6 @@ use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::{KafkaClient, OffsetAt, Operation, Topic};
 use crate::brokers::kafka::registry::SchemaReader;
 use crate::brokers::kafka_options::{KafkaOptions, LEDGER_CONFIGS};
-use crate::replay::topic::LEDGER_SUFFIX;
 
 /// Most transactions end within this time.
 const TRANSACTION_WAIT: Duration = Duration::from_secs(2);
@@ -45,7 +46,7 @@ impl DeadLetterTopics {
     }
 
     pub(crate) fn get(&self, name: &str) -> Arc<DeadLetterTopic> {
-        let mut topics = self.topics.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut topics = self.topics.lock();
         if topics.len() > MAX_CACHED_TOPICS {
             topics.retain(|_, topic| Arc::strong_count(topic) > 1);
         }

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use jiff::Timestamp;
+use redrive_replay::kafka::record::RecordPosition;
 use serde::{Deserialize, Serialize};
 
 use super::settled::RecordIdentity;
-use crate::replay::record::RecordPosition;
 
 /// How every entry begins.
 pub(super) const ENTRY_PREFIX: &[u8] = br#"{"topic":""#;

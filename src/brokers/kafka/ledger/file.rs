@@ -4,9 +4,10 @@ use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _, SeekFrom, Write as _};
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{self, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use jiff::Timestamp;
+use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 
 use super::entry::{ENTRY_PREFIX, LedgerEntry, LedgerEvent, TopicIdentity};
@@ -83,8 +84,7 @@ impl LedgerFile {
         work: impl FnOnce(&mut FileCursor) -> io::Result<T> + Send + 'static,
     ) -> Result<T, LedgerError> {
         let cursor = self.cursor.clone();
-        let done =
-            spawn_blocking(move || work(&mut cursor.lock().unwrap_or_else(PoisonError::into_inner))).await;
+        let done = spawn_blocking(move || work(&mut cursor.lock())).await;
         done.unwrap_or_else(|error| Err(error.into()))
             .map_err(|source| LedgerError::File { path: self.path.clone(), source })
     }

@@ -1,7 +1,9 @@
 //! What earlier reads have found out about a topic, so that a count reads only new records.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::offset_set::OffsetSet;
 use crate::brokers::kafka::client::EpochEnd;
@@ -23,7 +25,7 @@ pub(super) struct SharedIndex(Arc<Mutex<RecordIndex>>);
 
 impl SharedIndex {
     pub(super) fn lock(&self) -> MutexGuard<'_, RecordIndex> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// A copy, which earlier readers can't change. `ends` has the partitions with a new or restarted leader, and the ends of

@@ -19,6 +19,8 @@ mod snapshot;
 mod state;
 mod status;
 
+pub(super) use redrive_replay::kafka::topic::LEDGER_SUFFIX;
+
 pub(super) use self::claim::LedgerClaim;
 pub(crate) use self::dead_letters::{DeadLetterTopic, DeadLetterTopics};
 pub(super) use self::error::LedgerError;
@@ -28,4 +30,3 @@ pub(super) use self::settled::RecordIdentity;
 pub(super) use self::snapshot::TopicSnapshot;
 pub(crate) use self::status::{LedgerAccess, LedgerStatus};
 pub(crate) use crate::brokers::kafka_options::LEDGER_CONFIGS;
-pub(super) use crate::replay::topic::LEDGER_SUFFIX;

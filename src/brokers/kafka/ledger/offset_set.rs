@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use redrive_replay::kafka::record::RecordPosition;
 use roaring::RoaringTreemap;
-
-use crate::replay::record::RecordPosition;
 
 /// Limits the memory that a range from a broker or from a ledger can take.
 pub(super) const MAX_OFFSETS: u64 = 4_000_000_000;

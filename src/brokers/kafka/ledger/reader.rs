@@ -8,14 +8,14 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use futures::future::try_join_all;
+use redrive_replay::kafka::record::{Record, RecordPosition, is_of_other_group};
+use redrive_replay::message::Message;
 
 use super::index::SharedIndex;
 use super::offset_set::{OffsetSet, PartitionOffsets};
 use super::settled::{RecordIdentity, to_checksum};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::{KafkaClient, RecordReader, Topic};
-use crate::replay::message::Message;
-use crate::replay::record::{Record, RecordPosition, is_of_other_group};
 
 /// Each open partition keeps one fetch in memory. A further one is opened when one has ended.
 const MAX_OPEN_PARTITIONS: usize = 16;

@@ -8,9 +8,10 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use redrive_replay::kafka::record::{Record, RecordPosition};
+
 use super::offset_set::{MAX_OFFSETS, OffsetSet, TooManyOffsets};
 use crate::brokers::kafka::client::{EpochEnd, LeaderEpochs, OffsetRanges};
-use crate::replay::record::{Record, RecordPosition};
 
 /// By epoch, and then by partition.
 pub(super) type EpochEnds = BTreeMap<i32, BTreeMap<i32, EpochEnd>>;

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use redrive_replay::kafka::record::NewRecord;
+use redrive_replay::kafka::topic::LEDGER_SUFFIX;
+
 use super::entry::{LedgerEntry, LedgerEvent, TopicIdentity};
 use super::state::LedgerContents;
 use super::status::LedgerAccess;
@@ -10,8 +13,6 @@ use crate::brokers::kafka::client::{
     KafkaClient, LeaderConnection, LeaderEpochs, OffsetAt, Operation, RecordProducer, Topic,
 };
 use crate::brokers::kafka_options::{LEDGER_CONFIGS, MAX_TOPIC_LENGTH};
-use crate::replay::record::NewRecord;
-use crate::replay::topic::LEDGER_SUFFIX;
 
 pub(super) struct SharedLedger {
     client: KafkaClient,

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use redrive_replay::kafka::end_offsets::EndOffsets;
+
 use super::offset_set::OffsetSet;
 use super::reader::{MergedReader, ReadSource};
 use super::status::LedgerStatus;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::OffsetRanges;
-use crate::replay::end_offsets::EndOffsets;
 
 pub(crate) struct TopicSnapshot {
     pub(super) source: Arc<ReadSource>,

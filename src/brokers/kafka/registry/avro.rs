@@ -4,13 +4,13 @@
 use base64::Engine as _;
 use jiff::Timestamp;
 use jiff::tz::Offset;
+use redrive_replay::message::body::MAX_DECODED_BYTES;
+use redrive_replay::message::body::schema::SchemaFailure::{self, InvalidSchema, Mismatch, TooLarge};
+use redrive_replay::message::body::schema::{FramedBody, SchemaDecoder};
 use serde::Serialize;
 
 use super::avro_schema::{AvroSchema, AvroType, LogicalType};
 use super::wire::{MAX_DEPTH, format_uuid, read_long, read_size};
-use crate::replay::body::MAX_DECODED_BYTES;
-use crate::replay::body::schema::SchemaFailure::{self, InvalidSchema, Mismatch, TooLarge};
-use crate::replay::body::schema::{FramedBody, SchemaDecoder};
 
 const NANOSECONDS_PER_DAY: i128 = 86_400_000_000_000;
 

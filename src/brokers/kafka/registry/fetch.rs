@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use redrive_replay::message::body::schema::{SchemaFailure, SchemaId};
 use reqwest::{Client, StatusCode};
 use serde::Deserialize;
 
@@ -9,7 +10,6 @@ use super::source::SchemaSource;
 use super::wire::format_uuid;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::kafka::config::RegistryEndpoint;
-use crate::replay::body::schema::{SchemaFailure, SchemaId};
 
 /// The limit for one answer, and for a schema with its references.
 const MAX_SCHEMA_BYTES: usize = 1 << 20;

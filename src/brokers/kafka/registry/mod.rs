@@ -15,6 +15,11 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::message::Message;
+use redrive_replay::message::body::MAX_DECODED_BYTES;
+use redrive_replay::message::body::schema::{
+    self, FramedBody, SchemaDecoder, SchemaFailure, SchemaHash, SchemaId,
+};
 use serde::de::IgnoredAny;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
@@ -25,9 +30,6 @@ use self::protobuf::ProtobufSchema;
 use self::source::SchemaSource;
 use super::config::KafkaEndpoint;
 use crate::brokers::address_guard::AddressGuard;
-use crate::replay::body::MAX_DECODED_BYTES;
-use crate::replay::body::schema::{self, FramedBody, SchemaDecoder, SchemaFailure, SchemaHash, SchemaId};
-use crate::replay::message::Message;
 
 /// The time for one schema with its references.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(15);

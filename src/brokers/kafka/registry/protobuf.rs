@@ -10,12 +10,12 @@ use prost_reflect::prost_types::{
 };
 use prost_reflect::{DynamicMessage, FileDescriptor, MessageDescriptor, SerializeOptions};
 use protox::file::{File, FileResolver, GoogleFileResolver};
+use redrive_replay::message::body::MAX_DECODED_BYTES;
+use redrive_replay::message::body::schema::SchemaFailure::{self, Mismatch, TooLarge};
+use redrive_replay::message::body::schema::{FramedBody, SchemaDecoder};
 
 use super::source::SchemaSource;
 use super::wire::{MAX_DEPTH, read_size};
-use crate::replay::body::MAX_DECODED_BYTES;
-use crate::replay::body::schema::SchemaFailure::{self, Mismatch, TooLarge};
-use crate::replay::body::schema::{FramedBody, SchemaDecoder};
 
 const ROOT_FILE: &str = "redrive-root.proto";
 /// A parsed message can need 200 times the memory of its bytes.

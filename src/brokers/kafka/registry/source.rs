@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use redrive_replay::message::body::schema::SchemaHash;
 use sha2::{Digest, Sha256};
-
-use crate::replay::body::schema::SchemaHash;
 
 #[derive(Debug)]
 pub(super) struct SchemaSource {

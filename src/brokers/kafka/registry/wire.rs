@@ -1,6 +1,6 @@
 //! Encodings and limits that the formats share.
 
-use crate::replay::body::schema::SchemaFailure;
+use redrive_replay::message::body::schema::SchemaFailure;
 
 /// The deepest nesting of a decoded value.
 pub(super) const MAX_DEPTH: usize = 32;

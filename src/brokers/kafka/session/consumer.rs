@@ -1,14 +1,12 @@
 //! Reads the records of one pass.
 
-use std::sync::Mutex;
-
+use parking_lot::Mutex;
+use redrive_replay::kafka::end_offsets::EndOffsets;
 use tokio::time::sleep;
 
 use crate::brokers::kafka::ledger::{DeadLetter, LedgerClaim, LedgerError, MergedReader, OffsetSet};
 use crate::brokers::kafka::registry::SchemaReader;
 use crate::brokers::log_session::POLL_INTERVAL;
-use crate::brokers::mutex::lock;
-use crate::replay::end_offsets::EndOffsets;
 
 const BATCH_BYTES: usize = 1 << 20;
 
@@ -51,7 +49,7 @@ impl PassReader {
     async fn wait_for_records(&mut self, records: &PassRecords<'_>) -> Result<MergedReader, LedgerError> {
         loop {
             let snapshot = records.claim.snapshot().await?;
-            let offsets = snapshot.unsettled.clone().without(&lock(records.delivered));
+            let offsets = snapshot.unsettled.clone().without(&records.delivered.lock());
             if !std::mem::replace(&mut self.has_begun, true)
                 && let Some(planned) = records.planned
             {

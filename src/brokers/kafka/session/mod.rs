@@ -3,11 +3,15 @@
 mod consumer;
 mod leaders;
 
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use redrive_replay::kafka::end_offsets::EndOffsets;
+use redrive_replay::kafka::record::NewRecord;
+use redrive_replay::message::Outgoing;
 use tokio::sync::Mutex as AsyncMutex;
 
 use self::consumer::{PassReader, PassRecords};
@@ -19,10 +23,6 @@ use crate::brokers::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ScanError, SessionOutput, TransferSession,
 };
 use crate::brokers::log_session::{DeadLetterLog, LogAnswer, LogBatch, LogSession, PendingAnswer};
-use crate::brokers::mutex::lock;
-use crate::replay::end_offsets::EndOffsets;
-use crate::replay::message::Outgoing;
-use crate::replay::record::NewRecord;
 
 /// Chooses the partition of a record, in the topic that its routing key names.
 pub(crate) trait RecordPlacement: Send + Sync {
@@ -117,7 +117,7 @@ impl DeadLetterLog for KafkaSession {
                 planned: self.setup.end_offsets.as_ref(),
             };
             let batch = reader.read_batch(&records, limit).await?;
-            let mut delivered = lock(&self.delivered);
+            let mut delivered = self.delivered.lock();
             for letter in &batch {
                 delivered.insert(letter.identity.position);
             }
@@ -126,7 +126,7 @@ impl DeadLetterLog for KafkaSession {
     }
 
     fn forget_deliveries(&self) {
-        *lock(&self.delivered) = OffsetSet::default();
+        *self.delivered.lock() = OffsetSet::default();
     }
 
     fn count_ready<'a>(&'a self, claim: Option<&'a LedgerClaim>) -> BoxFuture<'a, Result<u64, BrokerError>> {
@@ -136,7 +136,7 @@ impl DeadLetterLog for KafkaSession {
                 None => self.setup.topic.snapshot().await?,
             };
             let records = snapshot.find_records().await?;
-            Ok(records.without(&lock(&self.delivered)).count())
+            Ok(records.without(&self.delivered.lock()).count())
         })
     }
 

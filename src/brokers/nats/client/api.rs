@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use redrive_replay::nats::format::check_name;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -10,7 +11,6 @@ use tokio::time::{Instant, sleep};
 use super::NatsClient;
 use super::connection::{NatsRequest, REQUEST_TIMEOUT};
 use super::errors::{JetStreamRefusal, NatsError, NatsErrorKind};
-use crate::replay::nats::check_name;
 
 const READ_RETRY_DELAYS: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
 

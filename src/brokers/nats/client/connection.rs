@@ -5,13 +5,14 @@
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use async_nats::{Client, HeaderMap, Message, PublishErrorKind, StatusCode, Subscriber};
 use bytes::Bytes;
 use futures::StreamExt as _;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::task::AbortOnDropHandle;
@@ -21,7 +22,6 @@ use super::handshake;
 use super::signals::{DenialWatch, NatsConnectionEnd, NatsSignals, SubjectUse};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
-use crate::brokers::mutex::lock;
 use crate::brokers::nats::endpoint::NatsEndpoint;
 
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -41,7 +41,7 @@ struct AwaitedAnswers(Arc<Mutex<HashMap<String, AwaitedAnswer>>>);
 
 impl AwaitedAnswers {
     fn lock(&self) -> MutexGuard<'_, HashMap<String, AwaitedAnswer>> {
-        lock(&self.0)
+        self.0.lock()
     }
 
     async fn dispatch(self, mut inbox: Subscriber, signals: NatsSignals) {

@@ -13,6 +13,7 @@ use async_nats::{AuthError, Client, ConnectError, ConnectErrorKind, ConnectOptio
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use nkeys::KeyPair;
+use redrive_replay::nats::format::NatsVersion;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore};
@@ -26,7 +27,6 @@ use crate::brokers::nats::credentials::NatsCredentials;
 use crate::brokers::nats::endpoint::NatsEndpoint;
 use crate::brokers::rabbitmq::connection::BrokerAddress;
 use crate::brokers::rabbitmq::tls;
-use crate::replay::nats::NatsVersion;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay between the starts of two attempts, so that a silent server does not block the others.

@@ -2,6 +2,7 @@
 
 use async_nats::{HeaderMap, HeaderName, HeaderValue};
 use futures::future::BoxFuture;
+use redrive_replay::nats::format::{NatsHeaders, NewStreamMessage, StoredMessage, is_literal_subject};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
@@ -11,7 +12,6 @@ use super::api::{checked, parse_answer, unless_missing};
 use super::connection::NatsRequest;
 use super::errors::NatsError;
 use super::errors::NatsErrorKind::{Invalid, MessageNotFound};
-use crate::replay::nats::{NatsHeaders, NewStreamMessage, StoredMessage, is_literal_subject};
 
 const PUBLISH: &str = "publish a message";
 

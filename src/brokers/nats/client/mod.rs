@@ -7,6 +7,7 @@ mod errors;
 mod handshake;
 mod messages;
 #[cfg(test)]
+#[cfg(feature = "service-tests")]
 mod on_nats;
 mod signals;
 mod streams;
@@ -15,6 +16,7 @@ mod subscription;
 use std::fmt;
 use std::sync::Arc;
 
+use redrive_replay::nats::format::NatsVersion;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -23,7 +25,6 @@ pub(crate) use self::errors::{NatsError, NatsErrorKind};
 pub(crate) use self::messages::{PendingAck, PublishAck};
 use super::endpoint::NatsEndpoint;
 use crate::brokers::address_guard::AddressGuard;
-use crate::replay::nats::NatsVersion;
 
 /// Clones share one connection. The first call opens it, and so does the first call after its loss.
 #[derive(Clone)]

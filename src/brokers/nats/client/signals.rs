@@ -1,7 +1,8 @@
 //! What a connection reports outside of any answer: its loss, and permission violations.
 
 use async_nats::{Event, ServerError};
-use tokio::sync::broadcast::{self, error::RecvError};
+use tokio::sync::broadcast::error::RecvError;
+use tokio::sync::broadcast::{self};
 use tokio::sync::watch;
 
 const MAX_UNREAD_DENIALS: usize = 1024;

@@ -1,5 +1,6 @@
 //! Reads and changes the settings of streams, and reads those of consumers.
 
+use redrive_replay::nats::format::{ConsumerInfo, StreamInfo};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -8,7 +9,6 @@ use super::NatsClient;
 use super::api::{checked, repeat_read, unless_missing};
 use super::errors::NatsError;
 use super::errors::NatsErrorKind::{ConsumerNotFound, Refused, StreamNotFound, Unavailable};
-use crate::replay::nats::{ConsumerInfo, StreamInfo};
 
 const MAX_LISTED: usize = 100_000;
 

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use futures::{StreamExt, TryStreamExt};
+use redrive_replay::nats::format::desired::{DUPLICATE_WINDOW, StreamRole};
+use redrive_replay::nats::format::ledger::{AdvisoryCursor, HandledFailures};
+use redrive_replay::nats::format::{Advisory, NatsHeaders, NatsTime, StoredMessage};
 
 use super::history::FailureHistory;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
-use crate::replay::nats::desired::{DUPLICATE_WINDOW, StreamRole};
-use crate::replay::nats::ledger::{AdvisoryCursor, HandledFailures};
-use crate::replay::nats::{Advisory, NatsHeaders, NatsTime, StoredMessage};
 
 /// Limits the advisories of a batch, and the copies that wait for a confirmation.
 pub(super) const MAX_HELD_BYTES: usize = 2 << 20;
@@ -107,8 +107,9 @@ fn source_sequence(message: &StoredMessage) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::nats::format::AdvisoryKind;
+
     use super::*;
-    use crate::replay::nats::AdvisoryKind;
 
     #[test]
     fn much_later_advisory_of_the_same_message_is_a_new_failure() {

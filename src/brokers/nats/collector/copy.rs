@@ -4,15 +4,15 @@ use std::time::Instant;
 
 use futures::future::join_all;
 use futures::{StreamExt, TryStreamExt};
+use redrive_replay::nats::format::desired::DUPLICATE_WINDOW;
+use redrive_replay::nats::format::ledger::{CollectionOutcome, CollectorEntry, SourceIdentity};
+use redrive_replay::nats::format::{Advisory, AdvisoryKind, NatsTime, NatsVersion, NewStreamMessage};
 
 use super::batch::{MAX_HELD_BYTES, ReportedFailure, parallel_reads};
 use super::recent::{RecentLookup, RecentMessages};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::client::{NatsError, NatsErrorKind, PendingAck};
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
-use crate::replay::nats::desired::DUPLICATE_WINDOW;
-use crate::replay::nats::ledger::{CollectionOutcome, CollectorEntry, SourceIdentity};
-use crate::replay::nats::{Advisory, AdvisoryKind, NatsTime, NatsVersion, NewStreamMessage};
 
 /// Why a batch is incomplete.
 #[derive(Debug)]

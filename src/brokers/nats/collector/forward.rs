@@ -4,16 +4,16 @@
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::nats::format::desired::forwarding_subject;
+use redrive_replay::nats::format::{NatsHeaders, NewStreamMessage};
 use tokio::sync::Notify;
 
 use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::client::NatsErrorKind;
 use crate::brokers::nats::streams::snapshot::PipelineStreams;
-use crate::replay::nats::desired::forwarding_subject;
-use crate::replay::nats::{NatsHeaders, NewStreamMessage};
 
 const MAX_BUFFERED_BYTES: usize = 12 << 20;
 const MAX_MESSAGE_BYTES: usize = 32 << 10;
@@ -80,7 +80,7 @@ pub(super) struct AdvisoryForwarder {
 
 impl AdvisoryForwarder {
     fn state(&self) -> MutexGuard<'_, ForwarderState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Fails while advisories are not being forwarded.

@@ -3,12 +3,12 @@
 use std::collections::VecDeque;
 
 use futures::{StreamExt, TryStreamExt};
+use redrive_replay::nats::format::desired::LEDGER_ENTRIES;
+use redrive_replay::nats::format::ledger::{HandledFailures, SourceIdentity};
+use redrive_replay::nats::format::{Advisory, NatsTime, StreamInfo};
 
 use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::streams::snapshot::PipelineStreams;
-use crate::replay::nats::desired::LEDGER_ENTRIES;
-use crate::replay::nats::ledger::{HandledFailures, SourceIdentity};
-use crate::replay::nats::{Advisory, NatsTime, StreamInfo};
 
 const PARALLEL_ENTRY_READS: usize = 64;
 

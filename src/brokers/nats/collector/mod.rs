@@ -15,6 +15,7 @@ mod forward;
 mod history;
 mod missed;
 #[cfg(test)]
+#[cfg(feature = "service-tests")]
 mod on_nats;
 mod pass;
 mod recent;
@@ -25,6 +26,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::nats::format::ConsumerName;
+use redrive_replay::nats::format::desired::{StreamRole, captures_republished};
+use redrive_replay::nats::format::ledger::bound_missed;
+use redrive_replay::nats::losses::{KeepTerminated, loss_findings};
+use redrive_replay::plan::preflight::PreflightFinding;
 use tokio::sync::{Mutex, Notify};
 
 use self::pass::CollectorPass;
@@ -37,11 +43,6 @@ use crate::brokers::interface::{
     StreamComparison, StreamDeletion, StreamDeletionMode,
 };
 use crate::ops::term::Term;
-use crate::replay::nats::ConsumerName;
-use crate::replay::nats::desired::{StreamRole, captures_republished};
-use crate::replay::nats::ledger::bound_missed;
-use crate::replay::nats_losses::{KeepTerminated, loss_findings};
-use crate::replay::plan::preflight::PreflightFinding;
 
 /// The time between passes while the subscription reports no failure.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);

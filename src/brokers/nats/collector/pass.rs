@@ -3,6 +3,10 @@
 use std::time::{Duration, Instant};
 
 use futures::future::try_join_all;
+use redrive_replay::nats::format::desired::{StreamRole, ledger_subject, lossy_settings};
+use redrive_replay::nats::format::ledger::CollectorEntry;
+use redrive_replay::nats::format::{ConsumerAckPolicy, ConsumerName, NatsHeaders, NewStreamMessage};
+use redrive_replay::plan::preflight::PreflightFinding;
 use serde_json::json;
 
 use super::batch::AdvisoryBatch;
@@ -13,10 +17,6 @@ use super::recent::RecentMessages;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::client::NatsErrorKind;
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
-use crate::replay::nats::desired::{StreamRole, ledger_subject, lossy_settings};
-use crate::replay::nats::ledger::CollectorEntry;
-use crate::replay::nats::{ConsumerAckPolicy, ConsumerName, NatsHeaders, NewStreamMessage};
-use crate::replay::plan::preflight::PreflightFinding;
 
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// If two collectors acknowledge the same message, a replicated consumer answers only the later one. The other

@@ -5,13 +5,14 @@ use std::sync::atomic::AtomicI64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use redrive_replay::nats::format::desired::{StreamRole, captures_republished, republishes_to_redrive};
+use redrive_replay::nats::format::ledger::SourceIdentity;
+use redrive_replay::nats::format::rewinds::SourceRewinds;
+use redrive_replay::nats::format::{Advisory, StoredMessage, StreamInfo};
+
 use super::republished::RepublishedStream;
 use crate::brokers::nats::client::NatsError;
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
-use crate::replay::nats::desired::{StreamRole, captures_republished, republishes_to_redrive};
-use crate::replay::nats::ledger::SourceIdentity;
-use crate::replay::nats::rewinds::SourceRewinds;
-use crate::replay::nats::{Advisory, StoredMessage, StreamInfo};
 
 /// How long after its advisory a message can still reach the stream.
 const MAX_LAG: Duration = Duration::from_secs(5);

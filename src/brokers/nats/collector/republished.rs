@@ -1,11 +1,11 @@
 //! Reads the messages that the application's stream has republished for `keepTerminated`.
 
 use futures::future::try_join_all;
+use redrive_replay::nats::format::rewinds::{RepublishedMessage, SourceRewinds};
+use redrive_replay::nats::format::{NatsTime, StoredMessage, StreamInfo};
 
 use super::batch::parallel_reads;
 use crate::brokers::nats::client::{NatsClient, NatsError};
-use crate::replay::nats::rewinds::{RepublishedMessage, SourceRewinds};
-use crate::replay::nats::{NatsTime, StoredMessage, StreamInfo};
 
 #[derive(Clone, Copy)]
 pub(super) struct RepublishedStream<'a> {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::replay::nats::StreamState;
+use redrive_replay::nats::format::StreamState;
 
 #[derive(Default)]
 pub(super) struct DeliveredSequences {

@@ -3,14 +3,18 @@
 mod deletion;
 mod delivered;
 #[cfg(test)]
+#[cfg(feature = "service-tests")]
 mod on_nats;
 mod publisher;
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::TryFutureExt;
 use futures::future::{BoxFuture, ready};
+use parking_lot::Mutex;
+use redrive_replay::nats::format::{ConsumerInfo, StoredMessage};
+use redrive_replay::plan::settings::RunSettings;
 use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::sleep;
 
@@ -26,9 +30,6 @@ use crate::brokers::interface::{
     BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ScanError, SessionOutput, TransferSession,
 };
 use crate::brokers::log_session::{DeadLetterLog, LogBatch, LogSession, POLL_INTERVAL, PendingAnswer};
-use crate::brokers::mutex::lock;
-use crate::replay::nats::{ConsumerInfo, StoredMessage};
-use crate::replay::settings::RunSettings;
 
 /// What all sessions of a run share.
 #[derive(Clone)]
@@ -84,7 +85,7 @@ impl NatsSession {
             let state = stream.describe().await?.state;
             // Finishes the batch of a killed collector, whose successor would copy a deleted message again.
             stream.collect().await?;
-            *reader = Some(SequenceReader::new(&state, lock(&self.delivered).last));
+            *reader = Some(SequenceReader::new(&state, self.delivered.lock().last));
         }
     }
 }
@@ -126,7 +127,7 @@ impl DeadLetterLog for NatsSession {
         Box::pin(async move {
             let batch = self.wait_for_messages(reader, limit as u64).await?;
             claim.check().await?;
-            let mut delivered = lock(&self.delivered);
+            let mut delivered = self.delivered.lock();
             let deliver = |stored: StoredMessage| {
                 delivered.on_delivered(stored.sequence);
                 let consumer = &self.setup.stream.consumer;
@@ -137,7 +138,7 @@ impl DeadLetterLog for NatsSession {
     }
 
     fn forget_deliveries(&self) {
-        *lock(&self.delivered) = DeliveredSequences::default();
+        *self.delivered.lock() = DeliveredSequences::default();
     }
 
     /// It collects first, so that the replay guard sees returned messages without an operator. The check of the target
@@ -148,8 +149,8 @@ impl DeadLetterLog for NatsSession {
             stream.collect().await?;
             let _no_deletion = self.deleting.lock().await;
             let state = stream.describe().await?.state;
-            let ready = lock(&self.delivered).count_ready(&state);
-            let last = lock(&self.delivered).last;
+            let ready = self.delivered.lock().count_ready(&state);
+            let last = self.delivered.lock().last;
             if ready > 0 || last >= state.last_seq {
                 return Ok(ready);
             }
@@ -166,7 +167,7 @@ impl DeadLetterLog for NatsSession {
         Box::pin(async move {
             let _no_count = self.deleting.lock().await;
             delete_all(&self.setup.stream, claim, &entries).await?;
-            let mut delivered = lock(&self.delivered);
+            let mut delivered = self.delivered.lock();
             entries.iter().for_each(|entry| delivered.on_deleted(entry.sequence));
             Ok(())
         })

@@ -1,13 +1,13 @@
 //! Claims, counts and deletions on a real server.
 
 use futures::{FutureExt, StreamExt};
+use redrive_testkit::nats::{NatsTrio, TestMessage};
 use serde_json::json;
 
 use super::*;
 use crate::brokers::interface::{AppendedMessage, QueueWriter};
 use crate::brokers::nats::writer::NatsWriter;
 use crate::internal_tests::harness::{BrokerFixture, NatsFixture, orders};
-use crate::internal_tests::nats::{NatsTrio, TestMessage};
 
 const DLQ_STREAM: &str = NatsFixture::DLQ_STREAM;
 

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::ready;
+use redrive_replay::message::Outgoing;
+use redrive_replay::nats::format::{ConsumerInfo, NewStreamMessage};
 
 use super::NatsSessionSetup;
 use crate::brokers::interface::{BrokerError, PendingPublish, ScanError};
 use crate::brokers::log_session::{LogAnswer, PendingAnswer};
 use crate::brokers::nats::client::{NatsError, NatsErrorKind, PublishAck};
 use crate::brokers::nats::dead_letters::DeadLetterStream;
-use crate::replay::message::Outgoing;
-use crate::replay::nats::{ConsumerInfo, NewStreamMessage};
 
 /// An interest stream confirms and drops a message that no consumer wants, so such a message is not sent.
 pub(super) async fn start_publish(
@@ -73,8 +73,9 @@ fn check_answer(
 mod tests {
     use std::sync::atomic::AtomicBool;
 
+    use redrive_replay::message::Properties;
+
     use super::*;
-    use crate::replay::message::Properties;
 
     #[rstest::rstest]
     #[case::stored("ORDERS", 7, false, true)]

@@ -1,13 +1,14 @@
 //! Compares a pipeline's streams with its spec, and writes the differences.
 
-use super::snapshot::{PipelineStreams, StreamsSnapshot};
-use crate::brokers::interface::{BrokerError, CollectorSpec, StreamAction, StreamChange, StreamComparison};
-use crate::replay::nats::desired::{
+use redrive_replay::nats::format::desired::{
     DesiredStreams, StreamRole, differing_settings, immutable_setting, stream_names,
 };
-use crate::replay::nats::{StreamConfig, StreamInfo, StreamRetention};
-use crate::replay::nats_losses::{KeepTerminated, check_ack_policy, loss_findings};
-use crate::replay::plan::preflight::PreflightFinding;
+use redrive_replay::nats::format::{StreamConfig, StreamInfo, StreamRetention};
+use redrive_replay::nats::losses::{KeepTerminated, check_ack_policy, loss_findings};
+use redrive_replay::plan::preflight::PreflightFinding;
+
+use super::snapshot::{PipelineStreams, StreamsSnapshot};
+use crate::brokers::interface::{BrokerError, CollectorSpec, StreamAction, StreamChange, StreamComparison};
 
 #[derive(Default)]
 pub(crate) struct StreamPlan {

@@ -2,13 +2,14 @@
 
 use std::time::Instant;
 
+use redrive_replay::nats::format::desired::{OWNER_KEY, SHARED_OWNER, StreamRole, needs_recent};
+use redrive_replay::nats::format::ledger::{AdvisoryCursor, CollectorEntry, SourceIdentity};
+use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StreamInfo, StreamRetention};
+use redrive_replay::plan::preflight::PreflightFinding;
+
 use crate::brokers::interface::BrokerError;
 use crate::brokers::nats::client::{NatsClient, NatsError};
 use crate::ops::term::Term;
-use crate::replay::nats::desired::{OWNER_KEY, SHARED_OWNER, StreamRole, needs_recent};
-use crate::replay::nats::ledger::{AdvisoryCursor, CollectorEntry, SourceIdentity};
-use crate::replay::nats::{ConsumerInfo, ConsumerName, StreamInfo, StreamRetention};
-use crate::replay::plan::preflight::PreflightFinding;
 
 /// The access to the streams of one pipeline.
 #[derive(Clone, Copy)]

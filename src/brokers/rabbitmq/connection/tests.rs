@@ -1,5 +1,6 @@
-use super::*;
 use rstest::rstest;
+
+use super::*;
 
 fn secret(pairs: &[(&str, &str)]) -> Result<Endpoint, EndpointError> {
     let mut data: BTreeMap<String, Vec<u8>> =

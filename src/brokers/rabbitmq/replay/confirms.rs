@@ -11,18 +11,19 @@
 use std::collections::{HashMap, VecDeque};
 use std::future::Future;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 
 use lapin::Confirmation;
 use lapin::message::BasicReturnMessage;
+use parking_lot::Mutex;
+use redrive_replay::message::HeaderValue;
 use tokio::sync::Notify;
 
 use crate::brokers::rabbitmq::convert;
-use crate::replay::message::HeaderValue;
 
 /// The header by which a return is matched.
-const REPLAY_ID: &str = crate::replay::rewrite::header::ID;
+const REPLAY_ID: &str = redrive_replay::dead_letter::rewrite::header::ID;
 
 /// The result of a publish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -124,11 +125,11 @@ struct PublishNumbers {
 
 impl PublishNumbers {
     fn pop(&self) -> Option<u64> {
-        self.numbers.lock().unwrap_or_else(PoisonError::into_inner).pop_front()
+        self.numbers.lock().pop_front()
     }
 
     fn push(&self, number: u64) {
-        self.numbers.lock().unwrap_or_else(PoisonError::into_inner).push_back(number);
+        self.numbers.lock().push_back(number);
         self.notify.notify_one();
     }
 }
@@ -195,7 +196,7 @@ impl Confirms {
 
     /// Waits for a confirm. Returns immediately if [`Confirms::take`] already has publishes to poll.
     pub(super) async fn wait_for_confirm(&mut self) {
-        if self.woken.numbers.lock().unwrap_or_else(PoisonError::into_inner).is_empty() {
+        if self.woken.numbers.lock().is_empty() {
             self.woken.notify.notified().await;
         }
     }

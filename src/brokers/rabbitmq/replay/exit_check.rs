@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use redrive_replay::engine::TargetObservation;
+use redrive_replay::exits::{QueueDepths, RunDepth, TargetPermit};
 use tokio::sync::OnceCell;
 
 use super::target_watch::TargetWatch;
 use crate::brokers::interface::{BrokerError, CountedQueue, TransferSession};
-use crate::replay::engine::TargetObservation;
-use crate::replay::exits::{QueueDepths, RunDepth, TargetPermit};
 
 pub(super) struct ExitCheck {
     pub(super) watch: TargetWatch,

@@ -8,13 +8,13 @@ use std::time::Duration;
 use lapin::options::{QueueDeclareOptions, QueueDeleteOptions};
 use lapin::types::FieldTable;
 use lapin::{Connection, ErrorKind};
+pub(super) use redrive_topology::names::replay_lock as name;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::replayed_queue::ReplayedQueue;
 use crate::brokers::interface::{BrokerError, LockPolicy, OpenOptions};
 use crate::brokers::rabbitmq::http::REQUEST_TIMEOUT;
 use crate::brokers::rabbitmq::{Endpoint, amqp};
-pub(super) use crate::topology::names::replay_lock as name;
 
 /// The reply code if the queue is exclusive to another connection.
 const RESOURCE_LOCKED: u16 = 405;

@@ -3,12 +3,13 @@
 //! The totals of a classic queue are current. Those of a quorum queue lag by up to five seconds, but its passive
 //! declaration counts a consumer for every client that holds a message, even after `basic.get` or `basic.cancel`.
 
+use redrive_replay::inspection::coverage::OtherClients;
+use redrive_replay::plan::facts::QueueKind;
+use redrive_topology::observed::Totals;
+
 use super::preflight::PreflightReader;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::amqp;
-use crate::replay::coverage::OtherClients;
-use crate::replay::plan::facts::QueueKind;
-use crate::topology::observed::Totals;
 
 impl PreflightReader<'_> {
     /// The caller must hold no message of the queue.

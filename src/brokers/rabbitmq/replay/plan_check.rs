@@ -1,22 +1,22 @@
 //! Checks the queues and exchanges that a run touches, for its plan and again before its start.
 
 use futures::future::BoxFuture;
+use redrive_replay::exits::planned::NO_EXCHANGE_CHECK;
+use redrive_replay::exits::{ORIGIN_FILLS_CHECK, ORIGINALS_CHECK, OutgoingMessages, RunDepth};
+use redrive_replay::plan::counts::SelectionCounts;
+use redrive_replay::plan::exit_findings::exit_findings;
+use redrive_replay::plan::facts::PreflightFacts;
+use redrive_replay::plan::failure_route::FailureDestination;
+use redrive_replay::plan::full_queue::{FullQueueRisk, full_queue_risk};
+use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity, object_findings};
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::ReplayTarget;
+use redrive_topology::observed::BrokerFacts;
+use redrive_topology::read_safety::{ReadFacts, ReadRefusal, read_refusals};
 
 use super::preflight::{PreflightReader, TouchedObjects};
 use super::target_watch::TargetWatch;
 use crate::brokers::interface::{BrokerError, ExitWatch, PlanCheck, PlanFacts, PlanFindings, ScanError};
-use crate::replay::exits::planned::NO_EXCHANGE_CHECK;
-use crate::replay::exits::{ORIGIN_FILLS_CHECK, ORIGINALS_CHECK, OutgoingMessages, RunDepth};
-use crate::replay::plan::counts::SelectionCounts;
-use crate::replay::plan::exit_findings::exit_findings;
-use crate::replay::plan::facts::PreflightFacts;
-use crate::replay::plan::failure_route::FailureDestination;
-use crate::replay::plan::full_queue::{FullQueueRisk, full_queue_risk};
-use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity, object_findings};
-use crate::replay::run::ReplayTarget;
-use crate::replay::settings::RunSettings;
-use crate::topology::observed::BrokerFacts;
-use crate::topology::read_safety::{ReadFacts, ReadRefusal, read_refusals};
 
 pub(super) struct ObjectCheck<'a> {
     reader: PreflightReader<'a>,

@@ -9,17 +9,18 @@ mod replay_exchange;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrive_replay::exits::{QueueDepth, QueueDepths};
+use redrive_replay::plan::facts::{ExchangeFacts, PreflightFacts, QueueFacts, Routes, TargetFacts};
+use redrive_replay::plan::failure_route::FailureRoute;
+use redrive_replay::run::ReplayTarget;
+use redrive_topology::observed::{BrokerFacts, Observed};
+use redrive_topology::routes;
+use redrive_topology::routes::DeadLetterRoute;
+
 use super::super::amqp::{self, PassiveDeclaration};
 use super::super::{Endpoint, Management, ObjectNames, ReadingConnection};
 use super::replayed_queue::ReplayedQueue;
 use crate::brokers::interface::BrokerError;
-use crate::replay::exits::{QueueDepth, QueueDepths};
-use crate::replay::plan::facts::{ExchangeFacts, PreflightFacts, QueueFacts, Routes, TargetFacts};
-use crate::replay::plan::failure_route::FailureRoute;
-use crate::replay::run::ReplayTarget;
-use crate::topology::observed::{BrokerFacts, Observed};
-use crate::topology::routes;
-use crate::topology::routes::DeadLetterRoute;
 
 /// The maximum number of exchanges that a route is followed through.
 const MAX_HOPS: usize = 16;

@@ -12,6 +12,7 @@ use futures::future::join_all;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::ShortString;
 use lapin::{Channel, Confirmation, Connection};
+use redrive_replay::engine::Tag;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
@@ -21,7 +22,6 @@ use super::replay_exchange::ReplayExchange;
 use super::size_limit::MessageSizeLimit;
 use crate::brokers::interface::{PendingPublish, Published, SessionOutput, SessionSignal};
 use crate::brokers::rabbitmq::{amqp, convert};
-use crate::replay::engine::Tag;
 
 /// How long to wait for an unconfirmed publish to report why the channel was closed.
 const CLOSE_REASON_TIMEOUT: Duration = Duration::from_secs(1);

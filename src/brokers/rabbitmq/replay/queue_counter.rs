@@ -1,12 +1,12 @@
 //! How many messages are ready, in the replayed queue and in the target.
 
-use crate::brokers::rabbitmq::convert;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use lapin::Channel;
 use lapin::options::BasicGetOptions;
+use redrive_replay::exits::QueueDepth;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 
@@ -15,8 +15,7 @@ use super::reader::Channels;
 use super::replayed_queue::ReplayedQueue;
 use crate::brokers::interface::{BrokerError, CountedQueue, Requeue};
 use crate::brokers::rabbitmq::amqp::PassiveDeclaration;
-use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp};
-use crate::replay::exits::QueueDepth;
+use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp, convert};
 
 /// How long the broker may take to requeue the unacknowledged messages of a lost connection.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);

@@ -17,6 +17,7 @@ use lapin::Channel;
 use lapin::message::Delivery;
 use lapin::options::{BasicCancelOptions, BasicQosOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
+use redrive_replay::inspection::coverage::ReadCounts;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -25,7 +26,6 @@ use super::super::reading::Deliveries;
 use super::super::{Endpoint, MessageSink, ReadingConnection, amqp};
 use crate::brokers::interface::{BrokerError, ScanError};
 use crate::brokers::rabbitmq::convert;
-use crate::replay::coverage::ReadCounts;
 
 /// The number of messages in the first portion. Later portions depend on the size of the bodies.
 const FIRST_PORTION: u64 = 10;

@@ -5,6 +5,12 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use lapin::Connection;
+use redrive_replay::message::{HeaderValue, Message};
+use redrive_topology::effective::PolicyIndex;
+use redrive_topology::observed::Observed;
+use redrive_topology::read_safety::{
+    ReadFacts, ReadVhost, ReaderOptions, RefusalBasis, ReportedQueue, read_refusals,
+};
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
@@ -12,12 +18,6 @@ use super::ReplayedQueue;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::refusal::bounded;
 use crate::brokers::rabbitmq::{Management, ObjectNames, Overview, amqp};
-use crate::replay::message::{HeaderValue, Message};
-use crate::topology::effective::PolicyIndex;
-use crate::topology::observed::Observed;
-use crate::topology::read_safety::{
-    ReadFacts, ReadVhost, ReaderOptions, RefusalBasis, ReportedQueue, read_refusals,
-};
 
 const COLUMNS: &str = "?columns=type,messages,message_bytes,delivery_limit,effective_policy_definition";
 

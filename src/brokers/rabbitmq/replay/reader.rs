@@ -1,6 +1,6 @@
 //! The reading connection: consumers with manual acknowledgements.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{FutureExt, StreamExt};
@@ -8,16 +8,16 @@ use lapin::Channel;
 use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicCancelOptions, BasicQosOptions, ChannelFlowOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
+use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::engine::Tag;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::read_check::HighestDeliveryCount;
 use super::recent_acks::RecentAcks;
 use crate::brokers::interface::{ReadCommand, SessionEnded, SessionOutput};
-use crate::brokers::rabbitmq::reading::CONSUMER_TAG_PREFIX;
-use crate::brokers::rabbitmq::reading::Deliveries;
+use crate::brokers::rabbitmq::reading::{CONSUMER_TAG_PREFIX, Deliveries};
 use crate::brokers::rabbitmq::{ReadingConnection, amqp, convert};
-use crate::replay::engine::Tag;
 
 /// How long a quorum queue may take to apply individual acknowledgements. The channel replies before that, and
 /// meanwhile buffers the commands above its limit.
@@ -45,7 +45,7 @@ struct OpenChannel {
 
 impl Channels {
     fn lock(&self) -> MutexGuard<'_, Vec<OpenChannel>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     fn get(&self, number: u16) -> Option<Channel> {

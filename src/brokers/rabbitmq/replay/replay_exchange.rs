@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use lapin::types::ShortString;
+use redrive_replay::run::ReplayTarget;
 
 use crate::brokers::rabbitmq::convert;
-use crate::replay::run::ReplayTarget;
 
 /// Shared by all connections of a run.
 #[derive(Clone, Debug)]

@@ -7,6 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::inspection::coverage::{ReadCounts, ReadCoverage};
+use redrive_replay::inspection::fill_level::QueueUsage;
+use redrive_replay::message::Message;
+use redrive_replay::plan::facts::{QueueFacts, QueueKind};
+use redrive_replay::plan::settings::RunSettings;
+use redrive_topology::observed::BrokerFacts;
+use redrive_topology::read_safety::{ReadFacts, ReaderOptions, UNREACHABLE_DELIVERY_LIMIT};
 use tokio_util::sync::CancellationToken;
 
 use super::lock;
@@ -21,15 +29,6 @@ use crate::brokers::interface::{
     ScanError, ScanSink,
 };
 use crate::brokers::rabbitmq::{Management, MessageSink, Overview, ReadingConnection, amqp, stream};
-use crate::replay::coverage::{ReadCounts, ReadCoverage};
-use crate::replay::fill_level::QueueUsage;
-use crate::replay::message::Message;
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::plan::facts::{QueueFacts, QueueKind};
-use crate::replay::settings::RunSettings;
-use crate::topology::observed::BrokerFacts;
-use crate::topology::read_safety::UNREACHABLE_DELIVERY_LIMIT;
-use crate::topology::read_safety::{ReadFacts, ReaderOptions};
 
 /// The consumer timeout that a scan requests, if the broker supports that.
 pub const CONSUMER_TIMEOUT: Duration = Duration::from_secs(2 * 3_600);

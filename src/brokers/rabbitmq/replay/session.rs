@@ -7,6 +7,8 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::{Stream, StreamExt};
 use lapin::{Connection, Event as ConnectionEvent};
+use redrive_replay::engine::Tag;
+use redrive_topology::read_safety::{ReadFacts, ReaderOptions};
 use tokio::sync::{Mutex, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -26,8 +28,6 @@ use crate::brokers::interface::{
     SessionEnded, SessionOutput, SessionSignal, TransferSession,
 };
 use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp, convert};
-use crate::replay::engine::Tag;
-use crate::topology::read_safety::{ReadFacts, ReaderOptions};
 
 /// The timeout for closing a connection gracefully. After it the connection is dropped.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);

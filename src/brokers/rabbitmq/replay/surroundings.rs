@@ -2,18 +2,19 @@
 
 use std::sync::Arc;
 
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
+use redrive_topology::effective::PolicyIndex;
+use redrive_topology::model::{Args, Binding, Destination, Exchange};
+use redrive_topology::names::is_replay_lock;
+use redrive_topology::observed::Observed;
+use redrive_topology::ownership::owner_of;
+use redrive_topology::pipeline::PipelineNames;
+use redrive_topology::routes::{DeadLetterRoute, QueueClients, follow};
+
 use super::replayed_queue::ReplayedQueue;
 use crate::brokers::interface::{BrokerError, PipelineClaim, PipelineOwner, QueueSurroundings};
 use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp};
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::vhost_routes::VhostRoutes;
-use crate::topology::effective::PolicyIndex;
-use crate::topology::model::{Args, Binding, Destination, Exchange};
-use crate::topology::names::is_replay_lock;
-use crate::topology::observed::Observed;
-use crate::topology::ownership::owner_of;
-use crate::topology::pipeline::PipelineNames;
-use crate::topology::routes::{DeadLetterRoute, QueueClients, follow};
 
 /// The key with which `redrive replay --broker` binds `Q.return.replay`. A pipeline's binding has an empty key.
 const DIRECT_REPLAY_KEY: &str = "redrive.cli";

@@ -1,11 +1,19 @@
 //! Keeps the exits of a target current, by reading its vhost and the statistics of its queues.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt, stream};
+use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::exits::{
+    ExitQuery, OutgoingMessages, QueueDepths, QueueStatistics, RunDepth, TargetExits, TargetMonitor,
+    TargetPermit, UnverifiedExits, VhostState, list_exits,
+};
+use redrive_replay::message::Outgoing;
+use redrive_topology::observed::BrokerFacts;
+use redrive_topology::routes::self_binding;
 use serde_json::Value;
 use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::Instant;
@@ -14,13 +22,6 @@ use tracing::Instrument;
 use crate::brokers::interface::{BrokerError, ExitWatch};
 use crate::brokers::rabbitmq::Management;
 use crate::brokers::rabbitmq::management::IN_FLIGHT;
-use crate::replay::exits::{
-    ExitQuery, OutgoingMessages, QueueDepths, QueueStatistics, RunDepth, TargetExits, TargetMonitor,
-    TargetPermit, UnverifiedExits, VhostState, list_exits,
-};
-use crate::replay::message::Outgoing;
-use crate::topology::observed::BrokerFacts;
-use crate::topology::routes::self_binding;
 
 const COLUMNS: &str =
     "?columns=messages,messages_unacknowledged,message_bytes,consumer_details,message_stats";
@@ -126,11 +127,11 @@ impl TargetWatch {
     }
 
     fn monitor(&self) -> MutexGuard<'_, TargetMonitor> {
-        self.0.monitor.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.monitor.lock()
     }
 
     fn valid_until(&self) -> MutexGuard<'_, Instant> {
-        self.0.valid_until.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.valid_until.lock()
     }
 
     pub(super) async fn bind_to_itself(&self, exchange: &str) -> Result<(), BrokerError> {

@@ -3,6 +3,10 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use redrive_replay::exits::{ORIGIN_FILLS_CHECK, OutgoingMessages, RunDepth};
+use redrive_replay::message::Outgoing;
+use redrive_replay::plan::full_queue::is_safe_from_head;
+use redrive_replay::plan::settings::RunSettings;
 
 use super::exit_check::ExitCheck;
 use super::plan_check::{ObjectCheck, needs_routing_keys};
@@ -14,10 +18,6 @@ use crate::brokers::interface::{
     TransferFacts, TransferSession,
 };
 use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp, convert};
-use crate::replay::exits::{ORIGIN_FILLS_CHECK, OutgoingMessages, RunDepth};
-use crate::replay::message::Outgoing;
-use crate::replay::plan::full_queue::is_safe_from_head;
-use crate::replay::settings::RunSettings;
 
 pub(crate) struct AmqpTransfer {
     facts: TransferFacts,

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use redrive_replay::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
+
 use super::preflight::PreflightReader;
 use crate::brokers::interface::BrokerError;
-use crate::replay::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
-use crate::replay::vhost_routes::VhostRoutes;
 
 impl PreflightReader<'_> {
     /// `queues` with the routes of the vhost, unless Redrive has declared the DLQ.

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use redrive_replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
 use tokio::time::sleep;
 
 use super::lock;
@@ -14,7 +15,6 @@ use super::replayed_queue::ReplayedQueue;
 use super::target_watch::TargetWatch;
 use crate::brokers::interface::{BrokerError, ExitWatch, OpenOptions, QueueLock, QueueRoom};
 use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp};
-use crate::replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
 
 /// The broker collects the statistics of a queue every five seconds.
 const STATISTICS_INTERVAL: Duration = Duration::from_secs(6);

@@ -13,6 +13,7 @@ mod identity;
 mod lambda;
 mod lambda_endpoint;
 #[cfg(test)]
+#[cfg(feature = "service-tests")]
 mod on_sqs;
 mod queues;
 mod receive;
@@ -21,9 +22,10 @@ mod role;
 mod send;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
 pub(crate) use self::batch::{EntryError, MAX_BATCH_ENTRIES};

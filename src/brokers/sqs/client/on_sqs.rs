@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::sqs::format::NewMessage;
+use redrive_testkit::sqs::{Effect, Faults, Injection, REGION, Sqs, TestMessage};
 use rstest::rstest;
 
 use super::{EntryError, ReceiveOptions, SqsClient};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::sqs::credentials::{AccessKeys, CredentialSource, PipelineRole};
 use crate::brokers::sqs::endpoint::SqsEndpoint;
-use crate::internal_tests::sqs::{Effect, Faults, Injection, REGION, Sqs, TestMessage};
-use crate::replay::sqs::NewMessage;
 
 const READ: ReceiveOptions = ReceiveOptions { max: 10, lease: Duration::from_mins(2), wait: Duration::ZERO };
 

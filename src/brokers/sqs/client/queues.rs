@@ -1,19 +1,19 @@
 //! Finds, describes and lists queues. The URL of a queue is only a parameter, and is never contacted.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{MutexGuard, PoisonError};
 
 use aws_sdk_sqs::types::QueueAttributeName;
 use futures::TryFutureExt;
 use futures::future::BoxFuture;
+use parking_lot::MutexGuard;
+use redrive_replay::sqs::format::is_queue_name;
+use redrive_replay::sqs::format::queue_settings::QueueSettings;
 
 use super::SqsClient;
 use super::call::AwsCall;
 use super::errors::CallFailure;
 use super::retry::call_with_retries;
 use crate::brokers::interface::BrokerError;
-use crate::replay::sqs::is_queue_name;
-use crate::replay::sqs::queue_settings::QueueSettings;
 
 /// The maximum. Without a page size, SQS cuts a list off and gives no token.
 const PAGE_SIZE: i32 = 1000;
@@ -149,6 +149,6 @@ impl SqsClient {
     }
 
     fn known_urls(&self) -> MutexGuard<'_, HashMap<String, String>> {
-        self.0.queue_urls.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.queue_urls.lock()
     }
 }

@@ -8,6 +8,7 @@ use aws_sdk_sqs::types::{
     MessageSystemAttributeName as SystemAttribute,
 };
 use futures::future::BoxFuture;
+use redrive_replay::sqs::format::{AttributeValue, MessageAttribute, ReceivedMessage, is_fifo};
 
 use super::SqsClient;
 use super::batch::{BatchAnswer, BatchCall, BatchEntry, EntryError, MAX_BATCH_ENTRIES};
@@ -15,7 +16,6 @@ use super::call::AwsCall;
 use super::errors::CallFailure;
 use super::retry::{Backoff, REQUEST_TIMEOUT, call_once, unique_id};
 use crate::brokers::interface::BrokerError;
-use crate::replay::sqs::{AttributeValue, MessageAttribute, ReceivedMessage, is_fifo};
 
 const MAX_WAIT: Duration = Duration::from_secs(20);
 

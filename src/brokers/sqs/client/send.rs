@@ -7,11 +7,11 @@ use aws_sdk_sqs::types::{
     SendMessageBatchRequestEntry,
 };
 use futures::future::BoxFuture;
+use redrive_replay::sqs::format::{AttributeValue, NewMessage, is_fifo};
 
 use super::SqsClient;
 use super::batch::{BatchAnswer, BatchCall, BatchEntry, EntryError};
 use super::call::AwsCall;
-use crate::replay::sqs::{AttributeValue, NewMessage, is_fifo};
 
 impl SqsClient {
     /// Returns the new id of each message. On a FIFO queue, no message follows a failed one of its group. Only there

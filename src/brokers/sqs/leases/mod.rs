@@ -8,10 +8,12 @@ mod table;
 
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime};
 
 use futures::{StreamExt, stream};
+use parking_lot::Mutex;
+pub(super) use redrive_replay::sqs::format::ReceivedMessage;
 use tokio::sync::{RwLock, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
@@ -22,8 +24,6 @@ use self::table::LeaseTable;
 pub(super) use self::table::{IdHash, LEASE, MAX_HOLD};
 use super::client::{EntryError, LeasedMessage, MAX_BATCH_ENTRIES, Receipt, ReceiveOptions, SqsClient};
 use crate::brokers::interface::BrokerError;
-pub(super) use crate::brokers::mutex::lock;
-use crate::replay::sqs::ReceivedMessage;
 
 /// The maximum number of concurrent requests of one kind.
 pub(super) const MAX_REQUESTS: usize = 16;
@@ -86,13 +86,13 @@ impl Leases {
 
     /// Copies the messages of all later polls.
     pub(super) fn set_spool(&self, spool: MessageSpool) {
-        *lock(&self.spool) = spool;
+        *self.spool.lock() = spool;
     }
 
     /// Returns whether the next polls will bring all held messages again.
     pub(super) async fn rewind(&self) -> bool {
         let _no_receives = self.receives.write().await;
-        lock(&self.spool).rewind()
+        self.spool.lock().rewind()
     }
 
     /// The monotonic clock stops while a laptop sleeps, but leases don't.
@@ -102,13 +102,13 @@ impl Leases {
     }
 
     pub(super) fn count(&self) -> u64 {
-        lock(&self.table).count()
+        self.table.lock().count()
     }
 
     /// As [`Self::count`], without the messages that are being deleted.
     pub(super) fn count_unmoved(&self) -> u64 {
-        let table = lock(&self.table);
-        let moved = lock(&self.moved);
+        let table = self.table.lock();
+        let moved = self.moved.lock();
         table.ids().filter(|id| !moved.contains(id)).count() as u64
     }
 
@@ -118,7 +118,7 @@ impl Leases {
 
     /// Whether enough of the lease is left for a send and a delete.
     pub(super) fn has_time_to_move(&self, id: IdHash) -> bool {
-        !self.end.is_cancelled() && lock(&self.table).is_held_at(id, self.now() + LEASE / 8)
+        !self.end.is_cancelled() && self.table.lock().is_held_at(id, self.now() + LEASE / 8)
     }
 
     /// The error for a message that another reader may have by now.
@@ -148,21 +148,21 @@ impl Leases {
         let mut moved = Vec::new();
         for LeasedMessage { receipt, message } in batch.messages {
             let id = IdHash::of(&message.id);
-            let is_new = lock(&self.table).add(id, receipt, asked_at, self.now());
-            if lock(&self.moved).contains(&id) {
+            let is_new = self.table.lock().add(id, receipt, asked_at, self.now());
+            if self.moved.lock().contains(&id) {
                 moved.push(id);
             } else if is_new {
                 messages.push(message);
             }
         }
-        lock(&self.spool).add(&messages);
+        self.spool.lock().add(&messages);
         self.delete_batch(moved).await?;
         Ok(PollResult { messages, is_empty, may_hide_others: batch.may_hide_others })
     }
 
     /// An error ends the pass, and the next one receives the messages again.
     fn take_spooled(&self, max: usize) -> Result<Vec<ReceivedMessage>, BrokerError> {
-        let messages = lock(&self.spool).take(max).map_err(|error| {
+        let messages = self.spool.lock().take(max).map_err(|error| {
             tracing::warn!(%error, "the messages of the plan can't be read from their temporary file");
             self.lapse_error()
         })?;
@@ -172,11 +172,11 @@ impl Leases {
 
     /// Deletes moved messages. Succeeds only if each delete is known to have had a valid receipt.
     pub(super) async fn acknowledge(&self, ids: &[IdHash]) -> Result<(), BrokerError> {
-        lock(&self.moved).extend(ids);
+        self.moved.lock().extend(ids);
         let deletes = stream::iter(to_batches(ids)).map(|batch| self.delete_batch(batch));
         let results: Vec<_> = deletes.buffer_unordered(MAX_REQUESTS).collect().await;
         results.into_iter().collect::<Result<(), _>>()?;
-        let has_leftovers = || ids.iter().any(|id| lock(&self.table).receipt(*id).is_some());
+        let has_leftovers = || ids.iter().any(|id| self.table.lock().receipt(*id).is_some());
         if has_leftovers() {
             // A receive in flight may have got a duplicate, which it deletes with the newer receipt.
             let _no_receives = self.receives.write().await;
@@ -193,7 +193,7 @@ impl Leases {
         let (ids, receipts) = self.find_receipts(ids);
         let explain =
             |error: EntryError| error.into_broker_error(&format!("delete a message of {:?}", self.queue));
-        let concurrent = lock(&self.table).concurrent_receipts(&ids);
+        let concurrent = self.table.lock().concurrent_receipts(&ids);
         let results = self.delete(&concurrent).await;
         if let Some(error) =
             results.into_iter().filter_map(Result::err).find(|error| !error.is_outdated_receipt())
@@ -228,15 +228,15 @@ impl Leases {
     async fn renew_then_release(self: Arc<Self>) {
         // A renewal is never cancelled: it could arrive after the release.
         while self.end.run_until_cancelled(sleep(RENEWAL_INTERVAL)).await.is_some() {
-            let due = lock(&self.table).list_due(self.now());
+            let due = self.table.lock().list_due(self.now());
             let renewals = stream::iter(to_batches(&due));
             renewals.for_each_concurrent(MAX_REQUESTS, |batch| self.renew_batch(batch)).await;
         }
         let _no_receives = self.receives.write().await;
-        let ids = Vec::from_iter(lock(&self.table).ids());
+        let ids = Vec::from_iter(self.table.lock().ids());
         self.release_all(&ids).await;
         let unreleased = self.filter_held(ids).len() as u64;
-        *lock(&self.table) = LeaseTable::new();
+        *self.table.lock() = LeaseTable::new();
         self.unreleased.send_replace(Some(unreleased));
     }
 
@@ -276,7 +276,7 @@ impl Leases {
     /// Fails only if the whole request has failed.
     async fn release_batch(&self, ids: Vec<IdHash>) -> Result<(), EntryError> {
         let (ids, receipts) = self.find_receipts(self.filter_held(ids));
-        let concurrent = lock(&self.table).concurrent_receipts(&ids);
+        let concurrent = self.table.lock().concurrent_receipts(&ids);
         self.client.change_visibility(&self.queue, &concurrent, Duration::ZERO).await;
         let results = self.client.change_visibility(&self.queue, &receipts, Duration::ZERO).await;
         let is_answered =
@@ -287,13 +287,13 @@ impl Leases {
 
     fn filter_held(&self, mut ids: Vec<IdHash>) -> Vec<IdHash> {
         let now = self.now();
-        let table = lock(&self.table);
+        let table = self.table.lock();
         ids.retain(|id| table.is_held_at(*id, now));
         ids
     }
 
     fn find_receipts(&self, ids: Vec<IdHash>) -> (Vec<IdHash>, Vec<Receipt>) {
-        let table = lock(&self.table);
+        let table = self.table.lock();
         ids.into_iter().filter_map(|id| Some((id, table.receipt(id)?.clone()))).unzip()
     }
 
@@ -305,7 +305,7 @@ impl Leases {
         results: Vec<Result<(), EntryError>>,
         on_success: impl Fn(&mut LeaseTable<Receipt>, IdHash, &Receipt),
     ) -> Result<(), EntryError> {
-        let mut table = lock(&self.table);
+        let mut table = self.table.lock();
         let mut outcome = Ok(());
         for ((id, receipt), result) in ids.iter().zip(receipts).zip(results) {
             match result {

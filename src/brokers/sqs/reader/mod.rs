@@ -9,6 +9,10 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
+use redrive_replay::inspection::coverage::LeaseGap;
+use redrive_replay::message::{Message, size};
+use redrive_replay::sqs::format::Arn;
+use redrive_replay::sqs::format::queue_settings::{QueueCounts, QueueSettings};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -16,11 +20,6 @@ use self::pace::PollPace;
 use super::client::{MAX_BATCH_ENTRIES, SqsClient};
 use super::leases::{LEASE, Leases, PollResult};
 use crate::brokers::interface::{BrokerError, ScanError};
-use crate::replay::coverage::LeaseGap;
-use crate::replay::message::Message;
-use crate::replay::size;
-use crate::replay::sqs::Arn;
-use crate::replay::sqs::queue_settings::{QueueCounts, QueueSettings};
 
 /// SQS hides about 120,000 messages of a queue, and then answers long polls as if it were empty.
 pub(super) const MAX_LEASES: u64 = 100_000;

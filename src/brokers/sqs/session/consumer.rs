@@ -3,6 +3,10 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use redrive_replay::engine::DrainedRead;
+use redrive_replay::inspection::coverage::LeaseGap;
+use redrive_replay::message::Message;
+use redrive_replay::sqs::format::{SqsView, is_fifo};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -11,10 +15,6 @@ use crate::brokers::channel::EmulatedChannel;
 use crate::brokers::interface::{ScanError, SessionOutput};
 use crate::brokers::sqs::leases::{IdHash, Leases};
 use crate::brokers::sqs::reader::{MAX_LEASES, ReadStep, Reader};
-use crate::replay::coverage::LeaseGap;
-use crate::replay::engine::DrainedRead;
-use crate::replay::message::Message;
-use crate::replay::sqs::{SqsView, is_fifo};
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Delivery {

@@ -3,15 +3,20 @@
 
 mod consumer;
 #[cfg(test)]
+#[cfg(feature = "service-tests")]
 mod on_sqs;
 mod order;
 mod publisher;
 mod sender;
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use redrive_replay::engine::Tag;
+use redrive_replay::exits::QueueDepth;
+use redrive_replay::sqs::format::queue_settings::{QueueCounts, QueueSettings};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -21,7 +26,7 @@ use self::publisher::Publisher;
 use self::sender::{BatchSender, PublishRequest};
 use super::client::SqsClient;
 use super::kept_read::KeptRead;
-use super::leases::{IdHash, Leases, MovedIds, lock};
+use super::leases::{IdHash, Leases, MovedIds};
 use super::queue::SqsQueue;
 use super::reader::read_refusal;
 use super::target_watch::TargetWatch;
@@ -31,9 +36,6 @@ use crate::brokers::interface::{
     SessionEnded, SessionOutput, SessionSignal, TransferSession,
 };
 use crate::brokers::session_tasks::SessionTasks;
-use crate::replay::engine::Tag;
-use crate::replay::exits::QueueDepth;
-use crate::replay::sqs::queue_settings::{QueueCounts, QueueSettings};
 
 /// The engine counts after each batch, but counts are late anyway, and each is a request.
 const COUNT_INTERVAL: Duration = Duration::from_secs(1);
@@ -80,7 +82,7 @@ impl SqsSession {
     }
 
     fn current_pass(&self) -> Option<Arc<LeasedPass>> {
-        lock(&self.pass).clone().filter(|pass| !pass.ended.is_cancelled())
+        self.pass.lock().clone().filter(|pass| !pass.ended.is_cancelled())
     }
 
     fn start_pass(&self) -> Arc<LeasedPass> {
@@ -102,12 +104,12 @@ impl SqsSession {
             let publisher = Publisher::new(BatchSender { leases, watch }, self.tasks.output.clone());
             self.tasks.spawn(&pass.ended, Box::pin(publisher.run(requests)));
         }
-        lock(&self.pass).insert(pass).clone()
+        self.pass.lock().insert(pass).clone()
     }
 
     /// Every caller waits for the release, so that the process does not exit before it.
     async fn end_pass(&self) {
-        let Some(pass) = lock(&self.pass).clone() else { return };
+        let Some(pass) = self.pass.lock().clone() else { return };
         pass.ended.cancel();
         pass.leases.release().await;
     }
@@ -115,7 +117,7 @@ impl SqsSession {
     /// The count is only a hint for the replay guard. It includes hidden messages, so that leases don't change it.
     fn record_count(&self, queue: &QueueSettings) -> Result<u64, BrokerError> {
         let count = require_count(&queue.name, queue.counts)?;
-        *lock(&self.last_count) = Some((Instant::now(), count));
+        *self.last_count.lock() = Some((Instant::now(), count));
         Ok(count)
     }
 }
@@ -155,7 +157,7 @@ impl TransferSession for SqsSession {
 
     fn count_ready(&self, _: u64, _: Duration) -> BoxFuture<'_, Result<u64, BrokerError>> {
         Box::pin(async move {
-            let last = *lock(&self.last_count);
+            let last = *self.last_count.lock();
             match last {
                 Some((read_at, count)) if read_at.elapsed() < COUNT_INTERVAL => Ok(count),
                 _ => self.record_count(&self.setup.client.describe(&self.setup.queue).await?),
@@ -203,14 +205,14 @@ impl TransferSession for SqsSession {
         let Some(pass) = self.current_pass() else { return };
         pass.channel.send_modify(|current| {
             let deliveries = current.acknowledge(channel, number, multiple);
-            lock(&pass.acknowledged).extend(deliveries.map(|delivery| delivery.id));
+            pass.acknowledged.lock().extend(deliveries.map(|delivery| delivery.id));
         });
     }
 
     fn flush(&self, requeues: Vec<Requeue>) -> BoxFuture<'_, Result<(), BrokerError>> {
         Box::pin(async move {
-            let Some(pass) = lock(&self.pass).clone() else { return Ok(()) };
-            let ids = std::mem::take(&mut *lock(&pass.acknowledged));
+            let Some(pass) = self.pass.lock().clone() else { return Ok(()) };
+            let ids = std::mem::take(&mut *pass.acknowledged.lock());
             if let Err(error) = pass.leases.acknowledge(&ids).await {
                 let signal = match to_signal(error.clone().into()) {
                     SessionSignal::Failed(mut why) if !pass.leases.may_have_deleted() => {

@@ -3,6 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::engine::Tag;
+use redrive_replay::exits::ExitQuery;
+use redrive_replay::inspection::coverage::LeaseGap;
+use redrive_replay::message::{Outgoing, Properties};
+use redrive_testkit::patience::eventually;
+use redrive_testkit::sqs::{Effect, Injection, REGION, Sqs, TestMessage};
 use tokio_util::sync::DropGuard;
 
 use super::consumer::Delivery;
@@ -13,12 +19,6 @@ use crate::brokers::sqs::endpoint::SqsEndpoint;
 use crate::brokers::sqs::leases::{IdHash, LEASE, Leases, MessageSpool, MovedIds};
 use crate::brokers::sqs::reader::{ReadStep, Reader};
 use crate::brokers::sqs::target_watch::TargetWatch;
-use crate::internal_tests::patience::eventually;
-use crate::internal_tests::sqs::{Effect, Injection, REGION, Sqs, TestMessage};
-use crate::replay::coverage::LeaseGap;
-use crate::replay::engine::Tag;
-use crate::replay::exits::ExitQuery;
-use crate::replay::message::{Outgoing, Properties};
 
 /// One leased message of the queue "dlq".
 struct Held {

@@ -2,6 +2,7 @@
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use redrive_replay::sqs::format::function_name;
 use tokio::sync::mpsc;
 
 use super::order::SendOrder;
@@ -9,7 +10,6 @@ use super::sender::{BatchSender, PublishRequest, SendResult};
 use crate::brokers::interface::{BrokerError, Published, ScanError, SessionOutput, SessionSignal};
 use crate::brokers::sqs::client::{EntryError, MAX_BATCH_ENTRIES};
 use crate::brokers::sqs::leases::MAX_REQUESTS;
-use crate::replay::sqs::function_name;
 
 /// With this many requests in flight, a batch waits until it is full. Each request has the same price.
 const MAX_PARTIAL_BATCHES: usize = 2;

@@ -3,14 +3,15 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use redrive_replay::engine::Tag;
+use redrive_replay::message::Outgoing;
+use redrive_replay::sqs::format::{NewMessage, function_name};
+
 use super::consumer::Delivery;
 use crate::brokers::interface::PendingPublish;
 use crate::brokers::sqs::client::EntryError;
 use crate::brokers::sqs::leases::Leases;
 use crate::brokers::sqs::target_watch::TargetWatch;
-use crate::replay::engine::Tag;
-use crate::replay::message::Outgoing;
-use crate::replay::sqs::{NewMessage, function_name};
 
 pub(super) struct PublishRequest {
     pub(super) tag: Tag,

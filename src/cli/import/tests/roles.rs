@@ -9,7 +9,7 @@ fn imported(vhost: TestVhost, work_queue: Option<&str>) -> (String, String, Comm
 }
 
 /// A vhost in which an application routes messages to `jobs`.
-fn jobs(arguments: &[(&str, crate::topology::model::Arg)]) -> TestVhost {
+fn jobs(arguments: &[(&str, redrive_topology::model::Arg)]) -> TestVhost {
     let vhost = TestVhost::default().exchange("events", "topic");
     vhost.queue(QueueType::Classic, "jobs", arguments).bind("events", "jobs", "job.#")
 }

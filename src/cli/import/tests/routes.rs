@@ -1,13 +1,13 @@
 //! The model of routes, and that an import reports from it.
 
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
+use redrive_replay::message::{HeaderValue, Message};
+use redrive_topology::routes::roles::RouteRole;
+use redrive_topology::routes::unroutable::CurrentRoute;
 use rstest::rstest;
 
 use super::*;
-use crate::replay::message::{HeaderValue, Message};
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::vhost_routes::VhostRoutes;
-use crate::topology::routes::roles::RouteRole;
-use crate::topology::routes::unroutable::CurrentRoute;
 
 impl TestVhost {
     fn routed(self, name: &str, exchange: &str, key: Option<&str>, ttl: Option<i64>) -> Self {

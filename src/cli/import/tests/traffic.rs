@@ -1,9 +1,9 @@
 //! How traffic statistics identify the work queue when one queue dead-letters to another.
 
+use redrive_topology::import::QueueTraffic;
 use rstest::rstest;
 
 use super::*;
-use crate::topology::import::QueueTraffic;
 
 const ASKS: &str = "Name the work queue";
 

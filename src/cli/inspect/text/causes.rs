@@ -4,14 +4,14 @@ use std::fmt::Display;
 
 use console::measure_text_width;
 use jiff::Timestamp;
+use redrive_replay::cause::activity::CauseActivity;
+use redrive_replay::cause::header_spread::{HeaderSpread, HeaderValueCount};
+use redrive_topology::names::shell_word;
 
 use super::{count, fit};
 use crate::actions::inspect::{CauseReport, InspectReport, TraitReport, VariantReport};
 use crate::cli::suggested_command::TERMINAL_COLUMNS;
 use crate::cli::wording::capabilities;
-use crate::replay::cause::activity::CauseActivity;
-use crate::replay::header_spread::{HeaderSpread, HeaderValueCount};
-use crate::topology::names::shell_word;
 
 /// The maximum number of cause rows, and of items in each list under a cause.
 const MAX_ROWS: usize = 10;

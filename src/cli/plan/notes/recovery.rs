@@ -1,12 +1,13 @@
 //! Explains a recovery rule.
 
+use redrive_replay::run::thresholds::{EARLY_REPEATS, MAX_AGE, POISON_REPLAYS, QUIET_RATE_LIMIT};
+use redrive_topology::diff::has_paused_retries;
+use redrive_topology::observed::Observed;
+use redrive_topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
+
 use super::{NoteContext, Notes};
 use crate::api::{BreakerMode, Duration, Recovery, RetryMode};
 use crate::cli::units::span;
-use crate::replay::thresholds::{EARLY_REPEATS, MAX_AGE, POISON_REPLAYS, QUIET_RATE_LIMIT};
-use crate::topology::diff::has_paused_retries;
-use crate::topology::observed::Observed;
-use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 
 impl Notes<'_> {
     pub(super) fn recovery(&mut self) {

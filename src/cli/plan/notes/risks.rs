@@ -1,14 +1,15 @@
 //! Limits and risks of a pipeline.
 
+use redrive_topology::diff::{at_most_once_queues, default_type_advice};
+use redrive_topology::model::QueueType;
+use redrive_topology::names;
+use redrive_topology::observed::Observed;
+use redrive_topology::plan::Step;
+use redrive_topology::spec::{Mode, SettingsSpec, SourceOwnership};
+
 use super::{Level, Note, NoteContext, Notes};
 use crate::api::DriftPolicy;
 use crate::cli::units::span;
-use crate::topology::diff::{at_most_once_queues, default_type_advice};
-use crate::topology::model::QueueType;
-use crate::topology::names;
-use crate::topology::observed::Observed;
-use crate::topology::plan::Step;
-use crate::topology::spec::{Mode, SettingsSpec, SourceOwnership};
 
 /// Service level objective: 99.9 % of valid messages are processed within this time.
 const OBJECTIVE: i64 = 30 * 60_000;
@@ -25,7 +26,7 @@ impl Notes<'_> {
             }
             Mode::Broker | Mode::Application => {
                 let longest =
-                    |shards: &[crate::topology::validate::Shard]| shards.iter().map(|shard| shard.ttl).max();
+                    |shards: &[redrive_topology::validate::Shard]| shards.iter().map(|shard| shard.ttl).max();
                 pipeline
                     .tiers
                     .iter()

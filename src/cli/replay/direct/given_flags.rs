@@ -4,9 +4,9 @@ use std::ffi::OsString;
 
 use clap::Args as _;
 use clap::parser::ValueSource;
+use redrive_topology::names::shell_word;
 
 use crate::cli::replay::ReplayArguments;
-use crate::topology::names::shell_word;
 
 /// The given flags that also apply to a pipeline, each after a space. `words` starts with `replay`. Omits `--yes`,
 /// which has confirmed a different command.
@@ -39,10 +39,10 @@ pub(super) fn for_pipeline(words: impl IntoIterator<Item = OsString>) -> Option<
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::run::setting_names::NamedSetting;
     use rstest::rstest;
 
     use super::*;
-    use crate::replay::setting_names::NamedSetting;
 
     #[rstest]
     #[case("--dry-run --to discard --archive a --limit 3", " --dry-run --to discard --limit 3")]

@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use redrive_topology::names::shell_word;
+
 use crate::actions::direct_replay::ledger::{NO_HISTORY, ONLY_THIS_MACHINE, needs_start_time};
 use crate::api::{DlqReplaySpec, Selection, Time};
 use crate::brokers::interface::LedgerState;
@@ -13,7 +15,6 @@ use crate::cli::replay::error::ReplayStartError;
 use crate::cli::replay::selection::failure_time;
 use crate::cli::replay::text::{clean, wrap};
 use crate::cli::wording::worded;
-use crate::topology::names::shell_word;
 
 pub(super) const NEEDS_UNKNOWN_FLAG: &str =
     "the plan has warnings about facts that are unknown: resolve them, or add --allow-unknown-settings";

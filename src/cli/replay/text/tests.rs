@@ -1,10 +1,10 @@
-//! Golden texts below `tests/golden/replay`; `UPDATE_GOLDEN=1` rewrites them.
+//! Golden texts below `tests/golden/replay`; `UPDATE_EXPECT=1` rewrites them.
 
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
-use std::fs;
 use std::path::Path;
 
+use expect_test::expect_file;
 use serde_json::{Value, json};
 
 use super::*;
@@ -12,12 +12,7 @@ use super::*;
 /// Compares with a file below `tests/golden/replay`, or writes it.
 fn assert_golden(name: &str, found: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/replay").join(name);
-    if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        fs::write(&path, found).unwrap();
-        return;
-    }
-    let wanted = fs::read_to_string(&path).unwrap_or_default();
-    assert!(found == wanted, "{name} differs; is this right?\n{found}");
+    expect_file![path].assert_eq(found);
 }
 
 fn replay(spec: Value, status: Value) -> DlqReplay {

@@ -1,10 +1,11 @@
 //! Why the fields of a form make no edit.
 
+use redrive_replay::edit::by_example::ExampleError;
+use redrive_replay::run::setting_names::SettingNames;
+use redrive_topology::validate::Problem;
+
 use crate::api::MAX_SELECTED_FINGERPRINTS;
 use crate::console::pages::parts::number;
-use crate::replay::edit::by_example::ExampleError;
-use crate::replay::setting_names::SettingNames;
-use crate::topology::validate::Problem;
 
 #[derive(Debug, thiserror::Error)]
 pub(in crate::console::pages) enum EditFormError {

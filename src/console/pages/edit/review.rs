@@ -1,6 +1,7 @@
 //! Decides whether a sent form makes a plan, or first shows what its edit does to the selected messages.
 
 use maud::{Markup, html};
+use redrive_replay::edit::by_example::ExamplePatch;
 use sha2::{Digest, Sha256};
 
 use super::{EditFields, EditFormError, NEXT_EXAMPLE, PREVIEW, examples, statements};
@@ -10,7 +11,6 @@ use crate::console::error::PageError;
 use crate::console::pages::parts::{counted, number};
 use crate::console::scans::{QueueSource, Scans};
 use crate::console::team::MessageData;
-use crate::replay::edit::by_example::ExamplePatch;
 
 pub(in crate::console::pages) enum EditReview {
     Accepted {

@@ -4,6 +4,7 @@ use std::ops::ControlFlow::{Break, Continue};
 use std::time::Duration;
 
 use kube::ResourceExt;
+use redrive_replay::plan::preflight::{EDIT_CHECK, NO_SUCH_MESSAGE_CHECK, SCAN_LIMIT_CHECK, STAYING_CHECKS};
 
 use super::super::approval::{self, Allowance, ApprovalState};
 use super::super::conditions::ReplayConditionUpdate;
@@ -15,7 +16,6 @@ use super::super::{history, refusal};
 use crate::api::conditions::ReplayReason;
 use crate::api::field_phrase::FieldPhrase;
 use crate::api::{AdmittedBy, DlqReplay, ReplayFrom, ReplayOperation, ReplayPlan, RetryPipeline, Time};
-use crate::replay::plan::preflight::{EDIT_CHECK, NO_SUCH_MESSAGE_CHECK, SCAN_LIMIT_CHECK, STAYING_CHECKS};
 use crate::replay_worker::plan;
 
 /// The interval between checks of a replay that waits for another object, and between attempts to plan.

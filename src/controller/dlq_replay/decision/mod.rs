@@ -9,11 +9,11 @@ mod tests;
 use std::convert::Infallible;
 use std::ops::ControlFlow::Break;
 
+pub(super) use before_start::current_plan;
+
 use super::facts::ReplayFacts;
 use super::step::{Decision, ReplayStep, step_if};
 use super::{finalizer, history};
-
-pub(super) use before_start::current_plan;
 
 /// Decides the next step. The checks run in order, and the first one that requires a step returns it.
 pub(super) fn decide(facts: &ReplayFacts) -> Decision<Infallible> {

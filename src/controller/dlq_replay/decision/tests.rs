@@ -11,7 +11,7 @@ use super::super::planning::{FailedPlan, PlanFailure};
 use super::*;
 use crate::api::annotations::{HAS_RUN, REPLAY_FINALIZER};
 use crate::api::conditions::ReplayReason;
-use crate::api::{ReplayProgress, Time};
+use crate::api::{ReplayOperation, ReplayProgress, Time};
 use crate::controller::ReplaySettings;
 use crate::kubernetes::replay::WorkerState::{self, *};
 use crate::replay_worker::plan::{self, NewPlan};
@@ -74,7 +74,7 @@ fn planned(replay: &Value, pipeline: &Value) -> Facts {
     let run = unplanned.replay.to_settings(unplanned.pipeline.as_ref().unwrap()).unwrap();
     let plan = json!({"status": {"plan": {
         "hash": "p1", "made": ago(60), "inSource": 60, "matching": 60, "routeCount": 1, "collidingIds": 0,
-        "settingsHash": plan::settings_hash(&run), "operation": run.operation(),
+        "settingsHash": plan::settings_hash(&run), "operation": ReplayOperation::of(&run),
     }}});
     let mut facts = facts(&[&plan, replay], pipeline);
     facts.planning.is_fresh = true;

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use redrive_replay::recovery::count::RecoveryCount;
+use redrive_replay::recovery::traffic::{TrafficHistory, TrafficSample};
 use rstest::rstest;
 use serde_json::{Value, json};
 
@@ -13,8 +15,6 @@ use crate::controller::recovery::breaker::prevents_draining;
 use crate::controller::recovery::count::CountedDeadLetters;
 use crate::controller::recovery::sampling::PipelineSample;
 use crate::controller::recovery::state::PipelineRecovery;
-use crate::replay::recovery::count::RecoveryCount;
-use crate::replay::recovery::traffic::{TrafficHistory, TrafficSample};
 
 const NOW: u64 = 1_800_000_000_000;
 const TIME: &str = "2027-01-15T08:00:00Z";

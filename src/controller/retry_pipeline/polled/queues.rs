@@ -1,16 +1,17 @@
 //! One poll of a pipeline's queues with leased reads. It reads their settings and counts, and never a message.
 
+use redrive_replay::sqs::checks::check_source;
+use redrive_replay::sqs::format::function_name;
+use redrive_replay::sqs::format::queue_settings::{QueueCounts, QueueSettings};
+use redrive_topology::desired::QueuePurpose;
+use redrive_topology::rights::UsedName;
+
 use super::super::conditions::{ConditionUpdate, update};
 use super::result::{PollBlocker, PollResult, to_health, to_numbers};
 use crate::api::RetryPipelineSpec;
 use crate::api::conditions::PipelineReason;
 use crate::brokers::interface::{Broker, BrokerError};
 use crate::controller::queue_metrics::QueueNumbers;
-use crate::replay::sqs::function_name;
-use crate::replay::sqs::queue_settings::{QueueCounts, QueueSettings};
-use crate::replay::sqs_checks::check_source;
-use crate::topology::desired::QueuePurpose;
-use crate::topology::rights::UsedName;
 
 const VERIFIED: &str = "the dead-letter queue exists, and is safe to read";
 
@@ -75,11 +76,11 @@ fn count(role: QueuePurpose, queue: &QueueSettings) -> QueueNumbers {
 mod tests {
     use std::time::Duration;
 
+    use redrive_replay::sqs::format::queue_settings::RedrivePolicy;
     use rstest::rstest;
 
     use super::*;
     use crate::api::RetryPipeline;
-    use crate::replay::sqs::queue_settings::RedrivePolicy;
 
     #[rstest]
     #[case(Some(("bin", 5)), Some(2), "True Healthy")]

@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
+use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
+use redrive_topology::desired::QueuePurpose;
+use redrive_topology::observed::Totals;
+use redrive_topology::rights::UsedName;
+
 use super::super::conditions::{ConditionUpdate, listed, update};
 use crate::api::Broker;
 use crate::api::conditions::PipelineReason;
 use crate::controller::queue_metrics::QueueNumbers;
-use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
-use crate::topology::desired::QueuePurpose;
-use crate::topology::observed::Totals;
-use crate::topology::rights::UsedName;
 
 #[derive(Debug)]
 pub(super) struct PollResult {

@@ -1,5 +1,8 @@
 //! The conditions and counts of a pipeline with a collector. Pure.
 
+use redrive_replay::count::Count;
+use redrive_replay::plan::preflight::PreflightFinding;
+
 use super::super::conditions::{ConditionUpdate, listed, update};
 use super::super::state::DetectedDrift;
 use super::result::{PollBlocker, to_health};
@@ -8,8 +11,6 @@ use crate::api::conditions::{PipelineCondition, PipelineReason};
 use crate::api::{Broker, CollectorStatus, DriftAction};
 use crate::brokers::interface::{CollectorCounts, StreamAction, StreamChange};
 use crate::controller::collector_tasks::CollectorTaskState;
-use crate::replay::count::Count;
-use crate::replay::plan::preflight::PreflightFinding;
 
 /// The maximum number of sequences in a status.
 const MAX_SEQUENCES: usize = 10;

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use redrive_topology::desired::QueuePurpose;
+
 use super::super::{applied, takeover, uid};
 use super::result::{PollBlocker, PollResult, to_numbers};
 use super::stream_status::{check_collector, check_losses, to_blocker, to_drift, to_status, unchecked};
@@ -10,7 +12,6 @@ use crate::api::{RetryPipeline, RetryPipelineStatus};
 use crate::brokers::interface::{Broker, BrokerError, DeadLetterCollector};
 use crate::controller::Context;
 use crate::kubernetes::collector_spec::to_collector_spec;
-use crate::topology::desired::QueuePurpose;
 
 const VERIFIED: &str = "the dead-letter queue and the collector's streams match the spec";
 

@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
+use redrive_topology::desired::QueuePurpose;
+use redrive_topology::rights::UsedName;
+
 use super::result::{PollBlocker, PollResult, to_health, to_numbers};
 use crate::api::conditions::PipelineReason;
 use crate::api::{RecordedLedger, RetryPipelineSpec};
 use crate::brokers::interface::{Broker, BrokerError, TopicCheck};
 use crate::controller::pipeline_clients::PipelineClients;
 use crate::controller::queue_metrics::QueueNumbers;
-use crate::topology::desired::QueuePurpose;
-use crate::topology::rights::UsedName;
 
 /// How long one poll counts dead letters. The next poll continues the count.
 const COUNT_TIME: Duration = Duration::from_secs(10);

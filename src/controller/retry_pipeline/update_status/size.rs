@@ -5,6 +5,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use k8s_openapi::ByteString;
+use redrive_topology::desired::{self, Desired, Generations};
+use redrive_topology::diff::client_contract;
+use redrive_topology::model::ObjectKey;
+use redrive_topology::observed::{BrokerFacts, Observed, Totals};
+use redrive_topology::ownership::{Inventory, ObjectRecord, RecordState};
 use serde_json::{Value, json};
 
 use super::super::prepared::PreparedPipeline;
@@ -19,12 +24,6 @@ use crate::api::{
     RetryPipeline, RetryPipelineStatus,
 };
 use crate::controller::broker_events::Detection;
-use crate::topology::desired::Generations;
-use crate::topology::desired::{self, Desired};
-use crate::topology::diff::client_contract;
-use crate::topology::model::ObjectKey;
-use crate::topology::observed::{BrokerFacts, Observed, Totals};
-use crate::topology::ownership::{Inventory, ObjectRecord, RecordState};
 
 /// The maximum size of a status in JSON, without replays, in bytes.
 const MOST: usize = 72 << 10;

@@ -1,13 +1,13 @@
 //! Counts the messages of a run that are dead letters again.
 
+use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::results::returns::{EarlierMessages, ReturnCriteria};
+use redrive_replay::run::RunFence;
+use redrive_replay::run::setting_names::SettingNames;
 use tokio_util::sync::CancellationToken;
 
 use super::scanner::Scanner;
 use crate::brokers::interface::ScanError;
-use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::returns::{EarlierMessages, ReturnCriteria};
-use crate::replay::run::RunFence;
-use crate::replay::setting_names::SettingNames;
 use crate::replay_worker::transfer::ReturnTracker;
 
 /// Identifies the messages of a run by their headers.

@@ -3,6 +3,10 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use redrive_replay::engine::outcome::{Checkpoint, RunEnd};
+use redrive_replay::engine::{EngineOptions, Setup};
+use redrive_replay::run::{Limits, ReplayControls, ReplayTarget, RunFence};
+use redrive_replay::selection::classifier::MessageClassifier;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -10,10 +14,6 @@ use super::returns::ReturnSearch;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::Management;
 use crate::brokers::rabbitmq::replay::{AmqpTransfer, ReplayExchange, ReplayedQueue, SessionSettings};
-use crate::replay::classifier::MessageClassifier;
-use crate::replay::engine::{EngineOptions, Setup};
-use crate::replay::outcome::{Checkpoint, RunEnd};
-use crate::replay::run::{Limits, ReplayControls, ReplayTarget, RunFence};
 use crate::replay_worker::transfer::{
     JournalError, MovedMessage, RunReport, TransferJournal, TransferPart, TransferRun, TransferSteering,
 };

@@ -1,5 +1,6 @@
 //! Reads a queue without changing it.
 
+use redrive_topology::read_safety::ReaderOptions;
 use tokio_util::sync::CancellationToken;
 
 use crate::brokers::interface::{BrokerError, DeadLetterQueue, OpenOptions, ScanError};
@@ -7,7 +8,6 @@ pub use crate::brokers::interface::{LockPolicy, MessageVisitor};
 use crate::brokers::rabbitmq::Management;
 use crate::brokers::rabbitmq::replay::ReplayedQueue;
 pub use crate::brokers::rabbitmq::replay::scanner::{CONSUMER_TIMEOUT, Scanner};
-use crate::topology::read_safety::ReaderOptions;
 
 impl Scanner {
     /// Connects, and takes the lock. The broker shows the connection as `name`.

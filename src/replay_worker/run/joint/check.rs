@@ -4,18 +4,18 @@
 //! The depth of the shared queue does not show whose messages return. Each part therefore takes all arrivals for its own
 //! returns, until a read has counted them.
 
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use futures::future::BoxFuture;
-use futures::future::try_join_all;
+use futures::future::{BoxFuture, try_join_all};
+use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::engine::{MAX_SILENT_WAIT, TargetObservation};
+use redrive_replay::exits::{RunDepth, TargetPermit};
+use redrive_replay::results::replay_guard::{GuardCheck, ReplayGuard};
+use redrive_replay::run::RunGuard;
 
 use super::member::JointMember;
 use crate::brokers::interface::{BrokerError, TargetCheck, TargetReport, TransferSession};
-use crate::replay::engine::{MAX_SILENT_WAIT, TargetObservation};
-use crate::replay::exits::{RunDepth, TargetPermit};
-use crate::replay::replay_guard::{GuardCheck, ReplayGuard};
-use crate::replay::run::RunGuard;
 use crate::replay_worker::clock;
 use crate::replay_worker::transfer::{PartTracking, SharedChecklist};
 
@@ -81,7 +81,7 @@ impl CheckedPart {
     }
 
     pub(super) fn findings(&self) -> MutexGuard<'_, PartFindings> {
-        self.findings.lock().unwrap_or_else(PoisonError::into_inner)
+        self.findings.lock()
     }
 
     /// Returns how many messages the part permits, or `None` if the transfer must end.

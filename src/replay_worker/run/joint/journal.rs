@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::future::BoxFuture;
+use redrive_replay::engine::outcome::Checkpoint;
 
 use super::member::JointMember;
-use crate::replay::outcome::Checkpoint;
 use crate::replay_worker::audit::{AuditFile, AuditSubject};
 use crate::replay_worker::transfer::{JournalError, MovedMessage, SharedChecklist, TransferJournal};
 

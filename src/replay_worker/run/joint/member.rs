@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
+use redrive_replay::plan::preflight::NO_CONSUMER_CHECK;
+use redrive_replay::results::replay_guard::{GuardCheck, ReplayGuard};
+use redrive_replay::results::returns::ReturnObservation;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::brokers::interface::ScanError;
-use crate::replay::plan::preflight::NO_CONSUMER_CHECK;
-use crate::replay::replay_guard::{GuardCheck, ReplayGuard};
-use crate::replay::returns::ReturnObservation;
 use crate::replay_worker::audit::{AuditFile, AuditSubject, AuditTrail};
 use crate::replay_worker::report::progress::second;
 use crate::replay_worker::run::{StartedRun, WorkResult, Worker};

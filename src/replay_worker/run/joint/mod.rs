@@ -14,14 +14,14 @@ mod transfer;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_replay::plan::preflight::SCAN_LIMIT_CHECK;
 use tokio::time::Instant;
 
 use self::member::JointMember;
 pub(crate) use self::member::JointPlan;
 use self::transfer::JointTransferEnd;
 use super::WorkerGroup;
-use crate::replay::outcome::ReplayOutcome;
-use crate::replay::plan::preflight::SCAN_LIMIT_CHECK;
 use crate::replay_worker::audit::AuditFile;
 
 /// The maximum number of parts in one joint run. Each watches its target through the management API.

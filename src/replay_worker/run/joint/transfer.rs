@@ -3,6 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::engine::outcome::{Checkpoint, Counts, ReplayOutcome, RunEnd};
+use redrive_replay::engine::{EngineOptions, ReadExtent, Setup};
+use redrive_replay::run::Limits;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -10,9 +13,6 @@ use super::JointRun;
 use super::check::{CheckedPart, JointCheck};
 use super::journal::JointJournal;
 use super::member::{JointMember, Membership};
-use crate::replay::engine::{EngineOptions, ReadExtent, Setup};
-use crate::replay::outcome::{Checkpoint, Counts, ReplayOutcome, RunEnd};
-use crate::replay::run::Limits;
 use crate::replay_worker::transfer::{RunReport, TransferPart, TransferRun, TransferSteering};
 
 pub(super) enum JointTransferEnd {

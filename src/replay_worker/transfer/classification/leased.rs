@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use redrive_replay::engine::{LeasedRun, MessageAction, Tag};
+use redrive_replay::message::Message;
+use redrive_replay::results::returns::ReturnKey;
+use redrive_replay::run::{KeptReason, RunFence};
+use redrive_replay::sqs::message_groups::{BlockedGroups, GroupKey};
+
 use super::{Classification, ClassifiedMessage, PartMatch};
-use crate::replay::engine::{LeasedRun, MessageAction, Tag};
-use crate::replay::message::Message;
-use crate::replay::message_groups::{BlockedGroups, GroupKey};
-use crate::replay::returns::ReturnKey;
-use crate::replay::run::{KeptReason, RunFence};
 
 pub(in crate::replay_worker::transfer) struct LeasedClassification {
     /// Set if the run moves whole groups, and has no exact plan.

@@ -14,26 +14,25 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex as Lock};
 use std::time::Duration;
 
-use redrive::api::RetryPipelineSpec;
-use redrive::broker::{Management, amqp};
-use redrive::topology::model::Binding;
-use redrive::topology::spec::Identity;
-use redrive::topology::validate::{Pipeline, check_broker, validate};
-use reqwest::Method;
-use serde_json::json;
-use tokio::sync::Mutex;
-
 pub(crate) use audit::Audit;
 pub(crate) use broker::{Broker, variable};
-
-pub(crate) use crate::full::full;
-pub(crate) use crate::patience::{PATIENCE, eventually, eventually_within};
-pub(crate) use crate::trio::Trio;
 pub(crate) use client::Python;
 pub(crate) use consumer::{Act, Consumer, Seen, own_headers};
 pub(crate) use control::{Control, Lateness};
 pub(crate) use operator::Operator;
 pub(crate) use publisher::{Publisher, body_of, id, ids};
+use redrive::api::RetryPipelineSpec;
+use redrive::broker::{Management, amqp};
+use redrive::topology::model::Binding;
+use redrive::topology::spec::Identity;
+use redrive::topology::validate::{Pipeline, check_broker, validate};
+pub(crate) use redrive_testkit::full::full;
+pub(crate) use redrive_testkit::patience::{PATIENCE, eventually, eventually_within};
+use reqwest::Method;
+use serde_json::json;
+use tokio::sync::Mutex;
+
+pub(crate) use crate::trio::Trio;
 
 /// How long dead letters may remain pending after their route is repaired. Every three minutes the broker retries those
 /// that have been pending for at least three minutes.

@@ -1,8 +1,7 @@
 //! A small operator that reads, compares and applies as the controller does, without Kubernetes. It keeps the inventory
 //! in memory instead of in the status.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 

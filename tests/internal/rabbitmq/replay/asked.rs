@@ -5,16 +5,16 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use lapin::options::BasicPublishOptions;
 use lapin::types::{AMQPValue, DecimalValue, FieldArray, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation};
+use redrive_replay::dead_letter::rewrite::Wire;
+use redrive_replay::message::Message;
+use redrive_replay::run::{FailureHandling, ReplayTarget, Rewriting};
+use redrive_replay::selection::classifier::ReplayClassifier;
+use redrive_replay::selection::{CompiledSelection, Criteria};
 
 use super::lab::{REQUEST, Start, Worker};
 use crate::brokers::rabbitmq::convert;
 use crate::internal_tests::rabbitmq::replay_queues::{WORK, deliveries};
 use crate::internal_tests::rabbitmq::support::Vhost;
-use crate::replay::classifier::ReplayClassifier;
-use crate::replay::message::Message;
-use crate::replay::rewrite::Wire;
-use crate::replay::run::{FailureHandling, ReplayTarget, Rewriting};
-use crate::replay::selection::{CompiledSelection, Criteria};
 
 /// A replay as its resource describes it.
 pub(crate) struct Asked {

@@ -3,15 +3,15 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use redrive_replay::engine::outcome::{Activity, ReplayOutcome};
+use redrive_replay::run::RunCanary;
+use redrive_topology::model::QueueType;
 use rstest::rstest;
 
 use super::lab::{Setting, Start, failing_consumer, nothing_held};
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK, empty, fill, queues};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::{Vhost, eventually, in_vhost, throughout};
-use crate::replay::outcome::{Activity, ReplayOutcome};
-use crate::replay::run::RunCanary;
-use crate::topology::model::QueueType;
 
 /// A work queue whose rejected messages come back to the dead-letter queue.
 async fn failing_work(vhost: &Vhost) {

@@ -10,6 +10,19 @@ use futures::StreamExt;
 use futures::future::BoxFuture;
 use lapin::options::BasicConsumeOptions;
 use lapin::types::FieldTable;
+use redrive_replay::dead_letter::rewrite::header;
+use redrive_replay::engine::outcome::{Checkpoint, Counts, ReplayOutcome, RunEnd};
+use redrive_replay::engine::{EngineOptions, ReadExtent, Setup};
+use redrive_replay::exits::ExitKind;
+use redrive_replay::message::{HeaderValue, Message, Outgoing};
+use redrive_replay::plan::messages::{PlanChecklist, PlannedMessages};
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::results::returns::ReturnCriteria;
+use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::run::{
+    KeptReason, Limits, MessageDecision, ReplayControls, ReplayTarget, RunCanary, RunFence, RunGuard, RunPace,
+};
+use redrive_replay::selection::classifier::MessageClassifier;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -19,19 +32,6 @@ use crate::brokers::rabbitmq::amqp;
 use crate::internal_tests::rabbitmq::client::{broker, run_settings};
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK};
 use crate::internal_tests::rabbitmq::support::{PATIENCE, Version, Vhost, eventually, guard};
-use crate::replay::classifier::MessageClassifier;
-use crate::replay::engine::{EngineOptions, ReadExtent, Setup};
-use crate::replay::exits::ExitKind;
-use crate::replay::message::{HeaderValue, Message, Outgoing};
-use crate::replay::outcome::{Checkpoint, Counts, ReplayOutcome, RunEnd};
-use crate::replay::plan::messages::{PlanChecklist, PlannedMessages};
-use crate::replay::returns::ReturnCriteria;
-use crate::replay::rewrite::header;
-use crate::replay::run::{
-    KeptReason, Limits, MessageDecision, ReplayControls, ReplayTarget, RunCanary, RunFence, RunGuard, RunPace,
-};
-use crate::replay::setting_names::SettingNames;
-use crate::replay::settings::RunSettings;
 use crate::replay_worker::transfer::{
     JournalError, MovedMessage, ReturnTracker, RunReport, SharedChecklist, TransferJournal, TransferPart,
     TransferRun, TransferSteering,

@@ -1,5 +1,7 @@
 //! Publishes that the broker itself refuses.
 
+use redrive_replay::engine::outcome::{Activity, ReplayOutcome, RunEnd};
+use redrive_topology::model::QueueType;
 use rstest::rstest;
 
 use super::asked::{Asked, numbered, put, take_all};
@@ -7,9 +9,6 @@ use super::lab::{Setting, Start, nothing_held};
 use crate::internal_tests::rabbitmq::replay_queues::{self, DLQ, WORK, queues};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::{Vhost, encode, in_vhost};
-use crate::replay::outcome::RunEnd;
-use crate::replay::outcome::{Activity, ReplayOutcome};
-use crate::topology::model::QueueType;
 
 /// The lowered `max_message_size`. It is far above the other bodies in these tests, which share the broker.
 const LOWERED: usize = 1 << 20;

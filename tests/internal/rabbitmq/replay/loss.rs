@@ -3,6 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_topology::model::QueueType;
+use redrive_topology::names::replay_lock;
 use rstest::rstest;
 use serde_json::Value;
 
@@ -11,9 +14,6 @@ use crate::brokers::interface::BrokerError;
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK, empty, fill, queues};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::{Vhost, encode, eventually, in_vhost};
-use crate::replay::outcome::ReplayOutcome;
-use crate::topology::model::QueueType;
-use crate::topology::names::replay_lock;
 
 /// T2
 #[rstest]

@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use redrive_replay::engine::outcome::{ReplayOutcome, RunEnd};
+use redrive_replay::run::ReplayTarget;
+use redrive_topology::model::QueueType;
 use rstest::rstest;
 use tokio_util::sync::CancellationToken;
 
@@ -11,10 +14,7 @@ use crate::internal_tests::rabbitmq::client::{open, run_settings};
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK, empty, fill, queues};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::{PATIENCE, eventually, in_vhost};
-use crate::replay::outcome::{ReplayOutcome, RunEnd};
-use crate::replay::run::ReplayTarget;
 use crate::replay_worker::plan::make_plan;
-use crate::topology::model::QueueType;
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]

@@ -2,6 +2,10 @@
 
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldArray};
+use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_replay::message::{HeaderValue, Message};
+use redrive_replay::run::ReplayTarget;
+use redrive_topology::model::QueueType;
 use rstest::rstest;
 
 use super::asked::{Asked, headers, numbered, put, take_all, text};
@@ -9,10 +13,6 @@ use super::lab::{Start, nothing_held};
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK, queues};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::{Vhost, in_vhost};
-use crate::replay::message::{HeaderValue, Message};
-use crate::replay::outcome::ReplayOutcome;
-use crate::replay::run::ReplayTarget;
-use crate::topology::model::QueueType;
 
 fn ids(messages: &[Message]) -> Vec<&str> {
     messages.iter().filter_map(|message| message.properties.message_id.as_deref()).collect()

@@ -3,14 +3,14 @@
 use futures::StreamExt;
 use lapin::options::{BasicConsumeOptions, BasicGetOptions};
 use lapin::types::FieldTable;
+use redrive_replay::engine::outcome::{Activity, ReplayOutcome};
+use redrive_topology::model::QueueType;
 use rstest::rstest;
 
 use super::lab::{Pick, Start, nothing_held};
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK, empty, fill, queues};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::{Vhost, in_vhost};
-use crate::replay::outcome::{Activity, ReplayOutcome};
-use crate::topology::model::QueueType;
 
 async fn odd_ones_leave(vhost: &Vhost, count: usize, window: u32) {
     fill(vhost, DLQ, count).await;

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use lapin::BasicProperties;
+use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_topology::model::QueueType;
+use redrive_topology::plan::Move;
 
 use super::lab::Start;
 use crate::brokers::rabbitmq::moving::move_all;
 use crate::internal_tests::rabbitmq::replay_plan::reading::examine;
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, queues};
 use crate::internal_tests::rabbitmq::support::{Version, Vhost, guard, in_vhost};
-use crate::replay::outcome::ReplayOutcome;
-use crate::topology::model::QueueType;
-use crate::topology::plan::Move;
 
 const MESSAGES: u32 = 100;
 const SIZE: usize = 2_000_000;
@@ -90,11 +90,11 @@ async fn a_move_holds_few_messages() {
 
 mod alone {
     use futures::FutureExt;
+    use redrive_testkit::tls_listener::evaluate;
 
     use super::*;
     use crate::internal_tests::rabbitmq::replay::lab::Setting;
     use crate::internal_tests::rabbitmq::support::eventually;
-    use crate::internal_tests::rabbitmq::tls_listener::evaluate;
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_move_of_large_messages_continues_after_an_alarm() {

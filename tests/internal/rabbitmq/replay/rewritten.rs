@@ -5,26 +5,24 @@ use std::collections::BTreeSet;
 use lapin::BasicProperties;
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions, BasicRejectOptions, ConfirmSelectOptions};
 use lapin::types::FieldTable;
+use redrive_replay::dead_letter::origin;
+use redrive_replay::dead_letter::rewrite::header;
+use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_replay::exits::ExitKind;
+use redrive_replay::message::death::deaths;
+use redrive_replay::message::{HeaderValue, Message, Properties};
+use redrive_replay::run::{MessageDecision, RunFence};
+use redrive_replay::selection::classifier::{MessageClassifier, ReplayClassifier};
+use redrive_topology::model::QueueType;
 use rstest::rstest;
 use serde_json::json;
 
 use super::asked::{Asked, every_type, numbered, put, take_all};
 use super::lab::{Start, nothing_held};
-use crate::brokers::rabbitmq::amqp;
-use crate::brokers::rabbitmq::convert;
+use crate::brokers::rabbitmq::{amqp, convert};
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK, queues};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::{Vhost, encode, guard, in_vhost, throughout};
-use crate::replay::classifier::MessageClassifier;
-use crate::replay::classifier::ReplayClassifier;
-use crate::replay::death::deaths;
-use crate::replay::exits::ExitKind;
-use crate::replay::message::{HeaderValue, Message, Properties};
-use crate::replay::origin;
-use crate::replay::outcome::ReplayOutcome;
-use crate::replay::rewrite::header;
-use crate::replay::run::{MessageDecision, RunFence};
-use crate::topology::model::QueueType;
 
 /// The headers that a replay adds to every message.
 const ADDED: [&str; 6] =
@@ -106,7 +104,7 @@ async fn every_property_and_header_type_survives_a_replay(#[values(V43, V40)] ve
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
 async fn replayed_dead_letter_equals_the_original_plus_origin_headers(#[values(V43, V40)] version: Version) {
-    use crate::replay::origin::header::{EXCHANGE, KEYS, QUEUE, REASON, TIME};
+    use redrive_replay::dead_letter::origin::header::{EXCHANGE, KEYS, QUEUE, REASON, TIME};
     in_vhost(version, "replay-died", async |vhost| {
         dying(&vhost).await;
         vhost.queue("fresh", QueueType::Quorum, []).await;
@@ -115,7 +113,7 @@ async fn replayed_dead_letter_equals_the_original_plus_origin_headers(#[values(V
         vhost.reject(WORK).await;
         vhost.wait_ready(DLQ, 1).await;
         let mut asked = Asked::all();
-        asked.target = crate::replay::run::ReplayTarget::Queue("fresh".to_owned());
+        asked.target = redrive_replay::run::ReplayTarget::Queue("fresh".to_owned());
         assert_eq!(asked.go(&vhost).finishes().await.0, ReplayOutcome::Completed);
         let arrived = take_all(&vhost, "fresh").await.remove(0);
         same_but(&arrived, &published, &[QUEUE, EXCHANGE, KEYS, REASON, TIME]);

@@ -1,6 +1,8 @@
 //! A replay without a cluster of a DLQ that twenty work queues share.
 
 use lapin::options::BasicPublishOptions;
+use redrive_replay::message::death;
+use redrive_topology::model::QueueType;
 use rstest::rstest;
 use serde_json::json;
 
@@ -10,8 +12,6 @@ use crate::internal_tests::harness::{
     BrokerFixture, DLQ, RabbitMqFixture, TestDirectReplay, numbers_of, order, wait_until,
 };
 use crate::internal_tests::rabbitmq::support::Version;
-use crate::replay::death;
-use crate::topology::model::QueueType;
 
 const WORK_QUEUES: u32 = 20;
 

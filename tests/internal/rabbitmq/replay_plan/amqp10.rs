@@ -2,20 +2,19 @@
 
 use std::process::{Command, Stdio};
 
+use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_topology::model::QueueType;
+use redrive_topology::plan::Move;
 use rstest::rstest;
 
 use super::reading::examine;
-use crate::brokers::interface::BrokerError;
-use crate::brokers::interface::ScanError;
+use crate::brokers::interface::{BrokerError, ScanError};
 use crate::brokers::rabbitmq::moving::move_all;
 use crate::internal_tests::rabbitmq::readable_queue::readable;
 use crate::internal_tests::rabbitmq::replay::lab::Start;
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, queues};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::*;
-use crate::replay::outcome::ReplayOutcome;
-use crate::topology::model::QueueType;
-use crate::topology::plan::Move;
 
 /// The command of an AMQP 1.0 client that publishes one message.
 fn publisher(v: &Vhost, queue: &str, more: &[&str]) -> Command {

@@ -5,6 +5,12 @@ use std::time::Duration;
 
 use lapin::options::BasicConsumeOptions;
 use lapin::types::FieldTable;
+use redrive_replay::dead_letter::failure::Failure;
+use redrive_replay::exits::{MessageSize, OutgoingMessages};
+use redrive_replay::plan::facts::{PreflightFacts, QueueKind};
+use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
+use redrive_replay::run::{ReplayTarget, RunCanary, RunGuard};
+use redrive_topology::model::{ApplyTo, QueueType};
 use rstest::rstest;
 
 use super::reading::examine;
@@ -13,12 +19,6 @@ use crate::internal_tests::rabbitmq::client::{open, run_settings};
 use crate::internal_tests::rabbitmq::readable_queue::{fill, readable};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::*;
-use crate::replay::exits::{MessageSize, OutgoingMessages};
-use crate::replay::failure::Failure;
-use crate::replay::plan::facts::{PreflightFacts, QueueKind};
-use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
-use crate::replay::run::{ReplayTarget, RunCanary, RunGuard};
-use crate::topology::model::{ApplyTo, QueueType};
 
 pub(crate) fn guard_settings() -> RunGuard {
     RunGuard {

@@ -5,20 +5,19 @@ use std::time::Duration;
 use lapin::BasicProperties;
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions, BasicQosOptions};
 use lapin::types::FieldTable;
+use redrive_replay::message::Message;
+use redrive_replay::message::id::replay_id;
+use redrive_replay::run::ReplayTarget;
+use redrive_topology::model::QueueType;
 use rstest::rstest;
 
 use super::facts::observe;
 use crate::brokers::interface::ScanError;
-use crate::brokers::rabbitmq::amqp;
-use crate::brokers::rabbitmq::convert;
 use crate::brokers::rabbitmq::replay::queue_read::QueueRead;
+use crate::brokers::rabbitmq::{amqp, convert};
 use crate::internal_tests::rabbitmq::readable_queue::{body, fill, properties, readable};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::*;
-use crate::replay::id::replay_id;
-use crate::replay::message::Message;
-use crate::replay::run::ReplayTarget;
-use crate::topology::model::QueueType;
 
 /// More than the first portion.
 const MANY: usize = 350;

@@ -2,16 +2,16 @@
 
 use lapin::options::BasicPublishOptions;
 use lapin::{BasicProperties, Confirmation};
+use redrive_replay::dead_letter::origin;
+use redrive_replay::dead_letter::rewrite::{PublishAddress, Purpose, STRIPPED, Wire, header, rewrite};
+use redrive_replay::message::{Message, Outgoing, Properties, death};
+use redrive_replay::run::{FailureHandling, Rewriting};
+use redrive_topology::model::QueueType;
 use rstest::rstest;
 
 use crate::brokers::rabbitmq::convert;
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::*;
-use crate::replay::message::{Message, Outgoing, Properties};
-use crate::replay::rewrite::{PublishAddress, Purpose, STRIPPED, Wire, header, rewrite};
-use crate::replay::run::{FailureHandling, Rewriting};
-use crate::replay::{death, origin};
-use crate::topology::model::QueueType;
 
 fn rewriting() -> Rewriting {
     Rewriting {

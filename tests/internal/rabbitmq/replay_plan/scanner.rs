@@ -3,6 +3,9 @@
 use lapin::BasicProperties;
 use lapin::options::{BasicPublishOptions, BasicRejectOptions};
 use lapin::types::{AMQPValue, FieldTable};
+use redrive_replay::message::Message;
+use redrive_replay::run::ReplayTarget;
+use redrive_topology::model::QueueType;
 use rstest::rstest;
 use tokio_util::sync::CancellationToken;
 
@@ -11,9 +14,6 @@ use crate::internal_tests::rabbitmq::client::{open, run_settings};
 use crate::internal_tests::rabbitmq::readable_queue::{fill, readable};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::*;
-use crate::replay::message::Message;
-use crate::replay::run::ReplayTarget;
-use crate::topology::model::QueueType;
 
 /// Collects the ids, and calls a function at the hundredth message.
 struct Ids(Vec<String>, Box<dyn Fn() + Send>);

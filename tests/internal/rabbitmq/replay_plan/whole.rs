@@ -5,6 +5,15 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::{AMQPValue, FieldArray, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation};
+use redrive_replay::cause::sketch::ValueCount;
+use redrive_replay::dead_letter::rewrite::Wire;
+use redrive_replay::plan::counts::SelectionCounter;
+use redrive_replay::plan::preflight::{PreflightSeverity, RequestedRun};
+use redrive_replay::plan::{PlanInput, PlannedReplay};
+use redrive_replay::run::{FailureHandling, KeptReason, ReplayTarget, Rewriting, RunFence, RunPace};
+use redrive_replay::selection::classifier::ReplayClassifier;
+use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_topology::model::QueueType;
 use rstest::rstest;
 
 use super::facts::{guard_settings, observe};
@@ -13,15 +22,6 @@ use crate::internal_tests::plans::plan_of;
 use crate::internal_tests::rabbitmq::readable_queue::readable;
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
 use crate::internal_tests::rabbitmq::support::*;
-use crate::replay::classifier::ReplayClassifier;
-use crate::replay::plan::counts::SelectionCounter;
-use crate::replay::plan::preflight::{PreflightSeverity, RequestedRun};
-use crate::replay::plan::{PlanInput, PlannedReplay};
-use crate::replay::rewrite::Wire;
-use crate::replay::run::{FailureHandling, KeptReason, ReplayTarget, Rewriting, RunFence, RunPace};
-use crate::replay::selection::{CompiledSelection, Criteria};
-use crate::replay::sketch::ValueCount;
-use crate::topology::model::QueueType;
 
 fn now() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();

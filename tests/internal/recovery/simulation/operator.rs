@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use kube::ResourceExt;
+use redrive_replay::message::fingerprint::Fingerprint;
 use serde_json::{from_value, json};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -20,7 +21,6 @@ use crate::controller::recovery::decision::RecoveryStep;
 use crate::controller::recovery::sampling::PipelineSampler;
 use crate::controller::recovery::state::PipelineRecovery;
 use crate::internal_tests::harness::{TestReplay, to_spec};
-use crate::replay::fingerprint::Fingerprint;
 use crate::replay_worker::clock::{self, epoch_millis};
 
 /// The time for a plan and the start of a Job.

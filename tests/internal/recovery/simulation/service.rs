@@ -5,6 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use redrive_replay::message::{HeaderValue, Message, Outgoing};
+use redrive_replay::run::millis;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, interval, sleep};
 
@@ -12,8 +14,6 @@ use super::dependency::Dependency;
 use super::scenario::{Consumer, DLQ, Framework, HOUR, Scenario, WORK_QUEUE, retry_queue};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::memory::{HeldMessage, MemoryBroker, MemoryConsumer};
-use crate::replay::message::{HeaderValue, Message, Outgoing};
-use crate::replay::run::millis;
 use crate::replay_worker::clock;
 
 #[derive(Clone, Debug, Default)]

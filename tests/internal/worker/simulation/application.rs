@@ -5,13 +5,13 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use redrive_replay::message::Message;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
 
 use super::scenario::{Evidence, OtherMessages, Scenario, choose};
 use crate::brokers::memory::{HeldMessage, MemoryBroker, MemoryConsumer};
 use crate::internal_tests::harness::{DLQ, WORK_QUEUE, number_of, order};
-use crate::replay::message::Message;
 
 const DELAY_QUEUE: &str = "orders-later";
 const DELAY: Duration = Duration::from_secs(30);

@@ -1,4 +1,4 @@
-//! The promises of the replay guide. `src/replay/exits` has the properties for routes and TTLs.
+//! The promises of the replay guide. `crates/replay/src/exits` has the properties for routes and TTLs.
 
 use std::time::Duration;
 

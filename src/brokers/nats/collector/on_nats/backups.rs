@@ -1,10 +1,10 @@
 //! A stream that returns from a backup can keep its creation time, and gives its sequences to other messages.
 
+use redrive_testkit::nats::Answer;
 use rstest::rstest;
 
 use super::collection::copy_one_batch;
 use super::fixture::{ADVISORIES, CollectedStream, RECENT, numbered, to_messages};
-use crate::internal_tests::nats::Answer;
 
 #[rstest]
 #[tokio::test]

@@ -1,5 +1,10 @@
 //! Each failure becomes one dead letter or one count.
 
+use redrive_replay::count::Count;
+use redrive_replay::nats::format::ConsumerName;
+use redrive_replay::nats::format::desired::StreamRole;
+use redrive_testkit::nats::{Answer, Nats, NatsTrio, TestMessage, sorted_bodies};
+use redrive_testkit::patience::eventually;
 use rstest::rstest;
 use serde_json::json;
 use tokio::sync::Notify;
@@ -7,12 +12,7 @@ use tokio::sync::Notify;
 use super::fixture::{ADVISORIES, CollectedStream, DLQ, LEDGER, QUEUE, RECENT, numbered, to_messages};
 use crate::brokers::interface::DeadLetterCollector;
 use crate::brokers::nats::collector::pass::{CollectorPass, append_entry};
-use crate::internal_tests::nats::{Answer, Nats, NatsTrio, TestMessage, sorted_bodies};
-use crate::internal_tests::patience::eventually;
 use crate::ops::term::Term;
-use crate::replay::count::Count;
-use crate::replay::nats::ConsumerName;
-use crate::replay::nats::desired::StreamRole;
 
 #[rstest]
 #[tokio::test]

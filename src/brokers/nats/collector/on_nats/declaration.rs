@@ -1,5 +1,6 @@
 //! Declaring, repairing and deleting streams loses no message, and changes only Redrive's streams.
 
+use redrive_testkit::nats::{Answer, Nats};
 use rstest::rstest;
 use serde_json::json;
 
@@ -7,7 +8,6 @@ use super::fixture::{ADVISORIES, CollectedStream, DLQ, OWNER, QUEUE, RECENT, to_
 use crate::brokers::interface::{
     BrokerError, CollectorSpec, DeadLetterCollector, StreamDeletion, StreamDeletionMode,
 };
-use crate::internal_tests::nats::{Answer, Nats};
 use crate::ops::term::Term;
 
 async fn delete(stream: &CollectedStream) -> StreamDeletion {

@@ -1,12 +1,12 @@
 //! A stream `S` with the consumer `c`. Each call uses a new collector, like a new process.
 
+use redrive_testkit::nats::{Answer, Nats, TestMessage, merged, sorted_bodies};
+use redrive_testkit::patience::eventually;
 use serde_json::{Value, json};
 
 use crate::brokers::interface::{CollectorCounts, CollectorSpec, DeadLetterCollector, StreamComparison};
 use crate::brokers::nats::client::NatsClient;
 use crate::brokers::nats::collector::NatsCollector;
-use crate::internal_tests::nats::{Answer, Nats, TestMessage, merged, sorted_bodies};
-use crate::internal_tests::patience::eventually;
 use crate::ops::term::Term;
 
 pub(super) const QUEUE: &str = "S/c";

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use crate::replay::plan::facts::{QueueFacts, QueueKind};
-use crate::topology::effective::PolicyIndex;
-use crate::topology::model::QueueType;
-use crate::topology::observed::{Observed, ObservedQueue};
-use crate::topology::queue_settings::QueueSettings;
+use redrive_replay::plan::facts::{QueueFacts, QueueKind};
+use redrive_topology::effective::PolicyIndex;
+use redrive_topology::model::QueueType;
+use redrive_topology::observed::{Observed, ObservedQueue};
+use redrive_topology::queue_settings::QueueSettings;
 
 pub(super) fn policies(observed: &Observed) -> PolicyIndex {
     PolicyIndex::of(observed)
@@ -40,9 +40,10 @@ pub(super) fn queue(vhost: &str, name: &str, queue: &ObservedQueue, policies: &P
 
 #[cfg(test)]
 mod tests {
+    use redrive_topology::model::{ApplyTo, Arg, Args, Policy};
+    use redrive_topology::observed::Totals;
+
     use super::*;
-    use crate::topology::model::{ApplyTo, Arg, Args, Policy};
-    use crate::topology::observed::Totals;
 
     fn observed(arguments: Args) -> ObservedQueue {
         ObservedQueue {

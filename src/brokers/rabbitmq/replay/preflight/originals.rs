@@ -1,13 +1,14 @@
 //! Checks the queue that keeps the originals of edited messages.
 
+use redrive_replay::exits::{
+    ExitKind, ExitQuery, OutgoingMessages, REFUSING_LIMIT_CHECK, VhostState, list_exits,
+};
+use redrive_topology::model::{Destination, QueueType};
+use redrive_topology::ownership::owner_of;
+
 use super::PreflightReader;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::ObjectNames;
-use crate::replay::exits::{
-    ExitKind, ExitQuery, OutgoingMessages, REFUSING_LIMIT_CHECK, VhostState, list_exits,
-};
-use crate::topology::model::{Destination, QueueType};
-use crate::topology::ownership::owner_of;
 
 const TEMPORARY: &str =
     "is temporary or a stream: use a durable classic or quorum queue that does not expire";

@@ -1,0 +1,319 @@
+//! Counts dead letters by cause, in bounded memory.
+
+use std::cmp::Reverse;
+use std::collections::{HashMap, HashSet};
+
+use serde::Serialize;
+
+use super::{Cause, CauseVariant, SimilarCauses, group_similar};
+use crate::cause::sketch::ValueSketch;
+use crate::dead_letter::failure::{FailureContext, publish_time};
+use crate::framework::FrameworkTable;
+use crate::message::{Message, truncate};
+use crate::sqs::format::{DeadLetterWriter, SqsView};
+
+/// The longest attribute value that is kept, in characters.
+const MAX_VALUE: usize = 255;
+/// The maximum number of variants that are counted for one cause, and for all causes apart from the first of each.
+const MAX_VARIANTS: usize = 100;
+const MAX_ALL_VARIANTS: usize = 1_000;
+/// The maximum number of variants that a cause lists.
+const MAX_LISTED_VARIANTS: usize = 20;
+
+/// The first message of a cause.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct CauseExample {
+    /// Its id.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub message_id: Option<String>,
+    /// Its error message, as the consumer wrote it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error_message: Option<String>,
+}
+
+/// A value that most messages of a cause have, and most others don't.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct SharedValue {
+    /// The attribute, such as `header tenant`.
+    pub name: String,
+    /// Its value.
+    pub value: String,
+    /// A lower bound of the messages of the cause that have it.
+    pub count: u64,
+}
+
+/// A cause and its messages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CauseSummary {
+    /// [`Cause::id`].
+    pub id: String,
+    /// What they have in common.
+    pub cause: Cause,
+    /// Their number; a lower bound if the queue has too many causes to count each.
+    pub count: u64,
+    /// The first and the last failure, in seconds since 1970.
+    pub times: Option<(u64, u64)>,
+    /// The minimum and the maximum number of attempts.
+    pub attempts: Option<(u64, u64)>,
+    /// The first message.
+    pub example: CauseExample,
+    /// The values that distinguish its messages from the others.
+    pub shared_values: Vec<SharedValue>,
+}
+
+/// A variant and its messages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct VariantSummary {
+    #[doc(hidden)]
+    pub id: String,
+    /// Error text, which no status may contain.
+    #[doc(hidden)]
+    pub label: String,
+    #[doc(hidden)]
+    pub inner_type: Option<String>,
+    #[doc(hidden)]
+    pub count: u64,
+    /// The first and the last failure, in seconds since 1970.
+    #[doc(hidden)]
+    pub times: Option<(u64, u64)>,
+    #[doc(hidden)]
+    pub example: CauseExample,
+}
+
+/// One row of a list of causes: a cause with its variants, or causes that differ only in a name.
+#[derive(Clone, Debug)]
+pub struct CauseGroup {
+    /// The ids of the causes, the largest first.
+    pub ids: Vec<String>,
+    /// The messages of all these causes, with the id and the example of the first.
+    pub summary: CauseSummary,
+    /// The largest variants; empty unless the cause has several.
+    pub variants: Vec<VariantSummary>,
+}
+
+impl CauseGroup {
+    fn include(&mut self, other: &CauseSummary) {
+        let unite = |range, other: Option<(u64, u64)>| {
+            let (least, most) = other.unzip();
+            widen(widen(range, least), most)
+        };
+        self.ids.push(other.id.clone());
+        let summary = &mut self.summary;
+        summary.count += other.count;
+        summary.times = unite(summary.times, other.times);
+        summary.attempts = unite(summary.attempts, other.attempts);
+        // The shared values were typical only of the first cause.
+        summary.shared_values.clear();
+    }
+}
+
+/// What [`CauseStatistics`] counts of one message.
+#[derive(Clone)]
+pub struct CauseValues {
+    #[doc(hidden)]
+    pub id: String,
+    #[doc(hidden)]
+    pub cause: Cause,
+    #[doc(hidden)]
+    pub variant: Option<CauseVariant>,
+    /// When the message has failed, in seconds since 1970.
+    pub time: Option<u64>,
+    /// False if `time` is missing, or is the time of publishing.
+    has_failure_time: bool,
+    attempts: Option<u64>,
+    example: CauseExample,
+}
+
+impl CauseValues {
+    /// The values of a message.
+    #[doc(hidden)]
+    pub fn read(message: &Message, context: FailureContext<'_>) -> Self {
+        let message_id = message.properties.message_id.clone();
+        let text = context.frameworks.error_message(message);
+        let cause = Cause::with_text(message, context, text.as_deref());
+        let error_message = text.filter(|_| matches!(cause, Cause::Error { .. }));
+        let recorded = context.frameworks.recorded_time(message);
+        Self {
+            id: cause.id(),
+            cause,
+            variant: None,
+            time: recorded.or_else(|| publish_time(message).filter(|_| !was_sent_after_failure(message))),
+            has_failure_time: recorded.is_some(),
+            attempts: context.attempts(message),
+            example: CauseExample { message_id, error_message },
+        }
+    }
+
+    /// Adds the variant of the same message.
+    #[doc(hidden)]
+    pub fn with_variant(self, message: &Message, frameworks: &FrameworkTable) -> Self {
+        let text = self.example.error_message.as_deref();
+        Self {
+            variant: Some(CauseVariant::with_text(message, &self.cause, &self.id, text, frameworks)),
+            ..self
+        }
+    }
+}
+
+/// A dead letter of a redrive policy loses the source that SQS has recorded when it is restored or set aside.
+fn was_sent_after_failure(message: &Message) -> bool {
+    SqsView::of(&message.properties)
+        .is_some_and(|view| view.writer == DeadLetterWriter::RedrivePolicy && view.source_arn.is_none())
+}
+
+/// Finds the value that a majority has, in constant memory (Boyer and Moore).
+#[derive(Clone, Debug, Default)]
+struct MajorityVote {
+    value: Option<String>,
+    lead: u64,
+    /// Occurrences since the value took the lead.
+    count: u64,
+}
+
+impl MajorityVote {
+    fn add(&mut self, value: Option<&str>) {
+        let value = value.map(|value| truncate(value, MAX_VALUE));
+        if self.value.as_deref() == value {
+            self.lead += 1;
+            self.count += 1;
+        } else if self.lead > 0 {
+            self.lead -= 1;
+        } else {
+            *self = Self { value: value.map(str::to_owned), lead: 1, count: 1 };
+        }
+    }
+}
+
+/// The first variants of a cause, with exact counts.
+#[derive(Debug, Default)]
+struct VariantCounts {
+    counted: Vec<VariantSummary>,
+    /// Whether a variant was left out. No variant is added afterwards, because its count could be too low.
+    is_full: bool,
+}
+
+impl VariantCounts {
+    /// `all` is the number of counted variants of all causes, apart from the first of each.
+    fn add(&mut self, variant: CauseVariant, time: Option<u64>, example: CauseExample, all: &mut usize) {
+        if let Some(known) = self.counted.iter_mut().find(|known| known.id == variant.id) {
+            known.count += 1;
+            known.times = widen(known.times, time);
+            return;
+        }
+        let is_further = !self.counted.is_empty();
+        self.is_full |= self.counted.len() == MAX_VARIANTS || (is_further && *all == MAX_ALL_VARIANTS);
+        if !self.is_full {
+            *all += usize::from(is_further);
+            let label = variant.label();
+            let inner_type = variant.inner_type().map(str::to_owned);
+            let times = widen(None, time);
+            self.counted.push(VariantSummary { id: variant.id, label, inner_type, count: 1, times, example });
+        }
+    }
+}
+
+/// The largest causes. A rare cause is evicted when the sketch is full.
+#[derive(Debug, Default)]
+pub struct CauseStatistics {
+    ids: ValueSketch,
+    causes: HashMap<String, (CauseSummary, Vec<MajorityVote>, VariantCounts)>,
+    /// The causes with a message that does not record when it failed.
+    undated: HashSet<String>,
+    further_variants: usize,
+    total: u64,
+}
+
+impl CauseStatistics {
+    /// Counts a message. `attributes` are its values that could set a cause apart, always in the same order.
+    pub fn add(&mut self, values: CauseValues, attributes: &[Option<String>]) {
+        let CauseValues { id, cause, variant, time, has_failure_time, attempts, example } = values;
+        if let Some((summary, _, variants)) =
+            self.ids.add(&id).and_then(|evicted| self.causes.remove(&*evicted))
+        {
+            self.further_variants -= variants.counted.len().saturating_sub(1);
+            self.undated.remove(&summary.id);
+        }
+        if !has_failure_time && !self.undated.contains(&id) {
+            self.undated.insert(id.clone());
+        }
+        let (summary, votes, variants) = self.causes.entry(id).or_insert_with_key(|id| {
+            let id = id.clone();
+            let example = example.clone();
+            let shared_values = Vec::new();
+            let summary =
+                CauseSummary { id, cause, count: 0, times: None, attempts: None, example, shared_values };
+            (summary, vec![MajorityVote::default(); attributes.len()], VariantCounts::default())
+        });
+        self.total += 1;
+        summary.count += 1;
+        summary.times = widen(summary.times, time);
+        summary.attempts = widen(summary.attempts, attempts);
+        votes.iter_mut().zip(attributes).for_each(|(vote, value)| vote.add(value.as_deref()));
+        if let Some(variant) = variant {
+            variants.add(variant, time, example, &mut self.further_variants);
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn has_failure_times(&self, cause_id: &str) -> bool {
+        !self.undated.contains(cause_id)
+    }
+
+    /// The largest variants of a cause; empty unless it has several.
+    #[doc(hidden)]
+    pub fn variants(&self, cause_id: &str) -> Vec<VariantSummary> {
+        let several = self.causes.get(cause_id).filter(|(.., all)| all.is_full || all.counted.len() > 1);
+        let mut variants: Vec<_> = several.into_iter().flat_map(|(.., all)| &all.counted).collect();
+        variants.sort_by_key(|variant| (Reverse(variant.count), &variant.id));
+        variants.into_iter().take(MAX_LISTED_VARIANTS).cloned().collect()
+    }
+
+    /// All counted causes as rows, the largest first. A cause with several variants has its own row.
+    #[doc(hidden)]
+    pub fn groups(&self, attributes: &[(String, ValueSketch)]) -> Vec<CauseGroup> {
+        let all = self.largest(usize::MAX, attributes).0.into_iter().map(|summary| CauseGroup {
+            ids: vec![summary.id.clone()],
+            variants: self.variants(&summary.id),
+            summary,
+        });
+        let (uniform, mut groups): (Vec<_>, Vec<_>) = all.partition(|group| group.variants.is_empty());
+        let causes: Vec<_> = uniform.iter().map(|group| &group.summary.cause).collect();
+        for SimilarCauses { members, cause } in group_similar(&causes) {
+            let mut group = uniform[members[0]].clone();
+            group.summary.cause = cause;
+            members[1..].iter().for_each(|member| group.include(&uniform[*member].summary));
+            groups.push(group);
+        }
+        groups.sort_by(|a, b| b.summary.count.cmp(&a.summary.count).then_with(|| a.ids.cmp(&b.ids)));
+        groups
+    }
+
+    /// The `most` largest causes, and whether their counts are lower bounds. `attributes` has the name of each
+    /// attribute, and its values among all messages.
+    #[must_use]
+    pub fn largest(&self, most: usize, attributes: &[(String, ValueSketch)]) -> (Vec<CauseSummary>, bool) {
+        let largest = self.ids.top(most);
+        let summaries =
+            largest.values.iter().filter_map(|id| self.causes.get(&id.value)).map(|(summary, votes, _)| {
+                let shared = votes.iter().zip(attributes).filter_map(|(vote, (name, all))| {
+                    let value = vote.value.clone()?;
+                    let elsewhere = all.count(&value)?.saturating_sub(vote.count);
+                    let is_typical = summary.count > 1 && vote.count * 10 >= summary.count * 9;
+                    let is_rare_elsewhere = elsewhere * 2 < self.total - summary.count;
+                    (is_typical && is_rare_elsewhere).then(|| SharedValue {
+                        name: name.clone(),
+                        value,
+                        count: vote.count,
+                    })
+                });
+                CauseSummary { shared_values: shared.collect(), ..summary.clone() }
+            });
+        (summaries.collect(), largest.lower_bounds)
+    }
+}
+
+fn widen(range: Option<(u64, u64)>, value: Option<u64>) -> Option<(u64, u64)> {
+    let Some(value) = value else { return range };
+    Some(range.map_or((value, value), |(least, most)| (least.min(value), most.max(value))))
+}

@@ -1,0 +1,13 @@
+//! What a dead letter records about its origin and its failure, and how a move rewrites that.
+
+pub mod compatibility;
+pub(crate) mod envelope;
+pub mod error_text;
+pub mod error_type;
+pub mod failure;
+pub mod origin;
+pub mod pipeline_queues;
+pub mod relocate;
+pub mod rewrite;
+pub(crate) mod stack_trace;
+pub mod vhost_routes;

@@ -1,0 +1,430 @@
+//! Rewrites a moved message. A replay removes what [`STRIPPED`] and the framework table name. A message that is set
+//! aside keeps the record of its failure.
+//!
+//! Guarantees: the body and every property and header that no list names are kept bit for bit; the result can be
+//! published, or [`Unmovable`] reports why not. Left out: limits that the broker does not announce, such as its
+//! `max_message_size`.
+
+use crate::dead_letter::origin::{arrival, first_failure, header as origin};
+use crate::framework::{self, FieldLocation};
+use crate::kafka::record::{self, is_record};
+use crate::message::death::Death;
+use crate::message::header_types::{HeaderTypes, TypedHeader, read_integer};
+use crate::message::id::replay_id;
+use crate::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties, size};
+use crate::nats::format::{self as nats, PublishRefusal, is_nats_message};
+use crate::run::{FailureHandling, Rewriting};
+use crate::sqs::format::{self as sqs, NewMessage, SendRefusal, SendTarget, is_sqs_message};
+
+/// Headers that a replay adds to each message.
+pub mod header {
+    /// The message's id, a string. Consumers use it to detect duplicates after a crash.
+    pub const ID: &str = "x-redrive-replay-id";
+    /// How often the message was replayed, a whole number. The broker's own count ends when a message is
+    /// published again.
+    pub const COUNT: &str = "x-redrive-replay-count";
+    /// How many of those replays were automatic, a whole number. They don't count towards `maxReplaysPerMessage`.
+    pub const RECOVERIES: &str = "x-redrive-recovery-count";
+    /// How many of the automatic replays used no attempt, a whole number. Absent if none did.
+    pub const EXCUSED: &str = "x-redrive-excused-count";
+    /// How many retries the circuit breaker has skipped, a whole number. Absent if it has skipped none.
+    pub(crate) const SKIPPED_RETRIES: &str = "x-redrive-skipped-retries";
+    /// `CAUSE/N`: the message's cause before its last automatic replay, and how many replays have tested that cause
+    /// while other messages succeeded.
+    pub const SAME_CAUSE: &str = "x-redrive-same-cause";
+    /// When it was replayed, in milliseconds since 1970.
+    pub const AT: &str = "x-redrive-replayed-at";
+    /// The replay as `namespace/name`.
+    pub const REQUEST: &str = "x-redrive-request";
+    /// The work queue of the replay's pipeline. The other headers act only in that pipeline.
+    pub const WORK_QUEUE: &str = "x-redrive-work-queue";
+    /// `dead-letter` if the message is dead-lettered without a retry when it fails again.
+    pub const ON_FAILURE: &str = "x-redrive-on-failure";
+    /// When it was set aside, in milliseconds since 1970. A replay removes this header.
+    pub const SET_ASIDE_AT: &str = "x-redrive-set-aside-at";
+    /// The `DlqReplay` that has set it aside or kept it as an original, as `namespace/name`. A replay removes this header.
+    pub const SET_ASIDE_BY: &str = "x-redrive-set-aside-by";
+    /// `true` on the kept original of an edited message, and on any original in the parking lot. A replay removes this header.
+    pub const SUPERSEDED: &str = "x-redrive-superseded";
+    /// The users who have requested and approved its restore in the team console. A replay removes this header.
+    pub const RESTORED_BY: &str = "x-redrive-restored-by";
+}
+
+/// Headers that would route a copy to further queues, and the counters of the queue that the message was in.
+pub(crate) const DELIVERY_HEADERS: [&str; 4] = ["CC", "BCC", "x-delivery-count", "x-acquired-count"];
+
+const SET_ASIDE_HEADERS: [&str; 6] = [
+    header::RESTORED_BY,
+    header::SET_ASIDE_AT,
+    header::SET_ASIDE_BY,
+    header::SUPERSEDED,
+    origin::ARRIVAL_EXCHANGE,
+    origin::ARRIVAL_KEY,
+];
+
+/// Those of Redrive's headers whose type depends on the consumer. All others are always strings.
+const TYPED_HEADERS: [(&str, TypedHeader); 8] = [
+    (header::COUNT, TypedHeader::Integer),
+    (header::RECOVERIES, TypedHeader::Integer),
+    (header::EXCUSED, TypedHeader::Integer),
+    (header::SKIPPED_RETRIES, TypedHeader::Integer),
+    (header::AT, TypedHeader::Integer),
+    (header::SET_ASIDE_AT, TypedHeader::Integer),
+    (origin::TIME, TypedHeader::Timestamp),
+    (origin::KEYS, TypedHeader::List),
+];
+
+/// Headers that a replay removes: they record how the message was dead-lettered, or would misroute it.
+pub const STRIPPED: [&str; 16] = [
+    "CC",
+    "BCC",
+    "x-delivery-count",
+    "x-acquired-count",
+    "x-opt-redrive",
+    "x-opt-category",
+    header::ON_FAILURE,
+    "x-death",
+    "x-first-death-queue",
+    "x-first-death-reason",
+    "x-first-death-exchange",
+    "x-last-death-queue",
+    "x-last-death-reason",
+    "x-last-death-exchange",
+    // A delayed-message exchange would delay the message again, and a deduplicating exchange would drop it.
+    "x-delay",
+    "x-deduplication-header",
+];
+
+/// The pseudo-queue of direct reply-to, which is valid only on the requester's own channel.
+pub(crate) const DIRECT_REPLY: &str = "amq.rabbitmq.reply-to";
+
+/// The longest TTL that the broker accepts, in milliseconds.
+const MAX_EXPIRATION: u64 = 315_360_000_000;
+
+/// The size limits of a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Wire {
+    /// The negotiated `frame_max`; zero for no limit.
+    pub frame_max: u32,
+    /// The largest body that the broker accepts, if known.
+    pub max_body: Option<u64>,
+}
+
+/// Where one message goes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PublishAddress<'a> {
+    /// The exchange; empty for the default one.
+    pub exchange: &'a str,
+    /// The routing key.
+    pub routing_key: &'a str,
+}
+
+/// Why a message is moved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// To be handled by its consumer again.
+    Replay,
+    /// To be set aside, in a quarantine queue or the parking lot. It keeps its failure and its count of replays.
+    Quarantine,
+}
+
+/// Why a message can never be published.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Unmovable {
+    /// Its properties exceed a frame, or its broker would refuse or change its headers, attributes or subject.
+    Headers {
+        /// The size of its header frame, in bytes.
+        bytes: usize,
+    },
+    /// Its target refuses the size or the form of its body, or the dead letter lacks the content of the failed record.
+    Body {
+        /// Its size in bytes.
+        bytes: usize,
+    },
+    /// Its `reply_to` is the direct reply-to pseudo-queue, which the broker refuses on another channel.
+    DirectReply,
+    /// Its expiration is to be kept, but is invalid.
+    Expiration,
+}
+
+/// How often a message was replayed so far; 0 if the header is not a number.
+#[must_use]
+pub fn replays(message: &Message) -> u64 {
+    message.properties.header(header::COUNT).and_then(read_integer).unwrap_or_default()
+}
+
+/// The message as it will be published at `now`, in milliseconds since 1970.
+///
+/// The origin headers are left out if they would make the headers exceed a frame.
+///
+/// # Errors
+/// [`Unmovable`], for a message that is left in the queue.
+pub fn rewrite(
+    message: Message,
+    to: PublishAddress<'_>,
+    purpose: Purpose,
+    rewriting: &Rewriting,
+    wire: Wire,
+    now: u64,
+) -> Result<Outgoing, Unmovable> {
+    let identity = DeadLetterIdentity::of(&message, rewriting, HeaderTypes::Any);
+    rewrite_edited(message, identity, to, purpose, rewriting, wire, now)
+}
+
+/// What a replay records of a dead letter as it was read.
+pub(crate) struct DeadLetterIdentity {
+    id: String,
+    first: Option<Death>,
+    header_types: HeaderTypes,
+}
+
+impl DeadLetterIdentity {
+    /// The message's framework can restrict the `requested` header types.
+    pub(crate) fn of(message: &Message, rewriting: &Rewriting, requested: HeaderTypes) -> Self {
+        let header_types = match requested {
+            HeaderTypes::Any => framework::accepted_header_types(message),
+            HeaderTypes::Strings => requested,
+        };
+        Self { id: replay_id(&rewriting.run, message), first: first_failure(message), header_types }
+    }
+}
+
+/// As [`rewrite`], for a message that was edited since it was read.
+pub(crate) fn rewrite_edited(
+    message: Message,
+    DeadLetterIdentity { id, first, header_types }: DeadLetterIdentity,
+    to: PublishAddress<'_>,
+    purpose: Purpose,
+    rewriting: &Rewriting,
+    wire: Wire,
+    now: u64,
+) -> Result<Outgoing, Unmovable> {
+    check(&message, rewriting, wire)?;
+    let replay_headers = replay_headers(&message, purpose, rewriting, id, now);
+    let mut origin_headers = origin_headers(&message, first);
+    header_types.convert(&mut origin_headers, &TYPED_HEADERS);
+    let counters = framework::formats(&message).flat_map(|format| format.retry_state);
+    let counters: Vec<_> = counters.copied().filter(|counter| !counter.is_content()).collect();
+    let mut properties = strip(message.properties, purpose, &counters, rewriting);
+    let headers = properties.headers.get_or_insert_default();
+    headers.extend(replay_headers);
+    header_types.convert(headers, &TYPED_HEADERS);
+    let fits = |bytes: usize| wire.frame_max == 0 || bytes <= wire.frame_max as usize;
+    let bytes = size::header_frame(&properties);
+    if !fits(bytes) {
+        return Err(Unmovable::Headers { bytes });
+    }
+    if fits(bytes + size::fields(&origin_headers)) {
+        let headers = properties.headers.get_or_insert_default();
+        for (name, value) in origin_headers {
+            headers.entry(name).or_insert(value);
+        }
+    }
+    if is_record(&properties) {
+        check_record(&properties, message.body.len(), purpose, wire)?;
+    }
+    if is_sqs_message(&properties) {
+        check_sqs_message(&properties, &message.body, to.routing_key, purpose, wire)?;
+    }
+    if is_nats_message(&properties) && purpose == Purpose::Replay {
+        check_nats_message(&properties, message.body.len(), wire)?;
+    }
+    let exchange = to.exchange.to_owned();
+    Ok(Outgoing { exchange, routing_key: to.routing_key.to_owned(), properties, body: message.body })
+}
+
+fn check(message: &Message, rewriting: &Rewriting, wire: Wire) -> Result<(), Unmovable> {
+    let bytes = message.body.len();
+    if wire.max_body.is_some_and(|most| bytes as u64 > most) {
+        return Err(Unmovable::Body { bytes });
+    }
+    if message.properties.reply_to.as_deref() == Some(DIRECT_REPLY) {
+        return Err(Unmovable::DirectReply);
+    }
+    let expiration = message.properties.expiration.as_deref().filter(|_| rewriting.keep_expiration);
+    if expiration.is_some_and(|text| !is_expiration(text)) {
+        return Err(Unmovable::Expiration);
+    }
+    Ok(())
+}
+
+/// Kafka limits the size of the whole record.
+fn check_record(
+    properties: &Properties,
+    body_bytes: usize,
+    purpose: Purpose,
+    wire: Wire,
+) -> Result<(), Unmovable> {
+    let bytes = record::record_size(properties, body_bytes);
+    if record::has_altered_name(properties) {
+        return Err(Unmovable::Headers { bytes: bytes - body_bytes });
+    }
+    let is_too_large = wire.max_body.is_some_and(|most| bytes as u64 > most);
+    if is_too_large || purpose == Purpose::Replay && record::lacks_content(properties) {
+        return Err(Unmovable::Body { bytes });
+    }
+    Ok(())
+}
+
+fn check_sqs_message(
+    properties: &Properties,
+    body: &[u8],
+    name: &str,
+    purpose: Purpose,
+    wire: Wire,
+) -> Result<(), Unmovable> {
+    let target = SendTarget::named(name, wire.max_body);
+    let checked = match purpose {
+        Purpose::Replay => sqs::check_replay(properties, body, name, target),
+        Purpose::Quarantine => NewMessage::check(properties, body, target),
+    };
+    checked.map_err(|refusal| match refusal {
+        SendRefusal::TooLarge { bytes, .. } => Unmovable::Body { bytes },
+        SendRefusal::Body | SendRefusal::LacksContent | SendRefusal::NotAnEvent => {
+            Unmovable::Body { bytes: body.len() }
+        }
+        _ => Unmovable::Headers { bytes: size::header_frame(properties) },
+    })
+}
+
+fn check_nats_message(properties: &Properties, body_bytes: usize, wire: Wire) -> Result<(), Unmovable> {
+    let max_bytes = wire.max_body.and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(usize::MAX);
+    nats::check_replay(properties, body_bytes, max_bytes).map_err(|refusal| match refusal {
+        PublishRefusal::TooLarge { bytes, .. } => Unmovable::Body { bytes },
+        PublishRefusal::Headers | PublishRefusal::Subject => {
+            Unmovable::Headers { bytes: size::header_frame(properties) }
+        }
+    })
+}
+
+fn is_expiration(text: &str) -> bool {
+    let digits = text.bytes().all(|byte| byte.is_ascii_digit());
+    digits && text.parse::<u64>().is_ok_and(|millis| millis <= MAX_EXPIRATION)
+}
+
+fn strip(
+    properties: Properties,
+    purpose: Purpose,
+    counters: &[FieldLocation],
+    rewriting: &Rewriting,
+) -> Properties {
+    if is_record(&properties) {
+        return strip_record(properties, purpose, counters, rewriting);
+    }
+    if is_sqs_message(&properties) {
+        return strip_sqs_message(properties, purpose, counters);
+    }
+    if is_nats_message(&properties) {
+        return match purpose {
+            Purpose::Replay => without_replay_state(properties, counters),
+            Purpose::Quarantine => properties,
+        };
+    }
+    let kept = rewriting.idempotency.as_ref().map(|idempotency| idempotency.header.as_str());
+    let headers = properties.headers.map(|mut headers| {
+        if purpose == Purpose::Replay {
+            let is_stripped = |name: &str| STRIPPED.contains(&name) || SET_ASIDE_HEADERS.contains(&name);
+            headers.retain(|name, _| !is_stripped(name) || kept == Some(name));
+            counters.iter().for_each(|counter| counter.remove_from_headers(&mut headers));
+        } else {
+            headers.retain(|name, _| !DELIVERY_HEADERS.contains(&name.as_str()));
+        }
+        headers
+    });
+    let expiration = properties.expiration.filter(|_| rewriting.keep_expiration);
+    Properties { headers, expiration, user_id: None, delivery_mode: Some(2), ..properties }
+}
+
+/// On Kafka, headers with the names of RabbitMQ's belong to the application.
+fn strip_record(
+    mut properties: Properties,
+    purpose: Purpose,
+    counters: &[FieldLocation],
+    rewriting: &Rewriting,
+) -> Properties {
+    if purpose == Purpose::Quarantine {
+        record::record_arrival(&mut properties);
+        return properties;
+    }
+    record::prepare_replay(&mut properties, rewriting.on_failure == FailureHandling::Retry);
+    without_replay_state(properties, counters)
+}
+
+fn strip_sqs_message(mut properties: Properties, purpose: Purpose, counters: &[FieldLocation]) -> Properties {
+    if purpose == Purpose::Quarantine {
+        sqs::keep_failure(&mut properties);
+        return properties;
+    }
+    without_replay_state(properties, counters)
+}
+
+/// Removes the retry counters, and the headers that applied only to an earlier move.
+fn without_replay_state(mut properties: Properties, counters: &[FieldLocation]) -> Properties {
+    let headers = properties.headers.get_or_insert_default();
+    headers.retain(|name, _| name != header::ON_FAILURE && !SET_ASIDE_HEADERS.contains(&name.as_str()));
+    counters.iter().for_each(|counter| counter.remove_from_headers(headers));
+    properties
+}
+
+/// The headers that every moved message must have, for consumers and the next replay.
+fn replay_headers(
+    message: &Message,
+    purpose: Purpose,
+    rewriting: &Rewriting,
+    id: String,
+    now: u64,
+) -> HeaderTable {
+    let replayed = purpose == Purpose::Replay;
+    let count = replays(message).saturating_add(u64::from(replayed));
+    let (at, by) =
+        if replayed { (header::AT, header::REQUEST) } else { (header::SET_ASIDE_AT, header::SET_ASIDE_BY) };
+    let mut headers = HeaderTable::from([
+        (header::COUNT.to_owned(), HeaderValue::I64(i64::try_from(count).unwrap_or(i64::MAX))),
+        (at.to_owned(), HeaderValue::I64(i64::try_from(now).unwrap_or(i64::MAX))),
+        (by.to_owned(), HeaderValue::from(rewriting.request.as_str())),
+        (header::WORK_QUEUE.to_owned(), HeaderValue::from(rewriting.work_queue.as_str())),
+    ]);
+    if !replayed {
+        let (exchange, routing_key) = arrival(message);
+        headers.insert(origin::ARRIVAL_EXCHANGE.to_owned(), exchange.into());
+        headers.insert(origin::ARRIVAL_KEY.to_owned(), routing_key.into());
+        if message.properties.header(header::REQUEST).is_none() {
+            headers.insert(header::REQUEST.to_owned(), rewriting.request.as_str().into());
+        }
+    }
+    if replayed && rewriting.on_failure == FailureHandling::DeadLetter {
+        headers.insert(header::ON_FAILURE.to_owned(), HeaderValue::from("dead-letter"));
+    }
+    if let Some(idempotency) = &rewriting.idempotency
+        && idempotency.generate
+        && message.properties.header(&idempotency.header).is_none()
+    {
+        // Uses the replay id. Publishers may reuse a message id, and a consumer would then drop the second message.
+        headers.insert(idempotency.header.clone(), HeaderValue::from(id.as_str()));
+    }
+    headers.insert(header::ID.to_owned(), HeaderValue::Text(id.into_bytes()));
+    headers
+}
+
+/// The headers that record the message's first origin. Those of an earlier replay are kept as a whole.
+fn origin_headers(message: &Message, first: Option<Death>) -> HeaderTable {
+    let mut headers = HeaderTable::new();
+    let mut add = |name: &str, value: Option<HeaderValue>| {
+        if let Some(value) = value.filter(|_| message.properties.header(name).is_none()) {
+            headers.insert(name.to_owned(), value);
+        }
+    };
+    let text = |text: String| HeaderValue::Text(text.into_bytes());
+    add(origin::USER_ID, message.properties.user_id.clone().map(text));
+    let names = [origin::QUEUE, origin::EXCHANGE, origin::KEYS, origin::REASON, origin::TIME];
+    let known = names.iter().any(|name| message.properties.header(name).is_some());
+    if !known && let Some(first) = first {
+        let keys = HeaderValue::Array(first.routing_keys.into_iter().map(text).collect());
+        add(origin::QUEUE, first.queue.map(text));
+        add(origin::EXCHANGE, first.exchange.map(text));
+        add(origin::KEYS, Some(keys).filter(|keys| *keys != HeaderValue::Array(Vec::new())));
+        add(origin::REASON, first.reason.map(text));
+        add(origin::TIME, first.time.map(HeaderValue::Timestamp));
+    }
+    headers
+}

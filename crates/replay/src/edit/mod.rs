@@ -1,0 +1,200 @@
+//! A user's changes to the headers and the JSON body of replayed messages. The plan, the worker and the preview share
+//! this code.
+
+pub mod by_example;
+pub mod json_difference;
+mod patch;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use regex::Regex;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+pub use self::patch::JsonPatch;
+use crate::dead_letter::compatibility::{ConsumerPreparation, is_signature_header};
+use crate::dead_letter::failure::FailureContext;
+use crate::dead_letter::pipeline_queues::PipelineQueues;
+use crate::framework::FRAMEWORKS;
+use crate::message::fingerprint::Fingerprint;
+use crate::message::header_types::HeaderTypes;
+use crate::message::record_view::{RESERVED_HEADER, has_reserved_header, remove_earlier_values};
+use crate::message::{HeaderValue, Message, Outgoing, body};
+use crate::nats::format::{is_nats_message, is_settable_header};
+pub use crate::run::edit_failure::EditFailure;
+
+/// The headers of Redrive and of the broker, as a regular expression for both Rust and CEL.
+pub const PROTECTED_HEADERS: &str = "^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$";
+
+/// Whether a header belongs to Redrive or the broker.
+pub fn is_managed_header(name: &str) -> bool {
+    static PROTECTED: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(PROTECTED_HEADERS).ok());
+    PROTECTED.as_ref().is_none_or(|pattern| pattern.is_match(name))
+}
+
+/// Whether a header is managed, or is a built-in retry counter, which a replay removes after the edit.
+pub fn is_protected_header(name: &str) -> bool {
+    is_managed_header(name)
+        || FRAMEWORKS.iter().flat_map(|row| row.retry_state).any(|state| state.is_in_header(name))
+}
+
+/// A checked `spec.to.edited`, with the settings for string headers and originals. A run that needs only those
+/// settings has an edit without changes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct MessageEdit {
+    /// `None` removes the header.
+    #[doc(hidden)]
+    pub headers: BTreeMap<String, Option<String>>,
+    #[doc(hidden)]
+    pub patch: Option<JsonPatch>,
+    /// The types of Redrive's own headers, unless the framework of a message accepts fewer.
+    #[doc(hidden)]
+    pub header_types: HeaderTypes,
+    /// `None` if the run keeps no originals, or the caller archives them.
+    #[doc(hidden)]
+    pub originals_queue: Option<String>,
+    /// Whether that queue is the pipeline's own parking lot.
+    #[doc(hidden)]
+    pub uses_parking_lot: bool,
+}
+
+/// A message before and after an edit, both unwrapped from their error envelope and decompressed.
+#[derive(Debug)]
+pub struct EditPreview {
+    pub before: Message,
+    pub after: Message,
+}
+
+/// The part of an audit record that describes an edit.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct EditRecord {
+    /// The fingerprint of the published message.
+    #[doc(hidden)]
+    pub fingerprint: String,
+    /// Only with a patch, which needs `allowBody`: a hash lets its reader verify a guessed body.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[doc(hidden)]
+    pub original_body_sha256: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[doc(hidden)]
+    pub edited_body_sha256: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[doc(hidden)]
+    pub originals_queue: Option<String>,
+}
+
+/// The extra data that a worker needs for a message that is edited or whose original is kept.
+#[derive(Debug)]
+pub struct AppliedEdit {
+    /// The copy for the queue of originals.
+    #[doc(hidden)]
+    pub original: Option<Outgoing>,
+    /// `None` if the edit has no changes, and for a discard.
+    #[doc(hidden)]
+    pub changes: Option<AppliedChanges>,
+}
+
+/// The result of a user's changes to one message.
+#[derive(Debug)]
+pub struct AppliedChanges {
+    /// The edited dead letter, which still has the markers of its framework. A return resembles it, not the original.
+    pub edited: Message,
+    pub record: EditRecord,
+}
+
+impl MessageEdit {
+    #[doc(hidden)]
+    pub fn has_changes(&self) -> bool {
+        self.patch.is_some() || !self.headers.is_empty()
+    }
+
+    #[doc(hidden)]
+    pub fn preview(&self, message: &Message, keep_expiration: bool) -> Result<EditPreview, EditFailure> {
+        let mut before = message.clone();
+        let queues = PipelineQueues::default();
+        ConsumerPreparation { context: FailureContext::built_in(&queues), keep_expiration, now: 0 }
+            .prepare(&mut before);
+        let mut after = before.clone();
+        self.apply(&mut after)?;
+        for message in [&mut before, &mut after] {
+            if let Ok(decoded) = body::decompressed(message) {
+                message.body = decoded.into_owned();
+            }
+        }
+        Ok(EditPreview { before, after })
+    }
+
+    /// After an error, the message may be partly edited.
+    #[doc(hidden)]
+    pub fn apply(&self, message: &mut Message) -> Result<(), EditFailure> {
+        if self.headers.contains_key(RESERVED_HEADER) && has_reserved_header(&message.properties) {
+            return Err(EditFailure::HeaderType);
+        }
+        if let Some(patch) = &self.patch {
+            let decoded = body::decompressed(message).map_err(|_| EditFailure::Undecodable)?;
+            let patched = patch.apply(&decoded)?;
+            if patched != *decoded {
+                let mut headers = message.properties.headers.iter().flatten();
+                if headers.any(|(name, _)| is_signature_header(name) && !self.headers.contains_key(name)) {
+                    return Err(EditFailure::Signed);
+                }
+                let is_compressed = *decoded != message.body;
+                message.body = match is_compressed {
+                    true => body::Compression::of_compressed(&message.body)
+                        .compress(&patched)
+                        .map_err(|_| EditFailure::Undecodable)?,
+                    false => patched,
+                };
+            }
+        }
+        remove_earlier_values(&mut message.properties, |name| self.headers.contains_key(name));
+        let is_from_nats = is_nats_message(&message.properties);
+        for (name, text) in &self.headers {
+            if is_from_nats && text.as_ref().is_some_and(|text| !is_settable_header(name, text)) {
+                return Err(EditFailure::HeaderType);
+            }
+            let headers = message.properties.headers.get_or_insert_default();
+            // NATS has no types: its lists are repeated headers.
+            let old = headers.remove(name).filter(|_| !is_from_nats);
+            if let Some(text) = text {
+                headers.insert(name.clone(), parse_like(old.as_ref(), text).ok_or(EditFailure::HeaderType)?);
+            }
+        }
+        Ok(())
+    }
+
+    #[doc(hidden)]
+    pub fn to_record(&self, original: &Message, edited: &Message) -> EditRecord {
+        let hash = |body: &[u8]| self.patch.as_ref().map(|_| format!("{:x}", Sha256::digest(body)));
+        EditRecord {
+            fingerprint: Fingerprint::of(edited).to_string(),
+            original_body_sha256: hash(&original.body),
+            edited_body_sha256: hash(&edited.body),
+            originals_queue: self.originals_queue.clone(),
+        }
+    }
+}
+
+/// A header keeps its type, because consumers cast it.
+fn parse_like(old: Option<&HeaderValue>, text: &str) -> Option<HeaderValue> {
+    match old.unwrap_or(&HeaderValue::Void) {
+        HeaderValue::Void | HeaderValue::Short(_) | HeaderValue::Text(_) => Some(text.into()),
+        HeaderValue::Bytes(_) => Some(HeaderValue::Bytes(text.into())),
+        HeaderValue::Bool(_) => text.parse().ok().map(HeaderValue::Bool),
+        HeaderValue::I8(_) => text.parse().ok().map(HeaderValue::I8),
+        HeaderValue::U8(_) => text.parse().ok().map(HeaderValue::U8),
+        HeaderValue::I16(_) => text.parse().ok().map(HeaderValue::I16),
+        HeaderValue::U16(_) => text.parse().ok().map(HeaderValue::U16),
+        HeaderValue::I32(_) => text.parse().ok().map(HeaderValue::I32),
+        HeaderValue::U32(_) => text.parse().ok().map(HeaderValue::U32),
+        HeaderValue::I64(_) => text.parse().ok().map(HeaderValue::I64),
+        HeaderValue::F32(_) => text.parse().ok().filter(|new: &f32| new.is_finite()).map(HeaderValue::F32),
+        HeaderValue::F64(_) => text.parse().ok().filter(|new: &f64| new.is_finite()).map(HeaderValue::F64),
+        HeaderValue::Timestamp(_) => text.parse().ok().map(HeaderValue::Timestamp),
+        HeaderValue::Decimal { .. } | HeaderValue::Array(_) | HeaderValue::Table(_) => None,
+    }
+}

@@ -1,0 +1,86 @@
+//! The exits of a target that is one object, without routes to follow.
+
+use std::time::Duration;
+
+use super::{ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, PaceRule, TargetExit, TargetUse, describe_time};
+
+/// The shortest retention that a pace can protect: consumers commit only every few seconds.
+const MIN_PACED_RETENTION: Duration = Duration::from_secs(30);
+
+/// Each `cause` continues the `label`.
+pub struct ExitBuilder<'a> {
+    pub query: &'a ExitQuery,
+    name: &'a str,
+    label: String,
+}
+
+impl<'a> ExitBuilder<'a> {
+    /// `noun` is the broker's word for the object.
+    pub fn new(noun: &str, name: &'a str, query: &'a ExitQuery) -> Self {
+        Self { query, name, label: format!("the {noun} {name:?}") }
+    }
+
+    /// An exit that no accepted loss permits.
+    pub fn refuse(&self, check: &'static str, cause: &str, repair: &str) -> TargetExit {
+        TargetExit {
+            kind: ExitKind::OtherRoute,
+            queue: self.name.to_owned(),
+            effect: ExitEffect::Drops,
+            check,
+            cause: format!("{} {cause}", self.label),
+            repair: repair.to_owned(),
+            names: self.query.names,
+        }
+    }
+
+    pub fn warn(&self, check: &'static str, cause: &str, repair: &str) -> TargetExit {
+        TargetExit { effect: ExitEffect::Unverified, ..self.refuse(check, cause, repair) }
+    }
+
+    pub fn unless_accepted(&self, exit: TargetExit, kind: ExitKind) -> TargetExit {
+        let effect = if self.query.accepted.contains(&kind) { ExitEffect::Accepted } else { exit.effect };
+        TargetExit { kind, effect, ..exit }
+    }
+
+    /// As [`Self::check_retention`], for a broker that shows its consumers and their backlog without a delay.
+    pub(crate) fn pace_retention(
+        &self,
+        retention: Duration,
+        failure_time: Option<Duration>,
+        messages: &str,
+        setting: &str,
+    ) -> Option<TargetExit> {
+        let mut exit = self.check_retention(retention, failure_time, messages, setting)?;
+        if exit.effect == ExitEffect::Drops
+            && self.query.target_use == TargetUse::Consumption
+            && self.query.requires_consumers
+            && retention >= MIN_PACED_RETENTION
+            && failure_time < Some(retention)
+        {
+            exit.effect =
+                ExitEffect::NeedsPace(PaceRule::Expiring { queue: exit.queue.clone(), ttl: retention });
+        }
+        Some(exit)
+    }
+
+    /// `messages` and `setting` are the broker's words.
+    pub fn check_retention(
+        &self,
+        retention: Duration,
+        failure_time: Option<Duration>,
+        messages: &str,
+        setting: &str,
+    ) -> Option<TargetExit> {
+        let (detail, needed) = match failure_time.filter(|time| *time >= retention) {
+            Some(time) if time < MIN_RETENTION => {
+                ("before a failing one is a dead letter", "to at least an hour".to_owned())
+            }
+            Some(time) => ("before a failing one is a dead letter", format!("above {}", describe_time(time))),
+            None if retention < MIN_RETENTION => ("even unread ones", "to at least an hour".to_owned()),
+            None => return None,
+        };
+        let cause = format!("deletes {messages} after {}, {detail}", describe_time(retention));
+        let exit = self.refuse("TargetExpires", &cause, &format!("raise its {setting} {needed}"));
+        Some(self.unless_accepted(exit, ExitKind::Expiry))
+    }
+}

@@ -1,0 +1,265 @@
+//! Where a message can end after its target has confirmed it.
+//!
+//! An *exit* is a way in which a message can leave its queue without being handled. [`list_exits`] follows each exit
+//! to its end, for plans, running replays, restores and the queue of originals. [`TargetMonitor`] turns the exits and
+//! the current depths into the number of messages that may move.
+
+mod builder;
+mod dead_letters;
+mod departures;
+mod duplicates;
+mod job_time;
+mod missing_route;
+mod monitor;
+mod outgoing;
+mod outgoing_records;
+mod outgoing_subjects;
+mod pace;
+pub mod planned;
+mod queue_exits;
+mod reached;
+pub mod remedy;
+mod replay_exchange;
+mod retention;
+mod stall;
+#[cfg(test)]
+mod tests;
+mod vhost;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+pub use self::builder::ExitBuilder;
+pub use self::monitor::{RunDepth, TargetMonitor, TargetPermit, UnverifiedExits};
+pub(crate) use self::outgoing::dead_lettering_queues;
+pub use self::outgoing::{MessageSize, OutgoingMessages};
+pub(crate) use self::outgoing_records::OutgoingRecords;
+pub use self::outgoing_subjects::{OutgoingSubjects, subject_and_size};
+pub(crate) use self::pace::without_reserve;
+pub use self::pace::{PaceRule, QueueDepth, QueueDepths, describe_time};
+use self::planned::PlannedRoutes;
+use self::queue_exits::QueueExits;
+use self::reached::reached_queues;
+pub use self::retention::{ConsumerBacklog, RetentionPace};
+pub(crate) use self::vhost::LengthLimits;
+pub use self::vhost::{QueueStatistics, VhostState};
+use crate::run::ReplayTarget;
+use crate::run::setting_names::SettingNames;
+
+/// The shortest retention that counts as storage. A queue with a shorter one drops messages before a user can react.
+pub const MIN_RETENTION: Duration = Duration::from_secs(3_600);
+
+/// The finding for a target that refuses messages when it is full.
+pub const REFUSING_LIMIT_CHECK: &str = "TargetLimit";
+
+/// The finding of an exit that leads back to the replayed queue, if that queue drops messages when it is full.
+pub const ORIGIN_FILLS_CHECK: &str = "OriginFills";
+
+/// The finding for an exit of the queue that keeps the originals.
+pub const ORIGINALS_CHECK: &str = "OriginalsQueue";
+
+/// How a message leaves its queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ExitKind {
+    /// A consumer rejects it, or uses up its deliveries.
+    Rejection,
+    Expiry,
+    Overflow,
+    QueueDeletion,
+    /// A duplicate pushes it out of the replayed queue: see `plan::full_queue`.
+    DlqOverflow,
+    /// An exchange routes it to a queue other than the intended one, or its topic is unfit for a replay.
+    OtherRoute,
+    AutoAcknowledgement,
+}
+
+/// What an exit means for the run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ExitEffect {
+    /// The message is kept in a queue that the run watches.
+    Keeps,
+    /// The message is kept if the run follows this rule.
+    NeedsPace(PaceRule),
+    /// The message is known to be dropped, or to leave the routes of the plan.
+    Drops,
+    /// The run can't verify where the message ends up.
+    Unverified,
+    /// The message can be dropped, and the user has accepted that.
+    Accepted,
+}
+
+/// One exit of one queue.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TargetExit {
+    pub kind: ExitKind,
+    pub queue: String,
+    pub effect: ExitEffect,
+    /// The name of its finding in a plan.
+    pub check: &'static str,
+    /// What happens, as a clause.
+    pub cause: String,
+    /// What the user can do, as an imperative. Empty if there is nothing to repair.
+    pub repair: String,
+    /// How its remedies name the setting that accepts the loss.
+    pub names: SettingNames,
+}
+
+impl TargetExit {
+    /// An exit of the exchanges that lead to the target.
+    fn for_route(
+        check: &'static str,
+        effect: ExitEffect,
+        cause: String,
+        repair: &str,
+        names: SettingNames,
+    ) -> Self {
+        Self {
+            kind: ExitKind::OtherRoute,
+            queue: String::new(),
+            effect,
+            check,
+            cause,
+            repair: repair.to_owned(),
+            names,
+        }
+    }
+}
+
+/// How the target uses the messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TargetUse {
+    /// Consumers handle them.
+    Consumption,
+    /// They stay there.
+    Storage,
+}
+
+/// The run whose exits to list.
+#[derive(Clone, Debug)]
+pub struct ExitQuery {
+    pub target: ReplayTarget,
+    pub target_use: TargetUse,
+    /// The queue for which the messages are meant, if the target reaches several.
+    pub work_queue: Option<String>,
+    /// The queue that the run empties.
+    pub replayed_queue: Option<String>,
+    /// The queues in which the run looks for messages that have failed again. The first is the DLQ.
+    pub failure_queues: Vec<String>,
+    /// The queue for messages that were replayed too often.
+    pub limit_queue: Option<String>,
+    pub originals_queue: Option<String>,
+    /// Whether the application may delay failed messages in its own queues.
+    pub has_own_retries: bool,
+    /// Whether the run moves messages only while the target has consumers.
+    pub requires_consumers: bool,
+    /// Whether the replayed queue needs room for a duplicate of each message in flight.
+    pub reserves_duplicate_room: bool,
+    /// `None` while the plan is being made.
+    pub planned: Option<PlannedRoutes>,
+    pub accepted: BTreeSet<ExitKind>,
+    pub names: SettingNames,
+}
+
+impl ExitQuery {
+    /// For messages that are to stay in one queue.
+    pub fn for_storage(queue: &str) -> Self {
+        Self {
+            target: ReplayTarget::Queue(queue.to_owned()),
+            target_use: TargetUse::Storage,
+            work_queue: None,
+            replayed_queue: None,
+            failure_queues: Vec::new(),
+            limit_queue: None,
+            originals_queue: None,
+            has_own_retries: false,
+            requires_consumers: false,
+            reserves_duplicate_room: false,
+            planned: None,
+            accepted: BTreeSet::new(),
+            names: SettingNames::Fields,
+        }
+    }
+}
+
+/// The result of [`list_exits`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TargetExits {
+    pub exits: Vec<TargetExit>,
+    /// The existing queues that get the messages.
+    pub targets: BTreeSet<String>,
+    /// The application's queues in which a failed message waits, before it is retried or reaches the DLQ.
+    pub delay_queues: BTreeSet<String>,
+    /// The sum of their message TTLs.
+    pub delay: Duration,
+    /// The queues whose statistics matter. The list is provisional while the state lacks one of them.
+    pub examined: BTreeSet<String>,
+    /// The replay exchange, if an alternate exchange would get its messages as soon as the work queue is deleted.
+    pub diverting_exchange: Option<String>,
+}
+
+impl TargetExits {
+    /// The first exit that is known to drop messages.
+    pub fn dropping(&self) -> Option<&TargetExit> {
+        self.exits.iter().find(|exit| exit.effect == ExitEffect::Drops)
+    }
+
+    /// What the exits permit, apart from their pace.
+    pub fn to_permit(&self) -> TargetPermit {
+        self.dropping().map_or(TargetPermit::Allows(u64::MAX), |exit| TargetPermit::Unsafe(exit.refusal()))
+    }
+
+    /// The first exit that limits the pace.
+    pub fn limiting(&self) -> Option<&TargetExit> {
+        self.rules().map(|(exit, _)| exit).next()
+    }
+
+    /// The queues whose depth limits the pace.
+    pub fn counted_queues(&self) -> BTreeSet<String> {
+        self.rules().flat_map(|(_, rule)| rule.queues()).map(str::to_owned).collect()
+    }
+
+    fn rules(&self) -> impl Iterator<Item = (&TargetExit, &PaceRule)> {
+        self.exits.iter().filter_map(|exit| match &exit.effect {
+            ExitEffect::NeedsPace(rule) => Some((exit, rule)),
+            _ => None,
+        })
+    }
+}
+
+/// The exits of every queue that these messages reach. If `messages` is empty, an exit counts as dropping only if it
+/// would drop every message.
+pub fn list_exits(vhost: &VhostState, query: &ExitQuery, messages: &OutgoingMessages) -> TargetExits {
+    let mut listed = TargetExits::default();
+    let reached = reached_queues(vhost, query, messages, &mut listed);
+    let mut add = |name: &str, target_use, is_copy| {
+        let Some(queue) = vhost.queue(name) else { return };
+        let mut exits = QueueExits { vhost, query, messages, queue, target_use, listed: &mut listed };
+        if is_copy { exits.add_overflow() } else { exits.add_all() }
+    };
+    reached.receivers.iter().for_each(|name| add(name, query.target_use, false));
+    // The owners of a fan-out's other queues may drop their copies. No copy may displace their messages.
+    reached.copies.difference(&reached.receivers).for_each(|name| add(name, query.target_use, true));
+    let limit_queue = query.limit_queue.iter().filter(|_| messages.has_over_limit);
+    limit_queue.chain(&query.originals_queue).for_each(|name| add(name, TargetUse::Storage, false));
+    let delays = listed.delay_queues.iter().filter_map(|name| vhost.queue(name)?.message_ttl());
+    listed.delay = delays.fold(Duration::ZERO, Duration::saturating_add);
+    listed.targets = reached.receivers.into_iter().filter(|name| vhost.queue(name).is_some()).collect();
+    if let Some(exit) = duplicates::duplicate_exit(vhost, query, &listed) {
+        listed.examined.insert(exit.queue.clone());
+        listed.examined.extend(listed.targets.iter().cloned());
+        listed.exits.push(exit);
+    }
+    for exit in listed.exits.iter_mut().filter(|exit| query.accepted.contains(&exit.kind)) {
+        if matches!(exit.effect, ExitEffect::Drops | ExitEffect::NeedsPace(_)) {
+            exit.effect = ExitEffect::Accepted;
+        }
+    }
+    // Originals are the last copy, so `acceptLoss` does not apply to their queue. A refused original is retried.
+    for exit in listed.exits.iter_mut().filter(|exit| query.originals_queue.as_ref() == Some(&exit.queue)) {
+        if exit.check != REFUSING_LIMIT_CHECK {
+            exit.effect = ExitEffect::Drops;
+            exit.check = ORIGINALS_CHECK;
+        }
+    }
+    listed
+}

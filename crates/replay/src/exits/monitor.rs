@@ -1,0 +1,333 @@
+//! Follows the exits of a target during a run, and decides how many messages may move.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use super::departures::SeenDepartures;
+use super::job_time::{JobCheck, JobTimes};
+use super::outgoing::OutgoingMessages;
+use super::pace::{PaceHold, PaceMeasurements, PaceRule, QueueDepths, describe_time};
+use super::planned::ROUTE_CHANGED_CHECK;
+use super::stall::StallDetector;
+use super::vhost::{QueueStatistics, VhostState};
+use super::{ExitEffect, ExitQuery, TargetExit, TargetExits, list_exits};
+use crate::message::Outgoing;
+
+/// A queue's statistics can omit the messages that arrived within this time before the read.
+const STATISTICS_DELAY: Duration = Duration::from_secs(10);
+
+/// The maximum number of exits that a result names.
+const MAX_UNVERIFIED: usize = 4;
+
+/// What the target permits now. The strings name the cause and the remedy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum TargetPermit {
+    /// This many messages may move before the next check.
+    Allows(u64),
+    /// The broker has not reported a number that the pace needs.
+    Unmeasured(String),
+    /// The target has no room until consumers take messages.
+    Wait(String),
+    /// The target would drop messages until a user repairs it.
+    Unsafe(String),
+    /// The run must end, because its pace has not prevented a possible loss.
+    End(String),
+}
+
+/// The run's counts at the time when its queues are counted.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct RunDepth {
+    pub moved: u64,
+    /// The messages of the replayed queue that the run has not acknowledged.
+    pub held: u64,
+    /// A lower bound for the depth of the replayed queue.
+    pub at_least: u64,
+}
+
+/// The exits through which moved messages may have left unnoticed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct UnverifiedExits {
+    pub causes: BTreeSet<String>,
+    /// An exit that began to drop messages after the first one had moved.
+    pub dropped: Option<String>,
+}
+
+impl UnverifiedExits {
+    /// The exits as one clause, if there are any.
+    pub fn describe(&self) -> Option<String> {
+        let dropped = self
+            .dropped
+            .iter()
+            .map(|cause| format!("during the replay, {cause}, so moved messages may be lost"));
+        let clauses = Vec::from_iter(dropped.chain(self.causes.iter().cloned()));
+        (!clauses.is_empty()).then(|| clauses.join("; "))
+    }
+
+    pub fn add(&mut self, cause: String) {
+        if self.causes.len() < MAX_UNVERIFIED {
+            self.causes.insert(cause);
+        }
+    }
+}
+
+/// The exits of a run's target over time. Times count from any fixed moment, and never decrease.
+#[derive(Debug)]
+pub struct TargetMonitor {
+    query: ExitQuery,
+    vhost: VhostState,
+    read_at: Duration,
+    messages: OutgoingMessages,
+    exits: TargetExits,
+    /// The number of changes of `messages`.
+    revision: u64,
+    /// Whether `messages` have changed since `exits` were listed.
+    is_outdated: bool,
+    /// The time and the number of moved messages at each check at which that number grew, back to the collection of the
+    /// statistics.
+    moves: VecDeque<(Duration, u64)>,
+    has_moved: bool,
+    departures: BTreeMap<String, SeenDepartures>,
+    /// For each queue in which messages expire.
+    stalls: BTreeMap<String, StallDetector>,
+    jobs: BTreeMap<String, JobTimes>,
+    unverified: UnverifiedExits,
+}
+
+impl TargetMonitor {
+    pub fn new(query: ExitQuery, messages: OutgoingMessages, vhost: VhostState, now: Duration) -> Self {
+        Self {
+            exits: list_exits(&vhost, &query, &messages),
+            query,
+            vhost,
+            read_at: now,
+            messages,
+            revision: 0,
+            is_outdated: false,
+            moves: VecDeque::new(),
+            has_moved: false,
+            departures: BTreeMap::new(),
+            stalls: BTreeMap::new(),
+            jobs: BTreeMap::new(),
+            unverified: UnverifiedExits::default(),
+        }
+    }
+
+    /// Adds a message that is about to move.
+    pub fn add(&mut self, message: &Outgoing) {
+        if self.messages.add(message) {
+            self.revision += 1;
+            self.is_outdated = true;
+        }
+    }
+
+    /// Adds a message that goes to the query's `limit_queue` instead.
+    pub fn add_over_limit(&mut self) {
+        if !std::mem::replace(&mut self.messages.has_over_limit, true) {
+            self.revision += 1;
+            self.is_outdated = true;
+        }
+    }
+
+    pub fn reserve_duplicate_room(&mut self) {
+        self.query.reserves_duplicate_room = true;
+        self.list_again();
+    }
+
+    pub fn replace_messages(&mut self, messages: OutgoingMessages) {
+        self.messages = messages;
+        self.is_outdated = true;
+    }
+
+    /// Changes when a message is added that earlier permits don't cover.
+    pub fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    pub fn exits(&self) -> &TargetExits {
+        &self.exits
+    }
+
+    /// The exits in another state of the vhost.
+    pub fn exits_in(&self, vhost: &VhostState) -> TargetExits {
+        list_exits(vhost, &self.query, &self.messages)
+    }
+
+    /// Lists the exits for the added messages. Returns the queues whose statistics are missing.
+    pub fn update_exits(&mut self) -> BTreeSet<String> {
+        if self.is_outdated {
+            self.list_again();
+        }
+        self.exits
+            .examined
+            .iter()
+            .filter(|name| !self.vhost.statistics.contains_key(*name))
+            .cloned()
+            .collect()
+    }
+
+    pub fn add_statistics(&mut self, statistics: impl IntoIterator<Item = (String, QueueStatistics)>) {
+        self.vhost.statistics.extend(statistics);
+        self.list_again();
+    }
+
+    pub fn replace_vhost(&mut self, vhost: VhostState, now: Duration) {
+        if self.has_moved {
+            self.record_exits();
+        }
+        self.vhost = vhost;
+        self.read_at = now;
+        let before = std::mem::take(&mut self.exits.targets);
+        self.list_again();
+        if !self.has_moved {
+            return;
+        }
+        for deleted in before.iter().filter(|name| self.vhost.queue(name).is_none()) {
+            self.unverified.add(format!("{deleted:?} was deleted during the replay"));
+        }
+        // Other publishers have used the room that the pace has left.
+        for (exit, _) in
+            self.exits.rules().filter(|(_, rule)| rule.is_full(&self.vhost, self.messages.largest))
+        {
+            self.unverified.add(format!("{}, as it was during the replay", exit.cause));
+        }
+        self.record_exits();
+    }
+
+    fn list_again(&mut self) {
+        self.exits = self.exits_in(&self.vhost);
+        self.is_outdated = false;
+    }
+
+    fn record_exits(&mut self) {
+        for exit in &self.exits.exits {
+            match &exit.effect {
+                ExitEffect::Keeps
+                | ExitEffect::NeedsPace(
+                    PaceRule::Room { .. }
+                    | PaceRule::DeadLetterRoom { .. }
+                    | PaceRule::DuplicateRoom { .. }
+                    | PaceRule::ExpiringToDlq { .. },
+                ) => {}
+                ExitEffect::Drops if exit.check == ROUTE_CHANGED_CHECK => {
+                    self.unverified.add(exit.cause.clone())
+                }
+                ExitEffect::Drops => drop(self.unverified.dropped.get_or_insert_with(|| exit.cause.clone())),
+                // No pace protects the last messages from a consumer that stops.
+                ExitEffect::NeedsPace(PaceRule::Expiring { .. } | PaceRule::Temporary(_))
+                | ExitEffect::Unverified
+                | ExitEffect::Accepted => self.unverified.add(exit.cause.clone()),
+            }
+        }
+    }
+
+    /// The exits that moved messages may have taken unnoticed, according to all reads so far. Call it only after a
+    /// move.
+    pub fn unverified(&mut self) -> UnverifiedExits {
+        self.has_moved = true;
+        self.record_exits();
+        self.unverified.clone()
+    }
+
+    /// `depths` has the [counted queues](TargetExits::counted_queues), counted after `run` was taken.
+    pub fn permit(&mut self, depths: &QueueDepths, run: RunDepth, now: Duration) -> TargetPermit {
+        let recently_moved = self.record_moves(run.moved, now);
+        if let Some(exit) = self.exits.dropping() {
+            return TargetPermit::Unsafe(exit.refusal());
+        }
+        for (queue, depth) in depths {
+            let handled = self.vhost.statistics.get(queue).and_then(|statistics| statistics.handled);
+            self.departures.entry(queue.clone()).or_default().record(depth.ready, handled, now);
+        }
+        self.record_jobs(depths, run.moved, now);
+        let measured = PaceMeasurements {
+            jobs: &self.jobs,
+            departures: &self.departures,
+            vhost: &self.vhost,
+            depths,
+            largest: self.messages.largest,
+            recently_moved,
+            held: run.held,
+            min_replayed_depth: run.at_least,
+        };
+        let mut allowance = u64::MAX;
+        let mut hold = None;
+        for (exit, rule) in self.exits.rules() {
+            let allowed = rule.allowance(&measured);
+            if let PaceRule::Expiring { queue, ttl } = rule
+                && let Some(depth) = depths.get(queue).filter(|_| allowed != Ok(u64::MAX))
+            {
+                let detector = self.stalls.entry(queue.clone());
+                let detector = detector.or_insert_with(|| StallDetector::new(depth.ready, run.moved, now));
+                if detector.is_stalled(depth.ready, run.moved, *ttl, now) {
+                    return TargetPermit::End(describe_expiry(exit, *ttl));
+                }
+            }
+            match allowed {
+                Ok(allowed) => allowance = allowance.min(allowed),
+                Err(PaceHold::Passing(why)) => {
+                    hold = hold.or_else(|| Some(TargetPermit::Wait(describe_wait(exit, rule, &why))));
+                }
+                Err(PaceHold::Unmeasured(why)) => {
+                    let why =
+                        exit.with_acceptance(&format!("{why}: wait for its statistics, or enable them"));
+                    hold = hold.or(Some(TargetPermit::Unmeasured(why)));
+                }
+                Err(PaceHold::Lasting(why)) => {
+                    return TargetPermit::Unsafe(format!("{why}: {}", exit.remedies()));
+                }
+            }
+        }
+        hold.unwrap_or(TargetPermit::Allows(allowance))
+    }
+
+    fn record_jobs(&mut self, depths: &QueueDepths, moved: u64, now: Duration) {
+        for (_, rule) in self.exits.rules() {
+            let PaceRule::Expiring { queue, ttl } = rule else { continue };
+            let Some(depth) = depths.get(queue) else { continue };
+            let held = self.vhost.statistics.get(queue).and_then(|statistics| statistics.unacknowledged);
+            let delay = if self.vhost.is_quorum_queue(queue) { STATISTICS_DELAY } else { Duration::ZERO };
+            let check = JobCheck {
+                moved,
+                depth: held.map(|held| held + depth.ready),
+                counted_until: self.read_at.saturating_sub(delay),
+                has_turnover: self.departures[queue].has_turnover(*ttl / 2, depth.consumers),
+                now,
+            };
+            self.jobs.entry(queue.clone()).or_insert_with(|| JobTimes::new(moved)).record(check, *ttl / 2);
+        }
+    }
+
+    /// Returns the moved messages that the statistics may lack.
+    fn record_moves(&mut self, moved: u64, now: Duration) -> u64 {
+        let last = self.moves.back().map(|(_, count)| *count);
+        if last != Some(moved) {
+            self.moves.push_back((now, moved));
+        }
+        self.has_moved |= moved > 0;
+        while self.moves.get(1).is_some_and(|(time, _)| *time + STATISTICS_DELAY <= self.read_at) {
+            self.moves.pop_front();
+        }
+        self.moves.front().map_or(0, |(_, before)| moved.saturating_sub(*before))
+    }
+}
+
+pub(super) fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> String {
+    let why = match rule {
+        PaceRule::Room { .. } | PaceRule::DeadLetterRoom { .. } => why.to_owned(),
+        // Consumers make no room in the replayed queue.
+        PaceRule::DuplicateRoom { .. } => return format!("{why}: {}", exit.remedies()),
+        PaceRule::Expiring { .. } | PaceRule::ExpiringToDlq { .. } | PaceRule::Temporary(_) => {
+            format!("{}; {why}", exit.cause)
+        }
+    };
+    format!("{why}: wait for the consumers, or {}", exit.remedies())
+}
+
+pub(super) fn describe_expiry(exit: &TargetExit, ttl: Duration) -> String {
+    format!(
+        "moved messages wait in {:?} without being taken, and may expire after {}: check its consumers, or {}",
+        exit.queue,
+        describe_time(ttl),
+        exit.remedies()
+    )
+}

@@ -1,0 +1,41 @@
+//! What the checks of a topic must know about the records of a run.
+
+use std::collections::BTreeSet;
+
+use crate::kafka::record::{RecordSource, RecordView, record_size};
+use crate::message::Outgoing;
+
+/// The limits for the names of consumer groups, which come from headers.
+const MAX_GROUPS: usize = 8;
+const MAX_GROUP_LENGTH: usize = 255;
+
+/// A summary in bounded memory. It stays empty for messages that are not records.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct OutgoingRecords {
+    /// The first consumer groups in which they have failed.
+    pub groups: BTreeSet<String>,
+    /// Whether some go to the topic in which they have failed.
+    pub returns_to_work_topic: bool,
+    pub has_key_without_partition: bool,
+    /// The highest partition in which a record with a key has failed.
+    pub highest_partition: Option<u32>,
+    /// In bytes.
+    pub largest: u64,
+}
+
+impl OutgoingRecords {
+    pub(super) fn add(&mut self, message: &Outgoing) {
+        let Some(record) = RecordView::of(&message.properties) else { return };
+        let source = RecordSource::of(&message.properties);
+        self.returns_to_work_topic |= source.topic.as_ref() == Some(&message.routing_key);
+        if record.key.is_some() {
+            let partition = source.partition.and_then(|partition| u32::try_from(partition).ok());
+            self.has_key_without_partition |= partition.is_none();
+            self.highest_partition = self.highest_partition.max(partition);
+        }
+        if let Some(group) = source.group.filter(|_| self.groups.len() < MAX_GROUPS) {
+            self.groups.insert(group.chars().take(MAX_GROUP_LENGTH).collect());
+        }
+        self.largest = self.largest.max(record_size(&message.properties, message.body.len()) as u64);
+    }
+}

@@ -1,0 +1,94 @@
+//! What the checks of a stream must know about the messages of a run.
+
+use std::collections::BTreeSet;
+
+use crate::message::Outgoing;
+use crate::nats::format::{NatsView, replayed_size};
+
+const MAX_SUBJECTS: usize = 1_000;
+
+/// The original subject of a message from NATS, and the bytes of its headers and body.
+pub fn subject_and_size(message: &Outgoing) -> Option<(&str, u64)> {
+    let subject = NatsView::of(&message.properties)?.subject;
+    Some((subject, replayed_size(&message.properties, message.body.len())? as u64))
+}
+
+/// A summary in bounded memory. It stays empty for messages without a subject.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct OutgoingSubjects {
+    /// The first [`MAX_SUBJECTS`] subjects.
+    listed: BTreeSet<String>,
+    /// A filter that matches all other subjects.
+    rest: Option<String>,
+    pub count: u64,
+    pub total_bytes: u64,
+    pub largest: u64,
+    pub longest_subject: usize,
+}
+
+impl OutgoingSubjects {
+    /// Returns whether a check of the earlier messages fails to cover this one.
+    pub fn add(&mut self, subject: &str, bytes: u64) -> bool {
+        let is_larger = bytes > self.largest || subject.len() > self.longest_subject;
+        self.count += 1;
+        self.total_bytes += bytes;
+        self.largest = self.largest.max(bytes);
+        self.longest_subject = self.longest_subject.max(subject.len());
+        self.add_subject(subject) || is_larger
+    }
+
+    fn add_subject(&mut self, subject: &str) -> bool {
+        if self.listed.contains(subject) {
+            return false;
+        }
+        if self.listed.len() < MAX_SUBJECTS {
+            return self.listed.insert(subject.to_owned());
+        }
+        let widened = widen_filter(self.rest.as_deref().unwrap_or(subject), subject);
+        self.rest.replace(widened) != self.rest
+    }
+
+    /// Together, they match every subject.
+    pub fn filters(&self) -> impl Iterator<Item = &String> {
+        self.listed.iter().chain(&self.rest)
+    }
+}
+
+/// The narrowest filter that also matches `subject`.
+fn widen_filter(filter: &str, subject: &str) -> String {
+    let pairs = filter.split('.').zip(subject.split('.'));
+    let mut tokens = Vec::from_iter(pairs.map(|(old, new)| if old == new || old == ">" { old } else { "*" }));
+    if filter.split('.').count() != subject.split('.').count() {
+        tokens.pop();
+        tokens.push(">");
+    }
+    tokens.join(".")
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+
+    #[rstest]
+    #[case("a.1.c", "a.2.c", "a.*.c")]
+    #[case("a.b", "a.b.c", "a.>")]
+    #[case("a.b.>", "a.b", "a.>")]
+    #[case("a.>", "b.c", "*.>")]
+    #[case("a.b", "c", ">")]
+    fn widened_filter_matches_old_and_new_subjects(
+        #[case] filter: &str,
+        #[case] subject: &str,
+        #[case] wanted: &str,
+    ) {
+        assert_eq!(widen_filter(filter, subject), wanted);
+    }
+
+    #[test]
+    fn only_a_new_subject_or_a_larger_message_needs_another_check() {
+        let mut subjects = OutgoingSubjects::default();
+        let messages = [("a", 5), ("a", 4), ("b", 4), ("a", 6)];
+        assert_eq!(messages.map(|(subject, bytes)| subjects.add(subject, bytes)), [true, false, true, true]);
+    }
+}

@@ -1,0 +1,238 @@
+//! What client frameworks record in a message. [`FRAMEWORKS`] has all knowledge about them, and this module reads it.
+//! Kafka, SQS and NATS have their own rows. A `FrameworkTable` adds the row that a user has described.
+
+mod custom;
+pub mod json;
+mod location;
+mod nats_table;
+pub mod php;
+mod record_table;
+mod sqs_table;
+mod suggestion;
+mod table;
+
+pub use self::custom::{CustomFrameworkRow, FrameworkColumn, FrameworkTable};
+pub use self::location::{FieldLocation, FrameworkMarker};
+use self::record_table::RECORD_FRAMEWORKS;
+pub(crate) use self::record_table::{RecordColumns, binary_number_bytes, is_record_error_text};
+pub use self::sqs_table::is_sqs_error_text;
+pub(crate) use self::sqs_table::sqs_row;
+pub use self::suggestion::RowSuggestion;
+pub use self::table::FRAMEWORKS;
+pub(crate) use self::table::{
+    EASYNETQ, FAILURE_STAMP, MASSTRANSIT_TYPE, REBUS_DETAILS, SNEAKERS_INFO, WATERMILL_REASON,
+};
+use crate::message::header_types::HeaderTypes;
+use crate::message::record_view::{RecordView, has_reserved_header};
+use crate::message::{HeaderValue, Message, Properties};
+
+/// The locations of one value, in order of preference.
+pub type FieldLocations = &'static [FieldLocation];
+
+/// A row of [`FRAMEWORKS`].
+#[derive(Debug)]
+pub struct FrameworkFormat {
+    /// The framework's name.
+    pub name: &'static str,
+    /// The row applies to a message with any of these; without markers, to every message.
+    pub markers: &'static [FrameworkMarker],
+    /// The type of the error.
+    pub error_type: FieldLocations,
+    /// The message of the error.
+    pub error_message: FieldLocations,
+    /// The printed exception. Its type and message take precedence over `error_type` and `error_message`.
+    pub exception: FieldLocations,
+    /// Stack frames alone.
+    pub frames: FieldLocations,
+    /// The time of the failure.
+    pub failure_time: FieldLocations,
+    /// The queue of the failed consumer.
+    pub work_queue: FieldLocations,
+    /// The parts of that queue's name, which dots separate.
+    pub(crate) work_queue_parts: FieldLocations,
+    /// Whether the framework can publish a dead letter with the name of its work queue as the routing key.
+    pub routes_by_queue_name: bool,
+    /// The topic of the failed consumer: the name of its queue, or of a fanout exchange that leads to its queue.
+    #[doc(hidden)]
+    pub topic: FieldLocations,
+    /// The exchange, and the routing key unless it is empty, with which the consumer has received the message.
+    pub origin: Option<(OriginWitness, FieldLocation, Option<FieldLocation>)>,
+    /// The message's type, or the name of its task.
+    pub message_type: FieldLocations,
+    /// An id that is the same after each failure, if the framework does not use the property `message_id`.
+    #[doc(hidden)]
+    pub id: FieldLocations,
+    /// A counter of attempts, and the number to add for attempts that it doesn't count.
+    pub attempts: Option<(FieldLocation, u64)>,
+    /// State that would deny a replayed message its retries, or keep it from reaching the dead-letter queue again.
+    pub retry_state: FieldLocations,
+    /// The time after which the message expires.
+    pub deadline: FieldLocations,
+    /// The duration after which the message expires.
+    pub time_to_live: FieldLocations,
+    /// How a dead letter wraps the failed message.
+    pub envelope: Option<EnvelopeFormat>,
+    /// Behaviour that a replay or a read must allow for.
+    pub hazard: Option<FrameworkHazard>,
+    /// The prefixes of the headers, other than error texts, that every export contains.
+    #[doc(hidden)]
+    pub exported: &'static [&'static str],
+    /// Exported headers whose values an inspection counts for each cause.
+    #[doc(hidden)]
+    pub counted: &'static [&'static str],
+    /// The header types that its consumers accept.
+    #[doc(hidden)]
+    pub header_types: HeaderTypes,
+    /// Only for a framework that writes records.
+    #[doc(hidden)]
+    pub record: Option<RecordColumns>,
+}
+
+/// What recorded the origin of a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum OriginWitness {
+    /// Redrive, at an earlier replay.
+    Redrive,
+    /// The broker, at the first death.
+    Broker,
+    /// rabbitkit.
+    Rabbitkit,
+    /// Spring AMQP.
+    Spring,
+    /// EasyNetQ, whose error queue holds envelopes: the message itself is inside the body.
+    EasyNetQ,
+    /// MassTransit; the exchange of a receive endpoint has its queue's name.
+    MassTransit,
+}
+
+/// How a dead letter wraps the failed message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EnvelopeFormat {
+    /// The body has the message as a string, and its properties.
+    EasyNetQ,
+    /// A header has the properties, and the body is unchanged.
+    SneakersHeader,
+    /// The body has the message and its properties in Base64.
+    SneakersBody,
+}
+
+/// Behaviour of a framework that a replay or a read must allow for.
+#[derive(Clone, Copy, Debug)]
+pub enum FrameworkHazard {
+    /// By default its consumers acknowledge a message that fails.
+    AcknowledgesFailures,
+    /// Its consumers reject a redelivered message without handling it.
+    RejectsRedelivered,
+    /// A message with this field has a signature that is valid only once, and for a short time.
+    SignatureExpires(FieldLocation),
+    /// A message with one of these fields has a retry counter in its body, which may be encrypted or binary.
+    CountsInBody(FieldLocations),
+    /// This time ends the retries instead of a counter. Without it they may never end.
+    RetriesUntil(FieldLocation),
+}
+
+impl FrameworkFormat {
+    #[doc(hidden)]
+    pub fn applies_to(&self, message: &Message) -> bool {
+        self.markers.is_empty() || self.markers.iter().any(|marker| marker.is_in(message))
+    }
+}
+
+/// The rows that apply to a message.
+pub(crate) fn formats(message: &Message) -> impl Iterator<Item = &'static FrameworkFormat> {
+    formats_with(message, |_| true)
+}
+
+/// The rows that have a column, and apply to a message. The markers of other rows are not searched.
+pub(crate) fn formats_with(
+    message: &Message,
+    has_column: impl Fn(&FrameworkFormat) -> bool + Copy,
+) -> impl Iterator<Item = &'static FrameworkFormat> {
+    let amqp_rows = if has_reserved_header(&message.properties) { &[] } else { FRAMEWORKS };
+    let amqp_rows = amqp_rows.iter().filter(move |row| has_column(row) && row.applies_to(message));
+    let matched_rows = record_rows(&message.properties).chain(writer_row(&message.properties));
+    matched_rows.filter(move |row| has_column(row)).chain(amqp_rows)
+}
+
+/// The only row that applies to a message from SQS or NATS.
+pub(crate) fn writer_row(properties: &Properties) -> Option<&'static FrameworkFormat> {
+    sqs_table::sqs_row_of(properties).or_else(|| nats_table::nats_row_of(properties))
+}
+
+/// One bit for each row that applies to a record.
+pub(crate) fn matching_record_rows(message: &Message) -> u32 {
+    // The first letters of the headers rule out most markers without a search.
+    let initial = |name: &str| name.bytes().next().map_or(0, usize::from);
+    let mut has_initial = [false; 256];
+    message.properties.shown_headers().for_each(|(name, _)| has_initial[initial(name)] = true);
+    let is_present = |marker: &FrameworkMarker| match marker {
+        FrameworkMarker::HeaderPrefix(name) | FrameworkMarker::Field(FieldLocation::Header(name))
+            if !has_initial[initial(name)] =>
+        {
+            false
+        }
+        _ => marker.is_in(message),
+    };
+    let applies = |row: &FrameworkFormat| row.markers.is_empty() || row.markers.iter().any(is_present);
+    RECORD_FRAMEWORKS.iter().enumerate().map(|(index, row)| u32::from(applies(row)) << index).sum()
+}
+
+/// The rows that applied to a record when it was read. An AMQP message has none.
+pub(crate) fn record_rows(properties: &Properties) -> impl Iterator<Item = &'static FrameworkFormat> + use<> {
+    let mut remaining = RecordView::of(properties).map_or(0, |record| record.rows);
+    std::iter::from_fn(move || {
+        let index = remaining.trailing_zeros();
+        let row = RECORD_FRAMEWORKS.get(index as usize)?;
+        remaining ^= 1 << index;
+        Some(row)
+    })
+}
+
+/// The values of a message in one column, in the order of the rows.
+pub(crate) fn values(
+    message: &Message,
+    column: fn(&FrameworkFormat) -> FieldLocations,
+) -> impl Iterator<Item = HeaderValue> {
+    let rows = formats_with(message, move |row| !column(row).is_empty());
+    rows.flat_map(column).filter_map(|location| location.read(message))
+}
+
+/// The queue of the failed consumer, from the first row that names one.
+pub fn work_queue(message: &Message, frameworks: &FrameworkTable) -> Option<String> {
+    let read = |location: &FieldLocation| location.read_text(message).filter(|name| !name.is_empty());
+    let join_parts = |row: &FrameworkFormat| {
+        let parts: Vec<String> = row.work_queue_parts.iter().map(read).collect::<Option<_>>()?;
+        (!parts.is_empty()).then(|| parts.join("."))
+    };
+    let mut rows =
+        formats_with(message, |row| !row.work_queue.is_empty() || !row.work_queue_parts.is_empty());
+    frameworks
+        .custom_text(message, FrameworkColumn::WorkQueue)
+        .or_else(|| rows.find_map(|row| row.work_queue.iter().find_map(read).or_else(|| join_parts(row))))
+}
+
+/// The failure headers that tell the messages of one cause apart.
+pub fn counted_headers() -> impl Iterator<Item = &'static str> {
+    FRAMEWORKS.iter().flat_map(|row| row.counted).copied()
+}
+
+/// The header types that all frameworks of a message accept.
+pub(crate) fn accepted_header_types(message: &Message) -> HeaderTypes {
+    if has_reserved_header(&message.properties) {
+        return HeaderTypes::Strings;
+    }
+    let mut restricted = FRAMEWORKS.iter().filter(|row| row.header_types != HeaderTypes::Any);
+    restricted.find(|row| row.applies_to(message)).map_or(HeaderTypes::Any, |row| row.header_types)
+}
+
+/// The warning for a user who has read this message, if its framework treats redelivered messages differently.
+pub fn redelivery_warning(message: &Message) -> Option<String> {
+    let mut rows =
+        formats_with(message, |row| matches!(row.hazard, Some(FrameworkHazard::RejectsRedelivered)));
+    let name = rows.next()?.name;
+    Some(format!(
+        "RabbitMQ has marked the messages that were read as redelivered. A {name} consumer of this queue counts that \
+         as a failed attempt, and deletes a message that has no retry left: allow it at least one retry, or move the \
+         messages with redrive replay"
+    ))
+}

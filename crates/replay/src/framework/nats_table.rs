@@ -1,0 +1,22 @@
+//! The rows for the two writers of a dead-letter queue on NATS: the collector and the consumer.
+
+use super::FieldLocation::Header;
+use super::FrameworkFormat;
+use super::table::{CONSUMER, OTHERS};
+use crate::message::Properties;
+use crate::nats::format::{NatsView, TERM_REASON};
+
+/// All other headers are the producer's, and explain nothing.
+const COLLECTOR: FrameworkFormat = FrameworkFormat {
+    name: "collector",
+    error_message: &[Header(TERM_REASON)],
+    exception: &[Header(TERM_REASON)],
+    failure_time: &[],
+    exported: &[TERM_REASON],
+    ..OTHERS
+};
+
+/// `None` for a message that is not from NATS.
+pub(super) fn nats_row_of(properties: &Properties) -> Option<&'static FrameworkFormat> {
+    NatsView::of(properties).map(|view| if view.kind.is_some() { &COLLECTOR } else { &CONSUMER })
+}

@@ -1,0 +1,204 @@
+//! Fuzz targets for the errors that consumers record, and for the files that users write.
+
+use crate::cause::{self, Cause, CauseVariant};
+use crate::dead_letter::failure::FailureContext;
+use crate::dead_letter::pipeline_queues::PipelineQueues;
+use crate::dead_letter::stack_trace;
+use crate::edit::JsonPatch;
+use crate::inspection::export::{ExportReader, ExportRules, ExportedMessage};
+use crate::inspection::search::{SearchableText, TextSearch};
+use crate::kafka::record::{NewRecord, Record, RecordHeader, RecordSource};
+use crate::message::body::{BodyFormat, DecodedBody, MAX_DECODED_BYTES};
+use crate::message::{Message, Properties};
+use crate::nats::format::{Advisory, ConsumerName, NatsHeaders, NatsTime, NewStreamMessage, StoredMessage};
+use crate::sqs::format::{
+    self as sqs, Arn, AttributeValue, MessageAttribute, NewMessage, ReceivedMessage, SendTarget,
+};
+
+const EVERYTHING: ExportRules = ExportRules { headers: None, with_bodies: true };
+
+/// Any stack trace has a cause and a variant, whichever header carries it.
+pub fn traces(input: &[u8]) {
+    let text = String::from_utf8_lossy(input);
+    assert!(text.contains(stack_trace::without_frames(&text)));
+    for header in ["x-error-stack", "x-exception-stacktrace", "rbs2-error-details"] {
+        checked_cause(&with_header(header, &text));
+    }
+}
+
+/// Any error message and routing key has a pattern, and a search for the message's first word finds it in a body.
+pub fn patterns(input: &[u8]) {
+    let text = String::from_utf8_lossy(input);
+    checked_cause(&with_header("x-error-message", &text));
+    let message =
+        Message { routing_key: text.to_string(), body: text.as_bytes().to_vec(), ..Message::default() };
+    checked_cause(&message);
+    let searchable = SearchableText::of(
+        &message,
+        FailureContext::built_in(&PipelineQueues::default()),
+        &EVERYTHING,
+        text.len(),
+    );
+    // A string with NUL can be UTF-16.
+    if !text.contains('\0')
+        && let Some(Ok(search)) = text.split_whitespace().next().map(TextSearch::new)
+    {
+        assert!(search.find(&searchable).is_some());
+    }
+}
+
+/// A decoded body stays within the limit, and MessagePack becomes valid JSON.
+pub fn encoded_body(input: &[u8]) {
+    let message = Message { body: input.to_vec(), ..Message::default() };
+    let Ok(decoded) = DecodedBody::of(&message) else { return };
+    assert!(decoded.bytes.len() <= MAX_DECODED_BYTES.max(input.len()));
+    if decoded.format == BodyFormat::MessagePack {
+        serde_json::from_slice::<serde::de::IgnoredAny>(&decoded.bytes).expect("JSON");
+    }
+}
+
+/// The text as the body of an SQS message, as lines of `ATTRIBUTE=VALUE`, and as each attribute that is parsed.
+pub fn envelopes(input: &[u8]) {
+    let text = &*String::from_utf8_lossy(input);
+    assert!(Arn::parse(text).is_none_or(|arn| arn.to_string() == text));
+    let queue = Arn::parse("arn:aws:sqs:eu-west-1:111111111111:orders-dlq").expect("an ARN");
+    let pairs = text.lines().filter_map(|line| line.split_once('=')).filter(|(name, _)| !name.is_empty());
+    let to_attribute = |value: &str| MessageAttribute {
+        data_type: "String".to_owned(),
+        value: AttributeValue::Text(value.to_owned()),
+    };
+    let attributes = pairs.map(|(name, value)| (name.to_owned(), to_attribute(value))).collect();
+    check_sqs_message(
+        ReceivedMessage { body: text.to_owned(), attributes, ..ReceivedMessage::default() }
+            .into_message(&queue),
+    );
+    for (name, data_type) in [("x-redrive", "String"), ("x-error-queue", "String"), ("amount", "Number")] {
+        let attribute = MessageAttribute {
+            data_type: data_type.to_owned(),
+            value: AttributeValue::Text(text.to_owned()),
+        };
+        let attributes = [(name.to_owned(), attribute)].into();
+        check_sqs_message(
+            ReceivedMessage { body: "{}".to_owned(), attributes, ..ReceivedMessage::default() }
+                .into_message(&queue),
+        );
+    }
+}
+
+/// It has a cause, its target is a plain name, and what is sent is a part of its body, within SQS's limits.
+fn check_sqs_message(mut message: Message) {
+    checked_cause(&message);
+    let queues = PipelineQueues::default();
+    let context = FailureContext::built_in(&queues);
+    SearchableText::of(&message, context, &EVERYTHING, message.body.len() / 4);
+    let target = context.return_queue(&message);
+    assert!(target.is_none_or(|name| sqs::is_queue_name(&name) || sqs::function_name(&name).is_some()));
+    let body = String::from_utf8_lossy(&message.body).into_owned();
+    sqs::prepare_replay(&mut message);
+    let target = SendTarget { is_fifo: false, max_bytes: 1_024 };
+    if let Ok(sent) = NewMessage::from_parts(message.properties, message.body, target) {
+        assert!(
+            body.contains(&sent.body) && sent.size() <= target.max_bytes && !sent.attributes.contains_key("")
+        );
+    }
+}
+
+/// A record keeps its binary headers. Each line is `NAME=VALUE`, or `NAME` for a null value.
+pub fn record_headers(input: &[u8]) {
+    let to_header = |line: &[u8]| {
+        let mut parts = line.splitn(2, |byte| *byte == b'=');
+        let name = String::from_utf8_lossy(parts.next().unwrap_or_default()).into_owned();
+        RecordHeader { name, value: parts.next().map(Vec::from) }
+    };
+    let headers: Vec<_> = input.split(|byte| *byte == b'\n').map(to_header).collect();
+    let message = Record { headers: headers.clone(), ..Record::default() }.into_message("orders-dlt", "id");
+    RecordSource::of(&message.properties);
+    check_dead_letter(&message);
+    assert_eq!(NewRecord::from_parts(message.properties, message.body).headers, headers);
+}
+
+/// No advisory prevents the copy of its message, or makes it too large.
+pub fn advisories(input: &[u8]) {
+    const MAX_BYTES: usize = 400;
+    let Some(advisory) = Advisory::parse(input) else { return };
+    let Ok(name) = ConsumerName::new(&advisory.stream, &advisory.consumer) else { return };
+    let original = StoredMessage { subject: "orders".to_owned(), ..StoredMessage::default() };
+    let copy = NewStreamMessage::collected(&name, original, &advisory, MAX_BYTES).expect("a copy");
+    assert!(copy.size() <= MAX_BYTES);
+    let message = copy.into_stored(1, advisory.time).into_message(&name);
+    assert_eq!(message.routing_key, "orders");
+    check_dead_letter(&message);
+}
+
+/// Any header block can be read. A restore keeps it, and a replay has no instruction for the server except its id.
+pub fn nats_headers(input: &[u8]) {
+    if let Ok(headers) = NatsHeaders::parse(input) {
+        assert_eq!(NatsHeaders::parse(&headers.to_block()), Ok(headers));
+    }
+    let name = ConsumerName::new("ORDERS", "billing").expect("a name");
+    for writer in ["restored.1", "failed.1.on.orders"] {
+        let subject = format!("redrive.dlq.ORDERS.billing.{writer}");
+        let message = StoredMessage { subject, headers: input.to_vec(), ..StoredMessage::default() }
+            .into_message(&name);
+        check_dead_letter(&message);
+        if let Ok(copy) = NewStreamMessage::restored(&name, 1, &message.properties, Vec::new(), usize::MAX) {
+            assert_eq!(copy.into_stored(0, NatsTime(0)).into_message(&name), message);
+        }
+        if let Ok(replayed) =
+            NewStreamMessage::replayed(&message.properties, Vec::new(), None, NatsTime(0), usize::MAX)
+        {
+            assert_eq!(String::from_utf8_lossy(&replayed.headers.to_block()).matches("\nNats-").count(), 1);
+        }
+    }
+}
+
+/// Its failure can be read, and an export keeps it.
+fn check_dead_letter(message: &Message) {
+    let queues = PipelineQueues::default();
+    let context = FailureContext::built_in(&queues);
+    context.attempts(message);
+    context.frameworks.failure_time(message);
+    SearchableText::of(message, context, &EVERYTHING, 0);
+    let exported = ExportedMessage::new(message.clone(), &checked_cause(message), &EVERYTHING);
+    let line = serde_json::to_vec(&exported).expect("JSON");
+    assert_eq!(&ExportReader::new(1, false).read_line(&line).expect("an exported line").message, message);
+}
+
+/// Each accepted line of an export is a message that a further export and restore leave as it is.
+pub fn exports(input: &[u8]) {
+    let to_line = |message: Message| {
+        let cause = checked_cause(&message);
+        serde_json::to_string(&ExportedMessage::new(message, &cause, &EVERYTHING)).expect("JSON")
+    };
+    let mut reader = ExportReader::new(1, false);
+    for parsed in input.split(|byte| *byte == b'\n').filter_map(|line| reader.read_line(line).ok()) {
+        if sqs::is_sqs_message(&parsed.message.properties) {
+            check_sqs_message(parsed.message.clone());
+        }
+        let line = to_line(parsed.message);
+        let again = ExportReader::new(1, false).read_line(line.as_bytes()).expect("an exported line");
+        assert_eq!(to_line(again.message), line);
+    }
+    drop(reader.check_end());
+}
+
+/// A patch keeps JSON valid. The input is the patch, a line feed, and the body.
+pub fn patches(input: &[u8]) {
+    let text = String::from_utf8_lossy(input);
+    let Some((patch, body)) = text.split_once('\n') else { return };
+    if let Ok(Ok(edited)) = JsonPatch::parse(patch).map(|patch| patch.apply(body.as_bytes())) {
+        serde_json::from_slice::<serde::de::IgnoredAny>(&edited).expect("JSON");
+    }
+}
+
+fn with_header(name: &str, text: &str) -> Message {
+    let headers = Some([(name.to_owned(), text.into())].into());
+    Message { properties: Properties { headers, ..Properties::default() }, ..Message::default() }
+}
+
+fn checked_cause(message: &Message) -> Cause {
+    let cause = Cause::of(message, &PipelineQueues::default());
+    let variant = CauseVariant::of(message, &cause);
+    assert!(cause::is_id(&variant.id) && cause::cause_of_id(&variant.id) == cause.id());
+    cause
+}

@@ -1,0 +1,153 @@
+//! A message as one line of `redrive export`.
+
+mod header_types;
+mod integrity;
+mod nats;
+mod read;
+mod record;
+mod sqs;
+#[cfg(test)]
+mod tests;
+mod write;
+
+use serde::{Deserialize, Serialize, Serializer};
+use serde_json::{Value, json};
+
+pub use self::integrity::LineIntegrity;
+pub use self::read::{ExportLineError, ExportReader, ParsedExportLine};
+use self::write::ExportedText;
+pub use self::write::MessageLine;
+use crate::cause::CauseVariant;
+use crate::dead_letter::pipeline_queues::OWN_HEADERS;
+use crate::framework::{
+    FRAMEWORKS, FrameworkTable, SNEAKERS_INFO, is_record_error_text, record_rows, writer_row,
+};
+use crate::message::fingerprint::Fingerprint;
+use crate::message::record_view::{is_record, remove_earlier_values};
+use crate::message::{Message, Properties};
+
+/// The prefixes of the headers in which RabbitMQ and Redrive record a failure.
+const FAILURE_HEADERS: [&str; 6] =
+    ["x-death", "x-first-death-", "x-last-death-", "x-delivery-count", "x-acquired-count", OWN_HEADERS];
+
+impl FrameworkTable {
+    /// Whether RabbitMQ, Redrive or a client library records a failure in this header.
+    pub fn is_failure_header(&self, name: &str) -> bool {
+        let mut starts = FAILURE_HEADERS.iter().chain(FRAMEWORKS.iter().flat_map(|row| row.exported));
+        // The header of Sneakers also contains all headers of the application.
+        self.custom_column(name).is_some()
+            || self.is_amqp_error_text(name) && name != SNEAKERS_INFO
+            || starts.any(|start| name.starts_with(start))
+    }
+
+    /// Includes the headers of its writer on Kafka, SQS or NATS. Elsewhere, those names are the application's.
+    pub fn is_failure_header_in(&self, properties: &Properties, name: &str) -> bool {
+        record_rows(properties).flat_map(|row| row.exported).any(|start| name.starts_with(start))
+            || is_record(properties) && is_record_error_text(name)
+            || writer_row(properties).is_some_and(|row| row.exported.contains(&name))
+            || self.is_failure_header(name)
+    }
+}
+
+/// What an export may contain.
+#[derive(Clone, Debug)]
+pub struct ExportRules {
+    /// The permitted headers in addition to those of failures; `None` for all.
+    pub headers: Option<Vec<String>>,
+    /// Whether bodies are permitted.
+    pub with_bodies: bool,
+}
+
+/// The key `unfinishedDiscard`, which each line of an archive carries until its replay or discard has ended.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct UnfinishedDiscard {
+    /// `run.uid` in its audit records.
+    pub uid: String,
+    pub audit_file: String,
+}
+
+/// The permitted parts of a message, and the names of the omitted headers.
+#[derive(Debug)]
+pub struct ExportedMessage {
+    /// Without its body and the omitted headers.
+    message: Message,
+    variant: String,
+    fingerprint: Option<Fingerprint>,
+    /// Headers that the pipeline does not permit.
+    pub omitted_headers: Vec<String>,
+    body_bytes: usize,
+    /// `None` if the pipeline does not permit it.
+    body: Option<Vec<u8>>,
+    /// The position in its export, from 1. Together with `last` it reveals missing lines.
+    #[doc(hidden)]
+    pub sequence: Option<u64>,
+    #[doc(hidden)]
+    pub last: bool,
+}
+
+impl ExportedMessage {
+    /// The line of a message.
+    #[doc(hidden)]
+    pub fn of_variant(
+        mut message: Message,
+        variant: &CauseVariant,
+        rules: &ExportRules,
+        frameworks: &FrameworkTable,
+    ) -> Self {
+        let is_permitted = |name: &String| {
+            rules.headers.as_ref().is_none_or(|listed| listed.contains(name))
+                || frameworks.is_failure_header_in(&message.properties, name)
+        };
+        let names = message.properties.shown_headers().map(|(name, _)| name);
+        let omitted_headers: Vec<String> = names.filter(|name| !is_permitted(name)).cloned().collect();
+        if rules.headers.is_some() {
+            let is_omitted =
+                |name: &str| omitted_headers.binary_search_by(|omitted| omitted.as_str().cmp(name)).is_ok();
+            // A header without a name can't be listed.
+            remove_earlier_values(&mut message.properties, |name| name.is_empty() || is_omitted(name));
+            if let Some(headers) = &mut message.properties.headers {
+                headers.retain(|name, _| !is_omitted(name));
+            }
+        }
+        let body = std::mem::take(&mut message.body);
+        Self {
+            message,
+            variant: variant.id.clone(),
+            fingerprint: None,
+            omitted_headers,
+            body_bytes: body.len(),
+            body: rules.with_bodies.then_some(body),
+            sequence: None,
+            last: false,
+        }
+    }
+
+    /// Adds the fingerprint of the message as it was read. The caller of [`Self::of_variant`] may have edited the message.
+    #[doc(hidden)]
+    pub fn with_fingerprint(self, fingerprint: Fingerprint) -> Self {
+        Self { fingerprint: Some(fingerprint), ..self }
+    }
+}
+
+impl Serialize for ExportedMessage {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut line = MessageLine::whole(&self.message, &self.variant, self.fingerprint);
+        line.omitted_headers = &self.omitted_headers;
+        line.body_bytes = self.body_bytes;
+        line.body = self.body.as_deref().map(ExportedText);
+        if let Some(record) = line.record.as_mut().filter(|_| self.body.is_none()) {
+            record.key = None;
+        }
+        if let Some(sqs) = line.sqs.as_mut().filter(|_| self.body.is_none()) {
+            sqs.message_deduplication_id = None;
+        }
+        line.sequence = self.sequence;
+        line.last = self.last;
+        line.serialize(serializer)
+    }
+}
+
+pub fn text_to_json(bytes: &[u8]) -> Value {
+    json!(ExportedText(bytes))
+}

@@ -1,0 +1,9 @@
+//! What users see of a queue before they replay it: searches, exports, keys, traits and trends.
+
+pub mod body_traits;
+pub mod coverage;
+pub mod depth_trend;
+pub mod export;
+pub mod fill_level;
+pub mod key;
+pub mod search;

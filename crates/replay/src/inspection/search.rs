@@ -1,0 +1,381 @@
+//! Finds a string in the parts of a message that a user may see. Hidden parts never reach the matcher.
+
+#[cfg(test)]
+mod tests;
+
+use std::borrow::Cow;
+use std::ops::{AddAssign, Range};
+
+use regex::{Regex, RegexBuilder};
+
+use crate::dead_letter::failure::FailureContext;
+use crate::dead_letter::origin;
+use crate::framework::FrameworkTable;
+use crate::inspection::export::ExportRules;
+use crate::kafka::record::RecordView;
+use crate::message::body::{BodyError, BodyFormat, Compression, DecodedBody};
+use crate::message::{HeaderValue, Message, truncate};
+use crate::nats::format::is_nats_message;
+use crate::sqs::format::{SqsView, sns_message};
+
+const MAX_SEARCH_CHARACTERS: usize = 200;
+/// The characters of an excerpt on each side of the match.
+const CONTEXT_CHARACTERS: usize = 40;
+const SEPARATOR: char = '\0';
+const UUID_LENGTH: usize = 36;
+const UUID_HYPHENS: [usize; 4] = [8, 13, 18, 23];
+
+/// A literal string that matches in any case.
+#[derive(Clone, Debug)]
+pub struct TextSearch {
+    text: String,
+    pattern: Regex,
+    is_whole_word: bool,
+}
+
+/// The first field that matches, with an excerpt in one line. All parts are unescaped text from the message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SearchMatch {
+    pub field: String,
+    pub before: String,
+    pub matched: String,
+    pub after: String,
+}
+
+/// The permitted parts of a message.
+#[derive(Debug, Default)]
+pub struct SearchableText {
+    /// Names and values in turn, each followed by [`SEPARATOR`].
+    pub fields: String,
+    /// Decoded if possible, and empty if it is hidden.
+    pub body: Vec<u8>,
+    pub compression: Option<Compression>,
+    /// `None` if the body is hidden or not decoded.
+    pub format: Option<BodyFormat>,
+    pub gaps: SearchGaps,
+}
+
+/// The numbers of messages with a part that is not searched.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SearchGaps {
+    pub hidden_bodies: u32,
+    /// Bodies that are hidden because the message's work queue is unknown.
+    pub unclaimed_bodies: u32,
+    pub cut_bodies: u32,
+    pub undecodable_bodies: u32,
+    /// Bodies that their schema does not decode. Nothing in them matches.
+    pub schema_failures: u32,
+    /// Bodies in an unknown binary format, of which only the strings can match.
+    pub binary_bodies: u32,
+    pub hidden_headers: u32,
+    /// Counted only in a search for a key.
+    pub missing_keys: u32,
+}
+
+/// Why a text can't be searched for.
+#[derive(Debug, thiserror::Error)]
+pub enum TextSearchError {
+    #[error("search for a text of 1 to {MAX_SEARCH_CHARACTERS} characters")]
+    Length,
+    #[error(transparent)]
+    Pattern(#[from] regex::Error),
+}
+
+impl TextSearch {
+    pub fn new(text: &str) -> Result<Self, TextSearchError> {
+        let text = text.trim();
+        if !(1..=MAX_SEARCH_CHARACTERS).contains(&text.chars().count()) {
+            return Err(TextSearchError::Length);
+        }
+        let pattern = RegexBuilder::new(&regex::escape(text)).case_insensitive(true).build();
+        Ok(Self { text: text.to_owned(), pattern: pattern?, is_whole_word: false })
+    }
+
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// A whole word does not continue in a letter or digit: `4711` is in `order-4711`, but not in `a47110`. A UUID is
+    /// one word.
+    pub fn with_whole_word(self, is_whole_word: bool) -> Self {
+        Self { is_whole_word, ..self }
+    }
+
+    pub fn find(&self, text: &SearchableText) -> Option<SearchMatch> {
+        self.locate(&text.body, &text.fields, SearchMatch::new)
+    }
+
+    /// As [`Self::find`], for the stored parts of a [`SearchableText`] and without an excerpt.
+    pub fn is_match(&self, body: &[u8], fields: &str) -> bool {
+        self.locate(body, fields, |_, _, _| ()).is_some()
+    }
+
+    fn locate<T>(
+        &self,
+        body: &[u8],
+        fields: &str,
+        result: impl Fn(&str, &str, Range<usize>) -> T,
+    ) -> Option<T> {
+        let search = |field: &str, text: &str| Some(result(field, text, self.range_in(text)?));
+        // Most messages don't match, and need not be split.
+        let in_fields = || {
+            self.pattern
+                .is_match(fields)
+                .then(|| split_fields(fields))?
+                .find_map(|(name, value)| search(name, value))
+        };
+        let body = to_text(body);
+        let unescaped = body.contains('\\').then(|| unescape_json(&body));
+        unescaped.and_then(|text| search("body", &text)).or_else(|| search("body", &body)).or_else(in_fields)
+    }
+
+    fn range_in(&self, text: &str) -> Option<Range<usize>> {
+        let is_in_word = |at: usize| {
+            text[..at].ends_with(char::is_alphanumeric) && text[at..].starts_with(char::is_alphanumeric)
+                || is_next_to_uuid_hyphen(text.as_bytes(), at)
+        };
+        let mut found = self.pattern.find(text)?;
+        while self.is_whole_word && (is_in_word(found.start()) || is_in_word(found.end())) {
+            let next =
+                (found.start() + 1..text.len()).find(|at| text.is_char_boundary(*at) && !is_in_word(*at))?;
+            found = self.pattern.find_at(text, next)?;
+        }
+        Some(found.range())
+    }
+}
+
+impl PartialEq for TextSearch {
+    fn eq(&self, other: &Self) -> bool {
+        (self.pattern.as_str(), self.is_whole_word) == (other.pattern.as_str(), other.is_whole_word)
+    }
+}
+
+impl SearchMatch {
+    pub fn new(field: &str, text: &str, found: Range<usize>) -> Self {
+        let before = &text[..found.start];
+        let after = &text[found.end..];
+        let start = before.char_indices().nth_back(CONTEXT_CHARACTERS - 1).map_or(0, |(start, _)| start);
+        let end = truncate(after, CONTEXT_CHARACTERS).len();
+        let line = |text: &str| text.replace(char::is_control, " ");
+        let dots = |is_cut| if is_cut { "…" } else { "" };
+        Self {
+            field: field.to_owned(),
+            before: format!("{}{}", dots(start > 0), line(&before[start..])),
+            matched: line(&text[found]),
+            after: format!("{}{}", line(&after[..end]), dots(end < after.len())),
+        }
+    }
+}
+
+impl SearchableText {
+    pub fn of(
+        message: &Message,
+        context: FailureContext<'_>,
+        rules: &ExportRules,
+        max_body_bytes: usize,
+    ) -> Self {
+        let mut text = Self::default();
+        let properties = &message.properties;
+        let key = origin::origin(message).map(|origin| origin.routing_key);
+        let key_name = if is_nats_message(properties) { "subject" } else { "routingKey" };
+        let strings = [
+            ("messageId", &properties.message_id),
+            ("correlationId", &properties.correlation_id),
+            ("error", &context.frameworks.error_message(message)),
+            (key_name, &key.or_else(|| Some(origin::arrival(message).1.to_owned()))),
+            ("type", &properties.kind),
+            ("appId", &properties.app_id),
+            ("userId", &properties.user_id),
+            ("replyTo", &properties.reply_to),
+            ("contentType", &properties.content_type),
+            ("contentEncoding", &properties.content_encoding),
+            ("clusterId", &properties.cluster_id),
+        ];
+        for (name, value) in strings {
+            value.iter().for_each(|value| text.add_field(name, value));
+        }
+        if let Some(view) = SqsView::of(properties) {
+            for (name, value) in [("message group", view.group), ("trace header", view.trace)] {
+                value.iter().for_each(|value| text.add_field(name, value));
+            }
+        }
+        for (name, value) in properties.shown_headers() {
+            let is_failure = context.frameworks.is_failure_header_in(properties, name);
+            if is_failure || rules.headers.as_ref().is_none_or(|listed| listed.contains(name)) {
+                text.add_header(name, value, is_failure, context.frameworks);
+            } else {
+                text.gaps.hidden_headers = 1;
+            }
+        }
+        if !rules.with_bodies {
+            text.gaps.hidden_bodies = 1;
+        } else if context.has_unknown_queue(message) {
+            text.gaps.unclaimed_bodies = 1;
+        } else {
+            if let Some(key) = RecordView::of(properties).and_then(|record| record.key) {
+                text.add_field("record key", &to_text(key));
+            }
+            text.add_body(message, max_body_bytes);
+            // JSON in a notification is escaped twice, and a search of the body resolves one level.
+            if let Some(inner) = sns_message(message).filter(|inner| inner.contains('\\')) {
+                text.add_field(
+                    "SNS message",
+                    &unescape_json(&inner[..inner.floor_char_boundary(max_body_bytes)]),
+                );
+            }
+        }
+        text
+    }
+
+    fn add_body(&mut self, message: &Message, max_bytes: usize) {
+        let decoded = match DecodedBody::of(message) {
+            Ok(decoded) => decoded,
+            Err(BodyError::Schema(_)) => {
+                self.gaps.schema_failures = 1;
+                return;
+            }
+            Err(_) => {
+                self.body = body_start(&message.body, max_bytes).to_vec();
+                self.gaps.undecodable_bodies = 1;
+                return;
+            }
+        };
+        self.body = body_start(&decoded.bytes, max_bytes).to_vec();
+        self.compression = decoded.compression;
+        self.format = Some(decoded.format);
+        self.gaps.cut_bodies = (decoded.bytes.len() > max_bytes).into();
+        self.gaps.binary_bodies = (decoded.format == BodyFormat::Binary).into();
+    }
+
+    pub fn field(&self, wanted: &str) -> Option<&str> {
+        split_fields(&self.fields).find_map(|(name, value)| (name == wanted).then_some(value))
+    }
+
+    pub fn add_field(&mut self, name: &str, value: &str) {
+        for part in [name, value] {
+            self.fields.push_str(&part.replace(SEPARATOR, " "));
+            self.fields.push(SEPARATOR);
+        }
+    }
+
+    /// An application's header is `NAME=VALUE`. Of a failure header only the strings count, because its times and
+    /// counters would match many numbers by chance.
+    fn add_header(&mut self, name: &str, value: &HeaderValue, is_failure: bool, frameworks: &FrameworkTable) {
+        let mut pending = vec![value];
+        let mut values = Vec::new();
+        while let Some(value) = pending.pop() {
+            match value {
+                HeaderValue::Array(items) => pending.extend(items.iter().rev()),
+                HeaderValue::Table(table) => pending.extend(table.values().rev()),
+                HeaderValue::Text(bytes) | HeaderValue::Bytes(bytes) => values.push(to_text(bytes)),
+                HeaderValue::Short(text) => values.push(text.into()),
+                _ if is_failure => {}
+                other => values.extend(other.printed().map(Cow::Owned)),
+            }
+        }
+        let text = values.join("\n");
+        if frameworks.is_error_text(name) && text.trim().contains('\n') {
+            self.add_field("stack trace", &text);
+        } else {
+            self.add_field(
+                &format!("header {name}"),
+                &if is_failure { text } else { format!("{name}={text}") },
+            );
+        }
+    }
+}
+
+impl AddAssign for SearchGaps {
+    fn add_assign(&mut self, other: Self) {
+        self.hidden_bodies += other.hidden_bodies;
+        self.unclaimed_bodies += other.unclaimed_bodies;
+        self.cut_bodies += other.cut_bodies;
+        self.undecodable_bodies += other.undecodable_bodies;
+        self.schema_failures += other.schema_failures;
+        self.binary_bodies += other.binary_bodies;
+        self.hidden_headers += other.hidden_headers;
+        self.missing_keys += other.missing_keys;
+    }
+}
+
+impl SearchGaps {
+    /// The phrases after `Not searched:`.
+    pub fn describe(&self) -> Vec<String> {
+        let gaps = [
+            (self.hidden_bodies, "the body", "set replayPolicy.allowBody"),
+            (self.hidden_headers, "the hidden headers", "list them in replayPolicy.visibleHeaders"),
+            (self.unclaimed_bodies, "the body", "work queue unknown"),
+            (self.cut_bodies, "the end of the large body", "use redrive export --search"),
+            (self.undecodable_bodies, "the encoded body", "damaged, over 1 MiB, or an unknown compression"),
+            (self.schema_failures, "the body", "not decoded with its schema; redrive inspect reports why"),
+            (self.binary_bodies, "the binary body", "unknown format; only plain strings in it can match"),
+            (self.missing_keys, "the key", "missing or unreadable; search for the value alone"),
+        ];
+        let describe = |(count, part, why): (u32, &str, &str)| {
+            (count > 0)
+                .then(|| format!("{part} of {count} message{} ({why})", if count == 1 { "" } else { "s" }))
+        };
+        gaps.into_iter().filter_map(describe).collect()
+    }
+}
+
+pub(crate) fn is_uuid(text: &[u8]) -> bool {
+    let fits = |(at, byte): (usize, &u8)| {
+        if UUID_HYPHENS.contains(&at) { *byte == b'-' } else { byte.is_ascii_hexdigit() }
+    };
+    text.len() == UUID_LENGTH && text.iter().enumerate().all(fits)
+}
+
+fn is_next_to_uuid_hyphen(text: &[u8], at: usize) -> bool {
+    let offsets = UUID_HYPHENS.into_iter().flat_map(|hyphen| [hyphen, hyphen + 1]);
+    let mut starts = offsets.filter_map(|offset| at.checked_sub(offset));
+    starts.any(|start| text.get(start..start + UUID_LENGTH).is_some_and(is_uuid))
+}
+
+fn split_fields(fields: &str) -> impl Iterator<Item = (&str, &str)> {
+    let mut parts = fields.split(SEPARATOR);
+    std::iter::from_fn(move || parts.next().zip(parts.next()))
+}
+
+/// The first `max_bytes` bytes of a body. UTF-8 is cut at a character boundary.
+pub fn body_start(body: &[u8], max_bytes: usize) -> &[u8] {
+    &body
+        [..str::from_utf8(body).map_or(max_bytes.min(body.len()), |text| text.floor_char_boundary(max_bytes))]
+}
+
+/// Reads bytes that are not UTF-8 as Latin-1. That also keeps the strings within binary formats.
+pub fn to_text(bytes: &[u8]) -> Cow<'_, str> {
+    if let Ok(text) = str::from_utf8(bytes) {
+        return text.into();
+    }
+    let mut text = String::with_capacity(2 * bytes.len());
+    for chunk in bytes.utf8_chunks() {
+        text.push_str(chunk.valid());
+        text.extend(chunk.invalid().iter().copied().map(char::from));
+    }
+    text.into()
+}
+
+/// Resolves each valid escape sequence, even if the text as a whole is not JSON.
+fn unescape_json(mut rest: &str) -> String {
+    let mut text = String::with_capacity(rest.len());
+    while let Some((plain, escaped)) = rest.split_once('\\') {
+        let (letter, length) = escaped_character(escaped).unwrap_or(('\\', 0));
+        text.push_str(plain);
+        text.push(letter);
+        rest = &escaped[length..];
+    }
+    text + rest
+}
+
+/// The character that the text after a backslash stands for, and the length of its notation.
+fn escaped_character(text: &str) -> Option<(char, usize)> {
+    let first = text.chars().next()?;
+    if first != 'u' {
+        return Some((b"\"\\/\x08\x0c\n\r\t"["\"\\/bfnrt".find(first)?].into(), 1));
+    }
+    let unit = |digits: &str| u16::from_str_radix(digits.get(..4)?, 16).ok();
+    let low_surrogate = text.get(5..)?.strip_prefix("\\u").and_then(unit);
+    let letter = char::decode_utf16([unit(&text[1..])?].into_iter().chain(low_surrogate)).next()?.ok()?;
+    Some((letter, 6 * letter.len_utf16() - 1))
+}

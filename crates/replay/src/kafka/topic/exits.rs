@@ -1,0 +1,79 @@
+//! The ways in which a topic refuses or loses the records of a replay or a restore.
+
+use super::facts::{TopicFacts, TopicLookup, TopicSettings};
+use crate::exits::{ExitBuilder, ExitKind, ExitQuery, MIN_RETENTION, TargetExit, TargetUse};
+use crate::plan::preflight::SETTINGS_UNKNOWN_CHECK;
+
+pub fn list_topic_exits(name: &str, topic: &TopicLookup, query: &ExitQuery) -> Vec<TargetExit> {
+    let builder = ExitBuilder::new("topic", name, query);
+    let grant_write = "grant the ACL Write on that topic";
+    let exit = match topic {
+        TopicLookup::Missing => {
+            builder.refuse("TargetMissing", "does not exist", "create it, or name another topic")
+        }
+        TopicLookup::Hidden => {
+            builder.refuse("TargetForbidden", "does not exist, or the user has no ACL on it", grant_write)
+        }
+        TopicLookup::Found(TopicFacts { may_write: false, .. }) => {
+            builder.refuse("TargetForbidden", "takes no records from this user", grant_write)
+        }
+        TopicLookup::Found(TopicFacts { settings: Some(settings), .. }) => {
+            return check_settings(&builder, *settings);
+        }
+        TopicLookup::Found(_) => builder.warn(
+            SETTINGS_UNKNOWN_CHECK,
+            "has unknown settings, and if it is compacted, an old record replaces the newer value of its key",
+            "grant the ACL DescribeConfigs on that topic, which Write does not include",
+        ),
+    };
+    vec![exit]
+}
+
+/// Why a topic may lose the originals of a replay. Continues its name.
+pub fn originals_problem(topic: &TopicLookup) -> Option<&'static str> {
+    let facts = match topic {
+        TopicLookup::Found(facts) if facts.may_write => facts,
+        TopicLookup::Missing => return Some("does not exist: create it"),
+        _ => return Some("takes no records from this user: grant the ACL Write on it"),
+    };
+    let Some(settings) = facts.settings else {
+        return Some("has unknown settings: grant the ACL DescribeConfigs on it");
+    };
+    if settings.is_compacted {
+        return Some("is compacted: set its cleanup.policy to delete");
+    }
+    let expires_soon = settings.retention.is_some_and(|retention| retention < MIN_RETENTION);
+    (expires_soon || settings.retention_bytes.is_some()).then_some(
+        "may delete them soon: set its retention.bytes to -1, and its retention.ms to at least an hour",
+    )
+}
+
+fn check_settings(builder: &ExitBuilder<'_>, settings: TopicSettings) -> Vec<TargetExit> {
+    let mut exits = Vec::new();
+    if settings.is_compacted {
+        exits.push(builder.refuse(
+            "TargetCompacted",
+            "is compacted, so an old record would replace the newer value of its key",
+            "use a topic that is not compacted, such as a retry topic",
+        ));
+    }
+    if let Some(retention) = settings.retention {
+        exits.extend(builder.pace_retention(retention, None, "records", "retention.ms"));
+    }
+    if let Some(bytes) = settings.retention_bytes {
+        let cause =
+            format!("deletes its oldest records when a partition exceeds {bytes} bytes, even unread ones");
+        exits.push(match builder.query.target_use {
+            TargetUse::Storage => {
+                let exit = builder.refuse("TargetDropsHead", &cause, "set its retention.bytes to -1");
+                builder.unless_accepted(exit, ExitKind::Overflow)
+            }
+            // The oldest records of a work topic are usually consumed.
+            TargetUse::Consumption => TargetExit {
+                kind: ExitKind::Overflow,
+                ..builder.warn("TargetDropsHead", &cause, "keep the rate below that of its consumers")
+            },
+        });
+    }
+    exits
+}

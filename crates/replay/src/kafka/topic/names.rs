@@ -1,0 +1,85 @@
+//! The roles of topics. The broker has no routes, so only the names show them.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
+
+const SEPARATORS: [char; 3] = ['-', '.', '_'];
+
+/// Words such as "failed" and "error" are left out: they also name ordinary events.
+const DEAD_WORDS: [&str; 7] =
+    ["dlt", "dlq", "dead", "deadletter", "deadletters", "deadletterqueue", "poison"];
+
+/// The words that can continue one of [`DEAD_WORDS`].
+const FILLER_WORDS: [&str; 4] = ["letter", "letters", "queue", "topic"];
+
+fn is_among(word: &str, words: &[&str]) -> bool {
+    words.iter().any(|known| known.eq_ignore_ascii_case(word))
+}
+
+pub fn is_dead_letter_name(topic: &str) -> bool {
+    topic.split(SEPARATORS).any(|word| is_among(word, &DEAD_WORDS))
+}
+
+/// Each way to cut a name at a separator.
+fn splits(name: &str) -> impl DoubleEndedIterator<Item = (&str, &str)> {
+    name.match_indices(SEPARATORS).map(|(index, _)| (&name[..index], &name[index + 1..]))
+}
+
+/// The existing topic whose name is this one's without the words for dead letters.
+fn find_work_topic<'a>(dead_letter_topic: &str, topics: &'a BTreeSet<String>) -> Option<&'a String> {
+    let is_marker = |part: &str| {
+        let is_known = |word| is_among(word, &DEAD_WORDS) || is_among(word, &FILLER_WORDS);
+        is_dead_letter_name(part) && part.split(SEPARATORS).all(is_known)
+    };
+    splits(dead_letter_topic).rev().find_map(|(before, after)| {
+        let by_suffix = topics.get(before).filter(|_| is_marker(after));
+        by_suffix.or_else(|| topics.get(after).filter(|_| is_marker(before)))
+    })
+}
+
+/// `Some` if `topic` is named like a retry topic of `work_topic`. Spring appends the delay in milliseconds, an index or
+/// nothing, so the result is a lower bound.
+pub(crate) fn retry_delay(work_topic: &str, topic: &str) -> Option<Duration> {
+    let rest = topic.strip_prefix(work_topic)?.strip_prefix(SEPARATORS)?.strip_prefix("retry")?;
+    if rest.is_empty() {
+        return Some(Duration::ZERO);
+    }
+    let numbers = rest.strip_prefix(SEPARATORS)?.split(SEPARATORS).map(|number| number.parse().ok());
+    let numbers: Vec<u32> = numbers.collect::<Option<_>>()?;
+    Some(Duration::from_millis(u64::from(*numbers.first()?)))
+}
+
+/// The role of `topic` among `topics`.
+pub fn topic_routes(topic: &str, topics: &BTreeSet<String>, has_dead_letters: bool) -> QueueRoutes {
+    if has_dead_letters {
+        let work_queues = Vec::from_iter(find_work_topic(topic, topics).cloned());
+        return QueueRoutes { role: RouteRole::DeadLetter, work_queues, ..QueueRoutes::default() };
+    }
+    let mut stems = splits(topic).filter_map(|(stem, _)| topics.get(stem));
+    match stems.find(|stem| retry_delay(stem, topic).is_some()) {
+        Some(work_topic) => QueueRoutes {
+            role: RouteRole::Retry,
+            returns_to: vec![work_topic.clone()],
+            ..QueueRoutes::default()
+        },
+        None => QueueRoutes::default(),
+    }
+}
+
+/// The retry topics in which a record continues after it has failed in `target`, with their delays: those of the target
+/// itself, and those of its work topic. `work_topic` applies unless the target is a retry topic of another one.
+pub fn find_retry_topics(
+    target: &str,
+    work_topic: Option<&str>,
+    topics: &BTreeSet<String>,
+) -> Vec<(String, Duration)> {
+    let routes = topic_routes(target, topics, false);
+    let work_topic = routes.returns_to.first().map(String::as_str).or(work_topic).unwrap_or(target);
+    let with_delay = |topic: &String| {
+        let delay = retry_delay(work_topic, topic).or_else(|| retry_delay(target, topic))?;
+        Some((topic.clone(), delay))
+    };
+    topics.iter().filter(|topic| *topic != target).filter_map(with_delay).collect()
+}

@@ -1,0 +1,242 @@
+//! A plan's findings about the readers and the partitions of its target.
+
+use redrive_topology::routes::notes::list_names;
+
+use super::facts::TopicFacts;
+use super::groups::ReadingGroups;
+use super::names::retry_delay;
+use crate::exits::OutgoingRecords;
+use crate::plan::preflight::{
+    FANOUT_CHECK, GROUPS_UNKNOWN_CHECK, NO_CONSUMER_CHECK, PARTITION_UNKNOWN_CHECK, PreflightFinding,
+};
+use crate::plan::settings::RunSettings;
+use crate::run::setting_names::{NamedSetting, SettingNames};
+
+/// The settings of a run that affect these findings.
+#[derive(Clone, Debug, Default)]
+pub struct TargetRequest {
+    pub(super) consumer_group: Option<String>,
+    pub(super) work_topic: String,
+    pub(super) allows_fanout: bool,
+    /// Whether recovery has created the replay, so that no user reads its warnings.
+    pub(super) is_automatic: bool,
+    pub(super) requires_consumers: bool,
+    pub(super) max_lag: Option<u64>,
+    pub(super) names: SettingNames,
+}
+
+impl TargetRequest {
+    pub fn new(settings: &RunSettings, consumer_group: Option<String>) -> Self {
+        Self {
+            consumer_group,
+            work_topic: settings.rewriting.work_queue.clone(),
+            allows_fanout: settings.asked.allow_fanout,
+            is_automatic: settings.criteria.recovery.is_some(),
+            requires_consumers: settings.guard.require_consumers,
+            max_lag: settings.guard.pause_above_target_depth,
+            names: settings.names,
+        }
+    }
+
+    fn fanout_remedy(&self) -> String {
+        let setting = match self.names {
+            SettingNames::Fields => "the pipeline's broker.kafka.replayTopic".to_owned(),
+            names => names.name(NamedSetting::TO),
+        };
+        self.or_allow_fanout(&format!(
+            "name a topic that only the failed group reads, such as its retry topic, in {setting}"
+        ))
+    }
+
+    fn or_allow_fanout(&self, remedy: &str) -> String {
+        match self.is_automatic {
+            true => remedy.to_owned(),
+            false => format!("{remedy}, or use {}", self.names.name(NamedSetting::ALLOW_FANOUT)),
+        }
+    }
+}
+
+/// An existing topic whose consumers are to handle the replayed records.
+pub struct TopicTarget {
+    pub topic: TopicFacts,
+    pub readers: ReadingGroups,
+    pub request: TargetRequest,
+}
+
+impl TopicTarget {
+    /// `records` is empty before the dead-letter topic is read.
+    pub fn findings(&self, records: &OutgoingRecords) -> Vec<PreflightFinding> {
+        let findings = [
+            self.check_unknown_settings(),
+            self.check_fanout(),
+            self.check_hidden_groups(),
+            self.check_failed_groups(records),
+            self.check_failed_group_reads(records),
+            self.check_consumers(),
+            self.check_lag(),
+            self.check_partitions(records),
+            self.check_size(records),
+            Self::check_order(records),
+        ];
+        findings.into_iter().flatten().collect()
+    }
+
+    fn check_unknown_settings(&self) -> Option<PreflightFinding> {
+        let message = format!(
+            "recovery must know whether {:?} is compacted: grant the ACL DescribeConfigs on that topic",
+            self.topic.name
+        );
+        let is_blocked = self.request.is_automatic && self.topic.settings.is_none();
+        is_blocked.then(|| PreflightFinding::error("TargetForbidden", message))
+    }
+
+    fn check_fanout(&self) -> Option<PreflightFinding> {
+        let name = &self.topic.name;
+        let groups = list_names(self.readers.groups.iter().map(|group| &group.name));
+        let count = self.readers.groups.len();
+        let reached = format!("{count} consumer groups read {name:?} ({})", self.readers.describe());
+        Some(match count {
+            0 => return None,
+            1 => PreflightFinding::info("TargetGroup", format!("the consumer group {groups} reads {name:?}")),
+            _ if self.request.allows_fanout => PreflightFinding::info(
+                FANOUT_CHECK,
+                format!("{reached}, and each gets every replayed record"),
+            ),
+            _ => {
+                let remedy = self.request.fanout_remedy();
+                let message = format!("{reached}, and each would get the records again: {remedy}");
+                PreflightFinding::error(FANOUT_CHECK, message)
+            }
+        })
+    }
+
+    fn check_hidden_groups(&self) -> Option<PreflightFinding> {
+        if self.readers.is_complete {
+            return None;
+        }
+        let name = &self.topic.name;
+        let other = if self.readers.groups.is_empty() { "" } else { "other " };
+        let message = format!(
+            "it is unknown which {other}consumer groups read {name:?} and would get the records: grant the ACL Describe on all groups"
+        );
+        // A replay topic belongs to one group by the pipeline's own statement.
+        if self.request.is_automatic && *name == self.request.work_topic {
+            let message = format!("{message}, or {}", self.request.fanout_remedy());
+            return Some(PreflightFinding::error(GROUPS_UNKNOWN_CHECK, message));
+        }
+        Some(PreflightFinding::warning(GROUPS_UNKNOWN_CHECK, message))
+    }
+
+    /// Groups that share a dead-letter topic each write their own copy of a record.
+    fn check_failed_groups(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
+        // With a selected group, every record has failed in it, even if it has failed in another one since.
+        if records.groups.len() < 2 || self.request.consumer_group.is_some() {
+            return None;
+        }
+        let select = match self.request.names {
+            SettingNames::Fields => "select one with the pipeline's broker.kafka.consumerGroup",
+            SettingNames::Flags | SettingNames::Form => "select one with --consumer-group",
+        };
+        let mixed = format!(
+            "the selected records have failed in several consumer groups ({}), so a group would get the failures of another",
+            list_names(&records.groups)
+        );
+        Some(match self.request.allows_fanout {
+            true => PreflightFinding::warning("SeveralGroups", format!("{mixed}: {select}")),
+            false => PreflightFinding::error(
+                "SeveralGroups",
+                format!("{mixed}: {}", self.request.or_allow_fanout(select)),
+            ),
+        })
+    }
+
+    /// Otherwise the records would count as replayed, although only a healthy group has got them.
+    fn check_failed_group_reads(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
+        // Spring appends the suffix of a retry topic to the name of its group.
+        let is_same = |a: &str, b: &str| a == b || retry_delay(a, b).or(retry_delay(b, a)).is_some();
+        let readers = &self.readers.groups;
+        let mut failed = self.request.consumer_group.iter().chain(&records.groups);
+        let absent = failed.find(|failed| !readers.iter().any(|reader| is_same(failed, &reader.name)))?;
+        if readers.is_empty() || !self.readers.is_complete {
+            return None;
+        }
+        let name = &self.topic.name;
+        let problem = format!(
+            "the group {absent:?} does not read {name:?}, so only others would get its records ({})",
+            self.readers.describe()
+        );
+        // Without a pipeline, every target counts as the run's work topic.
+        let has_pipeline = self.request.names == SettingNames::Fields;
+        let is_work_topic = records.returns_to_work_topic || has_pipeline && *name == self.request.work_topic;
+        if is_work_topic && !self.request.allows_fanout {
+            let remedy = self.request.or_allow_fanout("start that group");
+            return Some(PreflightFinding::error("TargetOtherGroup", format!("{problem}: {remedy}")));
+        }
+        Some(PreflightFinding::warning("TargetOtherGroup", problem))
+    }
+
+    fn check_consumers(&self) -> Option<PreflightFinding> {
+        let name = &self.topic.name;
+        let group = self.readers.watched(self.request.consumer_group.as_deref());
+        match group.and_then(|group| group.members) {
+            None if self.request.requires_consumers => {
+                let message = format!(
+                    "the consumers of {name:?} can't be counted, so the replay does not wait for one"
+                );
+                Some(PreflightFinding::info("ConsumersUncounted", message))
+            }
+            Some(0) if self.request.requires_consumers => {
+                let message = format!(
+                    "{name:?} has no running consumer: the replay waits for one, so start one, or use {}",
+                    self.request.names.without_consumers()
+                );
+                Some(PreflightFinding::warning(NO_CONSUMER_CHECK, message))
+            }
+            Some(0) if self.readers.groups.is_empty() => {
+                let message = format!(
+                    "no consumer group has read {name:?}, and a new group skips the replayed records: start it first, or with auto.offset.reset=earliest"
+                );
+                Some(PreflightFinding::warning("TargetUnread", message))
+            }
+            _ => None,
+        }
+    }
+
+    fn check_lag(&self) -> Option<PreflightFinding> {
+        let name = &self.topic.name;
+        let limit = self.request.max_lag?;
+        let setting = self.request.names.name(NamedSetting::PAUSE_ABOVE_TARGET_DEPTH);
+        let Some(group) = self.readers.watched(self.request.consumer_group.as_deref()) else {
+            let message =
+                format!("{setting} needs the lag of {name:?}: grant the ACL Describe on its consumer group");
+            return Some(PreflightFinding::error("TargetDepth", message));
+        };
+        let message =
+            format!("the lag of {name:?} is above {setting} ({limit}): the replay waits until it is lower");
+        (group.position.lag > limit).then(|| PreflightFinding::warning("TargetDepth", message))
+    }
+
+    fn check_partitions(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
+        let TopicFacts { name, partitions, .. } = &self.topic;
+        let is_unplaced = records.has_key_without_partition || records.highest_partition >= Some(*partitions);
+        let message = format!(
+            "the partition of some records in {name:?} is unknown, so Redrive places their keys as Java's producer does: if the topic's producers use another partitioner, as librdkafka does by default, two consumers can work on one key at the same time. If a header has the partition, name it in frameworkHeaders.partition"
+        );
+        (is_unplaced && *partitions > 1).then(|| PreflightFinding::warning(PARTITION_UNKNOWN_CHECK, message))
+    }
+
+    fn check_size(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
+        let limit = self.topic.settings?.max_message_bytes;
+        let message = format!(
+            "some records are too large for {:?}, and stay: raise its max.message.bytes from {limit} to {}",
+            self.topic.name, records.largest
+        );
+        (records.largest > limit).then(|| PreflightFinding::warning("RecordsTooLarge", message))
+    }
+
+    fn check_order(records: &OutgoingRecords) -> Option<PreflightFinding> {
+        let message = "replayed records arrive after newer records with the same key: check that the consumer does not overwrite newer data";
+        let has_keys = records.has_key_without_partition || records.highest_partition.is_some();
+        has_keys.then(|| PreflightFinding::warning("KeyOrder", message.to_owned()))
+    }
+}

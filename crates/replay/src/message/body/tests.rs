@@ -1,0 +1,118 @@
+#![allow(clippy::unwrap_used)] // a test fails by panicking
+
+use rstest::rstest;
+
+use super::*;
+use crate::dead_letter::failure::FailureContext;
+use crate::dead_letter::pipeline_queues::PipelineQueues;
+use crate::inspection::export::ExportRules;
+use crate::inspection::key::KeyLocation;
+use crate::inspection::search::{SearchGaps, SearchableText, TextSearch};
+use crate::message::Properties;
+use crate::selection::expression::Expression;
+
+const JSON: &str = r#"{"city":"Köln"}"#;
+const MESSAGE_PACK: &[u8] = b"\x81\xa4city\xa5K\xc3\xb6ln";
+/// The output of the command `zstd`, with a checksum.
+const ZSTD: &[u8] = b"\x28\xb5\x2f\xfd\x04\x58\x81\0\0{\"city\":\"K\xc3\xb6ln\"}\xd9\x1c\x1c\xd8";
+
+/// `declared` is both the content type and the content encoding.
+fn message(body: impl Into<Vec<u8>>, declared: &str) -> Message {
+    let properties = Properties {
+        content_type: Some(declared.to_owned()),
+        content_encoding: Some(declared.to_owned()),
+        ..Properties::default()
+    };
+    Message { properties, body: body.into(), ..Message::default() }
+}
+
+fn utf_16(text: &str, to_bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+    text.encode_utf16().flat_map(to_bytes).collect()
+}
+
+fn zstd(plain: &[u8]) -> Vec<u8> {
+    Compression::Zstd.compress(plain).unwrap()
+}
+
+fn searchable(message: &Message) -> SearchableText {
+    let rules = ExportRules { headers: None, with_bodies: true };
+    SearchableText::of(message, FailureContext::built_in(&PipelineQueues::default()), &rules, 1_000)
+}
+
+fn evaluate(source: &str, message: &Message) -> Result<bool, String> {
+    Expression::new(source, true).unwrap().evaluate(message)
+}
+
+#[rstest]
+#[case::message_pack(message(MESSAGE_PACK, "application/x-msgpack"))]
+#[case::undeclared_message_pack(message(MESSAGE_PACK, ""))]
+#[case::zstd(message(ZSTD, "zstd"))]
+#[case::undeclared_zstd(message(ZSTD, ""))]
+#[case::message_pack_in_two_frames(message([zstd(&MESSAGE_PACK[..3]), zstd(&MESSAGE_PACK[3..])].concat(), ""))]
+#[case::undeclared_utf_16(message(utf_16(JSON, u16::to_le_bytes), ""))]
+#[case::utf_16_with_a_mark(message(utf_16(&format!("\u{feff}{JSON}"), u16::to_be_bytes), "UTF-8"))]
+#[case::big_endian_without_a_mark(message(utf_16(JSON, u16::to_be_bytes), "text/json; charset=utf-16"))]
+#[case::latin_1(message(b"{\"city\":\"K\xf6ln\"}", "ISO-8859-1"))]
+#[case::json_declared_as_message_pack(message(JSON, "application/msgpack"))]
+#[case::utf_8_declared_as_utf_16(message(JSON, "utf-16"))]
+fn searches_and_selectors_read_the_same_decoded_body(#[case] message: Message) {
+    let text = searchable(&message);
+    assert_eq!(text.body, JSON.as_bytes());
+    assert_eq!(text.gaps, SearchGaps::default());
+    let rules = ExportRules { headers: None, with_bodies: true };
+    let queues = PipelineQueues::default();
+    let key = KeyLocation::Body("/city".to_owned()).read(&message, FailureContext::built_in(&queues), &rules);
+    assert_eq!(key.unwrap(), "Köln");
+    for source in [
+        "body.city == 'Köln'",
+        "body.contains('Köln')",
+        "string(body).contains('Köln')",
+        "bodyString('/city') == 'Köln'",
+    ] {
+        assert_eq!(evaluate(source, &message), Ok(true), "{source}");
+    }
+}
+
+#[test]
+fn size_in_a_selector_counts_the_bytes_before_the_conversion() {
+    assert_eq!(evaluate("size(body) == 12", &message(MESSAGE_PACK, "application/msgpack")), Ok(true));
+}
+
+#[rstest]
+#[case::numbers_as_keys(b"\x82\x02\xc0\xff\xc3", r#"{"2":null,"-1":true}"#)]
+#[case::largest_number(b"\xcf\xff\xff\xff\xff\xff\xff\xff\xff", "18446744073709551615")]
+#[case::binary(b"\xc4\x02ab", r#""ab""#)]
+#[case::seconds(b"\xd6\xff\0\0\0\x3c", r#""1970-01-01T00:01:00Z""#)]
+#[case::nanoseconds(b"\xd7\xff\0\0\0\x04\0\0\0\x01", r#""1970-01-01T00:00:01.000000001Z""#)]
+#[case::before_1970(b"\xc7\x0c\xff\0\0\0\0\xff\xff\xff\xff\xff\xff\xff\xff", r#""1969-12-31T23:59:59Z""#)]
+fn message_pack_values_that_json_lacks_are_converted(#[case] body: &[u8], #[case] json: &str) {
+    assert_eq!(str::from_utf8(&DecodedBody::of(&message(body, "msgpack")).unwrap().bytes), Ok(json));
+}
+
+#[rstest]
+#[case::truncated_zstd(message(&ZSTD[..20], ""), BodyError::Invalid("zstd"))]
+#[case::large_zstd(message(zstd(&vec![0; 2 << 20]), ""), BodyError::TooLarge("zstd"))]
+#[case::false_length(message(b"\xdd\xff\xff\xff\xff", "msgpack"), BodyError::Invalid("MessagePack"))]
+#[case::two_values(message(MESSAGE_PACK.repeat(2), "msgpack"), BodyError::Invalid("MessagePack"))]
+#[case::deep(message(vec![0x91; 100_000], "msgpack"), BodyError::Invalid("MessagePack"))]
+#[case::lz4_inside(message(b"\x92\xd4\x62\x05\xc4\x01a", "msgpack"), BodyError::Unsupported("lz4"))]
+#[case::undeclared_lz4(message(b"\x92\xd4\x62\x05\xc4\x01a", ""), BodyError::Unsupported("lz4"))]
+#[case::undeclared_and_cut(message(b"k\0e\0e\0p\0s", ""), BodyError::Invalid("UTF-16LE"))]
+#[case::half_a_character(message(b"\xff\xfea\0b", ""), BodyError::Invalid("UTF-16LE"))]
+#[case::large_utf_16(message(b"a\0".repeat(2 << 20), "utf-16"), BodyError::TooLarge("UTF-16LE"))]
+fn body_that_is_not_decoded_is_counted_and_fails_a_selector(
+    #[case] message: Message,
+    #[case] error: BodyError,
+) {
+    assert_eq!(searchable(&message).gaps.undecodable_bodies, 1);
+    assert_eq!(evaluate("!body.contains('a')", &message), Err(error.to_string()));
+}
+
+#[rstest]
+#[case::protobuf(b"\x08\xe7\x24\x12\x03EUR")]
+#[case::pickle(b"\x80\x04\x8c\x03EUR\x94.")]
+fn unknown_binary_format_is_counted_and_its_strings_are_searched(#[case] body: &[u8]) {
+    let text = searchable(&message(body, "ISO-8859-1"));
+    assert_eq!(text.gaps, SearchGaps { binary_bodies: 1, ..SearchGaps::default() });
+    assert!(TextSearch::new("eur").unwrap().find(&text).is_some());
+}

@@ -1,0 +1,223 @@
+//! The parts of a Kafka record for which [`crate::message::Message`] has no field.
+//!
+//! They are a list in one reserved header. It begins with a short string, which no broker delivers and no export can
+//! express, so a publisher can't forge it. It is never published or shown. SQS and NATS have their own shapes.
+
+use std::fmt;
+
+use crate::message::{HeaderTable, HeaderValue, Properties};
+
+/// The empty name sorts first, so telling a record from an AMQP message needs no search.
+pub(crate) const RESERVED_HEADER: &str = "";
+/// How many items of the list describe the record. The others are derived, and not part of its fingerprint.
+const IDENTIFYING_ITEMS: usize = 7;
+const ROWS_ITEM: usize = IDENTIFYING_ITEMS;
+const SCHEMA_ITEM: usize = ROWS_ITEM + 1;
+/// The length of the list tells its shapes apart.
+const RECORD_ITEMS: usize = SCHEMA_ITEM + 1;
+pub(crate) const SQS_ITEMS: usize = 10;
+pub(crate) const NATS_ITEMS: usize = 4;
+/// The shapes of Kafka and SQS end with this many derived items.
+const DERIVED_ITEMS: usize = RECORD_ITEMS - IDENTIFYING_ITEMS;
+
+/// The lengths that stand for [`OrderedValue::Shown`] and for a null value in a [`HeaderOrder`].
+const SHOWN: u32 = u32::MAX;
+const NULL: u32 = u32::MAX - 1;
+
+/// Where a record is in its topic.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct RecordPosition {
+    pub partition: i32,
+    pub offset: i64,
+}
+
+impl fmt::Display for RecordPosition {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}:{}", self.partition, self.offset)
+    }
+}
+
+/// The content of the reserved header.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct RecordView<'a> {
+    pub topic_id: &'a str,
+    pub position: RecordPosition,
+    /// Milliseconds since 1970; negative if the record has no timestamp.
+    pub timestamp: i64,
+    /// It is hidden wherever the body is.
+    pub key: Option<&'a [u8]>,
+    pub has_null_value: bool,
+    pub order: HeaderOrder<'a>,
+    /// One bit for each row of the framework table that applies.
+    pub rows: u32,
+    /// The reference to the body's schema; empty without one.
+    pub schema: &'a [u8],
+}
+
+impl<'a> RecordView<'a> {
+    /// `None` for a message that is not a record.
+    #[inline]
+    pub fn of(properties: &'a Properties) -> Option<Self> {
+        use HeaderValue::{Bool, Bytes, I32, I64, Short, U32};
+        let [
+            Short(topic_id),
+            I32(partition),
+            I64(offset),
+            I64(timestamp),
+            key,
+            Bool(has_null_value),
+            Bytes(order),
+            U32(rows),
+            Bytes(schema),
+        ] = reserved_items(properties.headers.as_ref()?)?
+        else {
+            return None;
+        };
+        Some(Self {
+            topic_id,
+            position: RecordPosition { partition: *partition, offset: *offset },
+            timestamp: *timestamp,
+            key: if let Bytes(key) = key { Some(key) } else { None },
+            has_null_value: *has_null_value,
+            order: HeaderOrder(order),
+            rows: *rows,
+            schema,
+        })
+    }
+
+    pub(crate) fn to_header(self) -> HeaderValue {
+        HeaderValue::Array(vec![
+            HeaderValue::Short(self.topic_id.to_owned()),
+            HeaderValue::I32(self.position.partition),
+            HeaderValue::I64(self.position.offset),
+            HeaderValue::I64(self.timestamp),
+            self.key.map_or(HeaderValue::Void, |key| HeaderValue::Bytes(key.to_vec())),
+            HeaderValue::Bool(self.has_null_value),
+            HeaderValue::Bytes(self.order.0.to_vec()),
+            HeaderValue::U32(self.rows),
+            HeaderValue::Bytes(self.schema.to_vec()),
+        ])
+    }
+}
+
+#[inline]
+pub(crate) fn reserved_items(headers: &HeaderTable) -> Option<&[HeaderValue]> {
+    match headers.first_key_value()? {
+        (name, HeaderValue::Array(items)) if name == RESERVED_HEADER => {
+            let is_reserved = matches!(items.len(), RECORD_ITEMS | SQS_ITEMS | NATS_ITEMS)
+                && matches!(items[0], HeaderValue::Short(_));
+            is_reserved.then_some(items)
+        }
+        _ => None,
+    }
+}
+
+#[inline]
+pub fn is_record(properties: &Properties) -> bool {
+    properties.headers.as_ref().and_then(reserved_items).is_some_and(|items| items.len() == RECORD_ITEMS)
+}
+
+/// False for an AMQP message.
+#[inline]
+pub(crate) fn has_reserved_header(properties: &Properties) -> bool {
+    properties.headers.as_ref().and_then(reserved_items).is_some()
+}
+
+/// What a fingerprint covers of the reserved header. Empty for an AMQP message.
+pub(crate) fn identifying_items(properties: &Properties) -> &[HeaderValue] {
+    match properties.headers.as_ref().and_then(reserved_items) {
+        None => &[],
+        Some(items) if items.len() == NATS_ITEMS => items,
+        Some(items) => &items[..items.len() - DERIVED_ITEMS],
+    }
+}
+
+pub(crate) fn set_schema(properties: &mut Properties, reference: Vec<u8>) {
+    if is_record(properties)
+        && let Some(HeaderValue::Array(items)) = reserved_header_mut(properties)
+    {
+        items[SCHEMA_ITEM] = HeaderValue::Bytes(reference);
+    }
+}
+
+/// Removes the earlier values of the repeated headers with these names.
+pub(crate) fn remove_earlier_values(properties: &mut Properties, is_removed: impl Fn(&str) -> bool) {
+    let Some(record) = RecordView::of(properties) else { return };
+    let mut order = Vec::new();
+    for header in record.order {
+        if header.value == OrderedValue::Shown || !is_removed(header.name) {
+            header.append_to(&mut order);
+        }
+    }
+    let changed = RecordView { order: HeaderOrder(&order), ..record }.to_header();
+    if let Some(reserved) = reserved_header_mut(properties) {
+        *reserved = changed;
+    }
+}
+
+fn reserved_header_mut(properties: &mut Properties) -> Option<&mut HeaderValue> {
+    properties.headers.as_mut()?.get_mut(RESERVED_HEADER)
+}
+
+impl Properties {
+    /// All headers except the reserved one.
+    #[doc(hidden)]
+    pub fn shown_headers(&self) -> impl Iterator<Item = (&String, &HeaderValue)> {
+        self.headers.iter().flatten().skip(has_reserved_header(self).into())
+    }
+}
+
+/// The headers of a record in their order, packed into one allocation. Each name and each value follows its length.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct HeaderOrder<'a>(pub(crate) &'a [u8]);
+
+#[derive(Clone, Copy, Debug)]
+pub struct OrderedHeader<'a> {
+    pub name: &'a str,
+    pub value: OrderedValue<'a>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OrderedValue<'a> {
+    /// The last value of its name, which is in the message's table of headers.
+    Shown,
+    /// A value that a later header of the same name hides.
+    Earlier(Option<&'a [u8]>),
+}
+
+impl OrderedHeader<'_> {
+    pub(crate) fn append_to(self, order: &mut Vec<u8>) {
+        // Kafka's lengths have 31 bits.
+        order.extend((self.name.len() as u32).to_be_bytes());
+        order.extend_from_slice(self.name.as_bytes());
+        match self.value {
+            OrderedValue::Shown => order.extend(SHOWN.to_be_bytes()),
+            OrderedValue::Earlier(None) => order.extend(NULL.to_be_bytes()),
+            OrderedValue::Earlier(Some(value)) => {
+                order.extend((value.len() as u32).to_be_bytes());
+                order.extend_from_slice(value);
+            }
+        }
+    }
+}
+
+impl HeaderOrder<'_> {
+    fn read_length(&mut self) -> Option<u32> {
+        Some(u32::from_be_bytes(self.0.split_off(..4)?.try_into().ok()?))
+    }
+}
+
+impl<'a> Iterator for HeaderOrder<'a> {
+    type Item = OrderedHeader<'a>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        let name_length = self.read_length()? as usize;
+        let name = str::from_utf8(self.0.split_off(..name_length)?).ok()?;
+        let value = match self.read_length()? {
+            SHOWN => OrderedValue::Shown,
+            NULL => OrderedValue::Earlier(None),
+            length => OrderedValue::Earlier(Some(self.0.split_off(..length as usize)?)),
+        };
+        Some(OrderedHeader { name, value })
+    }
+}

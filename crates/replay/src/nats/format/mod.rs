@@ -1,0 +1,37 @@
+//! NATS JetStream as pure data: names, settings, advisories, and the messages of Redrive's dead-letter stream.
+//!
+//! Guarantees: a copy keeps the subject, the body and each header, with the order of its values. A header with which a
+//! producer instructs the server acts neither on the copy nor on its replay.
+
+mod advisory;
+mod dead_letter;
+mod dead_letter_subject;
+pub mod desired;
+mod headers;
+pub mod ledger;
+mod names;
+mod replayed;
+pub mod rewinds;
+mod settings;
+mod stored;
+mod subject;
+#[cfg(test)]
+mod tests;
+mod time;
+mod version;
+mod view;
+
+pub use self::advisory::{Advisory, AdvisoryKind};
+pub(crate) use self::dead_letter::{TERM_REASON, to_message};
+pub use self::dead_letter_subject::DeadLetterAuthor;
+pub use self::headers::{NatsHeaders, PublishRefusal};
+pub use self::names::{ConsumerName, check_name};
+pub(crate) use self::replayed::{check_replay, is_settable_header, prepare_replay, replayed_size};
+pub use self::settings::*;
+pub use self::stored::{NewStreamMessage, StoredMessage};
+pub use self::subject::is_literal_subject;
+pub(crate) use self::subject::{subject_matches, subjects_overlap};
+pub use self::time::NatsTime;
+pub use self::version::NatsVersion;
+pub use self::view::NatsView;
+pub(crate) use self::view::{is_collected, is_nats_message};

@@ -1,0 +1,193 @@
+//! What an application's stream and consumer can lose before the collector has copied it.
+
+use crate::nats::format::desired::{republished_subject, republishes_to_redrive};
+use crate::nats::format::{
+    ConsumerAckPolicy, ConsumerConfig, ConsumerName, StreamConfig, StreamDiscard, StreamRetention,
+    StreamStorage,
+};
+use crate::plan::preflight::PreflightFinding;
+
+/// The server's default, in nanoseconds.
+const DEFAULT_ACK_WAIT: i64 = 30_000_000_000;
+const OWN_COPY_REMEDY: &str = "let the consumer publish its own copy to the DLQ instead of calling term";
+
+#[derive(Clone, Copy, Debug)]
+pub enum KeepTerminated {
+    Off,
+    On,
+    /// Its stream exists, but no longer receives messages.
+    Interrupted,
+}
+
+/// The texts depend only on settings, so they are fit for conditions.
+pub fn loss_findings(
+    name: &ConsumerName,
+    stream: &StreamConfig,
+    consumer: &ConsumerConfig,
+    keep_terminated: KeepTerminated,
+) -> Vec<PreflightFinding> {
+    let findings = [
+        check_ack_policy(name, consumer),
+        check_terminated(name, stream, keep_terminated),
+        check_deliveries(name, consumer),
+        check_backoff(name, consumer),
+        check_limits(name, stream),
+    ];
+    findings.into_iter().flatten().collect()
+}
+
+pub fn check_ack_policy(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<PreflightFinding> {
+    (consumer.ack_policy != ConsumerAckPolicy::Explicit).then(|| {
+        let message = format!(
+            "consumer {name} does not acknowledge single messages: recreate it with ack_policy explicit"
+        );
+        PreflightFinding::error("AckPolicy", message)
+    })
+}
+
+fn check_terminated(
+    name: &ConsumerName,
+    config: &StreamConfig,
+    keep_terminated: KeepTerminated,
+) -> Option<PreflightFinding> {
+    let stream = name.stream();
+    let mut loss = format!("stream {stream} deletes a terminated message before Redrive can copy it");
+    if config.deletes_exhausted() {
+        loss.push_str(", and within minutes also one that has used up its deliveries");
+    }
+    let republish = format!("make the stream republish \">\" to \"{}\"", republished_subject(name, ">"));
+    let lost = |remedy: &str| {
+        let message = format!("{loss}: {remedy}");
+        PreflightFinding::warning("TerminatedMessagesLost", message)
+    };
+    Some(match (&config.retention, keep_terminated) {
+        (StreamRetention::Limits, KeepTerminated::Off | KeepTerminated::Interrupted) => return None,
+        (StreamRetention::Limits, KeepTerminated::On) => PreflightFinding::info(
+            "KeepTerminatedUnneeded",
+            format!("stream {stream} keeps terminated messages itself, so keepTerminated adds no stream"),
+        ),
+        (_, KeepTerminated::Interrupted) => lost("apply the pipeline again, to reconnect keepTerminated"),
+        (_, KeepTerminated::Off) if republishes_to_redrive(name, config) => lost("set keepTerminated"),
+        (_, KeepTerminated::Off) => lost(&format!("set keepTerminated and {republish}")),
+        (_, KeepTerminated::On) if !republishes_to_redrive(name, config) => {
+            PreflightFinding::warning("RepublishMissing", format!("{loss}: for keepTerminated, {republish}"))
+        }
+        (_, KeepTerminated::On) => {
+            let message = format!(
+                "keepTerminated saves a message that is collected within an hour of its publication, unless it has a \
+                 Nats-Expected-* or Nats-Rollup header: for those, {OWN_COPY_REMEDY}"
+            );
+            PreflightFinding::info("TerminatedMessagesKept", message)
+        }
+    })
+}
+
+fn check_deliveries(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<PreflightFinding> {
+    (consumer.max_deliver <= 0).then(|| {
+        let message = format!(
+            "consumer {name} redelivers without limit, so only terminated messages become dead letters: set max_deliver"
+        );
+        PreflightFinding::warning("UnlimitedDeliveries", message)
+    })
+}
+
+fn check_backoff(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<PreflightFinding> {
+    let first = consumer.backoff.first().filter(|first| **first < DEFAULT_ACK_WAIT)?;
+    let message = format!(
+        "the first backoff of consumer {name} replaces its ack_wait, so a handler that takes over {} ms runs twice: \
+         make it longer than the slowest handler",
+        first / 1_000_000
+    );
+    Some(PreflightFinding::warning("ShortBackOff", message))
+}
+
+fn check_limits(name: &ConsumerName, config: &StreamConfig) -> Option<PreflightFinding> {
+    let evicts = config.discard == StreamDiscard::Old;
+    let settings = [
+        (config.max_age > 0, "max_age"),
+        (evicts && config.max_msgs > 0, "max_msgs"),
+        (evicts && config.max_bytes > 0, "max_bytes"),
+        (config.max_msgs_per_subject > 0 && !config.discard_new_per_subject, "max_msgs_per_subject"),
+        (config.allow_msg_ttl, "allow_msg_ttl"),
+        (config.allow_rollup_hdrs, "allow_rollup_hdrs"),
+        (config.storage == StreamStorage::Memory, "memory storage"),
+    ];
+    let active: Vec<&str> =
+        settings.into_iter().filter_map(|(is_set, setting)| is_set.then_some(setting)).collect();
+    (!active.is_empty()).then(|| {
+        let message = format!(
+            "stream {} can delete a message before it is delivered or collected ({}): leave room for the longest outage",
+            name.stream(),
+            active.join(", ")
+        );
+        PreflightFinding::info("StreamLimits", message)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+    use serde_json::{Value, from_value, json};
+
+    use super::*;
+
+    const OFF: KeepTerminated = KeepTerminated::Off;
+
+    fn checks(stream: Value, consumer: Value, keep_terminated: KeepTerminated) -> Vec<&'static str> {
+        let name = ConsumerName::from_queue("S/c").unwrap();
+        let findings = loss_findings(
+            &name,
+            &from_value(stream).unwrap(),
+            &from_value(consumer).unwrap(),
+            keep_terminated,
+        );
+        findings.iter().map(|finding| finding.check).collect()
+    }
+
+    fn republishing(dest: &str, headers_only: bool) -> Value {
+        json!({"retention": "workqueue", "republish": {"src": ">", "dest": dest, "headers_only": headers_only}})
+    }
+
+    #[rstest]
+    #[case(json!({"max_msgs": 5, "discard": "new"}), OFF, None)]
+    #[case(json!({"max_msgs": 5, "discard": "old"}), OFF, Some("StreamLimits"))]
+    #[case(json!({"retention": "interest"}), OFF, Some("TerminatedMessagesLost"))]
+    #[case(json!({"retention": "workqueue"}), OFF, Some("TerminatedMessagesLost"))]
+    #[case(republishing("other.>", false), KeepTerminated::On, Some("RepublishMissing"))]
+    #[case(republishing("redrive.recent.S.>", true), KeepTerminated::On, Some("RepublishMissing"))]
+    #[case(republishing("redrive.recent.S.>", false), KeepTerminated::On, Some("TerminatedMessagesKept"))]
+    fn stream_that_can_lose_messages_is_reported(
+        #[case] stream: Value,
+        #[case] keep_terminated: KeepTerminated,
+        #[case] expected: Option<&str>,
+    ) {
+        let consumer = json!({"ack_policy": "explicit", "max_deliver": 3});
+        assert_eq!(checks(stream, consumer, keep_terminated), Vec::from_iter(expected));
+    }
+
+    #[rstest]
+    #[case(OFF, "set keepTerminated")]
+    #[case(KeepTerminated::On, "make the stream republish")]
+    #[case(KeepTerminated::Interrupted, "apply the pipeline again")]
+    fn remedy_for_terminated_messages_is_one_that_works(#[case] keep: KeepTerminated, #[case] remedy: &str) {
+        let stream = from_value(json!({"retention": "interest"})).unwrap();
+        let finding = check_terminated(&ConsumerName::from_queue("S/c").unwrap(), &stream, keep).unwrap();
+        assert!(finding.message.contains(remedy), "{}", finding.message);
+    }
+
+    #[test]
+    fn only_a_replicated_interest_stream_is_said_to_delete_exhausted_messages() {
+        let is_said = |(retention, replicas)| {
+            let stream = from_value(json!({"retention": retention, "num_replicas": replicas})).unwrap();
+            let finding = check_terminated(&ConsumerName::from_queue("S/c").unwrap(), &stream, OFF).unwrap();
+            finding.message.contains("used up its deliveries")
+        };
+        assert_eq!([("interest", 3), ("interest", 1), ("workqueue", 3)].map(is_said), [true, false, false]);
+    }
+
+    #[test]
+    fn each_mistake_of_a_consumer_is_reported() {
+        let consumer = json!({"ack_policy": "all", "max_deliver": -1, "backoff": [1_000_000_000]});
+        assert_eq!(checks(json!({}), consumer, OFF), ["AckPolicy", "UnlimitedDeliveries", "ShortBackOff"]);
+    }
+}

@@ -1,0 +1,143 @@
+//! A plan's findings about a consumer and its stream.
+
+use redrive_topology::routes::notes::list_names;
+
+use super::ConsumerTarget;
+use crate::exits::{ExitKind, ExitQuery, OutgoingSubjects, TargetExits, TargetPermit};
+use crate::plan::exit_findings::exit_findings;
+use crate::plan::preflight::{NO_CONSUMER_CHECK, PreflightFinding, TARGET_SUBJECT_CHECK};
+use crate::plan::settings::RunSettings;
+use crate::run::setting_names::NamedSetting;
+
+/// The settings of a run that affect these findings.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ConsumerRequest {
+    pub(super) allows_fanout: bool,
+    pub(super) is_adaptive: bool,
+    pub(super) requires_client: bool,
+    pub(super) max_pending: Option<u64>,
+    pub(super) limit: Option<u64>,
+}
+
+impl ConsumerRequest {
+    pub fn new(settings: &RunSettings) -> Self {
+        Self {
+            allows_fanout: settings.asked.allow_fanout,
+            is_adaptive: settings.is_adaptive,
+            requires_client: settings.guard.require_consumers,
+            max_pending: settings.guard.pause_above_target_depth,
+            limit: settings.limits.messages,
+        }
+    }
+}
+
+impl ConsumerTarget {
+    /// `subjects` is empty before the dead-letter queue is read.
+    pub fn findings(
+        &self,
+        query: &ExitQuery,
+        request: ConsumerRequest,
+        subjects: &OutgoingSubjects,
+    ) -> Vec<PreflightFinding> {
+        let mut exits = self.list_exits(query, subjects, request.allows_fanout);
+        let mut permit = self.room_permit(query, subjects);
+        let full = self.check_total_room(query, subjects, request.limit);
+        if full.is_some() {
+            // A refused replay has no pace to describe.
+            exits.retain(|exit| exit.kind != ExitKind::Overflow);
+            permit = TargetPermit::Allows(0);
+        }
+        let allowed_fanout = self.check_fanout(query, subjects).filter(|_| request.allows_fanout);
+        let others = [
+            full,
+            allowed_fanout.map(|exit| PreflightFinding::info(exit.check, exit.cause)),
+            self.check_subjects(subjects),
+            self.check_size(subjects),
+            self.check_client(query, request),
+            self.check_pending(query, request),
+            self.check_returns(request),
+            Some(self.describe_subject()),
+        ];
+        let mut findings = exit_findings(&TargetExits { exits, ..TargetExits::default() }, &permit);
+        findings.extend(others.into_iter().flatten());
+        findings
+    }
+
+    fn describe_subject(&self) -> PreflightFinding {
+        let message = match &self.context.replay_subject {
+            Some(subject) => format!("the consumer sees the subject {subject:?} instead of the original one"),
+            None => "the messages keep their subjects, so core NATS subscribers get them again".to_owned(),
+        };
+        PreflightFinding::info(TARGET_SUBJECT_CHECK, message)
+    }
+
+    fn check_subjects(&self, subjects: &OutgoingSubjects) -> Option<PreflightFinding> {
+        let unreached = Vec::from_iter(subjects.filters().filter(|subject| !self.reaches_consumer(subject)));
+        if unreached.is_empty() || self.context.replay_subject.is_some() {
+            return None;
+        }
+        let message = format!(
+            "messages stay if their subject does not reach the consumer {:?} ({}): add it to the stream's subjects and the consumer's filter, or set the pipeline's broker.nats.replaySubject",
+            self.name.consumer(),
+            list_names(unreached)
+        );
+        Some(match self.published_subjects(subjects).is_empty() {
+            true => PreflightFinding::error("TargetUnroutable", message),
+            false => PreflightFinding::warning("TargetUnroutable", message),
+        })
+    }
+
+    fn check_size(&self, subjects: &OutgoingSubjects) -> Option<PreflightFinding> {
+        let (limit, setting) = self.size_limit(subjects.longest_subject);
+        let message = format!(
+            "some messages are too large for the stream {:?}, and stay: raise {setting} for messages of {} bytes",
+            self.name.stream(),
+            subjects.largest
+        );
+        (subjects.largest > limit).then(|| PreflightFinding::warning("MessagesTooLarge", message))
+    }
+
+    fn check_client(&self, query: &ExitQuery, request: ConsumerRequest) -> Option<PreflightFinding> {
+        if let Some(why) = self.describe_pause() {
+            return Some(PreflightFinding::warning(
+                "TargetPaused",
+                format!("the replay would wait now, because {why}"),
+            ));
+        }
+        let message = format!(
+            "no client of the consumer {:?} asks for messages now: the replay waits for one, so start one, or use {}",
+            self.name.consumer(),
+            query.names.without_consumers()
+        );
+        // A client that holds messages may be busy.
+        let is_unused = !self.has_client(self) && self.consumer.num_ack_pending == 0;
+        (request.requires_client && is_unused).then(|| PreflightFinding::warning(NO_CONSUMER_CHECK, message))
+    }
+
+    fn check_pending(&self, query: &ExitQuery, request: ConsumerRequest) -> Option<PreflightFinding> {
+        let limit = request.max_pending.filter(|limit| self.consumer.num_pending > *limit)?;
+        let message = format!(
+            "the consumer {:?} has more pending messages than {} ({limit}): the replay waits until it has fewer",
+            self.name.consumer(),
+            query.names.name(NamedSetting::PAUSE_ABOVE_TARGET_DEPTH)
+        );
+        Some(PreflightFinding::warning("TargetDepth", message))
+    }
+
+    /// An adaptive pace takes a message that does not come back for a success.
+    fn check_returns(&self, request: ConsumerRequest) -> Option<PreflightFinding> {
+        let is_unlimited = self.failure_time().is_none();
+        if request.is_adaptive && (is_unlimited || !self.keeps_terminated()) {
+            let setting = if is_unlimited { "the consumer's max_deliver" } else { "keepTerminated" };
+            let message = format!(
+                "an adaptive replay must see every message that fails again: set {setting}, or use a fixed pace"
+            );
+            return Some(PreflightFinding::error("ReturnsUnseen", message));
+        }
+        let message = format!(
+            "the consumer {:?} redelivers without limit, so only terminated messages come back: set its max_deliver",
+            self.name.consumer()
+        );
+        is_unlimited.then(|| PreflightFinding::warning("UnlimitedDeliveries", message))
+    }
+}

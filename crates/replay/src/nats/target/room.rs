@@ -1,0 +1,132 @@
+//! How many messages fit into a stream before it deletes its oldest ones, or refuses those of its producers.
+
+use super::{ConsumerTarget, to_limit};
+use crate::exits::{
+    ExitEffect, ExitKind, ExitQuery, LengthLimits, OutgoingSubjects, PaceRule, REFUSING_LIMIT_CHECK,
+    TargetExit, TargetPermit, without_reserve,
+};
+use crate::nats::format::{StreamDiscard, StreamRetention};
+use crate::plan::preflight::PreflightFinding;
+use crate::run::setting_names::NamedSetting;
+
+/// The bytes that file storage counts in addition to subject, headers and body. Memory storage counts fewer.
+const STORAGE_OVERHEAD: u64 = 34;
+
+impl ConsumerTarget {
+    /// Set if a subject can be full before the stream is. Any stored message may have the subject of a moved one.
+    fn subject_limit(&self) -> Option<u64> {
+        let config = &self.stream.config;
+        to_limit(config.max_msgs_per_subject)
+            .filter(|limit| to_limit(config.max_msgs).is_none_or(|all| *limit < all))
+    }
+
+    fn limits(&self) -> LengthLimits {
+        let config = &self.stream.config;
+        LengthLimits {
+            messages: self.subject_limit().or(to_limit(config.max_msgs)),
+            bytes: to_limit(config.max_bytes),
+            counts_header_bytes: true,
+            drops_head: config.discard == StreamDiscard::Old
+                || (self.subject_limit().is_some() && !config.discard_new_per_subject),
+        }
+    }
+
+    fn overhead(&self, subject_bytes: usize) -> u64 {
+        STORAGE_OVERHEAD + self.context.replay_subject.as_ref().map_or(subject_bytes, String::len) as u64
+    }
+
+    /// The maximum size of headers and body, and the setting that decides it.
+    pub(super) fn size_limit(&self, subject_bytes: usize) -> (u64, &'static str) {
+        let usable = self.limits().bytes.map_or(u64::MAX, without_reserve);
+        (self.context.max_payload, "the server's max_payload")
+            .min((to_limit(self.stream.config.max_msg_size).unwrap_or(u64::MAX), "its max_msg_size"))
+            .min((usable.saturating_sub(self.overhead(subject_bytes)), "its max_bytes"))
+    }
+
+    pub(super) fn limit_exit(&self, query: &ExitQuery) -> Option<TargetExit> {
+        let limits = self.limits();
+        let (setting, full) = match self.subject_limit() {
+            Some(_) => ("max_msgs_per_subject", "when a subject is full"),
+            None => ("max_msgs", "when it is full"),
+        };
+        let repair = match (limits.messages, limits.bytes) {
+            (None, None) => return None,
+            (Some(_), None) => format!("raise its {setting}"),
+            (None, Some(_)) => "raise its max_bytes".to_owned(),
+            (Some(_), Some(_)) => format!("raise its {setting} and max_bytes"),
+        };
+        let builder = self.stream_exits(query);
+        let exit = match limits.drops_head {
+            true => {
+                builder.refuse("TargetDropsHead", &format!("deletes its oldest messages {full}"), &repair)
+            }
+            false => builder.refuse(REFUSING_LIMIT_CHECK, &format!("refuses its producers {full}"), &repair),
+        };
+        let rule = PaceRule::Room { queue: exit.queue.clone(), limits, leaves_reserve: true };
+        Some(
+            builder.unless_accepted(
+                TargetExit { effect: ExitEffect::NeedsPace(rule), ..exit },
+                ExitKind::Overflow,
+            ),
+        )
+    }
+
+    fn enforced_limit(&self, query: &ExitQuery) -> Option<TargetExit> {
+        self.limit_exit(query).filter(|exit| exit.effect != ExitEffect::Accepted)
+    }
+
+    /// The number of messages with `bytes` each that fit into the `usable` part of each limit.
+    fn count_room(&self, bytes: u64, subjects: &OutgoingSubjects, usable: fn(u64) -> u64) -> u64 {
+        let unused =
+            |limit: Option<u64>, used| limit.map_or(u64::MAX, |limit| usable(limit).saturating_sub(used));
+        let limits = self.limits();
+        let state = &self.stream.state;
+        let bytes =
+            bytes.min(self.size_limit(subjects.longest_subject).0) + self.overhead(subjects.longest_subject);
+        unused(limits.messages, state.messages).min(unused(limits.bytes, state.bytes) / bytes)
+    }
+
+    pub fn room_permit(&self, query: &ExitQuery, subjects: &OutgoingSubjects) -> TargetPermit {
+        let Some(exit) = self.enforced_limit(query) else { return TargetPermit::Allows(u64::MAX) };
+        match self.count_room(subjects.largest, subjects, without_reserve) {
+            0 => {
+                TargetPermit::Wait(format!("the stream {:?} is nearly full: {}", exit.queue, exit.remedies()))
+            }
+            room => TargetPermit::Allows(room),
+        }
+    }
+
+    /// Set if producers have used up their reserve, so that the stream may have deleted messages.
+    pub fn describe_overflow(&self, subjects: &OutgoingSubjects) -> Option<String> {
+        let is_full = self.count_room(subjects.largest, subjects, |limit| limit) == 0;
+        (is_full && self.limits().drops_head).then(|| {
+            let was = if self.subject_limit().is_some() { "may have had a full subject" } else { "was full" };
+            format!("the stream {:?} {was}, and may have deleted its oldest messages", self.name.stream())
+        })
+    }
+
+    /// With limits retention, consumers make no room, so a run would wait in vain.
+    pub(super) fn check_total_room(
+        &self,
+        query: &ExitQuery,
+        subjects: &OutgoingSubjects,
+        limit: Option<u64>,
+    ) -> Option<PreflightFinding> {
+        let exit =
+            self.enforced_limit(query).filter(|_| self.stream.config.retention == StreamRetention::Limits)?;
+        let room =
+            self.count_room(subjects.total_bytes.checked_div(subjects.count)?, subjects, without_reserve);
+        let needed = subjects.count.min(limit.unwrap_or(u64::MAX));
+        let or_fewer = match room {
+            0 => String::new(),
+            _ => format!("replay fewer with {}, or ", query.names.name(NamedSetting::LIMIT)),
+        };
+        let has = if self.subject_limit().is_some() { "may only have" } else { "has" };
+        let message = format!(
+            "{}, and {has} room for {room} of {needed} messages, apart from a reserve: {or_fewer}{}",
+            exit.cause,
+            exit.remedies()
+        );
+        (room < needed).then(|| PreflightFinding::error("TargetFull", message))
+    }
+}

@@ -1,0 +1,216 @@
+use rstest::rstest;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::exits::{ExitKind, OutgoingSubjects, TargetPermit};
+use crate::plan::preflight::PreflightSeverity;
+
+fn patched<T: DeserializeOwned>(mut config: Value, patch: Value) -> T {
+    json_patch::merge(&mut config, &patch);
+    serde_json::from_value(config).unwrap()
+}
+
+fn stream(config: Value) -> StreamInfo {
+    StreamInfo { config: patched(json!({"name": "S", "subjects": ["o.>"]}), config), ..StreamInfo::default() }
+}
+
+fn consumer(name: &str, config: Value) -> ConsumerInfo {
+    let usual = json!({"ack_policy": "explicit", "max_deliver": 3, "ack_wait": 10});
+    ConsumerInfo { name: name.to_owned(), config: patched(usual, config), ..ConsumerInfo::default() }
+}
+
+struct Replay {
+    target: ConsumerTarget,
+    query: ExitQuery,
+    request: ConsumerRequest,
+    subjects: OutgoingSubjects,
+}
+
+impl Replay {
+    /// Of one message on `o.a`, which takes 100 bytes in its stream.
+    fn new(stream_config: Value, consumer_config: Value) -> Self {
+        let context = StreamContext {
+            replay_subject: None,
+            max_payload: 1_000,
+            others: Ok(Vec::new()),
+            has_recent_stream: false,
+            uncollected: Ok(0),
+            blocked_advisories: 0,
+        };
+        let target = ConsumerTarget {
+            name: ConsumerName::from_queue("S/c").unwrap(),
+            stream: stream(stream_config),
+            consumer: consumer("c", consumer_config),
+            context: Arc::new(context),
+        };
+        let mut subjects = OutgoingSubjects::default();
+        subjects.add("o.a", 63);
+        Self { target, query: ExitQuery::for_storage("S.c"), request: ConsumerRequest::default(), subjects }
+    }
+
+    fn with_others(consumers: &[ConsumerInfo], streams: &[StreamInfo]) -> Self {
+        let mut replay = Self::new(json!({}), json!({}));
+        replay.context().others = Ok(list_other_receivers(&replay.target.name, consumers, streams));
+        replay
+    }
+
+    fn context(&mut self) -> &mut StreamContext {
+        Arc::make_mut(&mut self.target.context)
+    }
+
+    fn problems(&self) -> String {
+        let findings = self.target.findings(&self.query, self.request, &self.subjects);
+        let problems = findings.iter().filter(|finding| finding.severity != PreflightSeverity::Info);
+        Vec::from_iter(problems.map(|finding| format!("{:?} {}", finding.severity, finding.check))).join(", ")
+    }
+}
+
+#[rstest]
+#[case(json!({"allow_rollup_hdrs": true, "allow_msg_ttl": true, "allow_atomic": true, "compression": "s2"}), "")]
+#[case(json!({"future": {"limit": -1, "on": false}, "sources": [{"name": "T"}]}), "")]
+#[case(json!({"future": {"limit": 5}}), "Error TargetUnsupported")]
+#[case(json!({"sealed": true}), "Error TargetSealed")]
+#[case(json!({"mirror": {"name": "T"}}), "Error TargetIsMirror")]
+#[case(json!({"no_ack": true}), "Error TargetUnconfirmed")]
+#[case(json!({"allow_msg_counter": true}), "Error TargetCounts")]
+#[case(json!({"max_msgs_per_subject": 9}), "Warning TargetDropsHead")]
+#[case(json!({"max_msgs_per_subject": 1, "discard": "new", "discard_new_per_subject": true}), "")]
+#[case(json!({"subject_transform": {"src": ">", "dest": "x.>"}}), "Error TargetTransforms")]
+#[case(json!({"subjects": ["o.b"]}), "Error TargetUnroutable")]
+#[case(json!({"republish": {"dest": "x.>"}}), "Error TargetFanout")]
+#[case(json!({"republish": {"src": "o.b", "dest": "x"}}), "")]
+#[case(json!({"max_age": 60_000_000_000_u64}), "Error TargetExpires")]
+#[case(json!({"max_age": 3_600_000_000_000_u64}), "")]
+#[case(json!({"retention": "interest"}), "Error FailuresDropped")]
+#[case(json!({"storage": "memory"}), "Warning TargetTemporary")]
+#[case(json!({"persist_mode": "async"}), "Warning TargetTemporary")]
+#[case(json!({"max_msg_size": 62}), "Warning MessagesTooLarge")]
+fn stream_permits_a_replay_only_with_safe_settings(#[case] config: Value, #[case] wanted: &str) {
+    assert_eq!(Replay::new(config, json!({})).problems(), wanted);
+}
+
+#[rstest]
+#[case(json!({"filter_subjects": ["o.b", "*.a"]}), "")]
+#[case(json!({"filter_subject": "o.b"}), "Error TargetUnroutable")]
+#[case(json!({"opt_start_seq": 2}), "Error TargetUnroutable")]
+#[case(json!({"ack_policy": "all"}), "Error TargetAckPolicy")]
+#[case(json!({"inactive_threshold": 5}), "Warning TargetTemporary")]
+#[case(json!({"max_deliver": -1}), "Warning UnlimitedDeliveries")]
+fn consumer_must_receive_and_acknowledge_each_message(#[case] config: Value, #[case] wanted: &str) {
+    assert_eq!(Replay::new(json!({}), config).problems(), wanted);
+}
+
+#[rstest]
+#[case(json!({"retention": "interest"}), "Error FailuresDropped")]
+#[case(json!({"retention": "workqueue"}), "Error FailuresDropped")]
+#[case(json!({"retention": "workqueue", "republish": {"src": ">", "dest": "redrive.recent.S.>"}}), "")]
+fn keep_terminated_counts_only_if_it_gets_the_messages(#[case] config: Value, #[case] wanted: &str) {
+    let mut replay = Replay::new(config, json!({}));
+    replay.context().has_recent_stream = true;
+    assert_eq!(replay.problems(), wanted);
+}
+
+#[rstest]
+#[case(json!({}), json!({}), true)]
+#[case(json!({"filter_subject": "o.*"}), json!({}), true)]
+#[case(json!({"filter_subject": "o.b"}), json!({"mirror": {"name": "S"}}), true)]
+#[case(json!({"filter_subject": "o.b"}), json!({"sources": [{"name": "S", "filter_subject": "o.b"}]}), false)]
+fn other_receiver_needs_allow_fanout(
+    #[case] other: Value,
+    #[case] follower: Value,
+    #[case] is_reached: bool,
+) {
+    let mut replay =
+        Replay::with_others(&[consumer("c", json!({})), consumer("d", other)], &[stream(follower)]);
+    assert_eq!(replay.problems(), if is_reached { "Error TargetFanout" } else { "" });
+    replay.request.allows_fanout = true;
+    assert_eq!(replay.problems(), "");
+}
+
+#[test]
+fn fanout_is_found_among_any_number_of_subjects() {
+    let mut replay = Replay::with_others(&[consumer("d", json!({"filter_subject": "o.*.paid"}))], &[]);
+    for number in 0..2_000 {
+        replay.subjects.add(&format!("o.{number}.created"), 1);
+    }
+    assert_eq!(replay.problems(), "");
+    assert!(replay.subjects.add("o.1.paid", 1));
+    assert_eq!(replay.problems(), "Error TargetFanout");
+}
+
+#[rstest]
+#[case("o.replay.c", "")]
+#[case("o.replay", "Error TargetFanout")]
+#[case("replay", "Error TargetUnroutable")]
+fn replay_subject_is_checked_instead_of_the_original(#[case] subject: &str, #[case] wanted: &str) {
+    let mut replay = Replay::with_others(&[consumer("d", json!({"filter_subject": "o.*"}))], &[]);
+    replay.context().replay_subject = Some(subject.to_owned());
+    assert_eq!(replay.problems(), wanted);
+}
+
+#[rstest]
+fn replay_leaves_a_fifth_of_each_limit_to_producers(
+    #[values(
+        json!({"max_msgs": 10}),
+        json!({"max_bytes": 1_000}),
+        json!({"max_msgs": 10, "discard": "new"}),
+        json!({"max_msgs": 99, "max_msgs_per_subject": 10})
+    )]
+    config: Value,
+) {
+    let mut replay = Replay::new(config, json!({}));
+    let permit = |replay: &Replay| replay.target.room_permit(&replay.query, &replay.subjects);
+    assert_eq!(permit(&replay), TargetPermit::Allows(8));
+    replay.target.stream.state.messages = 8;
+    replay.target.stream.state.bytes = 701;
+    assert!(matches!(permit(&replay), TargetPermit::Wait(_)));
+    assert_eq!(replay.problems(), "Error TargetFull");
+    replay.query.accepted.insert(ExitKind::Overflow);
+    assert_eq!(permit(&replay), TargetPermit::Allows(u64::MAX));
+}
+
+#[rstest]
+#[case(json!({"subjects": ["o.>", "p"]}), json!({"filter_subject": "o.>"}), 0)]
+#[case(json!({"subjects": ["o.*"]}), json!({}), 1)]
+#[case(json!({}), json!({"filter_subject": "o.*"}), 1)]
+fn only_narrowed_subjects_pause_a_run(#[case] stream: Value, #[case] consumer: Value, #[case] exits: usize) {
+    let first = Replay::new(json!({}), json!({}));
+    assert_eq!(Replay::new(stream, consumer).target.list_changes(&first.target, &first.query).len(), exits);
+}
+
+#[rstest]
+#[case(json!({}), Some(30))]
+#[case(json!({"backoff": [1, 4]}), Some(9))]
+#[case(json!({"max_deliver": i64::MAX}), Some(i64::MAX.unsigned_abs()))]
+#[case(json!({"max_deliver": -1}), None)]
+fn failure_time_covers_every_delivery(#[case] config: Value, #[case] nanos: Option<u64>) {
+    assert_eq!(Replay::new(json!({}), config).target.failure_time(), nanos.map(Duration::from_nanos));
+}
+
+#[rstest]
+#[case(json!({}), json!({"max_deliver": -1}))]
+#[case(json!({"retention": "interest"}), json!({}))]
+fn adaptive_pace_is_refused_if_failures_stay_unseen(#[case] stream: Value, #[case] consumer: Value) {
+    let mut replay = Replay::new(stream, consumer);
+    replay.query.accepted.insert(ExitKind::Rejection);
+    replay.request.is_adaptive = true;
+    assert!(replay.problems().ends_with("Error ReturnsUnseen"));
+}
+
+#[test]
+fn client_that_holds_messages_counts_only_while_it_makes_progress() {
+    let mut earlier = Replay::new(json!({}), json!({})).target;
+    earlier.consumer.num_ack_pending = 5;
+    let mut now = earlier.clone();
+    assert!(!now.has_client(&earlier));
+    now.consumer.num_ack_pending = 4;
+    assert!(now.has_client(&earlier));
+}
+
+#[test]
+fn replay_is_refused_while_failures_are_not_collected() {
+    let mut replay = Replay::new(json!({}), json!({}));
+    replay.context().uncollected = Err(StreamContextError::Drifted { stream: "REDRIVE_DLQ_S_c".to_owned() });
+    assert_eq!(replay.problems(), "Error FailuresDropped");
+}

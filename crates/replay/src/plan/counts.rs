@@ -1,0 +1,339 @@
+//! Counts what a replay would do with each message of the queue, in bounded memory.
+
+use std::collections::{BTreeMap, HashSet};
+
+use redrive_topology::routes::notes::RouteNote;
+
+use super::discarded_groups::DiscardedGroups;
+use super::failure_route::FailureRoute;
+use super::finding::PreflightFinding;
+use super::groups::{GroupMember, MemberVerdict, SeenGroups};
+use super::messages::{MAX_EXACT_PLAN, PlannedMessages};
+use super::writers;
+use crate::cause::message_statistics::{MessageHistogram, MessageStatistics, MessageValues};
+use crate::cause::{CauseValues, VariantSummary};
+use crate::dead_letter::compatibility::{IncompatibleFormat, is_amqp10};
+use crate::exits::{OutgoingMessages, dead_lettering_queues};
+use crate::framework;
+use crate::kafka::record::is_record;
+use crate::message::fingerprint::Fingerprint;
+use crate::message::{Message, size};
+use crate::nats::format::is_nats_message;
+use crate::run::setting_names::SettingNames;
+use crate::run::{KeptReason, MessageDecision, RunFence};
+use crate::selection::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
+use crate::sqs::format::{DeadLetterWriter, is_sqs_message};
+use crate::sqs::message_groups::GroupKey;
+
+/// The maximum number of fingerprints that are remembered to count duplicates; 8 bytes each.
+const MAX_IDS: usize = 1_000_000;
+/// The maximum number of variants that a plan lists for one cause.
+pub const MAX_PLANNED_VARIANTS: usize = 5;
+
+/// The result of a plan's scan.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SelectionCounts {
+    /// Messages read.
+    pub examined: u64,
+    /// Selected messages.
+    pub matching: u64,
+    /// Their size, with headers.
+    pub matching_bytes: u64,
+    /// Selected messages that would go to the queue for messages replayed too often.
+    pub over_limit: u64,
+    /// Messages that would stay in the queue, by reason.
+    pub left: BTreeMap<KeptReason, u64>,
+    /// Messages that are not selected because a filter can't be applied to them.
+    pub unjudged: UnjudgedMessages,
+    /// Selected messages that share their replay id with another; a lower bound beyond a million messages.
+    pub colliding: u64,
+    /// Selected messages with a per-message TTL or a framework's deadline.
+    pub expiring: u64,
+    /// Selected messages that expect a reply on a closed channel.
+    pub stale_replies: u64,
+    /// Selected messages of an External queue that name no work queue.
+    pub assumed_own: u64,
+    /// Selected messages that may not work in their consumer.
+    pub incompatible: BTreeMap<IncompatibleFormat, u64>,
+    /// Selected messages that are known to come from AMQP 1.0 clients.
+    pub amqp10: u64,
+    /// Fingerprints of the selection for which no message was read.
+    pub missing_fingerprints: u64,
+    /// Whether the selection names causes.
+    pub selects_causes: bool,
+    /// The largest frame of headers, in bytes.
+    pub largest_headers: usize,
+    /// The finding about the route of messages that fail again, if any.
+    pub failure_route: Option<PreflightFinding>,
+    /// Statistics of the selected messages.
+    pub histogram: MessageHistogram,
+    /// The largest variants of each cause in the histogram that has several.
+    pub variants: Vec<VariantSummary>,
+}
+
+impl SelectionCounts {
+    /// Selected messages that would stay in the queue.
+    #[must_use]
+    pub fn left_behind(&self) -> u64 {
+        self.left.iter().filter(|(why, _)| why.is_selected()).map(|(_, count)| count).sum()
+    }
+}
+
+/// Classifies messages one by one, and keeps none.
+pub struct SelectionCounter {
+    classifier: ReplayClassifier,
+    fence: RunFence,
+    counts: SelectionCounts,
+    /// Whether the messages are the records of a topic.
+    #[doc(hidden)]
+    pub has_records: bool,
+    /// Whether they are messages with attributes, from SQS.
+    #[doc(hidden)]
+    pub has_attributes: bool,
+    /// Whether they are messages with subjects, from NATS.
+    #[doc(hidden)]
+    pub has_subjects: bool,
+    /// Empty unless the run replays a FIFO queue.
+    #[doc(hidden)]
+    pub groups: SeenGroups,
+    discarded_groups: DiscardedGroups,
+    /// Messages that stay because the edit gives them too many attributes.
+    overfull: u64,
+    input_warnings: BTreeMap<&'static str, u64>,
+    ids: HashSet<Fingerprint>,
+    /// The first selected messages that can move. `staying` has the first that can't.
+    movable: Vec<Fingerprint>,
+    staying: Vec<Fingerprint>,
+    /// The size of the largest exact plan.
+    capacity: usize,
+    statistics: MessageStatistics,
+    failure_route: Option<FailureRoute>,
+    outgoing: OutgoingMessages,
+}
+
+impl SelectionCounter {
+    /// `headers` are those whose values may be shown.
+    #[must_use]
+    pub fn new(classifier: ReplayClassifier, _run: &str, fence: RunFence, headers: &[String]) -> Self {
+        let statistics =
+            MessageStatistics::for_queue(classifier.failure_context(), headers, fence.time).with_variants();
+        Self {
+            classifier,
+            fence,
+            counts: Default::default(),
+            ids: Default::default(),
+            has_records: false,
+            has_attributes: false,
+            has_subjects: false,
+            groups: SeenGroups::default(),
+            discarded_groups: DiscardedGroups::default(),
+            overfull: 0,
+            input_warnings: BTreeMap::new(),
+            movable: Default::default(),
+            staying: Default::default(),
+            capacity: MAX_EXACT_PLAN,
+            statistics,
+            failure_route: None,
+            outgoing: Default::default(),
+        }
+    }
+
+    /// Also checks where each message would be routed if it fails again.
+    #[must_use]
+    pub fn checking(self, failure_route: Option<FailureRoute>) -> Self {
+        Self { failure_route, ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn with_capacity(self, capacity: usize) -> Self {
+        Self { capacity, ..self }
+    }
+
+    /// Counts a message.
+    pub fn add(&mut self, mut message: Message) {
+        let fingerprint = Fingerprint::of(&message);
+        self.classifier.prepare(&mut message);
+        let values = self.statistics.values(&message);
+        self.count(message, values, fingerprint, false);
+    }
+
+    /// Adds a message as if the selection listed its fingerprint. `cause` includes the variant.
+    #[doc(hidden)]
+    pub fn add_listed(&mut self, mut message: Message, fingerprint: Fingerprint, cause: &CauseValues) {
+        let count_headers = |message: &Message| message.properties.headers.as_ref().map(BTreeMap::len);
+        let headers_before = count_headers(&message);
+        self.classifier.prepare(&mut message);
+        // The cause of a record depends only on its headers. That of another message depends on the queues too.
+        let values = if is_record(&message.properties) && count_headers(&message) == headers_before {
+            self.statistics.values_with_cause(&message, cause.clone())
+        } else {
+            self.statistics.values(&message)
+        };
+        self.count(message, values, fingerprint, true);
+    }
+
+    /// Counts a message that belongs to another replay as not selected.
+    #[doc(hidden)]
+    pub fn add_withheld(&mut self) {
+        self.add_unlisted(self.counts.examined + 1);
+    }
+
+    /// Counts the rest of the `read` messages as not selected, after [`Self::add_listed`] has got all listed ones.
+    #[doc(hidden)]
+    pub fn add_unlisted(&mut self, read: u64) {
+        let unlisted = read.saturating_sub(self.counts.examined);
+        self.counts.examined += unlisted;
+        *self.counts.left.entry(KeptReason::NotSelected).or_default() += unlisted;
+    }
+
+    fn count(&mut self, message: Message, values: MessageValues, id: Fingerprint, is_listed: bool) {
+        let properties = &message.properties;
+        let headers = size::header_frame(properties);
+        let body = message.body.len();
+        let expires = properties.expiration.is_some()
+            || framework::values(&message, |row| row.deadline).any(|time| time.as_time().is_some());
+        self.has_records = is_record(properties);
+        self.has_attributes = is_sqs_message(properties);
+        self.has_subjects = is_nats_message(properties);
+        let is_amqp10 = is_amqp10(properties);
+        let is_stale =
+            properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));
+        let is_assumed_own = self.classifier.failure_context().is_assumed_own(&message);
+        let writer = self.has_attributes.then(|| DeadLetterWriter::of(&message));
+        let is_overfull = self.has_attributes
+            && self.classifier.changing_edit().is_some_and(|edit| writers::is_overfull(&message, edit));
+        let dead_lettered_by = dead_lettering_queues(&message);
+        let decision = self.decide(message, (!is_listed).then_some(id));
+        let counts = &mut self.counts;
+        counts.examined += 1;
+        let mut list = &mut self.movable;
+        match decision {
+            MessageDecision::Publish { over_limit, message } => {
+                if let Some(warning) = writer.and_then(|writer| writers::replay_warning(writer, &message)) {
+                    *self.input_warnings.entry(warning).or_default() += 1;
+                }
+                counts.amqp10 += u64::from(is_amqp10);
+                counts.over_limit += u64::from(over_limit);
+                self.failure_route.iter_mut().for_each(|route| route.add(&message.routing_key));
+                self.outgoing.has_over_limit |= over_limit;
+                if !over_limit {
+                    self.outgoing.add(&message);
+                    self.outgoing.add_dead_lettering_queues(dead_lettered_by);
+                }
+            }
+            MessageDecision::Discard => {}
+            MessageDecision::Leave(why) => {
+                *counts.left.entry(why).or_default() += 1;
+                self.overfull += u64::from(is_overfull && why == KeptReason::Unmovable);
+                if !why.is_selected() {
+                    return;
+                }
+                list = &mut self.staying;
+            }
+        }
+        if list.len() < self.capacity {
+            list.push(id);
+        }
+        if let Some(format) = self.classifier.take_incompatibility() {
+            *counts.incompatible.entry(format).or_default() += 1;
+        }
+        counts.matching += 1;
+        counts.matching_bytes += (headers + body) as u64;
+        counts.assumed_own += u64::from(is_assumed_own);
+        counts.expiring += u64::from(expires);
+        counts.stale_replies += u64::from(is_stale);
+        counts.largest_headers = counts.largest_headers.max(headers);
+        self.count_collision(id);
+        self.statistics.add(values);
+    }
+
+    fn count_collision(&mut self, id: Fingerprint) {
+        // Records never collide: their fingerprints cover their offsets.
+        if self.ids.contains(&id) {
+            self.counts.colliding += 1;
+        } else if !self.has_records && self.ids.len() < MAX_IDS {
+            self.ids.insert(id);
+        }
+    }
+
+    fn decide(&mut self, message: Message, fingerprint: Option<Fingerprint>) -> MessageDecision {
+        let member = GroupMember::of(&message, self.classifier.selection(), self.fence);
+        let group = GroupKey::of(&message).filter(|_| self.classifier.selection().is_for_discard());
+        let decision = self.classifier.classify_next(message, fingerprint, self.fence);
+        if let Some(key) = group {
+            self.discarded_groups.add(key, matches!(decision, MessageDecision::Discard));
+        }
+        if member.is_none_or(|member| self.groups.add(member, MemberVerdict::of(&decision))) {
+            return decision;
+        }
+        self.classifier.take_incompatibility();
+        MessageDecision::Leave(KeptReason::NotSelected)
+    }
+
+    /// The findings about groups and writers. `ready` is the depth of the queue.
+    #[doc(hidden)]
+    pub fn findings(&self, ready: Option<u64>, names: SettingNames) -> Vec<PreflightFinding> {
+        let selection = self.classifier.selection();
+        let mut findings =
+            self.groups.findings(ready.unwrap_or_default().saturating_sub(self.counts.examined));
+        let split = self.groups.describe_split(selection, names);
+        findings.extend(split.map(|why| PreflightFinding::error("GroupSplit", why)));
+        findings.extend(writers::input_findings(&self.input_warnings));
+        if self.counts.left.get(&KeptReason::Unmovable) == Some(&self.overfull) {
+            findings.push(writers::overfull_finding(self.overfull));
+        }
+        findings
+    }
+
+    #[doc(hidden)]
+    pub fn partial_discard_finding(&self, limit: Option<u64>) -> Option<PreflightFinding> {
+        let is_limited = limit.is_some_and(|limit| limit < self.counts.matching);
+        self.discarded_groups.finding(self.counts.examined, is_limited)
+    }
+
+    /// The selected messages, or the first `limit` if they exceed an exact plan. `None` if `limit` exceeds it too.
+    #[doc(hidden)]
+    pub fn planned_messages(&self, limit: Option<u64>) -> Option<PlannedMessages> {
+        let sizes = [self.counts.matching].into_iter().chain(limit);
+        let size = sizes.flat_map(usize::try_from).find(|size| *size <= self.capacity)?;
+        Some(PlannedMessages(self.movable.iter().chain(&self.staying).take(size).copied().collect()))
+    }
+
+    /// The selected messages so far that can move, up to the size of an exact plan.
+    #[doc(hidden)]
+    pub fn movable(&self) -> usize {
+        self.movable.len()
+    }
+
+    #[doc(hidden)]
+    pub fn route_notes(&self, queue: &str) -> Vec<RouteNote> {
+        self.classifier.queues().queue_routes().notes(queue)
+    }
+
+    /// The messages that would go to the target.
+    #[doc(hidden)]
+    pub fn outgoing(&self) -> &OutgoingMessages {
+        &self.outgoing
+    }
+
+    /// The counts so far.
+    #[must_use]
+    pub fn counts(&self) -> SelectionCounts {
+        let unjudged = self.classifier.unjudged().clone();
+        let failure_route = self.failure_route.as_ref().and_then(FailureRoute::finding);
+        let histogram = self.statistics.histogram();
+        SelectionCounts {
+            unjudged,
+            selects_causes: !self.classifier.selection().criteria().causes.is_empty(),
+            missing_fingerprints: self.classifier.selection().missing_fingerprints(),
+            failure_route,
+            variants: histogram
+                .causes
+                .iter()
+                .flat_map(|cause| self.statistics.variants(&cause.id).into_iter().take(MAX_PLANNED_VARIANTS))
+                .collect(),
+            histogram,
+            ..self.counts.clone()
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! The exits of a target as findings of a plan.
+
+use super::finding::PreflightSeverity::{Error, Info, Warning};
+use super::finding::{PreflightFinding, PreflightSeverity};
+use crate::exits::{ExitEffect, PaceRule, REFUSING_LIMIT_CHECK, TargetExit, TargetExits, TargetPermit};
+
+/// A finding for each exit that does not simply keep the message, and one if no message may move now.
+pub fn exit_findings(exits: &TargetExits, permit: &TargetPermit) -> Vec<PreflightFinding> {
+    let mut findings = Vec::from_iter(exits.exits.iter().filter_map(to_finding));
+    match permit {
+        TargetPermit::Wait(why) => {
+            let message = format!("the replay would wait now, because {why}");
+            findings.push(PreflightFinding { severity: Warning, check: "TargetWaits", message });
+        }
+        TargetPermit::Unsafe(why) if exits.dropping().is_none() => {
+            findings.push(PreflightFinding {
+                severity: Error,
+                check: "FailuresDropped",
+                message: why.clone(),
+            });
+        }
+        TargetPermit::Allows(_)
+        | TargetPermit::Unmeasured(_)
+        | TargetPermit::Unsafe(_)
+        | TargetPermit::End(_) => {}
+    }
+    findings
+}
+
+fn to_finding(exit: &TargetExit) -> Option<PreflightFinding> {
+    let TargetExit { cause, repair, check, .. } = exit;
+    let (severity, message) = match &exit.effect {
+        ExitEffect::Keeps => return None,
+        ExitEffect::Drops => (Error, exit.refusal()),
+        ExitEffect::Accepted => (Warning, format!("{cause}: this is accepted")),
+        ExitEffect::Unverified if repair.is_empty() => (Info, cause.clone()),
+        ExitEffect::Unverified => (Warning, format!("{cause}: {repair}")),
+        ExitEffect::NeedsPace(rule) => {
+            let (severity, pace) = describe_pace(rule, check);
+            (severity, format!("{cause}, so the replay {pace}: to avoid waits, {repair}"))
+        }
+    };
+    Some(PreflightFinding { severity, check, message })
+}
+
+/// The string follows the words "the replay".
+fn describe_pace(rule: &PaceRule, check: &str) -> (PreflightSeverity, &'static str) {
+    match rule {
+        PaceRule::Room { .. } if check == REFUSING_LIMIT_CHECK => (Info, "leaves room in it"),
+        PaceRule::Room { .. } => (Warning, "waits before it is full"),
+        PaceRule::DeadLetterRoom { .. } | PaceRule::DuplicateRoom { .. } => {
+            (Info, "moves only while it has room for them")
+        }
+        PaceRule::Expiring { .. } | PaceRule::ExpiringToDlq { .. } | PaceRule::Temporary(_) => {
+            (Warning, "moves only as fast as consumers take messages")
+        }
+    }
+}

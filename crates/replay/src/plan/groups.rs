@@ -1,0 +1,205 @@
+//! What the read of a plan has seen of the groups of a FIFO queue.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use redrive_topology::routes::notes::list_names;
+
+use super::finding::PreflightFinding;
+use super::messages::PlannedMessages;
+use crate::message::Message;
+use crate::run::setting_names::{NamedSetting, SettingNames};
+use crate::run::{KeptReason, MessageDecision, RunFence};
+use crate::selection::CompiledSelection;
+use crate::sqs::message_groups::{GroupKey, has_arrived_by, ordered_group};
+
+/// The most that one read sees of a group.
+pub(super) const VISIBLE_MESSAGES: u64 = 10;
+
+pub const UNSEEN_CHECK: &str = "UnseenMessages";
+pub(super) const BLOCKED_CHECK: &str = "GroupBlocked";
+
+/// Both follow the words "some messages".
+pub const BLOCKED_ADVICE: &str = "stay, because an earlier message of their group stays or has another target: \
+    replay or discard that message first";
+pub const LATE_ADVICE: &str = "stay, because they have arrived after the cut-off: make another plan, and check the clock if they are older";
+
+/// What would happen to a message if it had no group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MemberVerdict {
+    Moves,
+    /// It counts as selected, and can't move.
+    Unmovable,
+    /// It matches the selectors, and the plan leaves it out, such as for its work queue.
+    Excluded,
+    /// It could move, but not to the target of the messages in front of it.
+    OtherTarget,
+    NotSelected,
+}
+
+impl MemberVerdict {
+    pub(super) fn of(decision: &MessageDecision) -> Self {
+        match decision {
+            MessageDecision::Leave(KeptReason::NotSelected) => Self::NotSelected,
+            MessageDecision::Leave(why) if why.is_selected() => Self::Unmovable,
+            MessageDecision::Leave(_) => Self::Excluded,
+            MessageDecision::Publish { .. } | MessageDecision::Discard => Self::Moves,
+        }
+    }
+}
+
+/// A message of a group, without its content.
+pub struct GroupMember {
+    pub key: GroupKey,
+    group: String,
+    is_after_cut_off: bool,
+    /// A selection that ends at a time only sets an earlier cut-off.
+    is_too_recent: bool,
+}
+
+impl GroupMember {
+    /// `fence` has the time of the plan. A discard gives `None` too, because its plan is exact.
+    pub fn of(message: &Message, selection: &CompiledSelection, fence: RunFence) -> Option<Self> {
+        let group = ordered_group(message).filter(|_| !selection.is_for_discard())?;
+        Some(Self {
+            key: GroupKey::of_name(group),
+            group: group.to_owned(),
+            is_after_cut_off: !has_arrived_by(message, fence.timestamp()),
+            is_too_recent: selection.is_too_recent(message, fence),
+        })
+    }
+}
+
+#[derive(Default)]
+struct SeenGroup {
+    name: String,
+    messages: u64,
+    is_planned: bool,
+    is_blocked: bool,
+    has_selected: bool,
+    has_unselected: bool,
+}
+
+impl SeenGroup {
+    fn may_continue(&self) -> bool {
+        self.is_planned && !self.is_blocked
+    }
+}
+
+/// The size of a read limits the number of groups.
+#[derive(Default)]
+pub struct SeenGroups {
+    groups: BTreeMap<GroupKey, SeenGroup>,
+    /// Selected messages behind one that stays.
+    pub blocked: u64,
+    /// Selected messages that have arrived after the cut-off.
+    pub late: u64,
+}
+
+impl SeenGroups {
+    /// Takes each message in the order of its group. Returns whether its verdict stands: otherwise it stays.
+    pub fn add(&mut self, member: GroupMember, verdict: MemberVerdict) -> bool {
+        let group =
+            self.groups.entry(member.key).or_insert(SeenGroup { name: member.group, ..SeenGroup::default() });
+        group.messages += 1;
+        let was_blocked = group.is_blocked;
+        group.is_blocked |= verdict != MemberVerdict::Moves || member.is_after_cut_off;
+        match verdict {
+            MemberVerdict::Excluded => true,
+            MemberVerdict::NotSelected => {
+                group.has_unselected |= !member.is_after_cut_off && !member.is_too_recent;
+                true
+            }
+            _ if member.is_after_cut_off => {
+                self.late += 1;
+                false
+            }
+            _ => {
+                let stays = was_blocked || verdict == MemberVerdict::OtherTarget;
+                group.has_selected = true;
+                group.is_planned |= !stays;
+                self.blocked += u64::from(stays);
+                !stays
+            }
+        }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.groups.is_empty()
+    }
+
+    pub fn contains(&self, key: GroupKey) -> bool {
+        self.groups.contains_key(&key)
+    }
+
+    /// The keys of the planned groups, sorted.
+    pub fn to_stored_list(&self) -> PlannedMessages {
+        PlannedMessages(
+            self.groups.iter().filter(|(_, group)| group.is_planned).map(|(key, _)| key.0).collect(),
+        )
+    }
+
+    pub fn count_planned(&self) -> usize {
+        self.groups.values().filter(|group| group.is_planned).count()
+    }
+
+    pub fn planned_names(&self) -> Option<String> {
+        self.names(|group| group.is_planned)
+    }
+
+    /// Why the selection is refused, if it takes only a part of a group.
+    pub fn describe_split(&self, selection: &CompiledSelection, names: SettingNames) -> Option<String> {
+        let criteria = selection.criteria();
+        // A list of messages can't have those that no read has seen.
+        let is_list = !criteria.fingerprints.is_empty() || !criteria.message_ids.is_empty();
+        let split = self.names(|group| {
+            let may_miss_unseen = is_list && group.may_continue() && group.messages >= VISIBLE_MESSAGES;
+            group.has_selected && group.has_unselected || may_miss_unseen
+        })?;
+        Some(format!(
+            "a FIFO queue replays whole message groups, and the selection would split {split}: select groups with {} \
+             instead, or first discard the messages that must not move",
+            names.name(NamedSetting::MESSAGE_GROUPS)
+        ))
+    }
+
+    /// `unread` is the difference between the queue's approximate count and the read.
+    pub(super) fn findings(&self, unread: u64) -> Vec<PreflightFinding> {
+        let staying =
+            [(BLOCKED_CHECK, self.blocked, BLOCKED_ADVICE), ("AfterCutOff", self.late, LATE_ADVICE)];
+        let staying = staying.into_iter().filter(|(_, count, _)| *count > 0).map(|(check, count, why)| {
+            PreflightFinding::warning(check, format!("some messages {why} ({count} in all)"))
+        });
+        self.unseen_finding(unread).into_iter().chain(staying).collect()
+    }
+
+    /// A short answer of the broker hides the rest of a group too, and its count can be a minute old.
+    fn unseen_finding(&self, unread: u64) -> Option<PreflightFinding> {
+        let mut open = self.groups.values().filter(|group| group.may_continue());
+        open.any(|group| unread > 0 || group.messages >= VISIBLE_MESSAGES).then(|| {
+            let message = format!(
+                "{}. The plan counts only those that it has seen. The others move too if they are in its groups and \
+                 match the selection; the first one that can't move stays with the rest of its group",
+                describe_unseen(unread)
+            );
+            PreflightFinding::warning(UNSEEN_CHECK, message)
+        })
+    }
+
+    fn names(&self, is_wanted: impl Fn(&SeenGroup) -> bool) -> Option<String> {
+        let mut names =
+            Vec::from_iter(self.groups.values().filter(|group| is_wanted(group)).map(|group| &group.name));
+        names.sort_unstable();
+        (!names.is_empty()).then(|| list_names(names))
+    }
+}
+
+fn describe_unseen(unread: u64) -> String {
+    let rest = match unread {
+        0 => "there may be more".to_owned(),
+        count => format!("about {count} messages of the queue were not seen"),
+    };
+    format!("a read sees at most {VISIBLE_MESSAGES} messages of each group, so {rest}")
+}

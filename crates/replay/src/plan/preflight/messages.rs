@@ -1,0 +1,243 @@
+//! Findings about the messages.
+
+use super::super::counts::SelectionCounts;
+use super::super::writers::UNMOVABLE_CHECK;
+use super::{
+    COLLIDING_IDS_CHECK, EDIT_CHECK, INCOMPATIBLE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK,
+    OTHER_QUEUES_CHECK, PlannedRead, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, SUPERSEDED_ADVICE,
+    SUPERSEDED_CHECK, UNKNOWN_QUEUE_CHECK,
+};
+use crate::run::KeptReason;
+use crate::run::setting_names::{NamedSetting, SettingNames};
+use crate::selection::UNRECORDED_TIME_ADVICE;
+use crate::selection::classifier::UnjudgedMessages;
+
+/// Bytes that a replay may add to the headers, names included: ids and counts, and the origin
+/// with up to three names of 255 bytes.
+const ADDED: usize = 1_536;
+
+pub(super) fn check(
+    read: PlannedRead,
+    asked: &RequestedRun,
+    counts: &SelectionCounts,
+    names: SettingNames,
+    found: &mut PreflightFindings,
+) {
+    let unmovable = counts.left.get(&KeptReason::Unmovable).copied().unwrap_or_default();
+    // An earlier finding has the exact reason, if that is known.
+    if found.0.iter().all(|finding| finding.check != UNMOVABLE_CHECK) {
+        warn(found, UNMOVABLE_CHECK, unmovable, explain_unmovable(read));
+    }
+    check_selected(asked, counts, names, found);
+    found.0.extend(counts.failure_route.clone());
+    check_compatibility(counts, names, found);
+    check_edit(counts, found);
+    check_unselected(read, counts, names, found);
+    check_room(read, counts, found);
+    let ready = read.ready.unwrap_or_default();
+    if counts.examined >= asked.scan_limit && ready > counts.examined {
+        let message = format!(
+            "only the first {} of {ready} messages were read, and all numbers of the plan refer to these: raise {} to read more",
+            counts.examined,
+            names.name(NamedSetting::SCAN_LIMIT)
+        );
+        found.warning(SCAN_LIMIT_CHECK, message);
+    }
+    if !read.is_discard && counts.stale_replies > 0 {
+        let message = "some messages expect a reply on a closed channel: they are moved, but the reply reaches no client";
+        found.info("StaleReplyTo", message);
+    }
+    let types = &counts.histogram.error_types;
+    if counts.matching > 0 && types.values.is_empty() {
+        let page =
+            if read.has_subjects { "docs/reference/nats.md#errors" } else { "docs/guides/frameworks.md" };
+        let message = format!(
+            "no message has an error type, so messages can't be selected by it: {page} shows how a consumer reports one"
+        );
+        found.info("NoErrorTypes", message);
+    }
+}
+
+fn explain_unmovable(read: PlannedRead) -> &'static str {
+    if read.has_records {
+        "can't be published again, as they exceed the target's max.message.bytes, a share group has written them without key and value, or a header's name is not UTF-8: they stay in the topic"
+    } else if read.has_subjects {
+        "can't be published again, as they exceed max_payload or max_msg_size with the headers of a replay, or their subject or headers are invalid: they stay in the queue"
+    } else if read.has_attributes {
+        "can't be sent to this target, as they only point to the records of a stream or a scheduled call, are too large, have more than ten attributes, lack the group that a FIFO queue needs, or are not the JSON of Lambda or EventBridge that a function needs: they stay in the queue"
+    } else {
+        "can't be published again, as their headers or body are too large or they expect a reply on a closed channel: they stay in the queue"
+    }
+}
+
+fn check_selected(
+    asked: &RequestedRun,
+    counts: &SelectionCounts,
+    names: SettingNames,
+    found: &mut PreflightFindings,
+) {
+    let left = |left: KeptReason| counts.left.get(&left).copied().unwrap_or_default();
+    let mut count = |check, count, message: &str| warn(found, check, count, message);
+    count(
+        "UnknownOrigin",
+        left(KeptReason::UnknownOrigin),
+        "have no known origin, or one that is not an exchange of the pipeline: they stay in the queue, so use to.workQueue for them",
+    );
+    let max_replays = names.name(NamedSetting::MAX_REPLAYS);
+    let or_quarantine = names.pipeline_advice(", or set a quarantine in the pipeline");
+    count(
+        "TooManyReplays",
+        left(KeptReason::TooManyReplays),
+        &format!("have reached {max_replays} and stay in the queue: raise that limit{or_quarantine}"),
+    );
+    count(
+        "ReplayLimit",
+        counts.over_limit,
+        &format!("have reached {max_replays}: they move to the quarantine replay-limit"),
+    );
+    count(
+        COLLIDING_IDS_CHECK,
+        counts.colliding,
+        "have the same replay id as another message, as they are identical: consumers that drop known ids drop them",
+    );
+    count(
+        "QueueAssumed",
+        counts.assumed_own,
+        "name no queue in which they have failed, and count as this pipeline's: if other applications publish to this dead-letter queue too, select yours by routingKeys or causes",
+    );
+    let kept = if asked.keep_expiration { counts.expiring } else { 0 };
+    let expiration = names.name(NamedSetting::EXPIRATION);
+    let drop_expiration = match names {
+        SettingNames::Fields => format!("use {expiration} Drop"),
+        SettingNames::Flags | SettingNames::Form => format!("leave out {expiration}"),
+    };
+    count(
+        "ExpirationKept",
+        kept,
+        &format!(
+            "keep their own time to live, and expire if no consumer takes them in that time: {drop_expiration}, or start the consumers first"
+        ),
+    );
+}
+
+fn check_compatibility(counts: &SelectionCounts, names: SettingNames, found: &mut PreflightFindings) {
+    let setting = names.name(NamedSetting::ALLOW_INCOMPATIBLE);
+    let allow = match names {
+        SettingNames::Fields => format!("set {setting} ({})", NamedSetting::ALLOW_INCOMPATIBLE.flag),
+        SettingNames::Flags | SettingNames::Form => format!("add {setting}"),
+    };
+    let (check, result) = match counts.left.contains_key(&KeptReason::Incompatible) {
+        true => (INCOMPATIBLE_CHECK, format!("they stay in the queue; to move them anyway, {allow}")),
+        false => ("IncompatibleAllowed", format!("they move, as {setting} permits")),
+    };
+    for ((name, why), count) in &counts.incompatible {
+        warn(found, check, *count, &format!("({name}) {}: {result}", why.explanation()));
+    }
+    warn(
+        found,
+        "Amqp10Messages",
+        counts.amqp10,
+        "come from AMQP 1.0 clients, and lose fields that Redrive can't see, such as the subject: compare the list in docs/reference/replays.md with what your consumers read",
+    );
+}
+
+fn check_edit(counts: &SelectionCounts, found: &mut PreflightFindings) {
+    let reasons = counts.left.iter().filter_map(|(why, count)| match why {
+        KeptReason::EditNotApplicable(why) => Some(format!("{why} ({count} in all)")),
+        _ => None,
+    });
+    let reasons = Vec::from_iter(reasons).join("; ");
+    if !reasons.is_empty() {
+        found.warning(EDIT_CHECK, format!("some messages can't be edited, and stay in the queue: {reasons}"));
+    }
+}
+
+/// Messages that the selection leaves although its author may expect them to move.
+fn check_unselected(
+    read: PlannedRead,
+    counts: &SelectionCounts,
+    names: SettingNames,
+    found: &mut PreflightFindings,
+) {
+    let mut count = |check, count, message: &str| warn(found, check, count, message);
+    count(
+        OTHER_QUEUES_CHECK,
+        counts.left.get(&KeptReason::OtherQueue).copied().unwrap_or_default(),
+        &format!(
+            "have failed in a queue other than the pipeline's work queue, and stay: replay them with their own pipeline, or name their queue in {}",
+            names.name(NamedSetting::FIRST_DEATH_QUEUES)
+        ),
+    );
+    count(
+        SUPERSEDED_CHECK,
+        counts.left.get(&KeptReason::Superseded).copied().unwrap_or_default(),
+        SUPERSEDED_ADVICE,
+    );
+    count("UnknownAge", counts.unjudged.without_time, &describe_unknown_age(read, names));
+    count(
+        "UnknownReason",
+        counts.unjudged.without_death,
+        "were published to this queue, and have no dead-letter reason or queue, so they are not selected: select them by their error type",
+    );
+    count(
+        UNKNOWN_QUEUE_CHECK,
+        counts.unjudged.without_queue,
+        "have an unknown work queue, and stay because other queues share this dead-letter queue: select yours by routingKeys or messageIds",
+    );
+    // Without a cluster, the plan lists the fingerprints of its parts.
+    let list = if names == SettingNames::Fields { "select.fingerprints" } else { "the plan" };
+    count(
+        NO_SUCH_MESSAGE_CHECK,
+        counts.missing_fingerprints,
+        &format!(
+            "of {list} were not found in the queue: a message gets a new fingerprint when it moves or fails again"
+        ),
+    );
+    let expression = names.name(NamedSetting::EXPRESSION);
+    let error = counts.unjudged.first_error.as_deref().unwrap_or_default();
+    count(
+        "ExpressionFailed",
+        counts.unjudged.failed,
+        &format!("make {expression} fail and are not selected; the first error: {error}"),
+    );
+    let is_unexplained = counts.unjudged == UnjudgedMessages::default()
+        && !counts.left.keys().any(|why| {
+            matches!(why, KeptReason::OtherQueue | KeptReason::Superseded | KeptReason::EditNotApplicable(_))
+        });
+    if counts.selects_causes && counts.matching == 0 && counts.examined > 0 && is_unexplained {
+        let message = "no message matches select.causes and the other selectors";
+        found.warning(NO_SUCH_CAUSE_CHECK, message);
+    }
+}
+
+fn describe_unknown_age(read: PlannedRead, names: SettingNames) -> String {
+    if read.has_attributes {
+        return format!("stay, because {UNRECORDED_TIME_ADVICE}");
+    }
+    let older_than = names.short_name(NamedSetting::OLDER_THAN);
+    let newer_than = names.short_name(NamedSetting::NEWER_THAN);
+    let failed_after = names.short_name(NamedSetting::FAILED_AFTER);
+    let failed_before = names.short_name(NamedSetting::FAILED_BEFORE);
+    format!(
+        "have no time of failure and no timestamp, so their age is unknown and they are not selected: select them without {older_than}, {newer_than}, {failed_after} and {failed_before}"
+    )
+}
+
+fn warn(found: &mut PreflightFindings, check: &'static str, count: u64, message: &str) {
+    if count > 0 {
+        found.warning(check, format!("some messages {message} ({count} in all)"));
+    }
+}
+
+/// Warns if the headers that a replay adds may not fit into the header frame.
+fn check_room(read: PlannedRead, counts: &SelectionCounts, found: &mut PreflightFindings) {
+    let most = read.max_header_size as usize;
+    if most == 0 || read.is_discard || counts.largest_headers + ADDED <= most {
+        return;
+    }
+    let message = format!(
+        "the largest headers take {} of the {most} bytes of a frame: messages without room for the origin headers move without them",
+        counts.largest_headers
+    );
+    found.warning("HeadersRoom", message);
+}

@@ -1,0 +1,152 @@
+//! The settings of one replay: validated, with all defaults filled in, and free of Kubernetes and of flags.
+
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
+
+use redrive_topology::read_safety::ReaderOptions;
+use redrive_topology::validate::Problem;
+
+use crate::dead_letter::compatibility::CompatibilityRules;
+use crate::edit::MessageEdit;
+use crate::exits::planned::PlannedRoutes;
+use crate::exits::{ExitKind, ExitQuery, TargetUse};
+use crate::framework::{FrameworkColumn, FrameworkTable};
+use crate::kafka::end_offsets::EndOffsets;
+use crate::message::fingerprint::Fingerprint;
+use crate::plan::messages::PlannedMessages;
+use crate::plan::preflight::RequestedRun;
+use crate::results::progress::FailureTime;
+use crate::run::setting_names::SettingNames;
+use crate::run::{IdempotencyHeader, Limits, ReplayControls, ReplayTarget, Rewriting, RunGuard, RunPace};
+use crate::selection::Criteria;
+use crate::selection::schedule::RecoveryContext;
+
+/// Plans, workers and brokers all take this type. `api` makes it from a spec, which flags and forms produce too.
+#[derive(Clone, Debug, PartialEq)]
+pub struct RunSettings {
+    pub vhost: String,
+    /// The queue to read from.
+    pub from: String,
+    /// The queues that receive the messages that fail again.
+    pub failure_queues: Vec<String>,
+    /// The DLQ, if an application routes to it. The plan verifies that route.
+    pub external_dlq: Option<String>,
+    /// The target to publish to.
+    pub target: ReplayTarget,
+    /// The exchange that leads to the target queue and lets messages keep their routing key.
+    pub replay_exchange: Option<String>,
+    /// The selection. `CompiledSelection::new` has already accepted these criteria.
+    pub criteria: Criteria,
+    pub frameworks: FrameworkTable,
+    /// Whether the expression may read bodies.
+    pub allow_body: bool,
+    /// Headers that a plan and the audit trail may show.
+    pub audit_headers: Vec<String>,
+    /// The rules for rewriting messages.
+    pub rewriting: Rewriting,
+    /// The user's changes to each message, and the settings for string headers and originals.
+    pub edit: Option<MessageEdit>,
+    /// The rules for the message formats of frameworks.
+    pub compatibility: CompatibilityRules,
+    /// The rate, batch size and window.
+    pub pace: RunPace,
+    /// Whether the run moves messages in rounds, with `pace` as the upper limit.
+    pub is_adaptive: bool,
+    /// How long a moved message takes to fail, without the application's delay queues.
+    pub failure_time: FailureTime,
+    pub recovery: RecoveryContext,
+    /// The messages that the plan leaves to other replays.
+    pub withheld: Arc<HashSet<Fingerprint>>,
+    /// Where a topic ended when the plan was made. The worker sets it.
+    pub end_offsets: Option<EndOffsets>,
+    /// Whether the plan names its messages. The worker sets it.
+    pub has_exact_plan: bool,
+    /// What the plan has reported about the routes. The worker sets it.
+    pub planned_routes: Option<PlannedRoutes>,
+    /// The planned groups of a FIFO queue. The worker sets them.
+    pub groups: Option<Arc<PlannedMessages>>,
+    /// Whether a message of these groups moves only if it has failed in the work queue, regardless of the selection.
+    pub requires_work_queue: bool,
+    /// The settings of the replay guard.
+    pub guard: RunGuard,
+    /// The limits on messages, time and resources.
+    pub limits: Limits,
+    /// The settings that affect the findings of the plan.
+    pub asked: RequestedRun,
+    /// The immutable fields of the spec, in canonical form.
+    pub immutable: String,
+    /// The exits through which the user accepts a loss.
+    pub accepted_losses: BTreeSet<ExitKind>,
+    /// Which settings of the replayed queue forbid reading it.
+    pub reader: ReaderOptions,
+    /// How findings, pauses and the result name the settings.
+    pub names: SettingNames,
+}
+
+pub fn without_error_texts(headers: &[String], frameworks: &FrameworkTable) -> Vec<String> {
+    headers.iter().filter(|name| !frameworks.may_have_error_text(name)).cloned().collect()
+}
+
+impl RunSettings {
+    pub fn with_frameworks(self, frameworks: FrameworkTable) -> Result<Self, Vec<Problem>> {
+        if let Some(IdempotencyHeader { header, .. }) = &self.rewriting.idempotency
+            && frameworks.custom_column(header) == Some(FrameworkColumn::RetryCount)
+        {
+            let message =
+                format!("{header:?} is the retry counter, which a replay removes: choose another header");
+            return Err(vec![Problem { field: "idempotency.header".to_owned(), message }]);
+        }
+        let audit_headers = without_error_texts(&self.audit_headers, &frameworks);
+        Ok(Self { frameworks, audit_headers, ..self })
+    }
+
+    /// The queue to which the worker copies each message before it replays or discards the message.
+    pub fn originals_queue(&self) -> Option<&String> {
+        self.edit.as_ref()?.originals_queue.as_ref()
+    }
+
+    /// Whether the user changes headers or bodies.
+    pub fn edits_messages(&self) -> bool {
+        self.edit.as_ref().is_some_and(|edit| edit.has_changes())
+    }
+
+    /// The target whose consumers and depth the replay guard checks. Without a pipeline, a run to the origin has only
+    /// messages that their exchanges route to its work queue.
+    pub fn guarded_target(&self) -> ReplayTarget {
+        match &self.target {
+            ReplayTarget::Origin { .. } if self.criteria.queues.work_queue.is_none() => {
+                ReplayTarget::Queue(self.rewriting.work_queue.clone())
+            }
+            target => target.clone(),
+        }
+    }
+
+    /// The controls at the start, before any user changes them.
+    pub fn initial_controls(&self) -> ReplayControls {
+        ReplayControls { pace: self.pace.clone(), guard: self.guard.clone(), pause: None, cancel: false }
+    }
+
+    /// The question for the exits of the target. `None` for a discard that keeps no originals.
+    pub fn exit_query(&self) -> Option<ExitQuery> {
+        let is_discard = self.target == ReplayTarget::Discard;
+        if is_discard && self.originals_queue().is_none() {
+            return None;
+        }
+        let only_stores = is_discard || self.compatibility.only_stores;
+        Some(ExitQuery {
+            target: self.target.clone(),
+            target_use: if only_stores { TargetUse::Storage } else { TargetUse::Consumption },
+            work_queue: Some(self.rewriting.work_queue.clone()),
+            replayed_queue: Some(self.from.clone()),
+            failure_queues: self.failure_queues.clone(),
+            limit_queue: self.rewriting.replay_limit_queue.clone(),
+            originals_queue: self.originals_queue().cloned(),
+            requires_consumers: self.guard.require_consumers,
+            reserves_duplicate_room: false,
+            has_own_retries: self.external_dlq.is_some(),
+            planned: self.planned_routes.clone(),
+            accepted: self.accepted_losses.clone(),
+            names: self.names,
+        })
+    }
+}

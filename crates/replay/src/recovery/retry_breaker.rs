@@ -1,0 +1,127 @@
+//! When the circuit breaker of a pipeline pauses its retries, and when it resumes them.
+
+use std::time::Duration;
+
+use super::traffic::{TrafficHistory, TrafficWindow};
+use crate::run::millis;
+use crate::run::thresholds::{HOLD_TIME, WINDOW};
+
+/// The thresholds of a circuit breaker.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct BreakerThresholds {
+    /// The share of failed deliveries that opens it.
+    pub failure_percent: u64,
+    /// The number of last deliveries that the share refers to.
+    pub min_deliveries: u64,
+    /// For how long deliveries must succeed before it closes.
+    pub close_after: Duration,
+    /// How often a failing message is delivered while the breaker is closed.
+    pub attempts: u64,
+}
+
+impl BreakerThresholds {
+    /// The breaker closes only at half the failure odds at which it opens, so that it does not flap.
+    fn is_unhealthy(&self, window: TrafficWindow) -> bool {
+        window.failures > 0
+            && window.failures.saturating_mul(2 * (100 - self.failure_percent))
+                >= window.successes.saturating_mul(self.failure_percent)
+    }
+
+    /// Whether an outage has begun again. That takes as many deliveries as opening the breaker, because a few can all
+    /// fail by chance.
+    fn is_relapse(&self, traffic: &TrafficHistory) -> bool {
+        let mut windows = traffic.observed(0, self.attempts).filter(|window| window.is_long);
+        windows
+            .find(|window| window.counts.failures + window.counts.successes >= self.min_deliveries)
+            .is_some_and(|window| self.is_unhealthy(window.counts))
+    }
+}
+
+/// The in-memory state of a circuit breaker. Whether it is open is stored in the pipeline's status.
+#[derive(Clone, Copy, Debug)]
+pub struct RetryBreaker {
+    /// When the breaker was last open. Earlier deliveries don't count towards opening.
+    last_open: u64,
+    /// Until this time the window includes retried deliveries, and can't distinguish copies from successes.
+    earliest_close: u64,
+    /// The last window with failures and too few proven successes.
+    last_unhealthy: u64,
+    /// When the outage has ended. `None` until a success is proven, and again after a relapse.
+    outage_end: Option<u64>,
+    failed_tests: u64,
+}
+
+impl RetryBreaker {
+    /// A breaker without any history before `now`.
+    #[must_use]
+    pub fn new(now: u64) -> Self {
+        Self { last_open: 0, earliest_close: 0, last_unhealthy: now, outage_end: None, failed_tests: 0 }
+    }
+
+    /// For a closed breaker: the window of deliveries that opens it, if there is one.
+    pub fn opens(
+        &mut self,
+        traffic: &TrafficHistory,
+        thresholds: &BreakerThresholds,
+    ) -> Option<TrafficWindow> {
+        self.record_unhealthy(traffic.last()?.time);
+        self.earliest_close = self.last_unhealthy + 2 * millis(WINDOW);
+        // Acknowledgements may belong to copies in the DLQ, and only a long window can match the two.
+        let found = traffic.observed(self.last_open, thresholds.attempts).find(|window| {
+            window.counts.failures + window.counts.successes >= thresholds.min_deliveries
+                && (window.is_long || !window.has_acknowledgements)
+        });
+        found.map(|window| window.counts).filter(|window| {
+            window.failures.saturating_mul(100)
+                >= (window.failures + window.successes) * thresholds.failure_percent
+        })
+    }
+
+    /// Sets the number of acknowledgements to discount. A consumer that publishes a failed test message to the DLQ
+    /// again acknowledges it, and leaves the depth unchanged, which looks like a success.
+    pub fn set_failed_tests(&mut self, count: u64) {
+        self.failed_tests = count;
+    }
+
+    /// Restarts the time for which deliveries must succeed before the breaker closes.
+    pub(crate) fn record_unhealthy(&mut self, time: u64) {
+        self.last_unhealthy = time;
+        self.outage_end = None;
+    }
+
+    /// For an open breaker: whether deliveries succeed again, or none has failed for five minutes.
+    pub fn closes(&mut self, traffic: &TrafficHistory, thresholds: &BreakerThresholds) -> bool {
+        self.would_close(traffic, &BreakerThresholds { attempts: 1, ..*thresholds })
+    }
+
+    /// As [`Self::closes`], while messages are still retried.
+    #[doc(hidden)]
+    pub fn would_close(&mut self, traffic: &TrafficHistory, thresholds: &BreakerThresholds) -> bool {
+        let recent = traffic.observed(0, thresholds.attempts).find(|window| window.is_long);
+        let Some((mut window, last)) = recent.map(|window| window.counts).zip(traffic.last()) else {
+            return false;
+        };
+        window.successes = window.successes.saturating_sub(self.failed_tests);
+        // The next updates of the counters still include deliveries without retries.
+        self.last_open = last.time + millis(WINDOW);
+        let mut latest = traffic.observed(0, thresholds.attempts).take_while(|window| !window.is_long);
+        let would_reopen = latest.any(|window| {
+            !window.has_acknowledgements && window.counts.failures >= thresholds.min_deliveries
+        });
+        let is_unhealthy = thresholds.is_unhealthy(window);
+        if would_reopen || (is_unhealthy && thresholds.is_relapse(traffic)) {
+            self.record_unhealthy(last.time);
+            return false;
+        }
+        // Discounted acknowledgements prove neither a success nor a relapse.
+        if is_unhealthy {
+            self.last_unhealthy = last.time;
+            return false;
+        }
+        let (since, required) = match window.successes {
+            0 => (self.last_unhealthy, thresholds.close_after.max(HOLD_TIME)),
+            _ => (*self.outage_end.get_or_insert(self.last_unhealthy), thresholds.close_after),
+        };
+        last.time >= self.earliest_close && last.time.saturating_sub(since) >= millis(required).max(1)
+    }
+}

@@ -1,0 +1,107 @@
+//! The released functions of recovery. They know nothing of skipped retries, undated messages and held messages.
+
+use std::time::Duration;
+
+use crate::framework::FrameworkTable;
+use crate::message::Message;
+use crate::recovery::adaptive::{AdaptivePace, AdaptiveStep, TargetCounts, TargetSample};
+use crate::recovery::count::{DeadLetterCensus, RecoveryCount};
+use crate::recovery::timing::{AttemptResult, RecoveryTiming};
+use crate::recovery::usual_traffic::UsualTraffic;
+use crate::results::progress::FinishedMessages;
+use crate::run::RunPace;
+use crate::run::thresholds::EARLY_REPEATS;
+use crate::selection::Criteria;
+use crate::selection::attempts::{AttemptRule, MessageAttempts, MessageSchedule, NextAttempt};
+use crate::selection::classifier::ReplayClassifier;
+use crate::selection::schedule::{MessageScheduler, RecoveryContext, RecoverySchedule};
+
+/// The maximum number of excused returns of a message that has had all its retries.
+pub const MAX_EXCUSED: u64 = EARLY_REPEATS;
+
+#[doc(hidden)]
+impl MessageAttempts {
+    #[deprecated = "ignores the retries that the circuit breaker has skipped"]
+    pub fn schedule(&self, rule: AttemptRule<'_>) -> MessageSchedule {
+        NextAttempt { past: *self, skipped_retries: 0, rule }.schedule()
+    }
+
+    #[deprecated = "ignores the retries that the circuit breaker has skipped"]
+    pub fn is_suspect(&self, rule: AttemptRule<'_>) -> bool {
+        NextAttempt { past: *self, skipped_retries: 0, rule }.is_early()
+    }
+
+    #[deprecated = "ignores the retries that the circuit breaker has skipped"]
+    pub fn after_replay(&self, rule: AttemptRule<'_>) -> Self {
+        NextAttempt { past: *self, skipped_retries: 0, rule }.to_record()
+    }
+}
+
+#[doc(hidden)]
+impl RecoverySchedule {
+    #[deprecated = "does not know which undated messages are new"]
+    pub fn of(&self, message: &Message, criteria: &Criteria, now: u64) -> MessageSchedule {
+        let scheduler = MessageScheduler {
+            rule: self,
+            frameworks: FrameworkTable::BUILT_IN,
+            criteria,
+            context: &RecoveryContext::default(),
+            now,
+        };
+        scheduler.schedule(message).unwrap_or(MessageSchedule::GivenUp)
+    }
+
+    #[deprecated = "the classifier counts each replay"]
+    pub fn record_replay(&self, message: &mut Message, criteria: &Criteria) {
+        MessageScheduler {
+            rule: self,
+            frameworks: FrameworkTable::BUILT_IN,
+            criteria,
+            context: &RecoveryContext::default(),
+            now: 0,
+        }
+        .record_replay(message);
+    }
+}
+
+#[doc(hidden)]
+impl RecoveryCount {
+    #[deprecated = "does not count the reasons for giving up"]
+    pub fn add(&mut self, message: Message, classifier: &mut ReplayClassifier, now: u64) {
+        let mut census = DeadLetterCensus { count: *self, ..DeadLetterCensus::default() };
+        census.add(message, false, classifier, now);
+        *self = census.count;
+    }
+}
+
+#[doc(hidden)]
+impl RecoveryTiming {
+    #[deprecated = "use `on_replay_created` and `on_replay_ended`"]
+    pub fn resume(&mut self, created: u64, _excused_since: Option<u64>, result: AttemptResult, _now: u64) {
+        self.on_replay_created(created);
+        self.on_replay_ended(result, created);
+    }
+}
+
+#[doc(hidden)]
+impl UsualTraffic {
+    #[deprecated = "the limit does not depend on retries"]
+    pub fn rate_limit(&self, _has_retries: bool) -> u32 {
+        self.default_limit()
+    }
+}
+
+#[doc(hidden)]
+impl AdaptivePace {
+    #[deprecated = "can't tell the messages that consumers hold from those in retry queues"]
+    pub fn decide(&mut self, target: TargetCounts, pace: &RunPace, now: Duration) -> AdaptiveStep {
+        let held = target.depth.unwrap_or_default().saturating_sub(target.ready);
+        let depth = target.depth.unwrap_or(u64::MAX);
+        let growth = depth.saturating_sub(self.lowest_depth.unwrap_or_default());
+        let finished = FinishedMessages {
+            certain: self.moved.saturating_sub(depth),
+            presumed: self.moved.saturating_sub(growth),
+        };
+        self.next_step(TargetSample { counts: target, held, finished }, pace, now)
+    }
+}

@@ -1,0 +1,216 @@
+//! The one observation that a replay makes of its consumers: how many of the moved messages they have finished.
+//!
+//! The pace, the replay guard, the rounds of an adaptive pace and the result all follow from it. A finished message has
+//! succeeded, or is a dead letter again: `returns` finds out which. Times count from any fixed moment.
+
+mod history;
+mod position;
+mod queue;
+#[cfg(test)]
+mod tests;
+
+use std::time::Duration;
+
+use self::history::NumberHistory;
+pub use self::position::{LEASED_COUNT_DELAY, QueueOrder, QueuePosition};
+use self::queue::QueueProgress;
+pub use self::queue::{FinishedMessages, MAX_JOB_TIME};
+
+/// How long a failed message may take from one queue to the next.
+const TRANSIT_TIME: Duration = Duration::from_millis(400);
+
+/// How long a message takes from its first failure to the DLQ.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FailureTime {
+    /// It waits in queues that the replay counts.
+    InQueues(Duration),
+    /// A user has stated the time, because the framework hides the message meanwhile.
+    Stated(Duration),
+}
+
+impl Default for FailureTime {
+    fn default() -> Self {
+        Self::InQueues(Duration::ZERO)
+    }
+}
+
+impl FailureTime {
+    pub fn duration(self) -> Duration {
+        let (Self::InQueues(time) | Self::Stated(time)) = self;
+        time
+    }
+
+    /// Includes the delay of the queues that the broker's routes show.
+    pub fn with_delay(self, delay: Duration) -> Self {
+        match self {
+            Self::InQueues(time) => Self::InQueues(time.max(delay)),
+            stated @ Self::Stated(_) => stated,
+        }
+    }
+}
+
+/// One read of the queues in which a moved message can be.
+#[derive(Clone, Debug, Default)]
+pub struct ProgressSample {
+    pub target: QueuePosition,
+    pub retry_queues: Vec<QueuePosition>,
+}
+
+impl ProgressSample {
+    fn retrying(&self) -> u64 {
+        self.retry_queues.iter().map(QueuePosition::depth).sum()
+    }
+}
+
+/// The depth of the retry queues since the last time at which no moved message was outstanding.
+#[derive(Clone, Copy, Debug)]
+struct RetryDepths {
+    first: u64,
+    last: u64,
+    /// The sum of all increases.
+    increases: u64,
+    /// Messages that leave hide those that arrive.
+    has_fallen: bool,
+}
+
+impl RetryDepths {
+    fn new(depth: u64) -> Self {
+        Self { first: depth, last: depth, increases: 0, has_fallen: false }
+    }
+
+    fn record(&mut self, depth: u64) {
+        self.has_fallen |= depth < self.last;
+        self.increases += depth.saturating_sub(self.last);
+        self.last = depth;
+    }
+
+    /// How many moved messages may have entered them.
+    fn entered(self) -> u64 {
+        self.increases + if self.has_fallen { self.first } else { 0 }
+    }
+}
+
+#[derive(Debug)]
+pub struct ConsumerProgress {
+    target: QueueProgress,
+    /// Follows the messages through the target once more, after the delays of their retries.
+    last_attempt: QueueProgress,
+    failure_time: FailureTime,
+    retries: RetryDepths,
+    has_seen_retries: bool,
+    moved: NumberHistory,
+    /// The messages whose first attempt is over.
+    certainly_tried: NumberHistory,
+    presumably_tried: NumberHistory,
+    /// The depth of the target and its retry queues.
+    total: NumberHistory,
+    /// The part of that depth which is above the earlier depths.
+    growth: NumberHistory,
+    finished: FinishedMessages,
+}
+
+impl ConsumerProgress {
+    /// `before` must be from before the first move, or else empty.
+    pub fn new(before: ProgressSample, failure_time: FailureTime) -> Self {
+        Self {
+            retries: RetryDepths::new(before.retrying()),
+            last_attempt: QueueProgress::new(before.target.clone(), Duration::ZERO),
+            target: QueueProgress::new(before.target, failure_time.duration()),
+            failure_time,
+            has_seen_retries: false,
+            moved: NumberHistory::default(),
+            certainly_tried: NumberHistory::default(),
+            presumably_tried: NumberHistory::default(),
+            total: NumberHistory::default(),
+            growth: NumberHistory::default(),
+            finished: FinishedMessages::default(),
+        }
+    }
+
+    /// Both numbers only grow. The failures among these messages had reached the DLQ before the last sample.
+    pub fn finished(&self) -> FinishedMessages {
+        self.finished
+    }
+
+    /// When a message last moved, or consumers last came closer to it.
+    pub fn last_advance(&self) -> Duration {
+        self.target.last_advance()
+    }
+
+    /// `moved` and `now` must be from before the sample was read.
+    pub fn record(&mut self, moved: u64, sample: &ProgressSample, now: Duration) {
+        let retrying = sample.retrying();
+        self.target.record(moved, sample.target.clone(), now);
+        self.retries.record(retrying);
+        self.has_seen_retries |= retrying > 0;
+        self.moved.record(moved, now);
+        self.certainly_tried.record(self.target.finished.certain, now);
+        self.presumably_tried.record(self.target.finished.presumed, now);
+        self.total.record(sample.target.depth() + retrying, now);
+        self.growth.record(self.target_growth(sample) + retrying.saturating_sub(self.retries.first), now);
+
+        let FinishedMessages { certain, presumed } = match self.failure_time {
+            FailureTime::Stated(time) => self.tried_before(time + TRANSIT_TIME, now),
+            FailureTime::InQueues(time) if sample.retry_queues.iter().any(QueuePosition::is_hidden) => {
+                FinishedMessages { certain: 0, ..self.tried_before(time + TRANSIT_TIME, now) }
+            }
+            FailureTime::InQueues(_) if sample.retry_queues.is_empty() || sample.target.is_hidden() => {
+                self.tried_before(TRANSIT_TIME, now)
+            }
+            FailureTime::InQueues(time) => self.count_past_retries(sample, time, now),
+        };
+        self.finished.raise(certain, presumed);
+        if moved > 0 && self.finished.presumed >= moved {
+            self.retries = RetryDepths::new(retrying);
+        }
+    }
+
+    fn target_growth(&self, sample: &ProgressSample) -> u64 {
+        sample.target.depth().saturating_sub(self.target.depth_before())
+    }
+
+    fn tried_before(&self, age: Duration, now: Duration) -> FinishedMessages {
+        FinishedMessages {
+            certain: self.certainly_tried.earlier(age, now),
+            presumed: self.presumably_tried.earlier(age, now),
+        }
+    }
+
+    /// Retry queues are never read, so any message in them may be a moved one until `failure_time` has passed.
+    fn count_past_retries(
+        &mut self,
+        sample: &ProgressSample,
+        failure_time: Duration,
+        now: Duration,
+    ) -> FinishedMessages {
+        let delay = sample.retry_queues.iter().map(|queue| queue.delay).max().unwrap_or_default();
+        let lag = delay + TRANSIT_TIME;
+        let tried = self.tried_before(lag, now);
+        if !self.has_seen_retries {
+            return tried;
+        }
+        // One sample can miss a message that changes its queue.
+        let window = delay.max(sample.target.delay) + TRANSIT_TIME;
+        let counted = self.moved.earlier(window + sample.target.delay, now);
+        let certain = counted.saturating_sub(self.total.highest(window, now));
+        if self.retries.entered() == 0 {
+            return FinishedMessages { certain, ..tried };
+        }
+        let moved = self.moved.earlier(Duration::ZERO, now);
+        let unretried = tried.presumed.saturating_sub(self.retries.entered());
+        let aged = self.tried_before(lag + failure_time, now).presumed;
+        self.last_attempt.record(aged, sample.target.clone(), now);
+        let retried = self.last_attempt.finished.presumed.max(aged.saturating_sub(sample.target.depth()));
+        // Most moved messages have left, and the others can't explain the depth, so its growth shows nothing.
+        if 2 * self.finished.certain > moved
+            && sample.retrying() > moved.saturating_sub(self.finished.certain)
+        {
+            return FinishedMessages { certain, presumed: unretried.max(retried) };
+        }
+        // A message can pass a retry queue several times, have its own TTL, and wait in the target again.
+        let not_waiting = moved.saturating_sub(self.growth.highest(window, now));
+        let overdue = self.tried_before(lag + failure_time + MAX_JOB_TIME, now).presumed;
+        let overdue = overdue.min(retried).min(moved.saturating_sub(self.target_growth(sample)));
+        FinishedMessages { certain, presumed: unretried.max(retried).min(not_waiting).max(overdue) }
+    }
+}

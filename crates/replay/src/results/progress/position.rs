@@ -1,0 +1,50 @@
+//! What a broker reports about the consumers of one queue.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
+
+/// How late the counts of a leased queue can be.
+pub const LEASED_COUNT_DELAY: Duration = Duration::from_secs(60);
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct QueuePosition {
+    /// The messages that wait for a consumer.
+    pub ready: u64,
+    /// The other unfinished messages: consumers hold them, or the broker delays them.
+    pub held: u64,
+    /// How old both counts can be.
+    pub delay: Duration,
+    pub order: QueueOrder,
+}
+
+/// What shows that consumers have passed a message, although later ones keep the queue from emptying.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum QueueOrder {
+    /// The uncommitted offsets of each partition.
+    Offsets(BTreeMap<i32, Range<u64>>),
+    /// The sequences up to which all messages are acknowledged, delivered and stored.
+    Sequences { acknowledged: u64, delivered: u64, stored: u64 },
+    /// Messages are delivered in their order. The counter of first deliveries is late, can restart, and can be missing.
+    Deliveries(Option<u64>),
+    /// Only the counts are known.
+    Unordered,
+    /// Not even the counts are known.
+    #[default]
+    Hidden,
+}
+
+impl QueuePosition {
+    /// For a queue that does not exist.
+    pub fn empty() -> Self {
+        Self { order: QueueOrder::Deliveries(None), ..Self::default() }
+    }
+
+    pub fn depth(&self) -> u64 {
+        self.ready + self.held
+    }
+
+    pub fn is_hidden(&self) -> bool {
+        self.order == QueueOrder::Hidden
+    }
+}

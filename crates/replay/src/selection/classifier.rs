@@ -1,0 +1,811 @@
+//! Classifies messages: applies the selection and the per-message limits, and rewrites them.
+
+use std::cell::Cell;
+
+use jiff::{SignedDuration, Timestamp};
+use redrive_topology::names::MAX_NAME_BYTES;
+use redrive_topology::routes::unroutable::CurrentRoute;
+
+use crate::dead_letter::compatibility::{
+    CompatibilityRules, ConsumerPreparation, IncompatibleFormat, check_amqp10,
+};
+use crate::dead_letter::failure::FailureContext;
+use crate::dead_letter::pipeline_queues::PipelineQueues;
+use crate::dead_letter::rewrite::{
+    DeadLetterIdentity, PublishAddress, Purpose, Unmovable, Wire, header, replays, rewrite_edited,
+};
+use crate::dead_letter::{envelope, failure, origin};
+use crate::edit::{AppliedChanges, AppliedEdit, EditFailure, MessageEdit};
+use crate::kafka::end_offsets::EndOffsets;
+use crate::message::fingerprint::Fingerprint;
+use crate::message::header_types::{HeaderTypes, read_integer};
+use crate::message::{HeaderValue, Message, Outgoing, death};
+use crate::nats::format::NatsView;
+use crate::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
+use crate::selection::schedule::{MessageSchedule, MessageScheduler, RecoveryContext, recoveries};
+use crate::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
+use crate::sqs::message_groups::{GroupKey, GroupScope, has_arrived_by};
+
+/// Decides what happens to each message: applies the selection and the per-message limits, and rewrites it.
+pub trait MessageClassifier: Send + 'static {
+    /// Removes what must not influence the decision or the audit record. Called before [`Self::classify`].
+    fn prepare(&self, _message: &mut Message) {}
+
+    /// Classifies a message. Runs outside the I/O task, so it may block.
+    fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision;
+
+    /// The edit and the original of the message for which [`Self::classify`] has just decided on a publish or a discard.
+    fn take_edit(&mut self) -> Option<AppliedEdit> {
+        None
+    }
+}
+
+/// Whether this run has moved the message before. An earlier run may have had the same name, and its messages count
+/// like any others.
+#[must_use]
+pub fn was_moved_by(message: &Message, request: &str, fence: RunFence) -> bool {
+    let header = |name| message.properties.header(name);
+    let moved_at = header(header::AT).and_then(read_integer);
+    header(header::REQUEST).and_then(HeaderValue::as_text) == Some(request)
+        && moved_at.is_some_and(|moved_at| moved_at >= fence.time)
+}
+
+/// Why a message is known to have arrived after the fence of the run `request`.
+pub fn arrived_later(message: &Message, request: &str, fence: RunFence) -> Option<KeptReason> {
+    if was_moved_by(message, request, fence) {
+        return Some(KeptReason::Returned);
+    }
+    death::is_after(message, fence.time).then_some(KeptReason::BehindFence)
+}
+
+/// Whether a message has failed or was set aside between a plan and its start. A time after the start comes from a
+/// clock that is ahead, so the plan has counted that message.
+fn arrived_between(
+    message: &Message,
+    context: FailureContext<'_>,
+    made: Timestamp,
+    start: Timestamp,
+) -> bool {
+    let set_aside = message.properties.header(header::SET_ASIDE_AT).and_then(HeaderValue::as_time);
+    let stored = NatsView::of(&message.properties).map(|view| view.stored_at.seconds());
+    let mut times = [death::last_time(message), context.frameworks.failure_time(message), set_aside, stored]
+        .into_iter()
+        .flatten();
+    times.any(|second| (made.as_second() + 1..=start.as_second()).contains(&second.cast_signed()))
+}
+
+/// A clock in milliseconds since 1970. It is injected, because this module does no I/O.
+pub type TimeSource = Box<dyn Fn() -> u64 + Send>;
+
+/// Messages that are not selected because a filter can't be applied to them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct UnjudgedMessages {
+    /// Without a time, for `olderThan` and `newerThan`.
+    pub without_time: u64,
+    /// Without the reason or the queue of a dead-lettering, for `reasons` and `firstDeathQueues`.
+    pub without_death: u64,
+    /// Without the queue in which they have failed, in a shared dead-letter queue.
+    pub without_queue: u64,
+    /// Messages on which the expression has failed.
+    pub failed: u64,
+    /// The expression's first error.
+    pub first_error: Option<String>,
+}
+
+/// How a plan, made at this time, limits the messages of its run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PlanScope {
+    /// The plan names its messages. The classifier gets no others, and does not select again.
+    Exact(Timestamp),
+    /// The selection applies as it did for the plan, to messages that had failed by then.
+    CutOff(Timestamp),
+}
+
+/// Classifies the messages of one run.
+///
+/// Messages that this run moved before, or that were dead-lettered after the fence, are left in the queue. For the
+/// others it checks, in this order: the selection, the replay limit, the target, compatibility with the consumer, the
+/// edit, and whether the message can be published.
+pub struct ReplayClassifier {
+    selection: CompiledSelection,
+    target: ReplayTarget,
+    rewriting: Rewriting,
+    wire: Wire,
+    clock: TimeSource,
+    unjudged: UnjudgedMessages,
+    replay_exchange: Option<String>,
+    compatibility: CompatibilityRules,
+    scope: Option<PlanScope>,
+    end_offsets: Option<EndOffsets>,
+    groups: Option<GroupScope>,
+    /// The incompatibility of the last incompatible message.
+    incompatibility: Cell<Option<IncompatibleFormat>>,
+    edit: Option<MessageEdit>,
+    applied_edit: Cell<Option<AppliedEdit>>,
+    recovery: RecoveryContext,
+}
+
+impl ReplayClassifier {
+    /// A classifier for one run. `wire` has the size limits of its connection.
+    #[must_use]
+    pub fn new(
+        selection: CompiledSelection,
+        target: ReplayTarget,
+        rewriting: Rewriting,
+        wire: Wire,
+        clock: TimeSource,
+    ) -> Self {
+        Self {
+            selection: selection.for_discard(matches!(target, ReplayTarget::Discard)),
+            target,
+            rewriting,
+            wire,
+            clock,
+            unjudged: Default::default(),
+            replay_exchange: None,
+            compatibility: Default::default(),
+            scope: None,
+            end_offsets: None,
+            groups: None,
+            incompatibility: Default::default(),
+            edit: None,
+            applied_edit: Cell::default(),
+            recovery: RecoveryContext::default(),
+        }
+    }
+
+    /// Publishes through this exchange, so that messages for the target queue keep their routing key.
+    #[must_use]
+    pub fn through(self, replay_exchange: Option<String>) -> Self {
+        Self { replay_exchange, ..self }
+    }
+
+    /// Sets how the formats of frameworks are treated.
+    #[must_use]
+    pub fn with_compatibility(self, compatibility: CompatibilityRules) -> Self {
+        Self { compatibility, ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn with_edit(self, edit: Option<MessageEdit>) -> Self {
+        Self { edit, ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn ending_at(self, end_offsets: Option<EndOffsets>) -> Self {
+        Self { end_offsets, ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn in_groups(self, groups: Option<GroupScope>) -> Self {
+        Self { groups, ..self }
+    }
+
+    /// Whether a record has arrived after the plan. False in a queue, which has no offsets.
+    #[doc(hidden)]
+    pub fn is_beyond_end(&self, message: &Message) -> bool {
+        self.end_offsets.as_ref().is_some_and(|end| end.includes(message) != Some(true))
+    }
+
+    #[doc(hidden)]
+    pub fn with_recovery(self, recovery: RecoveryContext) -> Self {
+        Self { recovery, ..self }
+    }
+
+    /// `None` for a user's replay.
+    #[doc(hidden)]
+    pub fn scheduler(&self, now: u64) -> Option<MessageScheduler<'_>> {
+        let criteria = self.selection.criteria();
+        let frameworks = self.failure_context().frameworks;
+        Some(MessageScheduler {
+            rule: criteria.recovery.as_ref()?,
+            criteria,
+            frameworks,
+            context: &self.recovery,
+            now,
+        })
+    }
+
+    #[doc(hidden)]
+    pub fn within(mut self, scope: Option<PlanScope>) -> Self {
+        if matches!(scope, Some(PlanScope::Exact(_))) {
+            // The plan has left out the old messages.
+            self.recovery.old_undated.get_or_insert_default();
+        }
+        Self { scope, ..self }
+    }
+
+    /// Why the message that was just classified may not work in its consumer.
+    pub fn take_incompatibility(&mut self) -> Option<IncompatibleFormat> {
+        self.incompatibility.take()
+    }
+
+    /// The messages so far to which a filter of the selection could not be applied.
+    #[must_use]
+    pub fn unjudged(&self) -> &UnjudgedMessages {
+        &self.unjudged
+    }
+
+    /// The selection that it applies.
+    #[must_use]
+    pub fn selection(&self) -> &CompiledSelection {
+        &self.selection
+    }
+
+    /// The queues of the replay's pipeline.
+    #[must_use]
+    pub fn queues(&self) -> &PipelineQueues {
+        self.selection.queues()
+    }
+
+    #[doc(hidden)]
+    pub fn failure_context(&self) -> FailureContext<'_> {
+        self.selection.failure_context()
+    }
+
+    /// Classifies the next message of a plan's read. `fingerprint` is that of the unedited message, or `None` if the
+    /// caller has listed the message.
+    pub(crate) fn classify_next(
+        &mut self,
+        message: Message,
+        fingerprint: Option<Fingerprint>,
+        fence: RunFence,
+    ) -> MessageDecision {
+        if let Some(left) = arrived_later(&message, &self.rewriting.request, fence) {
+            return MessageDecision::Leave(left);
+        }
+        let answer = match fingerprint {
+            Some(fingerprint) => self.selection.select_next(&message, fingerprint, fence),
+            None => self.selection.select_listed(&message, fence),
+        };
+        self.apply_answer(answer, message, fence)
+    }
+
+    /// Classifies a message of a FIFO queue, which the plan may not have seen. `planned` has the time of the plan.
+    fn classify_in_group(&self, message: Message, scope: &GroupScope, planned: RunFence) -> MessageDecision {
+        let is_covered = GroupKey::of(&message).is_some_and(|key| scope.groups.contains(&key))
+            && has_arrived_by(&message, planned.timestamp())
+            && !self.selection.is_too_recent(&message, planned);
+        if !is_covered {
+            return MessageDecision::Leave(KeptReason::NotSelected);
+        }
+        // The plan has selected the whole group, so the result must count each message that stays.
+        let stays = MessageDecision::Leave(KeptReason::Unmovable);
+        let source = || {
+            self.failure_context().return_queue(&message).or_else(|| self.selection.assumed_source(&message))
+        };
+        let has_other_target = scope.work_queue.is_some() && scope.work_queue != source();
+        if has_other_target || self.selection.answer(&message, planned) != SelectionAnswer::Yes {
+            return stays;
+        }
+        match self.route(message, planned) {
+            MessageDecision::Leave(why) if !why.is_selected() => stays,
+            decision => decision,
+        }
+    }
+
+    fn apply_answer(
+        &mut self,
+        answer: SelectionAnswer,
+        message: Message,
+        fence: RunFence,
+    ) -> MessageDecision {
+        match answer {
+            SelectionAnswer::Yes => self.route(message, fence),
+            SelectionAnswer::No => MessageDecision::Leave(KeptReason::NotSelected),
+            SelectionAnswer::OtherQueue => MessageDecision::Leave(KeptReason::OtherQueue),
+            SelectionAnswer::Unjudged(by) => {
+                match by {
+                    UnjudgedBy::Age => self.unjudged.without_time += 1,
+                    UnjudgedBy::Death => self.unjudged.without_death += 1,
+                    UnjudgedBy::Queue => self.unjudged.without_queue += 1,
+                    UnjudgedBy::Expression(error) => {
+                        self.unjudged.failed += 1;
+                        self.unjudged.first_error.get_or_insert(error);
+                    }
+                }
+                MessageDecision::Leave(KeptReason::NotSelected)
+            }
+        }
+    }
+
+    fn route(&self, mut message: Message, fence: RunFence) -> MessageDecision {
+        self.applied_edit.set(None);
+        if self.target == ReplayTarget::Discard {
+            return self.discard(message);
+        }
+        if let (ReplayTarget::Queue(queue), true) = (&self.target, self.compatibility.only_stores) {
+            return self.set_aside(message, queue);
+        }
+        let criteria = self.selection.criteria();
+        if criteria.leaves_superseded(&message) {
+            return MessageDecision::Leave(KeptReason::Superseded);
+        }
+        // Recovery counts its replay in the message, and the original must not have that count.
+        let needs_original = self.changing_edit().is_some() || self.originals_queue().is_some();
+        let original = needs_original.then(|| message.clone());
+        let is_over_limit = match self.scheduler(fence.time) {
+            None => {
+                replays(&message).saturating_sub(recoveries(&message))
+                    >= u64::from(self.rewriting.max_replays)
+            }
+            Some(scheduler) => match scheduler.schedule(&message) {
+                Ok(MessageSchedule::Due) => {
+                    scheduler.record_replay(&mut message);
+                    false
+                }
+                Ok(MessageSchedule::Quarantine) => true,
+                _ => return MessageDecision::Leave(KeptReason::NotSelected),
+            },
+        };
+        if is_over_limit {
+            let Some(queue) = &self.rewriting.replay_limit_queue else {
+                return MessageDecision::Leave(KeptReason::TooManyReplays);
+            };
+            return self.set_aside(message, queue);
+        }
+        match &self.target {
+            ReplayTarget::Queue(queue) => {
+                let key =
+                    self.replay_exchange.as_ref().and_then(|_| first_routing_key(&message, self.queues()));
+                let to = match (&self.replay_exchange, &key) {
+                    (Some(exchange), Some(routing_key)) => PublishAddress { exchange, routing_key },
+                    _ => PublishAddress { exchange: "", routing_key: queue },
+                };
+                self.publish_to(message, original, to, Purpose::Replay)
+            }
+            ReplayTarget::Exchange { name, routing_key } => {
+                let to = PublishAddress { exchange: name, routing_key };
+                self.publish_to(message, original, to, Purpose::Replay)
+            }
+            ReplayTarget::Origin { exchanges } => {
+                let Some(origin) = self.allowed_origin(&message, exchanges) else {
+                    return MessageDecision::Leave(KeptReason::UnknownOrigin);
+                };
+                let to = PublishAddress { exchange: &origin.exchange, routing_key: &origin.routing_key };
+                self.publish_to(message, original, to, Purpose::Replay)
+            }
+            ReplayTarget::Discard => self.discard(message),
+        }
+    }
+
+    fn allowed_origin(&self, message: &Message, exchanges: &[String]) -> Option<origin::Origin> {
+        let arrival = origin::by_arrival(message);
+        if exchanges.contains(&arrival.exchange)
+            && let Some(route) = self.queues().collected_route(message)
+        {
+            return (route != CurrentRoute::Unroutable).then_some(arrival);
+        }
+        origin::origin(message).filter(|origin| {
+            (origin.is_direct() || envelope::open(message).is_some())
+                && exchanges.contains(&origin.exchange)
+                && origin.routing_key.len() <= MAX_NAME_BYTES
+        })
+    }
+
+    pub(crate) fn changing_edit(&self) -> Option<&MessageEdit> {
+        self.edit.as_ref().filter(|edit| edit.has_changes())
+    }
+
+    fn originals_queue(&self) -> Option<&str> {
+        self.edit.as_ref()?.originals_queue.as_deref()
+    }
+
+    fn identify(&self, message: &Message) -> DeadLetterIdentity {
+        let requested = self.edit.as_ref().map_or(HeaderTypes::Any, |edit| edit.header_types);
+        DeadLetterIdentity::of(message, &self.rewriting, requested)
+    }
+
+    /// Leaves the message in the queue if its original must be kept but can't be published.
+    fn discard(&self, message: Message) -> MessageDecision {
+        let Ok(original) = self.copy_original(message, (self.clock)()) else {
+            return MessageDecision::Leave(KeptReason::Unmovable);
+        };
+        self.applied_edit.set(original.is_some().then_some(AppliedEdit { original, changes: None }));
+        MessageDecision::Discard
+    }
+
+    fn set_aside(&self, message: Message, queue: &str) -> MessageDecision {
+        let to = PublishAddress { exchange: "", routing_key: queue };
+        self.publish_to(message, None, to, Purpose::Quarantine)
+    }
+
+    /// `original` is the message as it was read, if it is edited or its original is kept.
+    fn publish_to(
+        &self,
+        mut message: Message,
+        original: Option<Message>,
+        to: PublishAddress<'_>,
+        purpose: Purpose,
+    ) -> MessageDecision {
+        let identity = self.identify(&message);
+        let now = (self.clock)();
+        let context = self.failure_context();
+        let edit = self.changing_edit().filter(|_| purpose == Purpose::Replay);
+        if edit.is_some() && failure::Failure::read(&message, context).is_foreign(context.queues) {
+            return MessageDecision::Leave(KeptReason::EditNotApplicable(EditFailure::OtherQueue));
+        }
+        let mut incompatibility = check_amqp10(&message.properties);
+        if purpose == Purpose::Replay {
+            let keep_expiration = self.rewriting.keep_expiration;
+            incompatibility = ConsumerPreparation { context, keep_expiration, now }
+                .prepare(&mut message)
+                .or(incompatibility);
+        }
+        self.incompatibility.set(incompatibility);
+        if incompatibility.is_some() && !self.compatibility.allows_incompatible {
+            return MessageDecision::Leave(KeptReason::Incompatible);
+        }
+        if let Some(Err(why)) = edit.map(|edit| edit.apply(&mut message)) {
+            self.incompatibility.set(None);
+            return MessageDecision::Leave(KeptReason::EditNotApplicable(why));
+        }
+        let edited = edit.map(|_| message.clone());
+        let rewritten = rewrite_edited(message, identity, to, purpose, &self.rewriting, self.wire, now);
+        let decision = rewritten.and_then(|message| {
+            let applied = original.map(|original| self.to_applied_edit(original, edited, &message, now));
+            self.applied_edit.set(applied.transpose()?);
+            let over_limit = purpose == Purpose::Quarantine && !self.compatibility.only_stores;
+            Ok(MessageDecision::Publish { message: Box::new(message), over_limit })
+        });
+        decision.unwrap_or(MessageDecision::Leave(KeptReason::Unmovable))
+    }
+
+    fn to_applied_edit(
+        &self,
+        original: Message,
+        edited: Option<Message>,
+        outgoing: &Outgoing,
+        now: u64,
+    ) -> Result<AppliedEdit, Unmovable> {
+        let changes = self.changing_edit().zip(edited).map(|(edit, edited)| {
+            let Outgoing { exchange, routing_key, properties, body } = outgoing.clone();
+            let published = Message { exchange, routing_key, properties, body, redelivered: false };
+            AppliedChanges { edited, record: edit.to_record(&original, &published) }
+        });
+        Ok(AppliedEdit { original: self.copy_original(original, now)?, changes })
+    }
+
+    /// The copy for the queue of originals, if the run has one. It is set aside without an expiration.
+    ///
+    /// Replays leave a copy that is marked as superseded. An unedited copy in a separate queue needs no mark, so it is
+    /// an ordinary dead letter once it is restored.
+    fn copy_original(&self, mut original: Message, now: u64) -> Result<Option<Outgoing>, Unmovable> {
+        let Some((edit, queue)) = self.edit.as_ref().zip(self.originals_queue()) else { return Ok(None) };
+        let identity = self.identify(&original);
+        if edit.has_changes() || edit.uses_parking_lot {
+            let headers = original.properties.headers.get_or_insert_default();
+            headers.insert(header::SUPERSEDED.to_owned(), "true".into());
+        }
+        let to = PublishAddress { exchange: "", routing_key: queue };
+        let rewriting = Rewriting { keep_expiration: false, idempotency: None, ..self.rewriting.clone() };
+        rewrite_edited(original, identity, to, Purpose::Quarantine, &rewriting, self.wire, now).map(Some)
+    }
+}
+
+/// The routing key that the message was first published with, if its headers have it. A message that was published
+/// directly to the dead-letter queue has that queue's name as its key, which is of no use to consumers.
+fn first_routing_key(message: &Message, queues: &PipelineQueues) -> Option<String> {
+    let first = failure::delivery_key(message, queues);
+    let (exchange, routing_key) = origin::arrival(message);
+    let read_with = (!exchange.is_empty()).then(|| routing_key.to_owned());
+    first.filter(|key| key.len() <= MAX_NAME_BYTES).or(read_with)
+}
+
+impl MessageClassifier for ReplayClassifier {
+    fn take_edit(&mut self) -> Option<AppliedEdit> {
+        self.applied_edit.take()
+    }
+
+    fn prepare(&self, message: &mut Message) {
+        envelope::expose_replay_headers(message);
+        self.queues().remove_foreign_headers(message);
+    }
+
+    fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision {
+        let later = arrived_later(&message, &self.rewriting.request, fence);
+        if let (Some(groups), Some(PlanScope::CutOff(made)), None) = (&self.groups, self.scope, later) {
+            return self.classify_in_group(message, groups, RunFence::at(fence.count, made));
+        }
+        let (answer, made) = match (self.scope, later) {
+            (Some(PlanScope::Exact(made)), _) => (SelectionAnswer::Yes, made),
+            (_, Some(left)) => return MessageDecision::Leave(left),
+            // It may have arrived before the start, and the fence has then counted it.
+            _ if self.is_beyond_end(&message) => return MessageDecision::Leave(KeptReason::NotSelected),
+            (None, _) => return self.apply_answer(self.selection.answer(&message, fence), message, fence),
+            (Some(PlanScope::CutOff(made)), _)
+                if self.end_offsets.is_none()
+                    && arrived_between(&message, self.failure_context(), made, fence.timestamp()) =>
+            {
+                return MessageDecision::Leave(KeptReason::BehindFence);
+            }
+            (Some(PlanScope::CutOff(made)), _) => {
+                (self.selection.answer(&message, RunFence::at(fence.count, made)), made)
+            }
+        };
+        // The stored time lacks its fraction of a second, in which a message may have become due.
+        self.apply_answer(answer, message, RunFence::at(fence.count, made + SignedDuration::from_secs(1)))
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)] // a test fails by panicking
+mod tests {
+    use super::*;
+    use crate::message::{HeaderTable, Outgoing, Properties};
+    use crate::run::FailureHandling;
+    use crate::selection::Criteria;
+    use crate::selection::schedule::RecoverySchedule;
+
+    const FENCE: RunFence = RunFence { count: 5, time: 500_500 };
+    const WIRE: Wire = Wire { frame_max: 131_072, max_body: Some(100) };
+
+    fn classifier(target: ReplayTarget, criteria: Criteria, limit_queue: Option<&str>) -> ReplayClassifier {
+        let rewriting = Rewriting {
+            work_queue: "orders".to_owned(),
+            request: "shop/run".to_owned(),
+            run: "uid".to_owned(),
+            on_failure: FailureHandling::Retry,
+            keep_expiration: false,
+            idempotency: None,
+            max_replays: 2,
+            replay_limit_queue: limit_queue.map(str::to_owned),
+        };
+        let selection = CompiledSelection::new(criteria, false).unwrap();
+        ReplayClassifier::new(selection, target, rewriting, WIRE, Box::new(|| 777_000))
+    }
+
+    fn with(headers: impl IntoIterator<Item = (&'static str, HeaderValue)>) -> Message {
+        let headers = headers.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+        Message {
+            properties: Properties { headers: Some(headers), ..Properties::default() },
+            ..Message::default()
+        }
+    }
+
+    fn died_at(exchange: &str, seconds: u64) -> (&'static str, HeaderValue) {
+        let entry = HeaderTable::from([
+            ("exchange".to_owned(), HeaderValue::from(exchange)),
+            ("routing-keys".to_owned(), HeaderValue::Array(vec![HeaderValue::from("orders.created")])),
+            ("time".to_owned(), HeaderValue::Timestamp(seconds)),
+        ]);
+        ("x-death", HeaderValue::Array(vec![HeaderValue::Table(entry)]))
+    }
+
+    fn queue() -> ReplayTarget {
+        ReplayTarget::Queue("orders".to_owned())
+    }
+
+    fn removing_a_header() -> MessageEdit {
+        MessageEdit { headers: [("debug".to_owned(), None)].into(), ..MessageEdit::default() }
+    }
+
+    fn published(decision: MessageDecision) -> (Outgoing, bool) {
+        match decision {
+            MessageDecision::Publish { message, over_limit } => (*message, over_limit),
+            other => panic!("not published: {other:?}"),
+        }
+    }
+
+    #[test]
+    fn selected_message_is_published_to_the_target_with_the_replay_time() {
+        let (message, over) =
+            published(classifier(queue(), Criteria::default(), None).classify(with([]), FENCE));
+        assert_eq!((message.exchange.as_str(), message.routing_key.as_str(), over), ("", "orders", false));
+        assert_eq!(message.properties.header(header::AT), Some(&HeaderValue::I64(777_000)));
+        let named = ReplayTarget::Exchange { name: "shop".to_owned(), routing_key: "k".to_owned() };
+        let (message, _) = published(classifier(named, Criteria::default(), None).classify(with([]), FENCE));
+        assert_eq!((message.exchange.as_str(), message.routing_key.as_str()), ("shop", "k"));
+    }
+
+    #[test]
+    fn messages_keep_the_routing_key_that_they_were_first_published_with() {
+        let through =
+            || classifier(queue(), Criteria::default(), Some("limit")).through(Some("back".to_owned()));
+        let went = |message: Message| {
+            let (message, _) = published(through().classify(message, FENCE));
+            (message.exchange, message.routing_key)
+        };
+        let to = |exchange: &str, key: &str| (exchange.to_owned(), key.to_owned());
+        assert_eq!(went(with([died_at("shop", 1)])), to("back", "orders.created"));
+        let read_with = |exchange: &str| {
+            let exchange = exchange.to_owned();
+            let routing_key = "orders.changed".to_owned();
+            Message { exchange, routing_key, ..Message::default() }
+        };
+        assert_eq!(went(read_with("shop")), to("back", "orders.changed"));
+        assert_eq!(went(read_with("")), to("", "orders"));
+        assert_eq!(went(with([(header::COUNT, HeaderValue::I64(2))])), to("", "limit"));
+    }
+
+    #[test]
+    fn only_messages_moved_by_this_run_are_left_as_returned() {
+        let back = |request: &str, at: i64| {
+            with([(header::REQUEST, HeaderValue::from(request)), (header::AT, HeaderValue::I64(at))])
+        };
+        let mut classifier = classifier(queue(), Criteria::default(), None);
+        assert_eq!(
+            classifier.classify(back("shop/run", 500_500), FENCE),
+            MessageDecision::Leave(KeptReason::Returned)
+        );
+        published(classifier.classify(back("shop/run", 500_499), FENCE));
+        published(classifier.classify(back("shop/other", 900_000), FENCE));
+        published(classifier.classify(with([(header::REQUEST, HeaderValue::from("shop/run"))]), FENCE));
+    }
+
+    #[test]
+    fn original_of_an_edit_reaches_consumers_only_if_it_is_selected_by_its_header() {
+        let edit = MessageEdit { originals_queue: Some("kept".to_owned()), ..removing_a_header() };
+        let mut editing = classifier(queue(), Criteria::default(), None).with_edit(Some(edit));
+        let (edited, _) = published(editing.classify(with([]), FENCE));
+        let properties = editing.take_edit().unwrap().original.unwrap().properties;
+        assert_eq!(properties.header(header::ID), edited.properties.header(header::ID));
+        let original = Message { properties, ..Message::default() };
+        let decide = |target, criteria, only_stores| {
+            let rules = CompatibilityRules { only_stores, ..CompatibilityRules::default() };
+            classifier(target, criteria, None).with_compatibility(rules).classify(original.clone(), FENCE)
+        };
+        let is_marked = |decision| published(decision).0.properties.header(header::SUPERSEDED).is_some();
+
+        let recovery = RecoverySchedule { delays: Vec::new(), others_succeed: true, has_quarantine: false };
+        let automatic =
+            classifier(queue(), Criteria { recovery: Some(recovery), ..Criteria::default() }, None);
+        assert_eq!(automatic.scheduler(0).unwrap().schedule(&original), Ok(MessageSchedule::Excluded));
+        let listed = Criteria { fingerprints: vec![Fingerprint::of(&original)], ..Criteria::default() };
+        assert_eq!(decide(queue(), listed, false), MessageDecision::Leave(KeptReason::Superseded));
+        assert_eq!(decide(ReplayTarget::Discard, Criteria::default(), false), MessageDecision::Discard);
+        assert!(is_marked(decide(queue(), Criteria::default(), true)));
+        let headers = [(header::SUPERSEDED.to_owned(), "true".to_owned())].into();
+        assert!(!is_marked(decide(queue(), Criteria { headers, ..Criteria::default() }, false)));
+    }
+
+    fn keeping_originals(target: ReplayTarget, criteria: Criteria) -> ReplayClassifier {
+        let edit = MessageEdit { originals_queue: Some("kept".to_owned()), ..MessageEdit::default() };
+        classifier(target, criteria, Some("limit")).with_edit(Some(edit))
+    }
+
+    #[test]
+    fn original_of_a_replay_or_discard_keeps_its_failure_and_is_not_superseded() {
+        for target in [queue(), ReplayTarget::Discard] {
+            let mut keeping = keeping_originals(target, Criteria::default());
+            let message = Message { body: b"order".to_vec(), ..with([died_at("shop", 1)]) };
+            assert!(!matches!(keeping.classify(message, FENCE), MessageDecision::Leave(_)));
+            let AppliedEdit { original, changes } = keeping.take_edit().unwrap();
+            let Outgoing { routing_key, properties, body, .. } = original.unwrap();
+            assert!(changes.is_none());
+            assert_eq!((routing_key.as_str(), &body[..]), ("kept", &b"order"[..]));
+            assert_eq!(properties.header("x-death"), Some(&died_at("shop", 1).1));
+            assert_eq!(properties.header(header::SET_ASIDE_BY), Some(&"shop/run".into()));
+            assert_eq!(properties.header(header::COUNT), Some(&HeaderValue::I64(0)));
+            assert_eq!(properties.header(header::SUPERSEDED), None);
+        }
+    }
+
+    #[test]
+    fn original_in_the_parking_lot_is_superseded() {
+        let originals_queue = Some("parking".to_owned());
+        let edit = MessageEdit { originals_queue, uses_parking_lot: true, ..MessageEdit::default() };
+        let mut keeping = classifier(queue(), Criteria::default(), None).with_edit(Some(edit));
+        published(keeping.classify(with([]), FENCE));
+        let original = keeping.take_edit().unwrap().original.unwrap();
+        assert!(original.properties.header(header::SUPERSEDED).is_some());
+    }
+
+    #[test]
+    fn original_of_an_automatic_replay_lacks_the_count_of_that_replay() {
+        let delays = vec![std::time::Duration::from_secs(60)];
+        let recovery = Some(RecoverySchedule { delays, others_succeed: true, has_quarantine: false });
+        let mut keeping = keeping_originals(queue(), Criteria { recovery, ..Criteria::default() });
+        let (replayed, _) = published(keeping.classify(with([died_at("shop", 1)]), FENCE));
+        let original = keeping.take_edit().unwrap().original.unwrap();
+        assert_eq!(replayed.properties.header(header::RECOVERIES), Some(&HeaderValue::I64(1)));
+        assert_eq!(original.properties.header(header::RECOVERIES), None);
+    }
+
+    #[test]
+    fn message_above_the_replay_limit_is_set_aside_without_an_original() {
+        let mut keeping = keeping_originals(queue(), Criteria::default());
+        published(keeping.classify(with([]), FENCE));
+        published(keeping.classify(with([(header::COUNT, HeaderValue::I64(2))]), FENCE));
+        assert!(keeping.take_edit().is_none());
+    }
+
+    #[test]
+    fn discard_leaves_a_message_whose_original_can_not_be_published() {
+        let mut keeping = keeping_originals(ReplayTarget::Discard, Criteria::default());
+        let large = Message { body: vec![0; 101], ..Message::default() };
+        assert_eq!(keeping.classify(large, FENCE), MessageDecision::Leave(KeptReason::Unmovable));
+    }
+
+    #[test]
+    fn string_headers_apply_to_any_message_and_to_the_counts_of_recovery() {
+        let delays = vec![std::time::Duration::from_secs(60)];
+        let recovery = Some(RecoverySchedule { delays, others_succeed: true, has_quarantine: false });
+        let edit = MessageEdit { header_types: HeaderTypes::Strings, ..MessageEdit::default() };
+        let mut classifier =
+            classifier(queue(), Criteria { recovery, ..Criteria::default() }, None).with_edit(Some(edit));
+        let (replayed, _) = published(classifier.classify(with([died_at("shop", 1)]), FENCE));
+        let headers = replayed.properties.headers.unwrap();
+        assert!(headers.values().all(|value| value.as_text().is_some()), "{headers:?}");
+        assert_eq!(headers[header::RECOVERIES], "1".into());
+        assert!(classifier.take_edit().is_none());
+    }
+
+    #[test]
+    fn edit_leaves_a_selected_message_of_another_work_queue() {
+        let death = HeaderTable::from([
+            ("queue".to_owned(), "bills".into()),
+            ("reason".to_owned(), "rejected".into()),
+        ]);
+        let message = with([("x-death", HeaderValue::Array(vec![HeaderValue::Table(death)]))]);
+        let queues = PipelineQueues { work_queue: Some("orders".to_owned()), ..PipelineQueues::default() };
+        let criteria =
+            Criteria { queues, first_death_queues: ["bills".to_owned()].into(), ..Criteria::default() };
+        let mut editing = classifier(queue(), criteria, None).with_edit(Some(removing_a_header()));
+        let left = KeptReason::EditNotApplicable(EditFailure::OtherQueue);
+        assert_eq!(editing.classify(message, FENCE), MessageDecision::Leave(left));
+    }
+
+    #[test]
+    fn message_dead_lettered_after_the_fence_is_left() {
+        let mut classifier = classifier(queue(), Criteria::default(), None);
+        assert_eq!(
+            classifier.classify(with([died_at("shop", 501)]), FENCE),
+            MessageDecision::Leave(KeptReason::BehindFence)
+        );
+        published(classifier.classify(with([died_at("shop", 500)]), FENCE));
+    }
+
+    #[test]
+    fn message_at_the_replay_limit_is_quarantined_or_left() {
+        let often = || with([(header::COUNT, HeaderValue::I64(2))]);
+        let mut without = classifier(queue(), Criteria::default(), None);
+        assert_eq!(without.classify(often(), FENCE), MessageDecision::Leave(KeptReason::TooManyReplays));
+        let mut with_queue = classifier(queue(), Criteria::default(), Some("dlq.quarantine.replay-limit"));
+        let (message, over) = published(with_queue.classify(often(), FENCE));
+        assert_eq!((message.routing_key.as_str(), over), ("dlq.quarantine.replay-limit", true));
+        let (_, over) = published(with_queue.classify(with([(header::COUNT, HeaderValue::I64(1))]), FENCE));
+        assert!(!over);
+    }
+
+    #[test]
+    fn replay_to_origin_leaves_messages_with_an_unknown_or_unlisted_exchange() {
+        let target = ReplayTarget::Origin { exchanges: vec!["shop".to_owned()] };
+        let mut classifier = classifier(target, Criteria::default(), None);
+        let (message, _) = published(classifier.classify(with([died_at("shop", 1)]), FENCE));
+        assert_eq!((message.exchange.as_str(), message.routing_key.as_str()), ("shop", "orders.created"));
+        for stays in [with([died_at("amq.topic", 1)]), with([]), with([died_at("", 1)])] {
+            assert_eq!(classifier.classify(stays, FENCE), MessageDecision::Leave(KeptReason::UnknownOrigin));
+        }
+    }
+
+    #[test]
+    fn discard_applies_the_selection_and_ignores_the_replay_limit() {
+        let only = Criteria { message_ids: ["m".to_owned()].into(), ..Criteria::default() };
+        let mut classifier = classifier(ReplayTarget::Discard, only, None);
+        assert_eq!(classifier.classify(with([]), FENCE), MessageDecision::Leave(KeptReason::NotSelected));
+        let mut chosen = with([(header::COUNT, HeaderValue::I64(9))]);
+        chosen.properties.message_id = Some("m".to_owned());
+        assert_eq!(classifier.classify(chosen, FENCE), MessageDecision::Discard);
+    }
+
+    #[test]
+    fn message_above_the_size_limit_is_left_as_unmovable() {
+        let mut classifier = classifier(queue(), Criteria::default(), None);
+        let large = Message { body: vec![0; 101], ..Message::default() };
+        assert_eq!(classifier.classify(large, FENCE), MessageDecision::Leave(KeptReason::Unmovable));
+    }
+
+    #[test]
+    fn failing_expressions_are_counted_and_match_nothing() {
+        let criteria = Criteria { expression: Some("headers.a == 1".to_owned()), ..Criteria::default() };
+        let mut classifier = classifier(queue(), criteria, None);
+        assert_eq!(classifier.classify(with([]), FENCE), MessageDecision::Leave(KeptReason::NotSelected));
+        assert_eq!(
+            classifier.classify(with([("a", HeaderValue::I32(2))]), FENCE),
+            MessageDecision::Leave(KeptReason::NotSelected)
+        );
+        published(classifier.classify(with([("a", HeaderValue::I32(1))]), FENCE));
+        assert_eq!(classifier.unjudged().failed, 1);
+    }
+}

@@ -1,0 +1,96 @@
+//! What a selection may conclude where SQS records no time or place of a failure.
+
+use jiff::Timestamp;
+
+use super::{CompiledSelection, Criteria};
+use crate::message::Message;
+use crate::run::RunFence;
+use crate::sqs::format::{MissingTarget, SqsView, function_name, is_sqs_message, return_target};
+
+/// Why a selection by time leaves out a message of SQS. Continues "because".
+pub const UNRECORDED_TIME_ADVICE: &str = "a redrive policy records no time of failure: select by the time of \
+    sending instead, with the expression 'properties.timestamp < SECONDS_SINCE_1970' or its opposite";
+
+/// When a message was sent, in seconds since 1970, if a redrive policy has moved it at some later time.
+pub fn earliest_failure(message: &Message) -> Option<u64> {
+    // A restored message has no source, and was sent after its failure.
+    let view = SqsView::of(&message.properties).filter(|view| view.source_arn.is_some())?;
+    Some(view.sent_at? / 1_000)
+}
+
+impl Criteria {
+    /// Whether a failure is in the selected period, by its `time` or else by [`earliest_failure`]. `None` if neither
+    /// decides that.
+    #[doc(hidden)]
+    pub fn fits_period(&self, time: Option<u64>, earliest: Option<u64>, fence: RunFence) -> Option<bool> {
+        let to_timestamp = |second: u64| Timestamp::from_second(second.cast_signed()).ok();
+        if let Some(failed) = time.and_then(to_timestamp) {
+            return Some(self.is_old_enough(failed, fence) && self.is_recent_enough(failed, fence));
+        }
+        let earliest = earliest.and_then(to_timestamp)?;
+        if !self.is_old_enough(earliest, fence) {
+            return Some(false);
+        }
+        let has_end = self.older_than.is_some() || self.failed_before.is_some();
+        (!has_end && self.is_recent_enough(earliest, fence)).then_some(true)
+    }
+}
+
+impl CompiledSelection {
+    /// The dead letter of an unnamed function does not belong to a work queue.
+    pub(super) fn is_of_other_function(&self, message: &Message) -> bool {
+        self.missing_target(message) == Some(MissingTarget::UnnamedFunction)
+            && self.queues().work_queue.as_deref().is_some_and(|own| function_name(own).is_none())
+    }
+
+    /// The only source of the queue, for a consumer's copy that names none.
+    #[doc(hidden)]
+    pub fn assumed_source(&self, message: &Message) -> Option<String> {
+        self.missing_target(message).filter(|why| *why == MissingTarget::Unrecorded)?;
+        let [source] = <[String; 1]>::try_from(self.queues().queue_routes().work_queues).ok()?;
+        Some(source)
+    }
+
+    /// `None` for a message that has a target, or is not from SQS.
+    fn missing_target(&self, message: &Message) -> Option<MissingTarget> {
+        is_sqs_message(&message.properties).then(|| return_target(message, &self.frameworks))?.err()
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)] // a test fails by panicking
+mod tests {
+    use std::time::Duration;
+
+    use rstest::rstest;
+
+    use super::*;
+    use crate::sqs::format::{Arn, ReceivedMessage};
+
+    #[rstest]
+    #[case(None, Some(90), Some(true))]
+    #[case(None, Some(30), None)]
+    #[case(Some(90), None, Some(false))]
+    #[case(Some(30), None, None)]
+    #[case(Some(30), Some(90), None)]
+    fn message_that_was_sent_a_minute_ago_is_judged_only_by_proof(
+        #[case] older: Option<u64>,
+        #[case] newer: Option<u64>,
+        #[case] wanted: Option<bool>,
+    ) {
+        let fence = RunFence { count: 0, time: 1_800_000_000_000 };
+        let arn = |queue| format!("arn:aws:sqs:eu-west-1:111122223333:{queue}");
+        let received = ReceivedMessage {
+            sent_at: Some(fence.time - 60_000),
+            source_arn: Some(arn("orders")),
+            ..ReceivedMessage::default()
+        };
+        let message = received.into_message(&Arn::parse(&arn("dlq")).unwrap());
+        let criteria = Criteria {
+            older_than: older.map(Duration::from_secs),
+            newer_than: newer.map(Duration::from_secs),
+            ..Criteria::default()
+        };
+        assert_eq!(CompiledSelection::new(criteria, false).unwrap().fits_age(&message, fence), wanted);
+    }
+}

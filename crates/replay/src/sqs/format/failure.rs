@@ -1,0 +1,141 @@
+//! Where and when an SQS message has failed, and where a replay returns it. Senders can forge all of it, except
+//! `DeadLetterQueueSourceArn`.
+
+use super::address::SqsAddress;
+use super::arn::{Arn, is_fifo, is_queue_name};
+use super::body::JsonFields;
+use super::writer::has_consumer_error;
+use crate::framework::{FrameworkColumn, FrameworkTable};
+use crate::kafka::record::ARRIVAL_TIMESTAMP;
+use crate::message::header_types::read_integer;
+use crate::message::sqs_view::{DeadLetterWriter, SqsView};
+use crate::message::{Message, Properties};
+
+/// The broker's reason for a message that a redrive policy has moved.
+pub(crate) const RECEIVE_LIMIT: &str = "maxReceiveCount";
+
+/// Why a dead letter has no target to return to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
+pub enum MissingTarget {
+    /// Only such a message may be taken for one of the dead-letter queue's only source.
+    #[error("no source queue is recorded: name the target with --to queue:NAME")]
+    Unrecorded,
+    #[error("Lambda does not record the function: name it with --to function:NAME")]
+    UnnamedFunction,
+    #[error(
+        "the SNS topic would deliver to every subscriber again: name the subscriber's queue with --to queue:NAME"
+    )]
+    Subscription,
+    #[error("the recorded target is in another account or region: name a local one with --to")]
+    NotLocal,
+    #[error("the recorded target is not a queue or a function that Redrive can send to: name one with --to")]
+    Unsupported,
+    #[error(
+        "a pointer to records in a stream can't be replayed: export it, and read the records from the stream"
+    )]
+    StreamPointer,
+    #[error(
+        "a request of EventBridge Scheduler can't be replayed: export it, and repeat the call that it describes"
+    )]
+    ScheduledCall,
+}
+
+/// The queue, or `function:NAME`, to which a replay returns a message.
+pub(crate) fn return_target(message: &Message, frameworks: &FrameworkTable) -> Result<String, MissingTarget> {
+    let view = SqsView::of(&message.properties).unwrap_or_default();
+    match (view.writer, recorded_place(message, view, frameworks)) {
+        (DeadLetterWriter::StreamPointer, _) => Err(MissingTarget::StreamPointer),
+        (DeadLetterWriter::Scheduler, _) => Err(MissingTarget::ScheduledCall),
+        (_, Some(place)) => resolve(&place, view),
+        (DeadLetterWriter::Sns, None) => Err(MissingTarget::Subscription),
+        (DeadLetterWriter::LambdaDeadLetterQueue, None) => Err(MissingTarget::UnnamedFunction),
+        (DeadLetterWriter::EventBridge, None) => Err(MissingTarget::Unsupported),
+        (_, None) => Err(MissingTarget::Unrecorded),
+    }
+}
+
+/// The reason for a message without a return target.
+pub fn missing_target(message: &Message, frameworks: &FrameworkTable) -> MissingTarget {
+    return_target(message, frameworks).err().unwrap_or(MissingTarget::Unrecorded)
+}
+
+/// Where a message has failed. What has no local name keeps its ARN, so that no pipeline takes it for its own.
+pub(crate) fn failed_in(message: &Message, frameworks: &FrameworkTable) -> Option<String> {
+    let view = SqsView::of(&message.properties)?;
+    let place = recorded_place(message, view, frameworks)?;
+    Some(resolve(&place, view).unwrap_or(place))
+}
+
+/// The local queue whose redrive policy has moved the message.
+pub(crate) fn redrive_source(properties: &Properties) -> Option<String> {
+    let view = SqsView::of(properties).filter(|view| view.writer == DeadLetterWriter::RedrivePolicy)?;
+    resolve(view.origin?, view).ok()
+}
+
+fn recorded_place(message: &Message, view: SqsView<'_>, frameworks: &FrameworkTable) -> Option<String> {
+    // A topic does not tell which subscriber has failed.
+    let by_writer = view.origin.filter(|_| view.writer != DeadLetterWriter::Sns);
+    frameworks.custom_text(message, FrameworkColumn::WorkQueue).or_else(|| by_writer.map(str::to_owned))
+}
+
+/// The local name for a name, an ARN or a queue's URL.
+fn resolve(place: &str, view: SqsView<'_>) -> Result<String, MissingTarget> {
+    if is_queue_name(place) {
+        return Ok(place.to_owned());
+    }
+    let home = Arn::parse(view.queue_arn).ok_or(MissingTarget::NotLocal)?;
+    let by_url = || {
+        let address = SqsAddress::parse(place).ok()?;
+        Some(Arn {
+            region: address.region,
+            account: address.account?,
+            resource: address.queue?,
+            ..home.clone()
+        })
+    };
+    let arn = Arn::parse(place).or_else(by_url).ok_or(MissingTarget::Unsupported)?;
+    if !arn.is_local_to(&home) {
+        return Err(MissingTarget::NotLocal);
+    }
+    arn.local_name(&home).ok_or(MissingTarget::Unsupported)
+}
+
+/// The name of the topic whose subscription has failed.
+pub(crate) fn sns_topic(properties: &Properties) -> Option<String> {
+    let view = SqsView::of(properties).filter(|view| view.writer == DeadLetterWriter::Sns)?;
+    Some(Arn::parse(view.origin?)?.resource)
+}
+
+/// The request id with which Lambda has accepted the failed invocation.
+pub(crate) fn invocation_id(message: &Message) -> Option<String> {
+    match DeadLetterWriter::of(message) {
+        DeadLetterWriter::LambdaDestination => {
+            JsonFields::parse(&message.body).object("requestContext").text("requestId")
+        }
+        DeadLetterWriter::LambdaDeadLetterQueue => message.properties.header("RequestID")?.printed(),
+        _ => None,
+    }
+}
+
+/// When the writer has sent a dead letter, in milliseconds since 1970. A redrive policy sends no new message.
+pub(super) fn arrival_millis(properties: &Properties) -> Option<u64> {
+    let view = SqsView::of(properties)?;
+    match view.writer {
+        DeadLetterWriter::RedrivePolicy => None,
+        DeadLetterWriter::Consumer if !has_consumer_error(properties) => None,
+        _ => properties.header(ARRIVAL_TIMESTAMP).and_then(read_integer).or(view.sent_at),
+    }
+}
+
+/// The time of the failure in seconds since 1970, for a writer that records none.
+pub fn failure_time(properties: &Properties) -> Option<u64> {
+    arrival_millis(properties).map(|millis| millis / 1_000)
+}
+
+/// Whether `SentTimestamp` can be days away from the failure. Only a FIFO queue resets it for a moved message.
+pub(crate) fn has_only_send_time(properties: &Properties) -> bool {
+    SqsView::of(properties).is_some_and(|view| {
+        let was_reset = is_fifo(view.queue_arn) && view.source_arn.is_some();
+        view.writer == DeadLetterWriter::RedrivePolicy && !was_reset
+    })
+}

@@ -1,0 +1,32 @@
+//! Amazon SQS as pure data: its messages, the services that write dead letters, and the settings of queues.
+//!
+//! Guarantees: the conversion to and from [`crate::message::Message`] keeps the body, each attribute with its exact
+//! type and value, the group and the trace header. An ARN of another account or region never becomes a local name.
+
+pub mod address;
+mod arn;
+mod attribute;
+mod body;
+mod failure;
+mod new_message;
+mod own_attribute;
+pub mod queue_settings;
+mod received;
+mod rewrite;
+#[cfg(test)]
+mod tests;
+mod writer;
+
+pub use self::arn::{Arn, function_name, is_fifo, is_queue_name};
+pub use self::attribute::{AttributeValue, MessageAttribute};
+pub(crate) use self::body::{request_payload, sns_message};
+pub use self::failure::{MissingTarget, failure_time, missing_target};
+pub(crate) use self::failure::{
+    RECEIVE_LIMIT, failed_in, has_only_send_time, invocation_id, redrive_source, return_target, sns_topic,
+};
+pub use self::new_message::{MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarget};
+pub use self::received::ReceivedMessage;
+pub(crate) use self::received::attach;
+pub(crate) use self::rewrite::{check_replay, keep_failure, prepare_replay};
+pub(crate) use crate::message::sqs_view::DeadLetterWriter;
+pub use crate::message::sqs_view::{SqsView, is_sqs_message};

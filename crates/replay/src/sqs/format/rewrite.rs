@@ -1,0 +1,65 @@
+//! The changes to a moved SQS message, in addition to those to every message.
+
+use serde::de::IgnoredAny;
+
+use super::arn::function_name;
+use super::body::request_payload;
+use super::failure::arrival_millis;
+use super::new_message::{NewMessage, SendRefusal, SendTarget};
+use super::own_attribute::SOURCE_ARN;
+use super::writer::ERROR_PREFIX;
+use crate::framework::sqs_row;
+use crate::kafka::record::ARRIVAL_TIMESTAMP;
+use crate::message::sqs_view::{DeadLetterWriter, SqsView, set_writer};
+use crate::message::{HeaderValue, Message, Properties};
+
+/// Keeps the source or the time of the failure in a message that stays a dead letter. A send would lose both.
+pub(crate) fn keep_failure(properties: &mut Properties) {
+    let moved = SqsView::of(properties).filter(|view| view.writer == DeadLetterWriter::RedrivePolicy);
+    let source = moved.and_then(|view| view.origin).map(HeaderValue::from);
+    let arrival = arrival_millis(properties).map(|millis| HeaderValue::Text(millis.to_string().into_bytes()));
+    let headers = properties.headers.get_or_insert_default();
+    headers.extend(source.map(|source| (SOURCE_ARN.to_owned(), source)));
+    headers.extend(arrival.map(|arrival| (ARRIVAL_TIMESTAMP.to_owned(), arrival)));
+}
+
+/// Leaves the message that has failed. What its writer has added would be taken for the record of its next failure.
+pub(crate) fn prepare_replay(message: &mut Message) {
+    let writer = DeadLetterWriter::of(message);
+    if let Some(payload) = request_payload(message) {
+        message.body = payload.to_vec();
+        // It is a bare event now, even if that is the record of another function.
+        set_writer(&mut message.properties, DeadLetterWriter::LambdaDeadLetterQueue);
+    }
+    let is_added = |name: &str| match writer {
+        DeadLetterWriter::Consumer => name.starts_with(ERROR_PREFIX),
+        _ => sqs_row(writer).exported.contains(&name),
+    };
+    let headers = message.properties.headers.get_or_insert_default();
+    headers.retain(|name, _| !is_added(name) && name != SOURCE_ARN && name != ARRIVAL_TIMESTAMP);
+}
+
+/// Whether a prepared message can be replayed to the queue or the function `name`.
+pub(crate) fn check_replay(
+    properties: &Properties,
+    body: &[u8],
+    name: &str,
+    target: SendTarget,
+) -> Result<(), SendRefusal> {
+    match SqsView::of(properties).unwrap_or_default().writer {
+        DeadLetterWriter::StreamPointer | DeadLetterWriter::Scheduler => Err(SendRefusal::LacksContent),
+        _ if function_name(name).is_none() => NewMessage::check(properties, body, target),
+        DeadLetterWriter::LambdaDeadLetterQueue | DeadLetterWriter::EventBridge => {
+            check_event(body, target.max_bytes)
+        }
+        // A function that consumes a queue or a topic expects a list of records, and might ignore a bare body.
+        _ => Err(SendRefusal::NotAnEvent),
+    }
+}
+
+fn check_event(payload: &[u8], max_bytes: usize) -> Result<(), SendRefusal> {
+    if payload.len() > max_bytes {
+        return Err(SendRefusal::TooLarge { bytes: payload.len(), max_bytes });
+    }
+    serde_json::from_slice::<IgnoredAny>(payload).map(drop).map_err(|_| SendRefusal::NotAnEvent)
+}

@@ -1,0 +1,77 @@
+//! If nearly all messages stay in the queue, credit is limited by bytes, so that memory does not grow with the queue.
+
+use std::time::Duration;
+
+use redrive_replay::engine::{Engine, EngineCommand, EngineEvent, EngineOptions, MessageAction, Setup, Tag};
+use redrive_replay::run::{KeptReason, Limits, ReadResources};
+
+use super::properties::{controls, unlimited};
+
+const WINDOW: u32 = 10;
+/// The engine's limit on the bytes in flight.
+const UNDER_WAY: u64 = 4 * 1024 * 1024;
+
+/// The credit of each consumer while `messages` messages of `bytes` bytes each are read and stay in the queue.
+fn credits(messages: u64, bytes: u64) -> Vec<u64> {
+    credits_within(ReadResources::default(), messages, bytes)
+}
+
+fn credits_within(resources: ReadResources, messages: u64, bytes: u64) -> Vec<u64> {
+    let setup = Setup {
+        limits: Limits { resources, ..unlimited(None) },
+        controls: controls(1_000, 10, WINDOW),
+        checkpoint: None,
+        planned: None,
+    };
+    let mut engine = Engine::start(setup, EngineOptions::default(), Duration::ZERO);
+    let mut commands = engine.step([EngineEvent::Tick], Duration::ZERO);
+    commands.extend(engine.step([EngineEvent::Opened { ready: messages }], Duration::ZERO));
+    let mut credits = Vec::new();
+    let mut reading = None;
+    for _ in 0..messages {
+        for command in commands.drain(..) {
+            if let EngineCommand::Consume { pass, channel, prefetch } = command {
+                credits.push(u64::from(prefetch));
+                reading = Some((pass, channel, 0));
+            }
+        }
+        let (pass, channel, number) = reading.as_mut().expect("a consumer reads");
+        *number += 1;
+        let tag = Tag { pass: *pass, channel: *channel, number: *number };
+        let decision = MessageAction::Leave { why: KeptReason::NotSelected, name: None };
+        commands = engine.step([EngineEvent::Read { tag, bytes, decision }], Duration::ZERO);
+    }
+    credits
+}
+
+#[test]
+fn credit_is_twice_the_window_at_first() {
+    assert_eq!(credits(100, 1_000)[0], 2 * u64::from(WINDOW));
+}
+
+#[test]
+fn credit_grows_only_up_to_the_limit_of_bytes_in_flight() {
+    let small = credits(200_000, 1_000);
+    let many = small.iter().max().copied().unwrap();
+    assert_eq!(many, UNDER_WAY / 1_000, "{small:?}");
+    let large = credits(10_000, 100_000);
+    let few = large.iter().max().copied().unwrap();
+    assert_eq!(few, UNDER_WAY / 100_000, "{large:?}");
+}
+
+#[test]
+fn large_messages_take_no_more_channels_than_a_broker_has() {
+    assert!(credits(1_000_000, 100_000).len() < 2_047);
+    assert!(
+        credits_within(ReadResources { channels: 20, ..ReadResources::default() }, 9_000, 200_000).len()
+            <= 20
+    );
+}
+
+#[test]
+fn first_credit_depends_on_the_planned_mean_message_size() {
+    let first = |mean_size| {
+        credits_within(ReadResources { mean_size, ..ReadResources::default() }, 100, mean_size)[0]
+    };
+    assert_eq!([1_000, 5_000_000, 100_000_000].map(first), [20, 3, 1]);
+}

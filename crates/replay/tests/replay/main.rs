@@ -1,0 +1,12 @@
+//! Tests that span several modules of the crate.
+
+#![allow(clippy::unwrap_used)] // a test fails by panicking
+
+mod cause_accuracy;
+mod causes;
+mod engine;
+mod failures;
+mod plans;
+mod preflight;
+mod released_wrappers;
+mod rewriting;

@@ -1,0 +1,45 @@
+//! Findings and plans from given facts, by the same steps as the plan of a replay worker.
+
+use redrive_replay::plan::counts::SelectionCounts;
+use redrive_replay::plan::facts::{PreflightFacts, TargetFacts};
+use redrive_replay::plan::preflight::{
+    PlannedRead, PreflightFinding, RequestedRun, object_findings, with_message_findings,
+};
+use redrive_replay::plan::{PlanInput, PlannedReplay};
+use redrive_replay::run::RunGuard;
+use redrive_replay::run::setting_names::SettingNames;
+use redrive_topology::read_safety::ReadRefusal;
+
+/// The findings about a run whose target has no exits. `refusals` concern the replayed queue.
+pub(super) fn findings_of(
+    facts: &PreflightFacts,
+    refusals: &[ReadRefusal],
+    asked: RequestedRun,
+    guard: &RunGuard,
+    summary: Option<&SelectionCounts>,
+) -> Vec<PreflightFinding> {
+    let of_objects = object_findings(facts, refusals, Vec::new(), asked, guard, SettingNames::Fields);
+    let read = PlannedRead {
+        has_records: false,
+        has_attributes: false,
+        has_subjects: false,
+        ready: ready(facts),
+        max_header_size: facts.frame_max,
+        is_discard: facts.target == TargetFacts::Discard,
+    };
+    with_message_findings(of_objects, read, asked, summary, SettingNames::Fields)
+}
+
+pub(super) fn plan_of(
+    input: &PlanInput<'_>,
+    facts: &PreflightFacts,
+    refusals: &[ReadRefusal],
+    summary: Option<SelectionCounts>,
+) -> PlannedReplay {
+    let findings = findings_of(facts, refusals, input.asked, input.guard, summary.as_ref());
+    PlannedReplay::with_findings(input, ready(facts), facts.target.routes(), findings, summary)
+}
+
+fn ready(facts: &PreflightFacts) -> Option<u64> {
+    facts.from_queue.as_ref()?.ready
+}

@@ -1,0 +1,49 @@
+//! The retry topology, as pure data and pure functions.
+//!
+//! From a checked pipeline and the broker's objects, this crate computes the desired topology ([`desired`]), the
+//! differences ([`diff`]) and the ordered steps that remove them ([`plan`]). It does no IO, reads no clock, draws no
+//! random number, and knows neither Kubernetes nor HTTP: the same input always gives the same change list. A test
+//! enforces that. The crate is internal: its API can change in any version.
+
+mod budget;
+pub mod changes;
+mod comparison;
+pub mod consumers;
+pub mod desired;
+pub mod diff;
+pub mod drift;
+pub mod effective;
+mod expand;
+pub mod external;
+pub mod generations;
+pub mod import;
+pub mod mismatch;
+pub mod model;
+pub mod names;
+pub mod observed;
+pub mod ownership;
+pub mod pipeline;
+pub mod plan;
+pub mod policy_check;
+mod problem;
+pub mod queue_settings;
+pub mod queue_troubles;
+pub mod read_safety;
+mod recreation;
+pub mod released;
+pub mod remedy_command;
+pub mod removal;
+pub mod retired_queues;
+pub mod rights;
+pub mod routes;
+pub mod spec;
+pub mod temporary_queues;
+pub mod topic;
+pub mod unlisted_bindings;
+pub mod unmarked;
+mod unused_policies;
+mod upgrades;
+mod uses;
+pub mod validate;
+pub mod versions;
+pub mod warnings;

@@ -11,11 +11,12 @@ use crate::command::Ended;
 
 const REAL_COMMANDS: &str = "awk bash cat cut dirname grep mkdir readlink sha256sum";
 const SILENT_COMMANDS: &str = "cargo cc curl flock getconf git kill micromamba npm openssl pkill setsid";
-const SCRIPTS: [(&str, &str); 6] = [
+const SCRIPTS: [(&str, &str); 7] = [
     ("id", "echo 1000"),
     ("uname", "[ $1 = -s ] && echo Linux || echo x86_64"),
     ("df", "echo; echo disk 0 0 99000000"),
     ("go", "echo go version go1.21.0"),
+    ("helm", "echo v4.1.3"),
     ("node", "echo v22.1.0"),
     ("python3", "[ $1 = -c ] && echo \"$HOME\" || echo Python 3.11.2"),
 ];

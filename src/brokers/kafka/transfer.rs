@@ -114,8 +114,7 @@ impl TargetCheck for KafkaTransfer {
                 .filter(|target| *target != TargetQueueState::MISSING)
                 .map(|target| ConsumerBacklog { unfinished: target.ready, consumers: target.consumers });
             let mut retention = self.retention.lock().await;
-            let permit =
-                permit.and(retention.permit(&watch.current(), backlog, run.moved, self.began.elapsed()));
+            let permit = permit.and(retention.permit(&watch.current(), backlog, run, self.began.elapsed()));
             Ok(TargetReport { target, observation: Some(TargetObservation::new(permit)) })
         })
     }

@@ -89,7 +89,12 @@ impl NatsTargetReader {
         )?;
         let Some((stream, consumer)) = stream.zip(consumer) else { return Ok(ConsumerLookup::Missing) };
         let context = self.current_context(&stream).await?;
-        let target = Arc::new(ConsumerTarget { name: name.clone(), stream, consumer, context });
+        let subject_counts = match stream.config.max_msgs_per_subject {
+            1.. => client.count_each_subject(name.stream()).await?,
+            _ => None,
+        };
+        let target =
+            Arc::new(ConsumerTarget { name: name.clone(), stream, consumer, subject_counts, context });
         self.first.get_or_init(|| target.clone());
         Ok(ConsumerLookup::Found(target))
     }

@@ -56,7 +56,7 @@ impl NatsTransfer {
         if target.has_client(earlier.unwrap_or(target)) {
             *seen_at = Some(Instant::now());
         }
-        let has_client = seen_at.is_some_and(|time| time.elapsed() < REFRESH_INTERVAL);
+        let has_client = seen_at.is_some_and(|time| time.elapsed() < REFRESH_INTERVAL + target.busy_time());
         TargetQueueState { ready: target.consumer.num_pending, consumers: has_client.into() }
     }
 }
@@ -98,7 +98,7 @@ impl TargetCheck for NatsTransfer {
             let unfinished = state.ready + target.consumer.num_ack_pending;
             let backlog = Some(ConsumerBacklog { unfinished, consumers: state.consumers });
             let mut retention = self.retention.lock();
-            let pace = retention.permit(&watch.current(), backlog, run.moved, self.began.elapsed());
+            let pace = retention.permit(&watch.current(), backlog, run, self.began.elapsed());
             let mut observation = observe_consumer(watch, &target);
             observation.permit = observation.permit.and(pace);
             Ok(TargetReport { target: Some(state), observation: Some(observation) })

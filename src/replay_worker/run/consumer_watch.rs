@@ -56,6 +56,8 @@ impl FollowedQueues {
 #[derive(Clone, Debug, Default)]
 pub(super) struct ConsumerReport {
     pub(super) finished: FinishedMessages,
+    /// Includes the messages that wait for a retry.
+    pub(super) tried: u64,
     /// How long consumers have not come closer to the last moved message.
     pub(super) standstill: Duration,
     /// Why the last read has shown nothing.
@@ -118,6 +120,7 @@ impl ConsumerWatch {
         state.next_sample = asked + interval.max(asked.elapsed() * (PAUSE_PER_READ_TIME + 1));
         state.report = ConsumerReport {
             finished: state.progress.finished(),
+            tried: state.progress.tried().max(state.progress.finished().presumed),
             standstill: now.saturating_sub(state.progress.last_advance()),
             problem,
             is_target_missing,

@@ -120,6 +120,17 @@ impl EvidenceCheck {
         }))
     }
 
+    /// The pace for a TTL needs this number even if the replay guard waits for no evidence.
+    async fn count_tried(&self, run: RunDepth) -> u64 {
+        if !self.transfer.exits().is_some_and(|exits| exits.current().paces_expiry()) {
+            return run.tried;
+        }
+        // No consumer gets the messages that were replayed too often.
+        let quarantined = self.progress.update(|progress| progress.quarantined).unsigned_abs();
+        let replayed = self.progress.update(|progress| progress.replayed).unsigned_abs();
+        self.consumers.observe(replayed).await.tried + quarantined
+    }
+
     fn keeps_failures(&self) -> bool {
         let exits = self.transfer.exits().map(|exits| exits.current().exits).unwrap_or_default();
         !exits.iter().any(|exit| {
@@ -138,6 +149,7 @@ impl TargetCheck for EvidenceCheck {
         Box::pin(async move {
             // The permit comes last, because it must be current.
             let evidence = self.read_evidence(session).await?;
+            let run = RunDepth { tried: self.count_tried(run).await, ..run };
             let mut report = self.transfer.check_target(session, run).await?;
             if let Some(observation) = &mut report.observation {
                 observation.consumers = evidence;

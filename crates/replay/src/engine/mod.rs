@@ -154,7 +154,7 @@ impl Engine {
     pub fn run_depth(&self) -> RunDepth {
         let DepthCheck { held, expected, moved, .. } = self.depth_state(Duration::ZERO);
         // Without the lock, another replay may have moved messages.
-        RunDepth { moved, held, at_least: if self.flags.has_lock { expected } else { 0 } }
+        RunDepth { moved, tried: 0, held, at_least: if self.flags.has_lock { expected } else { 0 } }
     }
 
     /// When the next test begins, if the replay guard has paused the run.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, PaceRule, TargetExit, TargetUse, describe_time};
 
 /// The shortest retention that a pace can protect: consumers commit only every few seconds.
-const MIN_PACED_RETENTION: Duration = Duration::from_secs(30);
+const MIN_PACED_RETENTION: Duration = Duration::from_secs(60);
 
 /// Each `cause` continues the `label`.
 pub struct ExitBuilder<'a> {

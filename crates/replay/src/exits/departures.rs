@@ -61,6 +61,10 @@ impl SeenDepartures {
         self.during_last(time).taken.max(by_pace.max(by_timeout) as u64).max(1)
     }
 
+    pub(super) fn handled(&self) -> u64 {
+        self.current.handled
+    }
+
     /// Whether one of the `consumers` has finished several messages within `time`, as far as the counter can show it.
     pub(super) fn has_turnover(&self, time: Duration, consumers: u64) -> bool {
         let recent = self.during_last(time);

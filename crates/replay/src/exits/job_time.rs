@@ -1,55 +1,75 @@
-//! Finds out whether a message can wait for a busy consumer, in a queue that drops it when it expires.
-//!
-//! A job may take longer than the TTL. Until the run has seen a short one, it moves a message only if a consumer can
-//! receive it immediately.
+//! How fast consumers finish the run's own messages. Live messages show nothing about that: a dead letter may have
+//! failed because its job is slow.
 
 use std::time::Duration;
 
-/// One check of the queue.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct JobCheck {
-    pub(super) moved: u64,
-    /// Ready and unacknowledged messages. `None` if the broker has not reported them.
-    pub(super) depth: Option<u64>,
-    /// The depth includes the moves before this time.
+use super::RunDepth;
+use super::departures::SeenDepartures;
+
+/// The run's waiting messages may be work for the TTL divided by this number. The rest is for live messages, and for
+/// jobs that take longer than the earlier ones.
+pub(super) const BACKLOG_DIVISOR: u32 = 4;
+
+/// A job is short if it ends within the TTL divided by this number. A wait for a longer one could look like a stall.
+const SHORT_JOB_DIVISOR: u32 = 3;
+
+/// The broker's count of the ready and unacknowledged messages of a queue.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct LateCount {
+    pub(super) is_zero: bool,
+    /// It includes the moves before this time.
     pub(super) counted_until: Duration,
-    /// Whether one consumer has finished several messages within the permitted wait.
-    pub(super) has_turnover: bool,
-    pub(super) now: Duration,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Debug, Default)]
 pub(super) struct JobTimes {
-    moved: u64,
+    /// The messages of earlier workers, which were moved at an unknown time.
+    earlier: u64,
+    run: RunDepth,
+    finishes: SeenDepartures,
     last_move: Duration,
     /// Whether the last moved message can still prove a short job.
     is_timing: bool,
-    /// The moves since the depth last included all of them.
+    has_timed_short_job: bool,
+    /// The moves since the broker's count last included all of them.
     pub(super) uncounted: u64,
-    pub(super) has_seen_short_job: bool,
 }
 
 impl JobTimes {
-    /// The time at which an earlier worker has `moved` its messages is unknown.
-    pub(super) fn new(moved: u64) -> Self {
-        Self { moved, ..Self::default() }
+    pub(super) fn new(run: RunDepth) -> Self {
+        Self { earlier: run.moved, run, ..Self::default() }
     }
 
-    /// A job is short if it takes less than `permitted_wait`.
-    pub(super) fn record(&mut self, check: JobCheck, permitted_wait: Duration) {
-        if check.moved > self.moved {
-            self.uncounted += check.moved - self.moved;
-            self.moved = check.moved;
-            self.last_move = check.now;
+    pub(super) fn record(&mut self, run: RunDepth, count: LateCount, ttl: Duration, now: Duration) {
+        if run.moved > self.run.moved {
+            self.uncounted += run.moved - self.run.moved;
+            self.last_move = now;
             self.is_timing = true;
         }
-        let is_empty = check.depth == Some(0);
-        if !is_empty && check.now >= self.last_move + permitted_wait {
-            self.is_timing = false;
-        }
-        if check.counted_until > self.last_move {
+        self.run = run;
+        self.finishes.record(0, Some(run.tried.saturating_sub(self.earlier)), now);
+        if count.counted_until > self.last_move {
             self.uncounted = 0;
         }
-        self.has_seen_short_job |= check.has_turnover || (self.is_timing && self.uncounted == 0 && is_empty);
+        if !count.is_zero && now >= self.last_move + ttl / SHORT_JOB_DIVISOR {
+            self.is_timing = false;
+        }
+        self.has_timed_short_job |= self.is_timing && self.outstanding() == 0;
+    }
+
+    pub(super) fn outstanding(&self) -> u64 {
+        self.run.moved.saturating_sub(self.run.tried)
+    }
+
+    /// Consumers hold at most `prefetch` messages.
+    pub(super) fn has_seen_short_job(&self, ttl: Duration, prefetch: u64) -> bool {
+        self.has_timed_short_job || self.finishes.has_turnover(ttl / SHORT_JOB_DIVISOR, prefetch)
+    }
+
+    /// How many messages may move to a queue in which `waiting` messages of any origin can expire.
+    pub(super) fn room(&self, ttl: Duration, waiting: u64) -> u64 {
+        self.finishes
+            .expected_within(ttl / BACKLOG_DIVISOR, 0)
+            .saturating_sub(self.outstanding().min(waiting))
     }
 }

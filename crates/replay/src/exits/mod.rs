@@ -213,6 +213,12 @@ impl TargetExits {
         self.rules().map(|(exit, _)| exit).next()
     }
 
+    /// Whether the pace needs [`RunDepth::tried`].
+    pub fn paces_expiry(&self) -> bool {
+        self.rules()
+            .any(|(_, rule)| matches!(rule, PaceRule::Expiring { .. } | PaceRule::ExpiringToDlq { .. }))
+    }
+
     /// The queues whose depth limits the pace.
     pub fn counted_queues(&self) -> BTreeSet<String> {
         self.rules().flat_map(|(_, rule)| rule.queues()).map(str::to_owned).collect()

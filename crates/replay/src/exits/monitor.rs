@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use super::departures::SeenDepartures;
-use super::job_time::{JobCheck, JobTimes};
+use super::job_time::{JobTimes, LateCount};
 use super::outgoing::OutgoingMessages;
 use super::pace::{PaceHold, PaceMeasurements, PaceRule, QueueDepths, describe_time};
 use super::planned::ROUTE_CHANGED_CHECK;
@@ -38,6 +38,8 @@ pub enum TargetPermit {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RunDepth {
     pub moved: u64,
+    /// The moved messages whose first attempt is over. The engine leaves it to the check of the target.
+    pub tried: u64,
     /// The messages of the replayed queue that the run has not acknowledged.
     pub held: u64,
     /// A lower bound for the depth of the replayed queue.
@@ -238,7 +240,7 @@ impl TargetMonitor {
             let handled = self.vhost.statistics.get(queue).and_then(|statistics| statistics.handled);
             self.departures.entry(queue.clone()).or_default().record(depth.ready, handled, now);
         }
-        self.record_jobs(depths, run.moved, now);
+        self.record_jobs(depths, run, now);
         let measured = PaceMeasurements {
             jobs: &self.jobs,
             departures: &self.departures,
@@ -258,6 +260,7 @@ impl TargetMonitor {
             {
                 let detector = self.stalls.entry(queue.clone());
                 let detector = detector.or_insert_with(|| StallDetector::new(depth.ready, run.moved, now));
+                detector.record_handled(self.departures[queue].handled(), run, now);
                 if detector.is_stalled(depth.ready, run.moved, *ttl, now) {
                     return TargetPermit::End(describe_expiry(exit, *ttl));
                 }
@@ -280,20 +283,22 @@ impl TargetMonitor {
         hold.unwrap_or(TargetPermit::Allows(allowance))
     }
 
-    fn record_jobs(&mut self, depths: &QueueDepths, moved: u64, now: Duration) {
+    fn record_jobs(&mut self, depths: &QueueDepths, run: RunDepth, now: Duration) {
         for (_, rule) in self.exits.rules() {
-            let PaceRule::Expiring { queue, ttl } = rule else { continue };
+            let (PaceRule::Expiring { queue, ttl } | PaceRule::ExpiringToDlq { queue, ttl }) = rule else {
+                continue;
+            };
             let Some(depth) = depths.get(queue) else { continue };
             let held = self.vhost.statistics.get(queue).and_then(|statistics| statistics.unacknowledged);
             let delay = if self.vhost.is_quorum_queue(queue) { STATISTICS_DELAY } else { Duration::ZERO };
-            let check = JobCheck {
-                moved,
-                depth: held.map(|held| held + depth.ready),
+            let count = LateCount {
+                is_zero: held == Some(0) && depth.ready == 0,
                 counted_until: self.read_at.saturating_sub(delay),
-                has_turnover: self.departures[queue].has_turnover(*ttl / 2, depth.consumers),
-                now,
             };
-            self.jobs.entry(queue.clone()).or_insert_with(|| JobTimes::new(moved)).record(check, *ttl / 2);
+            self.jobs
+                .entry(queue.clone())
+                .or_insert_with(|| JobTimes::new(run))
+                .record(run, count, *ttl, now);
         }
     }
 
@@ -325,7 +330,7 @@ pub(super) fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> St
 
 pub(super) fn describe_expiry(exit: &TargetExit, ttl: Duration) -> String {
     format!(
-        "moved messages wait in {:?} without being taken, and may expire after {}: check its consumers, or {}",
+        "messages wait in {:?} without being taken, and may expire after {}: check its consumers, or {}",
         exit.queue,
         describe_time(ttl),
         exit.remedies()

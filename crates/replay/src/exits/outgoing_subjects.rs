@@ -1,6 +1,7 @@
 //! What the checks of a stream must know about the messages of a run.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hasher};
 
 use crate::message::Outgoing;
 use crate::nats::format::{NatsView, replayed_size};
@@ -20,6 +21,8 @@ pub struct OutgoingSubjects {
     listed: BTreeSet<String>,
     /// A filter that matches all other subjects.
     rest: Option<String>,
+    /// The number of messages by a short hash of their subject.
+    by_hash: BTreeMap<u16, u64>,
     pub count: u64,
     pub total_bytes: u64,
     pub largest: u64,
@@ -30,6 +33,9 @@ impl OutgoingSubjects {
     /// Returns whether a check of the earlier messages fails to cover this one.
     pub fn add(&mut self, subject: &str, bytes: u64) -> bool {
         let is_larger = bytes > self.largest || subject.len() > self.longest_subject;
+        let mut hasher = DefaultHasher::new();
+        hasher.write(subject.as_bytes());
+        *self.by_hash.entry(hasher.finish() as u16).or_default() += 1;
         self.count += 1;
         self.total_bytes += bytes;
         self.largest = self.largest.max(bytes);
@@ -46,6 +52,11 @@ impl OutgoingSubjects {
         }
         let widened = widen_filter(self.rest.as_deref().unwrap_or(subject), subject);
         self.rest.replace(widened) != self.rest
+    }
+
+    /// An upper bound for the number of messages with one subject.
+    pub(crate) fn max_per_subject(&self) -> u64 {
+        self.by_hash.values().copied().max().unwrap_or_default()
     }
 
     /// Together, they match every subject.

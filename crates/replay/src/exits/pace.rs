@@ -146,12 +146,9 @@ impl PaceRule {
                 Ok(u64::MAX)
             }
             Self::ExpiringToDlq { queue, .. } if measured.is_unused(queue)? => Ok(u64::MAX),
-            Self::Expiring { queue, ttl } if *ttl < MIN_RETENTION => {
-                let room = measured.short_backlog(queue, *ttl / 2)?;
-                Ok(room.min(measured.room_before_short_job(queue)?))
-            }
             Self::Expiring { queue, ttl } | Self::ExpiringToDlq { queue, ttl } => {
-                measured.short_backlog(queue, *ttl / 2)
+                let room = measured.short_backlog(queue, *ttl / 2)?;
+                Ok(room.min(measured.room_for_own_jobs(queue, *ttl)?))
             }
             Self::Temporary(queue) => measured.short_backlog(queue, TEMPORARY_BACKLOG),
         }
@@ -296,16 +293,21 @@ impl PaceMeasurements<'_> {
         Ok(self.depth(queue)?.consumers == 0 && statistics.handled_per_second <= 0.0 && !statistics.is_polled)
     }
 
-    /// Until a job is known to be short, permits only the messages that consumers receive immediately.
-    fn room_before_short_job(&self, queue: &str) -> Result<u64, PaceHold> {
-        let jobs = self.jobs.get(queue).copied().unwrap_or_default();
-        if jobs.has_seen_short_job {
-            return Ok(u64::MAX);
-        }
+    /// Until one of the run's jobs is known to be short, no message may have to wait for the end of another.
+    fn room_for_own_jobs(&self, queue: &str, ttl: Duration) -> Result<u64, PaceHold> {
         let depth = self.depth(queue)?;
+        let jobs = &self.jobs[queue];
         let prefetch = self.statistics(queue).prefetch.unwrap_or(depth.consumers.max(1));
-        let room = prefetch.saturating_sub(depth.ready + self.unacknowledged(queue)? + jobs.uncounted);
-        at_least_one(room, || "its consumers may stay busy for longer than that".to_owned())
+        let mut room = jobs.room(ttl, self.ready_in_target(queue)?);
+        if ttl < MIN_RETENTION && !jobs.has_seen_short_job(ttl, prefetch) {
+            let mut occupied = depth.ready + self.unacknowledged(queue)? + jobs.uncounted;
+            if self.departures[queue].has_turnover(ttl / 2, depth.consumers) {
+                // Live jobs are short.
+                occupied = occupied.min(jobs.outstanding());
+            }
+            room = room.min(prefetch.saturating_sub(occupied));
+        }
+        at_least_one(room, || "its consumers may still be busy with earlier messages".to_owned())
     }
 
     /// Permits as many ready messages as the consumers have been seen to take in `time`.

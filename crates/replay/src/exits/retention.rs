@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use super::departures::SeenDepartures;
+use super::job_time::{BACKLOG_DIVISOR, JobTimes, LateCount};
 use super::monitor::{describe_expiry, describe_wait};
 use super::stall::StallDetector;
-use super::{PaceRule, TargetExits, TargetPermit};
+use super::{PaceRule, RunDepth, TargetExits, TargetPermit};
 
 /// What the consumers of the target have left to do, counted after the run's moves.
 #[derive(Clone, Copy, Debug)]
@@ -14,13 +15,12 @@ pub struct ConsumerBacklog {
     pub consumers: u64,
 }
 
-/// Permits as many unfinished messages as consumers have been seen to finish in half of the retention.
+/// Permits as many unfinished messages as consumers have been seen to finish in a quarter of the retention.
 #[derive(Debug, Default)]
 pub struct RetentionPace {
     departures: SeenDepartures,
     stall: Option<StallDetector>,
-    /// A lower bound for the finished messages of the run.
-    finished: u64,
+    jobs: Option<JobTimes>,
 }
 
 impl RetentionPace {
@@ -29,7 +29,7 @@ impl RetentionPace {
         &mut self,
         exits: &TargetExits,
         backlog: Option<ConsumerBacklog>,
-        moved: u64,
+        run: RunDepth,
         now: Duration,
     ) -> TargetPermit {
         let expiring = exits.rules().find(|(_, rule)| matches!(rule, PaceRule::Expiring { .. }));
@@ -40,14 +40,17 @@ impl RetentionPace {
             let why = format!("{}, and its consumers can't be seen: {}", exit.cause, exit.remedies());
             return TargetPermit::Unmeasured(why);
         };
-        self.finished = self.finished.max(moved.saturating_sub(unfinished));
-        self.departures.record(unfinished, Some(self.finished), now);
-        let stall = self.stall.get_or_insert_with(|| StallDetector::new(unfinished, moved, now));
-        if stall.is_stalled(unfinished, moved, *ttl, now) {
+        self.departures.record(unfinished, Some(run.tried), now);
+        let jobs = self.jobs.get_or_insert_with(|| JobTimes::new(run));
+        jobs.record(run, LateCount::default(), *ttl, now);
+        let outstanding = jobs.outstanding().min(unfinished);
+        let stall = self.stall.get_or_insert_with(|| StallDetector::new(outstanding, run.moved, now));
+        if stall.is_stalled(outstanding, run.moved, *ttl, now) {
             return TargetPermit::End(describe_expiry(exit, *ttl));
         }
         let wait = |why| TargetPermit::Wait(describe_wait(exit, rule, why));
-        match self.departures.expected_within(*ttl / 2, consumers).saturating_sub(unfinished) {
+        let backlog = self.departures.expected_within(*ttl / BACKLOG_DIVISOR, consumers);
+        match backlog.saturating_sub(unfinished).min(jobs.room(*ttl, unfinished)) {
             0 => wait("its consumers have not finished the waiting messages"),
             _ if consumers == 0 => wait("it has no consumer"),
             room => TargetPermit::Allows(room),
@@ -87,32 +90,41 @@ mod tests {
 
     proptest! {
         #[test]
-        fn consumer_finishes_each_message_within_the_retention(job in 1..40_u64, retention in 120..900_u64) {
+        fn consumer_finishes_each_message_within_the_retention(
+            job in 1..40_u64,
+            retention in 60..900_u64,
+            live_per_second in 0..5_usize,
+        ) {
             let exits = exits(retention);
             let mut pace = RetentionPace::default();
+            // The second of each message, and whether the run has moved it. Live messages take no time.
             let mut waiting = VecDeque::new();
-            let mut moved = 0;
+            let mut run = RunDepth::default();
             for second in 0..2_000_u64 {
-                if second.is_multiple_of(job) {
-                    waiting.pop_front();
+                while waiting.pop_front_if(|(_, is_own): &mut (u64, bool)| !*is_own).is_some() {}
+                if second.is_multiple_of(job) && waiting.pop_front().is_some() {
+                    run.tried += 1;
                 }
-                prop_assert!(waiting.front().is_none_or(|since| second - since < retention));
+                prop_assert!(waiting.front().is_none_or(|(since, _)| second - since < retention));
                 let backlog = ConsumerBacklog { unfinished: waiting.len() as u64, consumers: 1 };
-                match pace.permit(&exits, Some(backlog), moved, Duration::from_secs(second)) {
+                match pace.permit(&exits, Some(backlog), run, Duration::from_secs(second)) {
                     TargetPermit::Allows(room) => {
-                        moved += room;
-                        waiting.extend((0..room).map(|_| second));
+                        run.moved += room;
+                        waiting.extend((0..room).map(|_| (second, true)));
                     }
                     other => prop_assert!(matches!(other, TargetPermit::Wait(_)), "{other:?}"),
                 }
+                waiting.extend(vec![(second, false); live_per_second]);
             }
-            prop_assert!(moved >= 2_000 / job);
+            prop_assert!(run.moved >= 1_000 / job);
         }
     }
 
     #[test]
     fn no_message_moves_unless_a_consumer_is_seen() {
-        let permit = |backlog| RetentionPace::default().permit(&exits(600), backlog, 0, Duration::ZERO);
+        let permit = |backlog| {
+            RetentionPace::default().permit(&exits(600), backlog, RunDepth::default(), Duration::ZERO)
+        };
         assert!(matches!(permit(None), TargetPermit::Unmeasured(_)));
         assert!(matches!(
             permit(Some(ConsumerBacklog { unfinished: 0, consumers: 0 })),

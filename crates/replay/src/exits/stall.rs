@@ -5,6 +5,8 @@
 
 use std::time::Duration;
 
+use super::RunDepth;
+
 /// Without checks for this long, it is unknown how long messages have waited.
 const MAX_CHECK_GAP: Duration = Duration::from_secs(3);
 
@@ -13,10 +15,13 @@ const MAX_CHECK_GAP: Duration = Duration::from_secs(3);
 pub(super) struct StallDetector {
     last_check: Duration,
     ready: u64,
+    /// No waiting message is older.
+    last_empty: Option<Duration>,
     /// The moved messages when the queue was last empty.
     moved_when_empty: u64,
     /// The highest number of moved messages that are known to have left the queue.
     taken: u64,
+    handled: u64,
     /// When a message last left the queue.
     last_progress: Duration,
 }
@@ -24,7 +29,22 @@ pub(super) struct StallDetector {
 impl StallDetector {
     pub(super) fn new(ready: u64, moved: u64, now: Duration) -> Self {
         let taken = moved.saturating_sub(ready);
-        Self { last_check: now, ready, moved_when_empty: moved, taken, last_progress: now }
+        Self {
+            last_check: now,
+            last_empty: (ready == 0).then_some(now),
+            ready,
+            moved_when_empty: moved,
+            taken,
+            handled: 0,
+            last_progress: now,
+        }
+    }
+
+    /// Live messages can arrive faster than consumers take slow jobs, so that only the broker's counter shows progress.
+    pub(super) fn record_handled(&mut self, handled: u64, run: RunDepth, now: Duration) {
+        if std::mem::replace(&mut self.handled, handled) < handled || run.tried >= run.moved {
+            self.last_progress = now;
+        }
     }
 
     /// Adds a check, and returns whether a moved message is about to expire.
@@ -33,13 +53,16 @@ impl StallDetector {
         let is_continuous = now <= self.last_check + MAX_CHECK_GAP;
         // The first of several messages may have waited for half of its TTL before the consumers stopped.
         let patience = if self.ready > 1 { ttl * 3 / 8 } else { ttl * 3 / 4 };
-        let is_stalled = has_moved_messages && is_continuous && self.last_progress + patience <= now;
+        let may_be_old = self.last_empty.is_none_or(|time| time + ttl * 3 / 4 <= now);
+        let is_stalled =
+            has_moved_messages && may_be_old && is_continuous && self.last_progress + patience <= now;
         let taken = moved.saturating_sub(ready);
         if ready < self.ready || taken > self.taken || !has_moved_messages || !is_continuous {
             self.last_progress = now;
         }
         if ready == 0 {
             self.moved_when_empty = moved;
+            self.last_empty = Some(now);
         }
         self.last_check = now;
         self.ready = ready;
@@ -61,7 +84,7 @@ mod tests {
     #[case::steady_live_backlog(&[(90, 1), (95, 2), (91, 3), (99, 4), (92, 5), (97, 6), (93, 7)], None)]
     #[case::only_live_messages(&[(5, 0), (6, 0), (7, 0), (8, 0), (9, 0), (9, 0), (9, 0)], None)]
     #[case::single_message(&[(1, 1), (1, 1), (1, 1), (1, 1), (1, 1), (1, 1), (1, 1), (1, 1)], Some(7))]
-    #[case::stall_while_messages_move(&[(0, 5), (5, 10), (10, 15), (15, 20), (20, 25), (20, 25)], Some(5))]
+    #[case::stall_while_messages_move(&[(0, 5), (5, 10), (10, 15), (15, 20), (20, 25), (20, 25), (20, 25)], Some(7))]
     fn stall_is_noticed_before_the_first_expiry(#[case] checks: &[(u64, u64)], #[case] second: Option<u64>) {
         let mut detector = StallDetector::new(0, 0, Duration::ZERO);
         let stalled = (1..).zip(checks).find(|(second, (ready, moved))| {

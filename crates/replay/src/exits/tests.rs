@@ -341,7 +341,7 @@ fn backlog_of_an_expiring_target_is_limited_to_half_of_its_ttl() {
     let mut monitor = expiring().monitor();
     let permits =
         [25, 5].map(|ready| monitor.permit(&depths(&[("work", ready)]), RunDepth::default(), Duration::ZERO));
-    assert_eq!(permits[1], TargetPermit::Allows(15));
+    assert_eq!(permits[1], TargetPermit::Allows(1), "live messages show nothing about the moved ones");
     let unused = QueueDepths::from([("work".to_owned(), QueueDepth::default())]);
     let permit = |ttl: u64| {
         Replay::to(json!({"x-message-ttl": ttl})).monitor().permit(

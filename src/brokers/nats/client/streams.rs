@@ -1,5 +1,7 @@
 //! Reads and changes the settings of streams, and reads those of consumers.
 
+use std::collections::BTreeMap;
+
 use redrive_replay::nats::format::{ConsumerInfo, StreamInfo};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
@@ -21,11 +23,34 @@ struct JetStreamPage<T> {
     missing: Option<Vec<String>>,
 }
 
+#[derive(Deserialize)]
+struct SubjectPage {
+    state: SubjectCounts,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct SubjectCounts {
+    num_subjects: usize,
+    subjects: BTreeMap<String, u64>,
+}
+
 impl NatsClient {
     pub(crate) async fn stream_info(&self, stream: &str) -> Result<Option<StreamInfo>, NatsError> {
         let api = format!("STREAM.INFO.{}", checked(stream)?);
         let action = format!("describe the stream {stream:?}");
         unless_missing(self.read(&action, &api, &Value::Null).await, &[StreamNotFound])
+    }
+
+    /// The stored messages of each subject. `None` if one page can't list all subjects.
+    pub(crate) async fn count_each_subject(
+        &self,
+        stream: &str,
+    ) -> Result<Option<BTreeMap<String, u64>>, NatsError> {
+        let api = format!("STREAM.INFO.{}", checked(stream)?);
+        let action = format!("count the subjects of the stream {stream:?}");
+        let SubjectPage { state } = self.read(&action, &api, &json!({"subjects_filter": ">"})).await?;
+        Ok((state.subjects.len() >= state.num_subjects).then_some(state.subjects))
     }
 
     /// With a `subject`, only the streams whose subjects overlap it.

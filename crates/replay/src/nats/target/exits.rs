@@ -47,6 +47,7 @@ impl ConsumerTarget {
             self.check_termination(&stream),
             max_age.and_then(|age| stream.pace_retention(age, self.failure_time(), "messages", "max_age")),
             self.limit_exit(query),
+            self.subject_exit(query),
             check_durability(config, &stream),
         ];
         check_unfit_settings(config, &stream).into_iter().chain(exits.into_iter().flatten()).collect()

@@ -41,7 +41,9 @@ impl ConsumerTarget {
     ) -> Vec<PreflightFinding> {
         let mut exits = self.list_exits(query, subjects, request.allows_fanout);
         let mut permit = self.room_permit(query, subjects);
-        let full = self.check_total_room(query, subjects, request.limit);
+        let full = self
+            .check_total_room(query, subjects, request.limit)
+            .or_else(|| self.check_subject_room(query, subjects, request.limit));
         if full.is_some() {
             // A refused replay has no pace to describe.
             exits.retain(|exit| exit.kind != ExitKind::Overflow);

@@ -7,9 +7,11 @@ mod exits;
 mod findings;
 mod receivers;
 mod room;
+mod subject_room;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,6 +27,8 @@ pub struct ConsumerTarget {
     pub name: ConsumerName,
     pub stream: StreamInfo,
     pub consumer: ConsumerInfo,
+    /// The stored messages of each subject. `None` if they have no limit, or the server does not list all subjects.
+    pub subject_counts: Option<BTreeMap<String, u64>>,
     pub context: Arc<StreamContext>,
 }
 
@@ -85,6 +89,12 @@ impl ConsumerTarget {
             || now.push_bound
             || now.delivered.consumer_seq > earlier.consumer.delivered.consumer_seq
             || now.num_ack_pending < earlier.consumer.num_ack_pending
+    }
+
+    /// For how long a client can work on its messages without a sign of life.
+    pub fn busy_time(&self) -> Duration {
+        let ack_wait = to_limit(self.consumer.config.ack_wait).filter(|_| self.consumer.num_ack_pending > 0);
+        Duration::from_nanos(ack_wait.unwrap_or_default())
     }
 
     /// Why no message should move for now.

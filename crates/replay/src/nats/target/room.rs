@@ -13,21 +13,13 @@ use crate::run::setting_names::NamedSetting;
 const STORAGE_OVERHEAD: u64 = 34;
 
 impl ConsumerTarget {
-    /// Set if a subject can be full before the stream is. Any stored message may have the subject of a moved one.
-    fn subject_limit(&self) -> Option<u64> {
-        let config = &self.stream.config;
-        to_limit(config.max_msgs_per_subject)
-            .filter(|limit| to_limit(config.max_msgs).is_none_or(|all| *limit < all))
-    }
-
     fn limits(&self) -> LengthLimits {
         let config = &self.stream.config;
         LengthLimits {
-            messages: self.subject_limit().or(to_limit(config.max_msgs)),
+            messages: to_limit(config.max_msgs),
             bytes: to_limit(config.max_bytes),
             counts_header_bytes: true,
-            drops_head: config.discard == StreamDiscard::Old
-                || (self.subject_limit().is_some() && !config.discard_new_per_subject),
+            drops_head: config.discard == StreamDiscard::Old,
         }
     }
 
@@ -45,22 +37,16 @@ impl ConsumerTarget {
 
     pub(super) fn limit_exit(&self, query: &ExitQuery) -> Option<TargetExit> {
         let limits = self.limits();
-        let (setting, full) = match self.subject_limit() {
-            Some(_) => ("max_msgs_per_subject", "when a subject is full"),
-            None => ("max_msgs", "when it is full"),
-        };
         let repair = match (limits.messages, limits.bytes) {
             (None, None) => return None,
-            (Some(_), None) => format!("raise its {setting}"),
-            (None, Some(_)) => "raise its max_bytes".to_owned(),
-            (Some(_), Some(_)) => format!("raise its {setting} and max_bytes"),
+            (Some(_), None) => "raise its max_msgs",
+            (None, Some(_)) => "raise its max_bytes",
+            (Some(_), Some(_)) => "raise its max_msgs and max_bytes",
         };
         let builder = self.stream_exits(query);
         let exit = match limits.drops_head {
-            true => {
-                builder.refuse("TargetDropsHead", &format!("deletes its oldest messages {full}"), &repair)
-            }
-            false => builder.refuse(REFUSING_LIMIT_CHECK, &format!("refuses its producers {full}"), &repair),
+            true => builder.refuse("TargetDropsHead", "deletes its oldest messages when it is full", repair),
+            false => builder.refuse(REFUSING_LIMIT_CHECK, "refuses its producers when it is full", repair),
         };
         let rule = PaceRule::Room { queue: exit.queue.clone(), limits, leaves_reserve: true };
         Some(
@@ -87,6 +73,10 @@ impl ConsumerTarget {
     }
 
     pub fn room_permit(&self, query: &ExitQuery, subjects: &OutgoingSubjects) -> TargetPermit {
+        self.stream_permit(query, subjects).and(self.subject_permit(query, subjects))
+    }
+
+    fn stream_permit(&self, query: &ExitQuery, subjects: &OutgoingSubjects) -> TargetPermit {
         let Some(exit) = self.enforced_limit(query) else { return TargetPermit::Allows(u64::MAX) };
         match self.count_room(subjects.largest, subjects, without_reserve) {
             0 => {
@@ -100,8 +90,7 @@ impl ConsumerTarget {
     pub fn describe_overflow(&self, subjects: &OutgoingSubjects) -> Option<String> {
         let is_full = self.count_room(subjects.largest, subjects, |limit| limit) == 0;
         (is_full && self.limits().drops_head).then(|| {
-            let was = if self.subject_limit().is_some() { "may have had a full subject" } else { "was full" };
-            format!("the stream {:?} {was}, and may have deleted its oldest messages", self.name.stream())
+            format!("the stream {:?} was full, and may have deleted its oldest messages", self.name.stream())
         })
     }
 
@@ -121,9 +110,8 @@ impl ConsumerTarget {
             0 => String::new(),
             _ => format!("replay fewer with {}, or ", query.names.name(NamedSetting::LIMIT)),
         };
-        let has = if self.subject_limit().is_some() { "may only have" } else { "has" };
         let message = format!(
-            "{}, and {has} room for {room} of {needed} messages, apart from a reserve: {or_fewer}{}",
+            "{}, and has room for {room} of {needed} messages, apart from a reserve: {or_fewer}{}",
             exit.cause,
             exit.remedies()
         );

@@ -42,6 +42,7 @@ impl Replay {
             name: ConsumerName::from_queue("S/c").unwrap(),
             stream: stream(stream_config),
             consumer: consumer("c", consumer_config),
+            subject_counts: None,
             context: Arc::new(context),
         };
         let mut subjects = OutgoingSubjects::default();
@@ -213,4 +214,22 @@ fn replay_is_refused_while_failures_are_not_collected() {
     let mut replay = Replay::new(json!({}), json!({}));
     replay.context().uncollected = Err(StreamContextError::Drifted { stream: "REDRIVE_DLQ_S_c".to_owned() });
     assert_eq!(replay.problems(), "Error FailuresDropped");
+}
+
+#[rstest]
+#[case::other_subject_is_full("o.other", 10, "Warning TargetDropsHead")]
+#[case::own_subject_has_room("o.a", 5, "Warning TargetDropsHead")]
+#[case::own_subject_is_full("o.a", 8, "Error TargetFull")]
+fn limit_per_subject_counts_only_the_subjects_of_the_run(
+    #[case] subject: &str,
+    #[case] stored: u64,
+    #[case] wanted: &str,
+) {
+    let mut replay = Replay::new(json!({"max_msgs_per_subject": 10}), json!({}));
+    replay.target.stream.state.messages = stored;
+    replay.target.subject_counts = Some([(subject.to_owned(), stored)].into());
+    for number in 0..50 {
+        replay.subjects.add(&format!("o.{number}"), 1);
+    }
+    assert_eq!(replay.problems(), wanted);
 }

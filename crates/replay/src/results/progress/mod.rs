@@ -132,6 +132,11 @@ impl ConsumerProgress {
         self.finished
     }
 
+    /// The messages whose first attempt is presumably over.
+    pub fn tried(&self) -> u64 {
+        self.target.finished.presumed
+    }
+
     /// When a message last moved, or consumers last came closer to it.
     pub fn last_advance(&self) -> Duration {
         self.target.last_advance()

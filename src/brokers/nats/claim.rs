@@ -63,6 +63,7 @@ impl StreamClaim {
                 return Err(claim.holder.to_held_error(&current).into());
             }
             seen = Some(current.config);
+            tracing::debug!("waiting for the claim of another replay");
             sleep(POLL_INTERVAL).await;
         }
     }
@@ -117,6 +118,7 @@ impl ClaimHolder {
                 Ok(created) => return Ok(created),
                 // A cluster reserves the name for a faster replay before it shows that replay's consumer.
                 Err(error) if error.kind == NatsErrorKind::NameInUse && Instant::now() < deadline => {
+                    tracing::debug!("waiting until the cluster shows the claim of another replay");
                     sleep(POLL_INTERVAL).await;
                 }
                 Err(error) => return self.find().await?.ok_or(error.into()),

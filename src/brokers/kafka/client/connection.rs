@@ -172,7 +172,10 @@ where
     let mut attempt = 0;
     loop {
         match request(attempt).await {
-            Err(error) if error.is_retriable() && Instant::now() < deadline => attempt += 1,
+            Err(error) if error.is_retriable() && Instant::now() < deadline => {
+                attempt += 1;
+                tracing::debug!(%error, ?topics, attempt, "repeating a request");
+            }
             result => return result,
         }
         sleep(RETRY_DELAY).await;

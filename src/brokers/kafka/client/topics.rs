@@ -42,7 +42,10 @@ impl KafkaClient {
             let offsets =
                 async { self.offsets(&self.describe_topic(topic).await?, OffsetAt::Earliest).await };
             match offsets.await {
-                Err(error) if error.is_transient() && Instant::now() < deadline => sleep(RETRY_DELAY).await,
+                Err(error) if error.is_transient() && Instant::now() < deadline => {
+                    tracing::debug!(%error, topic, "waiting for the leaders of a new topic");
+                    sleep(RETRY_DELAY).await;
+                }
                 result => return result.map(|_| is_new),
             }
         }

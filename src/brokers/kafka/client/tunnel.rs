@@ -110,7 +110,10 @@ impl TunnelServer {
                         self.closed.clone().run_until_cancelled_owned(Arc::clone(&self).relay(client)),
                     );
                 }
-                Err(_) => sleep(ACCEPT_RETRY_DELAY).await,
+                Err(error) => {
+                    tracing::debug!(%error, "the tunnel can't accept a connection");
+                    sleep(ACCEPT_RETRY_DELAY).await;
+                }
             }
         }
     }

@@ -127,6 +127,7 @@ impl LedgerClaim {
                 }
             }
             drop(shared);
+            tracing::debug!("waiting for the claim of another replay");
             sleep(POLL_INTERVAL).await;
         }
     }
@@ -268,6 +269,7 @@ impl LedgerClaim {
             if shared.contents.holder == holder {
                 return Ok(());
             }
+            tracing::debug!("the claim's entry is void, and is written again");
             sleep(POLL_INTERVAL).await;
         }
     }
@@ -309,6 +311,7 @@ async fn lock_file(
         if Instant::now() >= deadline {
             return Err(BrokerError::InUse { action: format!("lock the ledger file {:?}", file.path) }.into());
         }
+        tracing::debug!(path = ?file.path, "waiting for the lock of the ledger file");
         sleep(POLL_INTERVAL).await;
     }
 }

@@ -118,6 +118,7 @@ impl DeadLetterTopic {
             if have_ended || Instant::now() >= deadline {
                 return Ok(have_ended);
             }
+            tracing::debug!("waiting for open transactions of the dead-letter topic");
             sleep(TRANSACTION_POLL_INTERVAL).await;
         }
     }

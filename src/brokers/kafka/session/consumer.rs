@@ -58,6 +58,7 @@ impl PassReader {
             if offsets.count() > 0 {
                 return Ok(snapshot.read(offsets));
             }
+            tracing::debug!("waiting for further records");
             sleep(POLL_INTERVAL).await;
         }
     }

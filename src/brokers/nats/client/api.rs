@@ -70,7 +70,10 @@ where
     for delay in READ_RETRY_DELAYS {
         match read().await {
             Err(NatsError { kind: Unanswered | NoResponders | Unavailable, error })
-                if error.is_transient() => {}
+                if error.is_transient() =>
+            {
+                tracing::debug!(%error, ?delay, "repeating a request")
+            }
             result => return result,
         }
         sleep(delay).await;

@@ -95,6 +95,7 @@ impl AdvisoryForwarder {
             loop {
                 let Err(error) = self.receive(streams).await;
                 let delay = if error.is_transient() { RESUBSCRIBE_DELAY } else { REFUSAL_DELAY };
+                tracing::debug!(%error, ?delay, "subscribing to the advisories again");
                 self.state().subscribe_error = Some(error);
                 tokio::time::sleep(delay).await;
             }
@@ -127,6 +128,7 @@ impl AdvisoryForwarder {
                 let Some(body) = self.state().buffer.pop() else { break };
                 while let Err(error) = publish_advisories(streams, body.clone()).await {
                     let delay = if error.is_transient() { FORWARD_INTERVAL } else { REFUSAL_DELAY };
+                    tracing::debug!(%error, ?delay, "publishing the advisories again");
                     self.state().publish_error = Some(error);
                     tokio::time::sleep(delay).await;
                 }

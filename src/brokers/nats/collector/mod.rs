@@ -178,6 +178,7 @@ impl DeadLetterCollector for NatsCollector {
                     if is_complete {
                         let _ = tokio::time::timeout(POLL_INTERVAL, forwarded.notified()).await;
                     } else {
+                        tracing::debug!("repeating an incomplete pass of the collector");
                         tokio::time::sleep(RETRY_DELAY).await;
                     }
                 }

@@ -87,7 +87,10 @@ impl CollectorPass {
                 Err(BatchInterruption::Failed(error)) => return Err(error),
                 Ok(()) if is_recorded => {}
                 Err(BatchInterruption::Full) if is_recorded => is_full = true,
-                _ => tokio::time::sleep(RETRY_DELAY).await,
+                _ => {
+                    tracing::debug!(is_recorded, "repeating an interrupted batch");
+                    tokio::time::sleep(RETRY_DELAY).await;
+                }
             }
             *snapshot = streams.read().await?;
             if snapshot.marked(StreamRole::Ledger)?.state.last_seq != entries {

@@ -80,6 +80,7 @@ impl NatsSession {
                 if !batch.is_empty() {
                     return Ok(batch);
                 }
+                tracing::debug!("waiting for further messages");
                 sleep(POLL_INTERVAL).await;
             }
             let state = stream.describe().await?.state;

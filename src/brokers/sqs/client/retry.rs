@@ -30,6 +30,7 @@ impl Backoff {
             return false;
         }
         let percent = 50 + (random() % 50) as u32;
+        tracing::debug!(retries = self.retries, "repeating a request");
         sleep(FIRST_PAUSE * (1 << self.retries) * percent / 100).await;
         self.retries += 1;
         true

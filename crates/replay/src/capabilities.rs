@@ -5,13 +5,12 @@ use std::sync::LazyLock;
 use regex::{Captures, Regex};
 
 use crate::message::Properties;
-use crate::message::record_view::is_record;
-use crate::message::sqs_view::is_sqs_message;
-use crate::nats::format::is_nats_message;
+use crate::message::broker::BrokerKind;
 
-/// Code above the interface of the brokers asks for these, never for a product.
+/// Code above the interface of the brokers asks for these, or matches on `kind`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Capabilities {
+    pub kind: BrokerKind,
     pub words: BrokerWords,
     /// Without vhosts, every queue is in one with an empty name.
     pub has_vhosts: bool,
@@ -34,12 +33,11 @@ pub struct Capabilities {
     pub has_ledger: bool,
     /// Whether several groups of consumers can each receive all messages of one queue.
     pub has_consumer_groups: bool,
-    /// Whether the broker tells its clients which further addresses to connect to.
-    pub advertises_addresses: bool,
 }
 
 impl Capabilities {
     pub const RABBITMQ: Self = Self {
+        kind: BrokerKind::RabbitMq,
         words: BrokerWords {
             product: "RabbitMQ",
             queue: "queue",
@@ -57,10 +55,10 @@ impl Capabilities {
         has_resource_names: false,
         has_ledger: false,
         has_consumer_groups: false,
-        advertises_addresses: false,
     };
 
     pub const KAFKA: Self = Self {
+        kind: BrokerKind::Kafka,
         words: BrokerWords {
             product: "Kafka",
             queue: "topic",
@@ -78,10 +76,10 @@ impl Capabilities {
         has_resource_names: false,
         has_ledger: true,
         has_consumer_groups: true,
-        advertises_addresses: true,
     };
 
     pub const SQS: Self = Self {
+        kind: BrokerKind::Sqs,
         words: BrokerWords {
             product: "SQS",
             queue: "queue",
@@ -99,10 +97,10 @@ impl Capabilities {
         has_resource_names: true,
         has_ledger: false,
         has_consumer_groups: false,
-        advertises_addresses: false,
     };
 
     pub const NATS: Self = Self {
+        kind: BrokerKind::Nats,
         words: BrokerWords {
             product: "NATS",
             queue: "queue",
@@ -120,19 +118,15 @@ impl Capabilities {
         has_resource_names: false,
         has_ledger: false,
         has_consumer_groups: true,
-        advertises_addresses: false,
     };
 
     /// Those of the broker from which a message was read.
     pub fn of_message(properties: &Properties) -> Self {
-        if is_record(properties) {
-            Self::KAFKA
-        } else if is_sqs_message(properties) {
-            Self::SQS
-        } else if is_nats_message(properties) {
-            Self::NATS
-        } else {
-            Self::RABBITMQ
+        match BrokerKind::of(properties) {
+            BrokerKind::RabbitMq => Self::RABBITMQ,
+            BrokerKind::Kafka => Self::KAFKA,
+            BrokerKind::Sqs => Self::SQS,
+            BrokerKind::Nats => Self::NATS,
         }
     }
 

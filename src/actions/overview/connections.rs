@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use kube::{Client, ResourceExt};
+use redrive_replay::message::broker::BrokerKind;
 use redrive_topology::rights::UsedName;
 use tokio::sync::Semaphore;
 
@@ -195,16 +196,15 @@ impl BrokerConnections {
         used: &mut HashSet<BrokerLogin>,
         attempt: &OverviewAttempt,
     ) -> Result<PipelineConnection, LiveCountError> {
-        // The operator already pays for a count, and a tenant's spec must not put the user's own identity to use.
-        if pipeline.spec.broker.capabilities().has_leased_reads {
-            return Err(LiveCountError::Billed);
-        }
-        // The operator can't vouch for each bootstrap server, advertised broker, registry and token endpoint.
-        if !connector.trusts_addresses() && pipeline.spec.broker.capabilities().advertises_addresses {
-            return Err(LiveCountError::AdvertisedAddresses);
-        }
-        if !connector.trusts_addresses() && pipeline.spec.broker.capabilities().has_collector {
-            return Err(LiveCountError::Collected);
+        match pipeline.spec.broker.capabilities().kind {
+            // The operator already pays for a count, and a tenant's spec must not put the user's own identity to use.
+            BrokerKind::Sqs => return Err(LiveCountError::Billed),
+            // The operator can't vouch for each bootstrap server, advertised broker, registry and token endpoint.
+            BrokerKind::Kafka if !connector.trusts_addresses() => {
+                return Err(LiveCountError::AdvertisedAddresses);
+            }
+            BrokerKind::Nats if !connector.trusts_addresses() => return Err(LiveCountError::Collected),
+            BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => {}
         }
         // Only the operator checks the address and the grants.
         let status = pipeline.status.as_ref().filter(|status| {

@@ -73,9 +73,7 @@ pub(crate) use self::transfer::{ExitWatch, TargetCheck, TargetReport, Transfer, 
 ///
 /// A queue is named by its vhost and its name. A broker without vhosts has a single one with an empty name.
 pub(crate) trait Broker: QueueObserver {
-    fn capabilities(&self) -> Capabilities {
-        Capabilities::default()
-    }
+    fn capabilities(&self) -> Capabilities;
 
     /// Reads the state of a queue's ledger, and writes nothing. `None` on a broker without ledgers.
     fn ledger<'a>(&'a self, _queue: &'a str) -> BoxFuture<'a, Result<Option<LedgerState>, BrokerError>> {

@@ -14,8 +14,8 @@ use super::replay::{self, AmqpTransfer, ReplayedQueue, WriterLock};
 use super::{Endpoint, Management, amqp};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::{
-    Broker, BrokerError, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth, ListedQueue,
-    OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
+    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth,
+    ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
 };
 
 pub(crate) struct RabbitMq {
@@ -50,6 +50,10 @@ impl RabbitMq {
 }
 
 impl Broker for RabbitMq {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities::RABBITMQ
+    }
+
     fn id(&self) -> BoxFuture<'_, Result<Option<String>, BrokerError>> {
         Box::pin(async move { self.management()?.internal_cluster_id().await })
     }

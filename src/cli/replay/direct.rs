@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use redrive_replay::inspection::key::KeyLocation;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::named_target::TargetNameError;
 use redrive_replay::run::setting_names::SettingNames;
 use redrive_topology::names::shell_word;
@@ -420,7 +421,11 @@ fn describe_unplanned(DirectReplay { unplanned, routes, .. }: &DirectReplay) -> 
             worded("messages")
         );
     }
-    if unplanned.without_queue > 0 && !capabilities().has_exchanges && !capabilities().has_collector {
+    let needs_target = match capabilities().kind {
+        BrokerKind::Kafka | BrokerKind::Sqs => unplanned.without_queue > 0,
+        BrokerKind::RabbitMq | BrokerKind::Nats => false,
+    };
+    if needs_target {
         out += &format!(
             "To name the target of all selected {}, add --to {}:NAME\n",
             worded("messages"),

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::run::{RunGuard, RunPace};
 
 use crate::api::{
@@ -158,12 +159,10 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
 
 /// The settings for moved messages that differ from the defaults.
 fn messages(spec: &DlqReplaySpec) -> Vec<String> {
-    let fanout = if capabilities().has_collector {
-        "may reach other consumers"
-    } else if capabilities().has_consumer_groups {
-        "may reach several consumer groups"
-    } else {
-        "may be copied to several queues"
+    let fanout = match capabilities().kind {
+        BrokerKind::Nats => "may reach other consumers",
+        BrokerKind::Kafka => "may reach several consumer groups",
+        BrokerKind::RabbitMq | BrokerKind::Sqs => "may be copied to several queues",
     };
     let flags = [
         (spec.on_failure == Some(OnFailure::Retry), "are retried if they fail again"),

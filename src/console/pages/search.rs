@@ -8,6 +8,7 @@ use maud::{Markup, html};
 use redrive_replay::inspection::body_traits::TraitCount;
 use redrive_replay::inspection::fill_level::FillLevel;
 use redrive_replay::inspection::search::SearchGaps;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::run::setting_names::SettingNames;
 use redrive_topology::names::shell_word;
 use redrive_topology::routes::roles::RouteRole;
@@ -287,10 +288,12 @@ impl QueueSearch {
         };
         match key {
             Some(key) => format!("{} or any text", key.label("…")),
-            None if capabilities().has_message_groups => "in body, attributes or error".to_owned(),
-            None if capabilities().has_collector => "in subject, body, headers or error".to_owned(),
-            None if !capabilities().has_exchanges => "in key, body, headers or error".to_owned(),
-            None => "in body, properties, headers or error".to_owned(),
+            None => match capabilities().kind {
+                BrokerKind::Sqs => "in body, attributes or error".to_owned(),
+                BrokerKind::Nats => "in subject, body, headers or error".to_owned(),
+                BrokerKind::Kafka => "in key, body, headers or error".to_owned(),
+                BrokerKind::RabbitMq => "in body, properties, headers or error".to_owned(),
+            },
         }
     }
 

@@ -11,6 +11,7 @@ use jiff::Timestamp;
 use redrive_replay::dead_letter::rewrite::Wire;
 use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::message::Message;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::duration::guard_waits;
@@ -138,13 +139,9 @@ pub(crate) async fn complete_plan(
         counts.as_ref().and_then(|counts| check_failing_causes(run, &counts.histogram.causes, made));
     let PlanFacts { ready, routes, .. } = check.facts();
     let is_discard = run.target == ReplayTarget::Discard;
-    let has_records = counted.as_ref().is_some_and(|counted| counted.counter.has_records);
-    let has_attributes = counted.as_ref().is_some_and(|counted| counted.counter.has_attributes);
     found.hashed.extend(counted.iter().flat_map(|counted| check_selection(&counted.counter, run, *ready)));
     let read = PlannedRead {
-        has_records,
-        has_attributes,
-        has_subjects: counted.as_ref().is_some_and(|counted| counted.counter.has_subjects),
+        broker: counted.as_ref().map(|counted| counted.counter.broker).unwrap_or_default(),
         ready: *ready,
         max_header_size: queue.max_header_size(),
         is_discard,
@@ -214,7 +211,7 @@ fn check_selection(
     ready: Option<u64>,
 ) -> Vec<PreflightFinding> {
     let mut findings = counter.findings(ready, run.names);
-    if counter.has_attributes {
+    if counter.broker == BrokerKind::Sqs {
         findings.extend(check_function_headers(run));
         findings.extend(run.edit.as_ref().and_then(header_name_finding));
     }

@@ -1,6 +1,7 @@
 //! How a run ended, as the status reports it.
 
 use redrive_replay::engine::outcome::ReplayOutcome;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::preflight::{COLLIDING_IDS_CHECK, STAYING_CHECKS};
 use redrive_replay::run::ReplayTarget;
 use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
@@ -59,25 +60,31 @@ pub(in crate::replay_worker) fn outcome_of(
             |end| outcome(end.reason, &end.why),
         ),
         ReplayOutcome::Stopped(why) => outcome(ReplayReason::Stopped, &why),
-        ReplayOutcome::Unroutable if is_leased(plan) || plan.broker.capabilities().has_collector => outcome(
-            ReplayReason::Stopped,
-            "the target has rejected a message as too large or invalid, so it stayed: check the target's settings, or leave that message out of a new replay",
-        ),
-        ReplayOutcome::Unroutable if !plan.broker.capabilities().has_exchanges => outcome(
-            ReplayReason::Stopped,
-            "the target has rejected a record as too large or invalid: raise its max.message.bytes, or grant DescribeConfigs on it, so that a new replay can skip large records",
-        ),
-        ReplayOutcome::Unroutable if matches!(plan.run.target, ReplayTarget::Queue(_)) => outcome(
-            ReplayReason::Unroutable,
-            "a target queue or its binding was deleted: declare it again, then create a new replay",
-        ),
-        ReplayOutcome::Unroutable => outcome(
-            ReplayReason::Unroutable,
-            "the target routed messages to no queue, so they stayed: bind a queue for them, or choose another target in a new replay",
-        ),
+        ReplayOutcome::Unroutable => refused_by_target(plan),
         ReplayOutcome::ScanLimitReached => scan_limit_reached(plan.run.limits.scan, plan.run.names),
         ReplayOutcome::DeadlineExceeded => deadline_exceeded(plan.run.names),
         ReplayOutcome::Failed(why) => outcome(ReplayReason::Failed, &why),
+    }
+}
+
+fn refused_by_target(plan: &WorkerPlan) -> ProgressOutcome {
+    match plan.broker.capabilities().kind {
+        BrokerKind::Sqs | BrokerKind::Nats => outcome(
+            ReplayReason::Stopped,
+            "the target has rejected a message as too large or invalid, so it stayed: check the target's settings, or leave that message out of a new replay",
+        ),
+        BrokerKind::Kafka => outcome(
+            ReplayReason::Stopped,
+            "the target has rejected a record as too large or invalid: raise its max.message.bytes, or grant DescribeConfigs on it, so that a new replay can skip large records",
+        ),
+        BrokerKind::RabbitMq if matches!(plan.run.target, ReplayTarget::Queue(_)) => outcome(
+            ReplayReason::Unroutable,
+            "a target queue or its binding was deleted: declare it again, then create a new replay",
+        ),
+        BrokerKind::RabbitMq => outcome(
+            ReplayReason::Unroutable,
+            "the target routed messages to no queue, so they stayed: bind a queue for them, or choose another target in a new replay",
+        ),
     }
 }
 

@@ -8,8 +8,8 @@ use crate::dead_letter::origin;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::stack_trace::root_cause;
 use crate::framework::{self, EASYNETQ, MASSTRANSIT_TYPE, REBUS_DETAILS, SNEAKERS_INFO, WATERMILL_REASON};
+use crate::message::broker::has_reserved_header;
 use crate::message::death::{self, Death};
-use crate::message::record_view::has_reserved_header;
 use crate::message::{HeaderValue, Message};
 
 /// The largest envelope that earlier releases read, in bytes.

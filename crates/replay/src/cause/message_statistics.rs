@@ -8,9 +8,10 @@ use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::origin;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::framework::{FrameworkTable, work_queue};
-use crate::kafka::record::{consumer_group, is_record};
+use crate::kafka::record::consumer_group;
+use crate::message::broker::BrokerKind;
 use crate::message::{HeaderValue, Message};
-use crate::sqs::format::{failed_in, is_sqs_message};
+use crate::sqs::format::failed_in;
 
 /// The maximum number of values in each part of the histogram.
 const MAX_SHOWN: usize = 20;
@@ -198,13 +199,11 @@ impl MessageStatistics {
 
     /// The work topic of a record, with the group of its failed consumer, or the source of an SQS message.
     fn record_origin(&self, message: &Message) -> Option<String> {
-        if is_sqs_message(&message.properties) {
-            return failed_in(message, &self.frameworks);
-        }
-        if !is_record(&message.properties) {
-            return None;
-        }
-        let topic = work_queue(message, &self.frameworks)?;
+        let topic = match BrokerKind::of(&message.properties) {
+            BrokerKind::Kafka => work_queue(message, &self.frameworks)?,
+            BrokerKind::Sqs => return failed_in(message, &self.frameworks),
+            BrokerKind::RabbitMq | BrokerKind::Nats => return None,
+        };
         Some(match consumer_group(&message.properties) {
             Some(group) => format!("{topic}, group {group}"),
             None => topic,

@@ -30,7 +30,7 @@ pub use self::variant::CauseVariant;
 use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::{envelope, origin};
 use crate::framework;
-use crate::message::record_view::has_reserved_header;
+use crate::message::broker::has_reserved_header;
 use crate::message::{Message, truncate};
 use crate::nats::format::{AdvisoryKind, is_collected};
 use crate::sqs::format as sqs;

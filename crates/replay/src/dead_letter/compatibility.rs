@@ -6,11 +6,11 @@ use crate::dead_letter::pipeline_queues::{DeadLetterQueueUse, OWN_HEADERS};
 use crate::framework::{
     self, FieldLocation, FrameworkColumn, FrameworkFormat, FrameworkHazard, SNEAKERS_INFO, json,
 };
-use crate::kafka::record::{is_record, record_custom_partition};
-use crate::message::record_view::has_reserved_header;
+use crate::kafka::record::record_custom_partition;
+use crate::message::broker::{BrokerKind, has_reserved_header};
 use crate::message::{HeaderValue, Message, Properties};
-use crate::nats::format::{self as nats, is_nats_message};
-use crate::sqs::format::{self as sqs, is_sqs_message};
+use crate::nats::format::{self as nats};
+use crate::sqs::format::{self as sqs};
 
 /// The maximum depth of nested envelopes. An envelope that is replayed unopened fails again, and gets wrapped in
 /// another.
@@ -124,14 +124,11 @@ impl ConsumerPreparation<'_> {
             let problems = [self.handle_hazard(format, message), self.reset(format, message)];
             found = found.or(problems.into_iter().flatten().next().map(|problem| (format.name, problem)));
         }
-        if is_record(&message.properties) {
-            record_custom_partition(&mut message.properties, self.context.frameworks);
-        }
-        if is_sqs_message(&message.properties) {
-            sqs::prepare_replay(message);
-        }
-        if is_nats_message(&message.properties) {
-            nats::prepare_replay(&mut message.properties);
+        match BrokerKind::of(&message.properties) {
+            BrokerKind::RabbitMq => {}
+            BrokerKind::Kafka => record_custom_partition(&mut message.properties, self.context.frameworks),
+            BrokerKind::Sqs => sqs::prepare_replay(message),
+            BrokerKind::Nats => nats::prepare_replay(&mut message.properties),
         }
         if let Some(counter) = self.context.frameworks.custom_header(FrameworkColumn::RetryCount)
             && let Some(headers) = &mut message.properties.headers

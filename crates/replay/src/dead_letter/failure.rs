@@ -7,11 +7,12 @@ use crate::dead_letter::origin;
 use crate::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use crate::dead_letter::rewrite::header;
 use crate::framework::{self, FrameworkColumn, FrameworkTable};
-use crate::kafka::record::{self, is_record};
+use crate::kafka::record::{self};
+use crate::message::broker::BrokerKind;
 use crate::message::death::{self, Death, Deaths};
 use crate::message::{HeaderValue, Message, to_seconds};
 use crate::nats::format::{NatsView, is_nats_message};
-use crate::sqs::format::{self as sqs, DeadLetterWriter, is_sqs_message};
+use crate::sqs::format::{self as sqs, DeadLetterWriter};
 
 const EXPIRED: &str = "expired";
 
@@ -39,22 +40,23 @@ impl Failure {
     /// Reads the headers of a message.
     #[doc(hidden)]
     pub fn read(message: &Message, context: FailureContext<'_>) -> Self {
+        let (queue, reason) = match BrokerKind::of(&message.properties) {
+            BrokerKind::RabbitMq => return Self::from_deaths(message, context),
+            BrokerKind::Kafka => (framework::work_queue(message, context.frameworks), None),
+            BrokerKind::Sqs => {
+                let is_moved = DeadLetterWriter::of(message) == DeadLetterWriter::RedrivePolicy;
+                (sqs::failed_in(message, context.frameworks), is_moved.then_some(sqs::RECEIVE_LIMIT))
+            }
+            BrokerKind::Nats => {
+                let view = NatsView::of(&message.properties).unwrap_or_default();
+                (Some(view.work_queue.to_owned()), view.kind.map(|kind| kind.reason()))
+            }
+        };
+        Self { reason: reason.map(str::to_owned), first_queue: queue.clone(), queue, ..Self::default() }
+    }
+
+    fn from_deaths(message: &Message, context: FailureContext<'_>) -> Self {
         let FailureContext { queues, frameworks } = context;
-        if is_record(&message.properties) {
-            let queue = framework::work_queue(message, frameworks);
-            return Self { first_queue: queue.clone(), queue, ..Self::default() };
-        }
-        if is_sqs_message(&message.properties) {
-            let queue = sqs::failed_in(message, frameworks);
-            let is_moved = DeadLetterWriter::of(message) == DeadLetterWriter::RedrivePolicy;
-            let reason = is_moved.then(|| sqs::RECEIVE_LIMIT.to_owned());
-            return Self { reason, first_queue: queue.clone(), queue, ..Self::default() };
-        }
-        if let Some(view) = NatsView::of(&message.properties) {
-            let queue = Some(view.work_queue.to_owned());
-            let reason = view.kind.map(|kind| kind.reason().to_owned());
-            return Self { reason, first_queue: queue.clone(), queue, ..Self::default() };
-        }
         // The last death explains most messages.
         let deaths = LazyCell::new(|| death::deaths(message));
         let last = death::last(message).filter(|last| !is_end_of_delay(last, message, context));
@@ -100,11 +102,10 @@ impl<'a> FailureContext<'a> {
     /// The queue to which a replay without a pipeline returns a message. That is [`Failure::queue`], unless the message
     /// has only expired there, on the dead-letter route of the queue in which it failed.
     pub fn return_queue(self, message: &Message) -> Option<String> {
-        if is_record(&message.properties) {
-            return framework::work_queue(message, self.frameworks);
-        }
-        if is_sqs_message(&message.properties) {
-            return sqs::return_target(message, self.frameworks).ok();
+        match BrokerKind::of(&message.properties) {
+            BrokerKind::Kafka => return framework::work_queue(message, self.frameworks),
+            BrokerKind::Sqs => return sqs::return_target(message, self.frameworks).ok(),
+            BrokerKind::RabbitMq | BrokerKind::Nats => {}
         }
         let last = Failure::read(message, self).queue;
         let entries = death::deaths(message).entries;
@@ -193,19 +194,21 @@ impl FrameworkTable {
 
     /// When a message failed, if the broker or its consumer has recorded that.
     pub fn recorded_time(&self, message: &Message) -> Option<u64> {
-        if is_record(&message.properties) {
-            // A time from before the last replay is that of an earlier failure.
-            let replayed = message.properties.header(header::AT).and_then(HeaderValue::as_time);
-            let in_headers = self.failure_times(message).max().filter(|time| Some(*time) >= replayed);
-            return in_headers.or_else(|| record::failure_time(&message.properties));
+        let in_headers = self.failure_times(message).max();
+        match BrokerKind::of(&message.properties) {
+            BrokerKind::RabbitMq => in_headers.max(death::last_time(message)),
+            BrokerKind::Kafka => {
+                // A time from before the last replay is that of an earlier failure.
+                let replayed = message.properties.header(header::AT).and_then(HeaderValue::as_time);
+                in_headers
+                    .filter(|time| Some(*time) >= replayed)
+                    .or_else(|| record::failure_time(&message.properties))
+            }
+            BrokerKind::Sqs => in_headers.or_else(|| sqs::failure_time(&message.properties)),
+            BrokerKind::Nats => {
+                in_headers.or_else(|| Some(NatsView::of(&message.properties)?.failed_at.seconds()))
+            }
         }
-        if is_sqs_message(&message.properties) {
-            return self.failure_times(message).max().or_else(|| sqs::failure_time(&message.properties));
-        }
-        if let Some(view) = NatsView::of(&message.properties) {
-            return self.failure_times(message).max().or(Some(view.failed_at.seconds()));
-        }
-        self.failure_times(message).chain(death::last_time(message)).max()
     }
 
     fn failure_times(&self, message: &Message) -> impl Iterator<Item = u64> {

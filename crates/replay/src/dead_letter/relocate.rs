@@ -7,10 +7,10 @@
 use crate::dead_letter::origin::arrival;
 use crate::dead_letter::origin::header::{ARRIVAL_EXCHANGE, ARRIVAL_KEY, USER_ID};
 use crate::dead_letter::rewrite::{DELIVERY_HEADERS, DIRECT_REPLY};
-use crate::kafka::record::{is_record, record_arrival};
+use crate::kafka::record::record_arrival;
+use crate::message::broker::BrokerKind;
 use crate::message::{HeaderValue, Message, Properties};
-use crate::nats::format::is_nats_message;
-use crate::sqs::format::{is_sqs_message, keep_failure};
+use crate::sqs::format::keep_failure;
 
 /// The properties with which the message is published again.
 #[must_use]
@@ -32,9 +32,6 @@ pub fn relocate(properties: Properties) -> Properties {
 /// The properties with which `user` publishes an exported message to `queue` through the default exchange.
 pub fn restore(message: &Message, queue: &str, user: &str) -> Properties {
     let mut properties = message.properties.clone();
-    if is_nats_message(&properties) {
-        return properties;
-    }
     let user_id = properties.user_id.take_if(|id| id == user);
     let (exchange, routing_key) = arrival(message);
     if (exchange, routing_key) != ("", queue) {
@@ -42,15 +39,13 @@ pub fn restore(message: &Message, queue: &str, user: &str) -> Properties {
         headers.insert(ARRIVAL_EXCHANGE.to_owned(), exchange.into());
         headers.insert(ARRIVAL_KEY.to_owned(), routing_key.into());
     }
-    if is_record(&properties) {
-        record_arrival(&mut properties);
-        return properties;
+    match BrokerKind::of(&properties) {
+        BrokerKind::RabbitMq => return Properties { user_id, ..relocate(properties) },
+        BrokerKind::Kafka => record_arrival(&mut properties),
+        BrokerKind::Sqs => keep_failure(&mut properties),
+        BrokerKind::Nats => return message.properties.clone(),
     }
-    if is_sqs_message(&properties) {
-        keep_failure(&mut properties);
-        return properties;
-    }
-    Properties { user_id, ..relocate(properties) }
+    properties
 }
 
 #[cfg(test)]

@@ -7,14 +7,15 @@
 
 use crate::dead_letter::origin::{arrival, first_failure, header as origin};
 use crate::framework::{self, FieldLocation};
-use crate::kafka::record::{self, is_record};
+use crate::kafka::record::{self};
+use crate::message::broker::BrokerKind;
 use crate::message::death::Death;
 use crate::message::header_types::{HeaderTypes, TypedHeader, read_integer};
 use crate::message::id::replay_id;
 use crate::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties, size};
-use crate::nats::format::{self as nats, PublishRefusal, is_nats_message};
+use crate::nats::format::{self as nats, PublishRefusal};
 use crate::run::{FailureHandling, Rewriting};
-use crate::sqs::format::{self as sqs, NewMessage, SendRefusal, SendTarget, is_sqs_message};
+use crate::sqs::format::{self as sqs, NewMessage, SendRefusal, SendTarget};
 
 /// Headers that a replay adds to each message.
 pub mod header {
@@ -220,14 +221,13 @@ pub(crate) fn rewrite_edited(
             headers.entry(name).or_insert(value);
         }
     }
-    if is_record(&properties) {
-        check_record(&properties, message.body.len(), purpose, wire)?;
-    }
-    if is_sqs_message(&properties) {
-        check_sqs_message(&properties, &message.body, to.routing_key, purpose, wire)?;
-    }
-    if is_nats_message(&properties) && purpose == Purpose::Replay {
-        check_nats_message(&properties, message.body.len(), wire)?;
+    match BrokerKind::of(&properties) {
+        BrokerKind::Kafka => check_record(&properties, message.body.len(), purpose, wire)?,
+        BrokerKind::Sqs => check_sqs_message(&properties, &message.body, to.routing_key, purpose, wire)?,
+        BrokerKind::Nats if purpose == Purpose::Replay => {
+            check_nats_message(&properties, message.body.len(), wire)?
+        }
+        BrokerKind::RabbitMq | BrokerKind::Nats => {}
     }
     let exchange = to.exchange.to_owned();
     Ok(Outgoing { exchange, routing_key: to.routing_key.to_owned(), properties, body: message.body })
@@ -308,18 +308,23 @@ fn strip(
     counters: &[FieldLocation],
     rewriting: &Rewriting,
 ) -> Properties {
-    if is_record(&properties) {
-        return strip_record(properties, purpose, counters, rewriting);
-    }
-    if is_sqs_message(&properties) {
-        return strip_sqs_message(properties, purpose, counters);
-    }
-    if is_nats_message(&properties) {
-        return match purpose {
+    match BrokerKind::of(&properties) {
+        BrokerKind::RabbitMq => strip_amqp_message(properties, purpose, counters, rewriting),
+        BrokerKind::Kafka => strip_record(properties, purpose, counters, rewriting),
+        BrokerKind::Sqs => strip_sqs_message(properties, purpose, counters),
+        BrokerKind::Nats => match purpose {
             Purpose::Replay => without_replay_state(properties, counters),
             Purpose::Quarantine => properties,
-        };
+        },
     }
+}
+
+fn strip_amqp_message(
+    properties: Properties,
+    purpose: Purpose,
+    counters: &[FieldLocation],
+    rewriting: &Rewriting,
+) -> Properties {
     let kept = rewriting.idempotency.as_ref().map(|idempotency| idempotency.header.as_str());
     let headers = properties.headers.map(|mut headers| {
         if purpose == Purpose::Replay {

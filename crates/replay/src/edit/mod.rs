@@ -19,9 +19,10 @@ use crate::dead_letter::compatibility::{ConsumerPreparation, is_signature_header
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::framework::FRAMEWORKS;
+use crate::message::broker::{RESERVED_HEADER, has_reserved_header};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::HeaderTypes;
-use crate::message::record_view::{RESERVED_HEADER, has_reserved_header, remove_earlier_values};
+use crate::message::record_view::remove_earlier_values;
 use crate::message::{HeaderValue, Message, Outgoing, body};
 use crate::nats::format::{is_nats_message, is_settable_header};
 pub use crate::run::edit_failure::EditFailure;

@@ -22,8 +22,9 @@ pub use self::table::FRAMEWORKS;
 pub(crate) use self::table::{
     EASYNETQ, FAILURE_STAMP, MASSTRANSIT_TYPE, REBUS_DETAILS, SNEAKERS_INFO, WATERMILL_REASON,
 };
+use crate::message::broker::{BrokerKind, has_reserved_header};
 use crate::message::header_types::HeaderTypes;
-use crate::message::record_view::{RecordView, has_reserved_header};
+use crate::message::record_view::RecordView;
 use crate::message::{HeaderValue, Message, Properties};
 
 /// The locations of one value, in order of preference.
@@ -156,7 +157,11 @@ pub(crate) fn formats_with(
 
 /// The only row that applies to a message from SQS or NATS.
 pub(crate) fn writer_row(properties: &Properties) -> Option<&'static FrameworkFormat> {
-    sqs_table::sqs_row_of(properties).or_else(|| nats_table::nats_row_of(properties))
+    match BrokerKind::of(properties) {
+        BrokerKind::Sqs => sqs_table::sqs_row_of(properties),
+        BrokerKind::Nats => nats_table::nats_row_of(properties),
+        BrokerKind::RabbitMq | BrokerKind::Kafka => None,
+    }
 }
 
 /// One bit for each row that applies to a record.

@@ -2,6 +2,7 @@
 
 pub mod body;
 pub(crate) mod body_fields;
+pub mod broker;
 pub mod death;
 pub mod fingerprint;
 pub mod header_types;

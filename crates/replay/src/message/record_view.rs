@@ -1,24 +1,12 @@
 //! The parts of a Kafka record for which [`crate::message::Message`] has no field.
-//!
-//! They are a list in one reserved header. It begins with a short string, which no broker delivers and no export can
-//! express, so a publisher can't forge it. It is never published or shown. SQS and NATS have their own shapes.
 
 use std::fmt;
 
-use crate::message::{HeaderTable, HeaderValue, Properties};
+use crate::message::broker::{BrokerKind, RESERVED_HEADER};
+use crate::message::{HeaderValue, Properties};
 
-/// The empty name sorts first, so telling a record from an AMQP message needs no search.
-pub(crate) const RESERVED_HEADER: &str = "";
-/// How many items of the list describe the record. The others are derived, and not part of its fingerprint.
-const IDENTIFYING_ITEMS: usize = 7;
-const ROWS_ITEM: usize = IDENTIFYING_ITEMS;
-const SCHEMA_ITEM: usize = ROWS_ITEM + 1;
-/// The length of the list tells its shapes apart.
-const RECORD_ITEMS: usize = SCHEMA_ITEM + 1;
-pub(crate) const SQS_ITEMS: usize = 10;
-pub(crate) const NATS_ITEMS: usize = 4;
-/// The shapes of Kafka and SQS end with this many derived items.
-const DERIVED_ITEMS: usize = RECORD_ITEMS - IDENTIFYING_ITEMS;
+/// The position of [`RecordView::schema`] in the reserved header.
+const SCHEMA_ITEM: usize = 8;
 
 /// The lengths that stand for [`OrderedValue::Shown`] and for a null value in a [`HeaderOrder`].
 const SHOWN: u32 = u32::MAX;
@@ -69,7 +57,7 @@ impl<'a> RecordView<'a> {
             Bytes(order),
             U32(rows),
             Bytes(schema),
-        ] = reserved_items(properties.headers.as_ref()?)?
+        ] = BrokerKind::Kafka.reserved_items(properties)?
         else {
             return None;
         };
@@ -86,7 +74,7 @@ impl<'a> RecordView<'a> {
     }
 
     pub(crate) fn to_header(self) -> HeaderValue {
-        HeaderValue::Array(vec![
+        BrokerKind::Kafka.to_reserved_header([
             HeaderValue::Short(self.topic_id.to_owned()),
             HeaderValue::I32(self.position.partition),
             HeaderValue::I64(self.position.offset),
@@ -101,35 +89,8 @@ impl<'a> RecordView<'a> {
 }
 
 #[inline]
-pub(crate) fn reserved_items(headers: &HeaderTable) -> Option<&[HeaderValue]> {
-    match headers.first_key_value()? {
-        (name, HeaderValue::Array(items)) if name == RESERVED_HEADER => {
-            let is_reserved = matches!(items.len(), RECORD_ITEMS | SQS_ITEMS | NATS_ITEMS)
-                && matches!(items[0], HeaderValue::Short(_));
-            is_reserved.then_some(items)
-        }
-        _ => None,
-    }
-}
-
-#[inline]
 pub fn is_record(properties: &Properties) -> bool {
-    properties.headers.as_ref().and_then(reserved_items).is_some_and(|items| items.len() == RECORD_ITEMS)
-}
-
-/// False for an AMQP message.
-#[inline]
-pub(crate) fn has_reserved_header(properties: &Properties) -> bool {
-    properties.headers.as_ref().and_then(reserved_items).is_some()
-}
-
-/// What a fingerprint covers of the reserved header. Empty for an AMQP message.
-pub(crate) fn identifying_items(properties: &Properties) -> &[HeaderValue] {
-    match properties.headers.as_ref().and_then(reserved_items) {
-        None => &[],
-        Some(items) if items.len() == NATS_ITEMS => items,
-        Some(items) => &items[..items.len() - DERIVED_ITEMS],
-    }
+    BrokerKind::of(properties) == BrokerKind::Kafka
 }
 
 pub(crate) fn set_schema(properties: &mut Properties, reference: Vec<u8>) {
@@ -157,14 +118,6 @@ pub(crate) fn remove_earlier_values(properties: &mut Properties, is_removed: imp
 
 fn reserved_header_mut(properties: &mut Properties) -> Option<&mut HeaderValue> {
     properties.headers.as_mut()?.get_mut(RESERVED_HEADER)
-}
-
-impl Properties {
-    /// All headers except the reserved one.
-    #[doc(hidden)]
-    pub fn shown_headers(&self) -> impl Iterator<Item = (&String, &HeaderValue)> {
-        self.headers.iter().flatten().skip(has_reserved_header(self).into())
-    }
 }
 
 /// The headers of a record in their order, packed into one allocation. Each name and each value follows its length.

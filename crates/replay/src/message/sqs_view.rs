@@ -1,8 +1,9 @@
-//! The parts of an SQS message for which [`Message`] has no field: the second shape of the reserved header of
-//! [`crate::message::record_view`].
+//! The parts of an SQS message for which [`Message`] has no field.
 
-use crate::message::record_view::{RESERVED_HEADER, SQS_ITEMS, reserved_items};
+use crate::message::broker::{BrokerKind, RESERVED_HEADER};
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
+
+const ITEMS: usize = 10;
 
 /// What has put a message into its dead-letter queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,8 +72,7 @@ impl<'a> SqsView<'a> {
     /// `None` for a message that is not from SQS.
     #[inline]
     pub fn of(properties: &'a Properties) -> Option<Self> {
-        let items: &[HeaderValue; SQS_ITEMS] =
-            reserved_items(properties.headers.as_ref()?)?.try_into().ok()?;
+        let items: &[HeaderValue; ITEMS] = BrokerKind::Sqs.reserved_items(properties)?.try_into().ok()?;
         let [
             queue_arn,
             sent_at,
@@ -109,7 +109,7 @@ impl<'a> SqsView<'a> {
     pub(crate) fn to_header(self) -> HeaderValue {
         let text =
             |text: Option<&str>| text.map_or(HeaderValue::Void, |text| HeaderValue::Short(text.to_owned()));
-        let items: [HeaderValue; SQS_ITEMS] = [
+        let items: [HeaderValue; ITEMS] = [
             text(Some(self.queue_arn)),
             self.sent_at.map_or(HeaderValue::Void, HeaderValue::Timestamp),
             text(self.group),
@@ -121,13 +121,13 @@ impl<'a> SqsView<'a> {
             HeaderValue::U8(self.writer as u8),
             text(self.origin),
         ];
-        HeaderValue::Array(items.into())
+        BrokerKind::Sqs.to_reserved_header(items)
     }
 }
 
 #[inline]
 pub fn is_sqs_message(properties: &Properties) -> bool {
-    properties.headers.as_ref().and_then(reserved_items).is_some_and(|items| items.len() == SQS_ITEMS)
+    BrokerKind::of(properties) == BrokerKind::Sqs
 }
 
 pub(crate) fn set_writer(properties: &mut Properties, writer: DeadLetterWriter) {

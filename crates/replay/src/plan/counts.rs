@@ -16,13 +16,13 @@ use crate::dead_letter::compatibility::{IncompatibleFormat, is_amqp10};
 use crate::exits::{OutgoingMessages, dead_lettering_queues};
 use crate::framework;
 use crate::kafka::record::is_record;
+use crate::message::broker::BrokerKind;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{Message, size};
-use crate::nats::format::is_nats_message;
 use crate::run::setting_names::SettingNames;
 use crate::run::{KeptReason, MessageDecision, RunFence};
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
-use crate::sqs::format::{DeadLetterWriter, is_sqs_message};
+use crate::sqs::format::DeadLetterWriter;
 use crate::sqs::message_groups::GroupKey;
 
 /// The maximum number of fingerprints that are remembered to count duplicates; 8 bytes each.
@@ -84,15 +84,9 @@ pub struct SelectionCounter {
     classifier: ReplayClassifier,
     fence: RunFence,
     counts: SelectionCounts,
-    /// Whether the messages are the records of a topic.
+    /// The broker of the counted messages.
     #[doc(hidden)]
-    pub has_records: bool,
-    /// Whether they are messages with attributes, from SQS.
-    #[doc(hidden)]
-    pub has_attributes: bool,
-    /// Whether they are messages with subjects, from NATS.
-    #[doc(hidden)]
-    pub has_subjects: bool,
+    pub broker: BrokerKind,
     /// Empty unless the run replays a FIFO queue.
     #[doc(hidden)]
     pub groups: SeenGroups,
@@ -122,9 +116,7 @@ impl SelectionCounter {
             fence,
             counts: Default::default(),
             ids: Default::default(),
-            has_records: false,
-            has_attributes: false,
-            has_subjects: false,
+            broker: BrokerKind::RabbitMq,
             groups: SeenGroups::default(),
             discarded_groups: DiscardedGroups::default(),
             overfull: 0,
@@ -192,15 +184,14 @@ impl SelectionCounter {
         let body = message.body.len();
         let expires = properties.expiration.is_some()
             || framework::values(&message, |row| row.deadline).any(|time| time.as_time().is_some());
-        self.has_records = is_record(properties);
-        self.has_attributes = is_sqs_message(properties);
-        self.has_subjects = is_nats_message(properties);
+        self.broker = BrokerKind::of(properties);
+        let has_attributes = self.broker == BrokerKind::Sqs;
         let is_amqp10 = is_amqp10(properties);
         let is_stale =
             properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));
         let is_assumed_own = self.classifier.failure_context().is_assumed_own(&message);
-        let writer = self.has_attributes.then(|| DeadLetterWriter::of(&message));
-        let is_overfull = self.has_attributes
+        let writer = has_attributes.then(|| DeadLetterWriter::of(&message));
+        let is_overfull = has_attributes
             && self.classifier.changing_edit().is_some_and(|edit| writers::is_overfull(&message, edit));
         let dead_lettered_by = dead_lettering_queues(&message);
         let decision = self.decide(message, (!is_listed).then_some(id));
@@ -251,7 +242,7 @@ impl SelectionCounter {
         // Records never collide: their fingerprints cover their offsets.
         if self.ids.contains(&id) {
             self.counts.colliding += 1;
-        } else if !self.has_records && self.ids.len() < MAX_IDS {
+        } else if self.broker != BrokerKind::Kafka && self.ids.len() < MAX_IDS {
             self.ids.insert(id);
         }
     }

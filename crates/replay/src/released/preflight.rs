@@ -5,6 +5,7 @@ use redrive_topology::desired::DEFAULT_DELIVERY_LIMIT;
 use redrive_topology::names;
 use redrive_topology::read_safety::{DeliveryLimit, ReadFacts, ReaderOptions, read_refusals};
 
+use crate::message::broker::BrokerKind;
 use crate::plan::counts::SelectionCounts;
 use crate::plan::facts::{PreflightFacts, QueueFacts, QueueKind, TargetFacts};
 use crate::plan::preflight::{
@@ -50,9 +51,7 @@ pub fn findings(
         SettingNames::Fields,
     );
     let read = PlannedRead {
-        has_records: false,
-        has_attributes: false,
-        has_subjects: false,
+        broker: BrokerKind::RabbitMq,
         ready: queue.and_then(|queue| queue.ready),
         max_header_size: facts.frame_max,
         is_discard: facts.target == TargetFacts::Discard,

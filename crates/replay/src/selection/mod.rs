@@ -25,6 +25,7 @@ use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::rewrite::header::SUPERSEDED;
 use crate::dead_letter::{error_type, origin};
 use crate::framework::FrameworkTable;
+use crate::message::broker::BrokerKind;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{HeaderValue, Message};
 use crate::nats::format::{NatsView, subject_matches};
@@ -303,16 +304,21 @@ impl CompiledSelection {
         if self.patterns.is_empty() {
             return true;
         }
-        if let Some(view) = SqsView::of(&message.properties) {
-            // The name of a group can have the wildcards of a pattern.
-            return self.criteria.routing_keys.iter().any(|group| view.group == Some(group.as_str()));
+        let mut keys = self.criteria.routing_keys.iter();
+        match BrokerKind::of(&message.properties) {
+            BrokerKind::Sqs => {
+                // The name of a group can have the wildcards of a pattern.
+                SqsView::of(&message.properties)
+                    .is_some_and(|view| keys.any(|group| view.group == Some(group.as_str())))
+            }
+            BrokerKind::Nats => NatsView::of(&message.properties)
+                .is_some_and(|view| keys.any(|filter| subject_matches(filter, view.subject))),
+            BrokerKind::RabbitMq | BrokerKind::Kafka => {
+                let origin = origin::origin(message).map(|origin| origin.routing_key);
+                let key = origin.as_deref().unwrap_or(origin::arrival(message).1);
+                self.patterns.iter().any(|pattern| pattern.matches(key))
+            }
         }
-        if let Some(view) = NatsView::of(&message.properties) {
-            return self.criteria.routing_keys.iter().any(|filter| subject_matches(filter, view.subject));
-        }
-        let origin = origin::origin(message).map(|origin| origin.routing_key);
-        let key = origin.as_deref().unwrap_or(origin::arrival(message).1);
-        self.patterns.iter().any(|pattern| pattern.matches(key))
     }
 
     /// `None` for a message without a time.

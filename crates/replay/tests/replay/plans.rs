@@ -1,5 +1,6 @@
 //! Findings and plans from given facts, by the same steps as the plan of a replay worker.
 
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::facts::{PreflightFacts, TargetFacts};
 use redrive_replay::plan::preflight::{
@@ -20,9 +21,7 @@ pub(super) fn findings_of(
 ) -> Vec<PreflightFinding> {
     let of_objects = object_findings(facts, refusals, Vec::new(), asked, guard, SettingNames::Fields);
     let read = PlannedRead {
-        has_records: false,
-        has_attributes: false,
-        has_subjects: false,
+        broker: BrokerKind::RabbitMq,
         ready: ready(facts),
         max_header_size: facts.frame_max,
         is_discard: facts.target == TargetFacts::Discard,

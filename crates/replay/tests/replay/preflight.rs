@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use redrive_replay::dead_letter::compatibility::Incompatibility;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::facts::{
     ExchangeFacts, PreflightFacts, QueueFacts, QueueKind, Routes, TargetFacts,
@@ -373,9 +374,7 @@ fn plan_with_flags_names_no_field() {
     let names = SettingNames::Flags;
     for facts in cases {
         let read = PlannedRead {
-            has_records: false,
-            has_attributes: false,
-            has_subjects: false,
+            broker: BrokerKind::RabbitMq,
             ready: Some(100),
             max_header_size: 0,
             is_discard: false,
@@ -390,15 +389,10 @@ fn plan_with_flags_names_no_field() {
 #[test]
 fn finding_about_missing_error_types_cites_the_page_for_the_broker() {
     let counts = SelectionCounts { matching: 1, ..SelectionCounts::default() };
-    for (has_subjects, page) in [(true, "reference/nats.md#errors"), (false, "guides/frameworks.md")] {
-        let read = PlannedRead {
-            has_records: false,
-            has_attributes: false,
-            has_subjects,
-            ready: Some(1),
-            max_header_size: 0,
-            is_discard: false,
-        };
+    for (broker, page) in
+        [(BrokerKind::Nats, "reference/nats.md#errors"), (BrokerKind::RabbitMq, "guides/frameworks.md")]
+    {
+        let read = PlannedRead { broker, ready: Some(1), max_header_size: 0, is_discard: false };
         let findings = with_message_findings(Vec::new(), read, asked(), Some(&counts), SettingNames::Flags);
         assert!(findings.iter().any(|finding| finding.message.contains(page)), "{findings:?}");
     }

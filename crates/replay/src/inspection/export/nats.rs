@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::message::record_view::RESERVED_HEADER;
+use crate::message::broker::RESERVED_HEADER;
 use crate::message::{Message, Properties};
 use crate::nats::format::{AdvisoryKind, NatsTime, NatsView, to_message};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::message::record_view::RESERVED_HEADER;
+use crate::message::broker::RESERVED_HEADER;
 use crate::message::{HeaderTable, Message, Properties};
 use crate::sqs::format::{SqsView, attach};
 

@@ -16,7 +16,8 @@ pub(crate) use self::rewrite::{
     ARRIVAL_TIMESTAMP, has_altered_name, prepare_replay, record_arrival, record_custom_partition,
 };
 use crate::framework::{binary_number_bytes, matching_record_rows};
-use crate::message::record_view::{HeaderOrder, OrderedHeader, OrderedValue, RESERVED_HEADER};
+use crate::message::broker::RESERVED_HEADER;
+use crate::message::record_view::{HeaderOrder, OrderedHeader, OrderedValue};
 pub use crate::message::record_view::{RecordPosition, RecordView, is_record};
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
 

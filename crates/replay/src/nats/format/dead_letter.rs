@@ -16,7 +16,7 @@ use super::stored::{NewStreamMessage, StoredMessage};
 use super::subject::may_be_altered;
 use super::time::NatsTime;
 use super::view::NatsView;
-use crate::message::record_view::RESERVED_HEADER;
+use crate::message::broker::RESERVED_HEADER;
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
 
 /// The header of a [`Message`] with the reason of `term`. No producer can send a name with a colon.

@@ -1,10 +1,11 @@
-//! The parts of a dead letter for which a message has no field: the third shape of the reserved header of
-//! [`crate::message::record_view`].
+//! The parts of a dead letter for which a message has no field.
 
 use super::advisory::AdvisoryKind;
 use super::time::NatsTime;
-use crate::message::record_view::{NATS_ITEMS, reserved_items};
+use crate::message::broker::BrokerKind;
 use crate::message::{HeaderValue, Properties};
+
+const ITEMS: usize = 4;
 
 /// The content of the reserved header.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -30,8 +31,7 @@ impl<'a> NatsView<'a> {
     /// `None` for a message that is not from NATS.
     #[inline]
     pub fn of(properties: &'a Properties) -> Option<Self> {
-        let items: &[HeaderValue; NATS_ITEMS] =
-            reserved_items(properties.headers.as_ref()?)?.try_into().ok()?;
+        let items: &[HeaderValue; ITEMS] = BrokerKind::Nats.reserved_items(properties)?.try_into().ok()?;
         let [work_queue, subject, kind, HeaderValue::Array(numbers)] = items else { return None };
         let numbers: &[HeaderValue; 6] = numbers.as_slice().try_into().ok()?;
         let [sequence, stored_at, failed_at, stream_sequence, published_at, deliveries] =
@@ -63,19 +63,19 @@ impl<'a> NatsView<'a> {
         ];
         let to_item =
             |number: Option<u64>| number.map(u64::cast_signed).map_or(HeaderValue::Void, HeaderValue::I64);
-        let items: [HeaderValue; NATS_ITEMS] = [
+        let items: [HeaderValue; ITEMS] = [
             HeaderValue::Short(self.work_queue.to_owned()),
             HeaderValue::Short(self.subject.to_owned()),
             self.kind.map_or(HeaderValue::Void, |kind| HeaderValue::Short(kind.reason().to_owned())),
             HeaderValue::Array(numbers.map(to_item).into()),
         ];
-        HeaderValue::Array(items.into())
+        BrokerKind::Nats.to_reserved_header(items)
     }
 }
 
 #[inline]
 pub(crate) fn is_nats_message(properties: &Properties) -> bool {
-    NatsView::of(properties).is_some()
+    BrokerKind::of(properties) == BrokerKind::Nats
 }
 
 /// Whether the collector has copied a message. It then has all headers of its producer, and none of its consumer.

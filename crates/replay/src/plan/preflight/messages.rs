@@ -7,6 +7,7 @@ use super::{
     OTHER_QUEUES_CHECK, PlannedRead, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, SUPERSEDED_ADVICE,
     SUPERSEDED_CHECK, UNKNOWN_QUEUE_CHECK,
 };
+use crate::message::broker::BrokerKind;
 use crate::run::KeptReason;
 use crate::run::setting_names::{NamedSetting, SettingNames};
 use crate::selection::UNRECORDED_TIME_ADVICE;
@@ -49,8 +50,10 @@ pub(super) fn check(
     }
     let types = &counts.histogram.error_types;
     if counts.matching > 0 && types.values.is_empty() {
-        let page =
-            if read.has_subjects { "docs/reference/nats.md#errors" } else { "docs/guides/frameworks.md" };
+        let page = match read.broker {
+            BrokerKind::Nats => "docs/reference/nats.md#errors",
+            BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Sqs => "docs/guides/frameworks.md",
+        };
         let message = format!(
             "no message has an error type, so messages can't be selected by it: {page} shows how a consumer reports one"
         );
@@ -59,14 +62,19 @@ pub(super) fn check(
 }
 
 fn explain_unmovable(read: PlannedRead) -> &'static str {
-    if read.has_records {
-        "can't be published again, as they exceed the target's max.message.bytes, a share group has written them without key and value, or a header's name is not UTF-8: they stay in the topic"
-    } else if read.has_subjects {
-        "can't be published again, as they exceed max_payload or max_msg_size with the headers of a replay, or their subject or headers are invalid: they stay in the queue"
-    } else if read.has_attributes {
-        "can't be sent to this target, as they only point to the records of a stream or a scheduled call, are too large, have more than ten attributes, lack the group that a FIFO queue needs, or are not the JSON of Lambda or EventBridge that a function needs: they stay in the queue"
-    } else {
-        "can't be published again, as their headers or body are too large or they expect a reply on a closed channel: they stay in the queue"
+    match read.broker {
+        BrokerKind::RabbitMq => {
+            "can't be published again, as their headers or body are too large or they expect a reply on a closed channel: they stay in the queue"
+        }
+        BrokerKind::Kafka => {
+            "can't be published again, as they exceed the target's max.message.bytes, a share group has written them without key and value, or a header's name is not UTF-8: they stay in the topic"
+        }
+        BrokerKind::Sqs => {
+            "can't be sent to this target, as they only point to the records of a stream or a scheduled call, are too large, have more than ten attributes, lack the group that a FIFO queue needs, or are not the JSON of Lambda or EventBridge that a function needs: they stay in the queue"
+        }
+        BrokerKind::Nats => {
+            "can't be published again, as they exceed max_payload or max_msg_size with the headers of a replay, or their subject or headers are invalid: they stay in the queue"
+        }
     }
 }
 
@@ -211,7 +219,7 @@ fn check_unselected(
 }
 
 fn describe_unknown_age(read: PlannedRead, names: SettingNames) -> String {
-    if read.has_attributes {
+    if read.broker == BrokerKind::Sqs {
         return format!("stay, because {UNRECORDED_TIME_ADVICE}");
     }
     let older_than = names.short_name(NamedSetting::OLDER_THAN);

@@ -18,6 +18,7 @@ use super::counts::SelectionCounts;
 use super::facts::PreflightFacts;
 pub use super::finding::{PreflightFinding, PreflightSeverity};
 use super::groups::BLOCKED_CHECK;
+use crate::message::broker::BrokerKind;
 use crate::run::RunGuard;
 use crate::run::setting_names::SettingNames;
 
@@ -104,12 +105,7 @@ pub struct PlannedRead {
     /// In bytes; 0 for no limit.
     pub max_header_size: u32,
     pub is_discard: bool,
-    /// Whether the messages are the records of a topic.
-    pub has_records: bool,
-    /// Whether they are messages with attributes, from SQS.
-    pub has_attributes: bool,
-    /// Whether they are messages with subjects, from NATS.
-    pub has_subjects: bool,
+    pub broker: BrokerKind,
 }
 
 /// A broker's findings and those about the selected messages, the most severe first.

@@ -6,7 +6,7 @@ use super::arn::Arn;
 use super::attribute::{MessageAttribute, MessageAttributes};
 use super::own_attribute::{OWN_ATTRIBUTE, unpack};
 use super::writer::recognise;
-use crate::message::record_view::RESERVED_HEADER;
+use crate::message::broker::RESERVED_HEADER;
 use crate::message::sqs_view::SqsView;
 use crate::message::{HeaderTable, Message, Properties};
 

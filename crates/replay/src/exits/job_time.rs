@@ -21,6 +21,12 @@ pub(super) struct LateCount {
     pub(super) counted_until: Duration,
 }
 
+#[derive(Clone, Copy, Debug)]
+struct TimedMove {
+    moved: u64,
+    time: Duration,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct JobTimes {
     /// The messages of earlier workers, which were moved at an unknown time.
@@ -28,8 +34,8 @@ pub(super) struct JobTimes {
     run: RunDepth,
     finishes: SeenDepartures,
     last_move: Duration,
-    /// Whether the last moved message can still prove a short job.
-    is_timing: bool,
+    /// The move that can still prove a short job.
+    timed: Option<TimedMove>,
     has_timed_short_job: bool,
     /// The moves since the broker's count last included all of them.
     pub(super) uncounted: u64,
@@ -44,17 +50,15 @@ impl JobTimes {
         if run.moved > self.run.moved {
             self.uncounted += run.moved - self.run.moved;
             self.last_move = now;
-            self.is_timing = true;
+            self.timed.get_or_insert(TimedMove { moved: run.moved, time: now });
         }
         self.run = run;
         self.finishes.record(0, Some(run.tried.saturating_sub(self.earlier)), now);
         if count.counted_until > self.last_move {
             self.uncounted = 0;
         }
-        if !count.is_zero && now >= self.last_move + ttl / SHORT_JOB_DIVISOR {
-            self.is_timing = false;
-        }
-        self.has_timed_short_job |= self.is_timing && self.outstanding() == 0;
+        self.timed.take_if(|timed| !count.is_zero && now >= timed.time + ttl / SHORT_JOB_DIVISOR);
+        self.has_timed_short_job |= self.timed.is_some_and(|timed| run.tried >= timed.moved);
     }
 
     pub(super) fn outstanding(&self) -> u64 {

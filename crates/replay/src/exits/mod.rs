@@ -30,7 +30,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub use self::builder::ExitBuilder;
-pub use self::monitor::{RunDepth, TargetMonitor, TargetPermit, UnverifiedExits};
+pub use self::monitor::{TargetMonitor, TargetPermit, UnverifiedExits};
 pub(crate) use self::outgoing::dead_lettering_queues;
 pub use self::outgoing::{MessageSize, OutgoingMessages};
 pub(crate) use self::outgoing_records::OutgoingRecords;
@@ -179,6 +179,18 @@ impl ExitQuery {
             names: SettingNames::Fields,
         }
     }
+}
+
+/// The run's counts at the time when its queues are counted.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct RunDepth {
+    pub moved: u64,
+    /// The moved messages whose first attempt is over. The engine leaves it to the check of the target.
+    pub tried: u64,
+    /// The messages of the replayed queue that the run has not acknowledged.
+    pub held: u64,
+    /// A lower bound for the depth of the replayed queue.
+    pub at_least: u64,
 }
 
 /// The result of [`list_exits`].

@@ -10,7 +10,7 @@ use super::pace::{PaceHold, PaceMeasurements, PaceRule, QueueDepths, describe_ti
 use super::planned::ROUTE_CHANGED_CHECK;
 use super::stall::StallDetector;
 use super::vhost::{QueueStatistics, VhostState};
-use super::{ExitEffect, ExitQuery, TargetExit, TargetExits, list_exits};
+use super::{ExitEffect, ExitQuery, RunDepth, TargetExit, TargetExits, list_exits};
 use crate::message::Outgoing;
 
 /// A queue's statistics can omit the messages that arrived within this time before the read.
@@ -32,18 +32,6 @@ pub enum TargetPermit {
     Unsafe(String),
     /// The run must end, because its pace has not prevented a possible loss.
     End(String),
-}
-
-/// The run's counts at the time when its queues are counted.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct RunDepth {
-    pub moved: u64,
-    /// The moved messages whose first attempt is over. The engine leaves it to the check of the target.
-    pub tried: u64,
-    /// The messages of the replayed queue that the run has not acknowledged.
-    pub held: u64,
-    /// A lower bound for the depth of the replayed queue.
-    pub at_least: u64,
 }
 
 /// The exits through which moved messages may have left unnoticed.

@@ -306,6 +306,8 @@ impl PaceMeasurements<'_> {
                 occupied = occupied.min(jobs.outstanding());
             }
             room = room.min(prefetch.saturating_sub(occupied));
+            let without_one_for_live_messages = prefetch.saturating_sub(1).max(1);
+            room = room.min(without_one_for_live_messages.saturating_sub(occupied.min(jobs.outstanding())));
         }
         at_least_one(room, || "its consumers may still be busy with earlier messages".to_owned())
     }

@@ -38,6 +38,7 @@ impl ExpiringQueue {
         self.ready.extend(vec![ReadyMessage { since: second, is_moved: false }; load.live_per_second]);
         while let Some(expired) = self.ready.pop_front_if(|message| message.since + load.ttl <= second) {
             assert!(!expired.is_moved, "{load:?}: a moved message expires at {second} s");
+            assert_eq!(load.consumers, 1, "{load:?}: a live message expires at {second} s");
         }
         self.job_ends.retain(|end| *end > second);
         while (self.job_ends.len() as u64) < load.consumers

@@ -95,6 +95,7 @@ fn every_variable_is_read() {
 }
 
 /// Whether there is a value at a dotted path. A key may itself contain dots.
+#[cfg(feature = "service-tests")]
 fn exists(values: &Value, path: &str) -> bool {
     let below = |at: usize| values.get(&path[..at]).is_some_and(|inner| exists(inner, &path[at + 1..]));
     values.get(path).is_some() || path.match_indices('.').any(|(at, _)| below(at))

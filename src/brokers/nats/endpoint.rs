@@ -67,7 +67,7 @@ impl NatsEndpoint {
         })
     }
 
-    #[cfg(test)]
+    #[cfg(all(test, feature = "service-tests"))]
     pub(crate) fn from_url(url: &str) -> Result<Self, EndpointError> {
         Self::from_secret(&BTreeMap::from([("url".to_owned(), url.into())]))
     }

@@ -49,7 +49,7 @@ impl SqsEndpoint {
     }
 
     /// Sends all requests to `url`.
-    #[cfg(test)]
+    #[cfg(all(test, feature = "service-tests"))]
     pub(crate) fn for_test(region: &str, url: &str, key_id: &str, secret: &str) -> Self {
         let keys = AccessKeys { id: key_id.to_owned(), secret: secret.to_owned(), session_token: None };
         let address = SqsAddress::new(region, None, None).expect("a region");

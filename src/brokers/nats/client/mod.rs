@@ -45,6 +45,7 @@ impl NatsClient {
     }
 
     #[cfg(test)]
+    #[cfg(feature = "service-tests")]
     pub(crate) fn for_test(url: &str) -> Self {
         Self::new(NatsEndpoint::from_url(url).unwrap().into(), AddressGuard::new(true, []))
     }

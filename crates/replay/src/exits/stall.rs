@@ -22,6 +22,8 @@ pub(super) struct StallDetector {
     /// The highest number of moved messages that are known to have left the queue.
     taken: u64,
     handled: u64,
+    /// Whether a moved message may be the job behind which others wait.
+    has_job: bool,
     /// When a message last left the queue.
     last_progress: Duration,
 }
@@ -36,20 +38,22 @@ impl StallDetector {
             moved_when_empty: moved,
             taken,
             handled: 0,
+            has_job: false,
             last_progress: now,
         }
     }
 
     /// Live messages can arrive faster than consumers take slow jobs, so that only the broker's counter shows progress.
     pub(super) fn record_handled(&mut self, handled: u64, run: RunDepth, now: Duration) {
-        if std::mem::replace(&mut self.handled, handled) < handled || run.tried >= run.moved {
+        self.has_job = run.tried < run.moved;
+        if std::mem::replace(&mut self.handled, handled) < handled || !self.has_job {
             self.last_progress = now;
         }
     }
 
-    /// Adds a check, and returns whether a moved message is about to expire.
+    /// Adds a check, and returns whether a moved message, or one behind it, is about to expire.
     pub(super) fn is_stalled(&mut self, ready: u64, moved: u64, ttl: Duration, now: Duration) -> bool {
-        let has_moved_messages = moved > self.moved_when_empty && self.ready > 0;
+        let has_moved_messages = (self.has_job || moved > self.moved_when_empty) && self.ready > 0;
         let is_continuous = now <= self.last_check + MAX_CHECK_GAP;
         // The first of several messages may have waited for half of its TTL before the consumers stopped.
         let patience = if self.ready > 1 { ttl * 3 / 8 } else { ttl * 3 / 4 };
@@ -76,6 +80,17 @@ mod tests {
     use rstest::rstest;
 
     use super::*;
+
+    #[test]
+    fn job_that_keeps_live_messages_waiting_is_a_stall() {
+        let mut detector = StallDetector::new(0, 0, Duration::ZERO);
+        let stalled = (0..8).find(|second| {
+            let now = Duration::from_secs(*second);
+            detector.record_handled(0, RunDepth { moved: 1, ..RunDepth::default() }, now);
+            detector.is_stalled(*second, 1, Duration::from_secs(8), now)
+        });
+        assert_eq!(stalled, Some(6));
+    }
 
     /// Each case lists the ready and the moved messages, with one check per second. The TTL is 8 seconds.
     #[rstest]

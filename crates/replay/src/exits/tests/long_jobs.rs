@@ -102,13 +102,10 @@ fn no_moved_message_expires_behind_a_job_of_any_length(
     for job in [1, 3, 15, 25, 40, 70, 200] {
         for consumers in [1, 3] {
             let load = Workload { ttl, job, consumers, live_per_second, is_quorum, has_counters };
-            match feed(load) {
-                Some(moved) => assert!(moved >= SECONDS / job / 3, "{load:?}: moved {moved}"),
-                None => assert!(
-                    job > ttl && live_per_second > 0,
-                    "{load:?}: stopped, although no live message expires"
-                ),
-            }
+            let moved = feed(load);
+            let starves_live_messages = job > ttl && live_per_second > 0 && consumers == 1;
+            assert_eq!(moved.is_none(), starves_live_messages, "{load:?}");
+            assert!(moved.is_none_or(|moved| moved >= SECONDS / job / 3), "{load:?}: moved {moved:?}");
         }
     }
 }

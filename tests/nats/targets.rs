@@ -33,9 +33,8 @@ async fn unfit_stream_is_refused(#[case] change: Value, #[case] wanted: &str) {
 async fn limits_that_the_messages_do_not_reach_permit_a_replay() {
     let orders = Orders::create().await;
     let bodies = add_dead_letters(&orders, 20).await;
-    let limits = json!({"max_msgs_per_subject": 1_000, "max_age": 600_000_000_000_u64});
+    let limits = json!({"max_msgs_per_subject": 1_000});
     orders.nats.update_stream(STREAM, limits).await;
-    orders.nats.create_consumer(STREAM, CONSUMER, json!({"ack_wait": 30_000_000_000_u64})).await;
     let ledger = orders.consume(|_| Answer::Ack).await;
     orders.run("replay", &["--yes", "--no-archive"]).succeeds();
     ledger.wait_for_handled(20).await;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use redrive_replay::engine::{TargetObservation, TargetQueueState};
-use redrive_replay::exits::{ConsumerBacklog, RetentionPace, RunDepth};
+use redrive_replay::exits::RunDepth;
 use redrive_replay::kafka::end_offsets::EndOffsets;
 use redrive_replay::kafka::record::record_size;
 use redrive_replay::message::Outgoing;
@@ -39,8 +39,6 @@ pub(super) struct KafkaTransfer {
     target: Option<String>,
     watch: Option<TopicWatch>,
     last_lag: Mutex<Option<LagSample>>,
-    began: Instant,
-    retention: Mutex<RetentionPace>,
 }
 
 #[derive(Clone, Copy)]
@@ -75,8 +73,6 @@ impl KafkaTransfer {
             target: settings.target.only_queue(&facts.routes),
             watch: check.watch,
             last_lag: Mutex::default(),
-            began: Instant::now(),
-            retention: Mutex::default(),
             facts,
         })
     }
@@ -110,11 +106,6 @@ impl TargetCheck for KafkaTransfer {
                 target.ready = target.ready.saturating_add(run.moved.saturating_sub(moved));
             }
             let permit = watch.current_permit().await?;
-            let backlog = target
-                .filter(|target| *target != TargetQueueState::MISSING)
-                .map(|target| ConsumerBacklog { unfinished: target.ready, consumers: target.consumers });
-            let mut retention = self.retention.lock().await;
-            let permit = permit.and(retention.permit(&watch.current(), backlog, run, self.began.elapsed()));
             Ok(TargetReport { target, observation: Some(TargetObservation::new(permit)) })
         })
     }

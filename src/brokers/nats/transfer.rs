@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use redrive_replay::engine::{TargetObservation, TargetQueueState};
-use redrive_replay::exits::{ConsumerBacklog, RetentionPace, RunDepth, TargetPermit};
+use redrive_replay::exits::{RunDepth, TargetPermit};
 use redrive_replay::message::Outgoing;
 use redrive_replay::nats::target::ConsumerTarget;
 use redrive_replay::plan::settings::RunSettings;
@@ -31,8 +31,6 @@ pub(super) struct NatsTransfer {
     has_target: bool,
     /// A client is invisible between two pulls.
     client_seen_at: Mutex<Option<Instant>>,
-    began: Instant,
-    retention: Mutex<RetentionPace>,
 }
 
 impl NatsTransfer {
@@ -46,8 +44,6 @@ impl NatsTransfer {
             has_target: target.is_some(),
             watch: check.watch,
             client_seen_at: Mutex::default(),
-            began: Instant::now(),
-            retention: Mutex::default(),
         })
     }
 
@@ -95,12 +91,7 @@ impl TargetCheck for NatsTransfer {
                 watch.add_unverified(cause);
             }
             let state = self.to_target_state(&target, earlier.as_deref());
-            let unfinished = state.ready + target.consumer.num_ack_pending;
-            let backlog = Some(ConsumerBacklog { unfinished, consumers: state.consumers });
-            let mut retention = self.retention.lock();
-            let pace = retention.permit(&watch.current(), backlog, run, self.began.elapsed());
-            let mut observation = observe_consumer(watch, &target);
-            observation.permit = observation.permit.and(pace);
+            let observation = observe_consumer(watch, &target);
             Ok(TargetReport { target: Some(state), observation: Some(observation) })
         })
     }

@@ -2,10 +2,7 @@
 
 use std::time::Duration;
 
-use super::{ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, PaceRule, TargetExit, TargetUse, describe_time};
-
-/// The shortest retention that a pace can protect: consumers commit only every few seconds.
-const MIN_PACED_RETENTION: Duration = Duration::from_secs(60);
+use super::{ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, TargetExit, describe_time};
 
 /// Each `cause` continues the `label`.
 pub struct ExitBuilder<'a> {
@@ -40,27 +37,6 @@ impl<'a> ExitBuilder<'a> {
     pub fn unless_accepted(&self, exit: TargetExit, kind: ExitKind) -> TargetExit {
         let effect = if self.query.accepted.contains(&kind) { ExitEffect::Accepted } else { exit.effect };
         TargetExit { kind, effect, ..exit }
-    }
-
-    /// As [`Self::check_retention`], for a broker that shows its consumers and their backlog without a delay.
-    pub(crate) fn pace_retention(
-        &self,
-        retention: Duration,
-        failure_time: Option<Duration>,
-        messages: &str,
-        setting: &str,
-    ) -> Option<TargetExit> {
-        let mut exit = self.check_retention(retention, failure_time, messages, setting)?;
-        if exit.effect == ExitEffect::Drops
-            && self.query.target_use == TargetUse::Consumption
-            && self.query.requires_consumers
-            && retention >= MIN_PACED_RETENTION
-            && failure_time < Some(retention)
-        {
-            exit.effect =
-                ExitEffect::NeedsPace(PaceRule::Expiring { queue: exit.queue.clone(), ttl: retention });
-        }
-        Some(exit)
     }
 
     /// `messages` and `setting` are the broker's words.

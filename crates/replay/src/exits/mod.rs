@@ -20,7 +20,6 @@ mod queue_exits;
 mod reached;
 pub mod remedy;
 mod replay_exchange;
-mod retention;
 mod stall;
 #[cfg(test)]
 mod tests;
@@ -40,7 +39,6 @@ pub use self::pace::{PaceRule, QueueDepth, QueueDepths, describe_time};
 use self::planned::PlannedRoutes;
 use self::queue_exits::QueueExits;
 use self::reached::reached_queues;
-pub use self::retention::{ConsumerBacklog, RetentionPace};
 pub(crate) use self::vhost::LengthLimits;
 pub use self::vhost::{QueueStatistics, VhostState};
 use crate::run::ReplayTarget;
@@ -150,8 +148,6 @@ pub struct ExitQuery {
     pub originals_queue: Option<String>,
     /// Whether the application may delay failed messages in its own queues.
     pub has_own_retries: bool,
-    /// Whether the run moves messages only while the target has consumers.
-    pub requires_consumers: bool,
     /// Whether the replayed queue needs room for a duplicate of each message in flight.
     pub reserves_duplicate_room: bool,
     /// `None` while the plan is being made.
@@ -172,7 +168,6 @@ impl ExitQuery {
             limit_queue: None,
             originals_queue: None,
             has_own_retries: false,
-            requires_consumers: false,
             reserves_duplicate_room: false,
             planned: None,
             accepted: BTreeSet::new(),

@@ -34,6 +34,16 @@ pub enum TargetPermit {
     End(String),
 }
 
+impl TargetPermit {
+    /// The stricter of two permits.
+    pub fn and(self, other: Self) -> Self {
+        match (self, other) {
+            (Self::Allows(first), Self::Allows(second)) => Self::Allows(first.min(second)),
+            (_, hold @ Self::End(_)) | (Self::Allows(_), hold) | (hold, _) => hold,
+        }
+    }
+}
+
 /// The exits through which moved messages may have left unnoticed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UnverifiedExits {
@@ -304,7 +314,7 @@ impl TargetMonitor {
     }
 }
 
-pub(super) fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> String {
+fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> String {
     let why = match rule {
         PaceRule::Room { .. } | PaceRule::DeadLetterRoom { .. } => why.to_owned(),
         // Consumers make no room in the replayed queue.
@@ -316,7 +326,7 @@ pub(super) fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> St
     format!("{why}: wait for the consumers, or {}", exit.remedies())
 }
 
-pub(super) fn describe_expiry(exit: &TargetExit, ttl: Duration) -> String {
+fn describe_expiry(exit: &TargetExit, ttl: Duration) -> String {
     format!(
         "messages wait in {:?} without being taken, and may expire after {}: check its consumers, or {}",
         exit.queue,

@@ -141,7 +141,6 @@ impl RunSettings {
             failure_queues: self.failure_queues.clone(),
             limit_queue: self.rewriting.replay_limit_queue.clone(),
             originals_queue: self.originals_queue().cloned(),
-            requires_consumers: self.guard.require_consumers,
             reserves_duplicate_room: false,
             has_own_retries: self.external_dlq.is_some(),
             planned: self.planned_routes.clone(),

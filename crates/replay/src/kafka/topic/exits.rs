@@ -58,7 +58,7 @@ fn check_settings(builder: &ExitBuilder<'_>, settings: TopicSettings) -> Vec<Tar
         ));
     }
     if let Some(retention) = settings.retention {
-        exits.extend(builder.pace_retention(retention, None, "records", "retention.ms"));
+        exits.extend(builder.check_retention(retention, None, "records", "retention.ms"));
     }
     if let Some(bytes) = settings.retention_bytes {
         let cause =

@@ -45,7 +45,7 @@ impl ConsumerTarget {
             self.check_fanout(query, subjects).filter(|_| !allows_fanout),
             self.check_collection(&stream),
             self.check_termination(&stream),
-            max_age.and_then(|age| stream.pace_retention(age, self.failure_time(), "messages", "max_age")),
+            max_age.and_then(|age| stream.check_retention(age, self.failure_time(), "messages", "max_age")),
             self.limit_exit(query),
             self.subject_exit(query),
             check_durability(config, &stream),

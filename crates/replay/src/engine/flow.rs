@@ -9,6 +9,7 @@ use super::options::EngineOptions;
 use super::outbox::Outbox;
 use super::pass::{ConsumerState, Pass};
 use super::retry::RetryBackoff;
+use super::untaken::{UntakenMessage, UntakenMessages};
 
 /// The time limit for a confirm, and for a pass to settle.
 pub const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -31,6 +32,7 @@ pub(super) struct Flow {
     unblocked_at: Duration,
     /// Unconfirmed publishes, with their times.
     in_flight: VecDeque<(Duration, Tag)>,
+    pub(super) untaken: UntakenMessages,
     confirmed: Vec<Tag>,
     last_record: Duration,
     recording: Option<(CommandNumber, Vec<Tag>)>,
@@ -72,10 +74,29 @@ impl Flow {
         self.waiting.drain(..).for_each(|tag| pass.hold(tag, outbox));
     }
 
-    pub(super) fn on_confirmed(&mut self, tag: Tag, pass: &mut Pass) {
-        if end_flight(tag, MessageState::Confirmed, pass) {
+    pub(super) fn on_confirmed(&mut self, tag: Tag, pass: &mut Pass, now: Duration) {
+        if !end_flight(tag, MessageState::Confirmed, pass) {
+            return;
+        }
+        self.publish_backoff.reset();
+        if self.untaken.can_expire()
+            && pass.ledger.slot(tag).is_some_and(|slot| !slot.over_limit)
+            && let Some((published, _)) = self.in_flight.iter().find(|(_, sent)| *sent == tag)
+        {
+            self.untaken.push(UntakenMessage { tag, published: *published, confirmed: now });
+        } else {
             self.confirmed.push(tag);
-            self.publish_backoff.reset();
+        }
+    }
+
+    pub(super) fn release_taken(&mut self) {
+        self.confirmed.extend(self.untaken.remove_taken());
+    }
+
+    pub(super) fn hold_untaken(&mut self, tags: Vec<Tag>, pass: &mut Pass, outbox: &mut Outbox) {
+        for tag in tags {
+            self.unsettled -= 1;
+            pass.hold(tag, outbox);
         }
     }
 

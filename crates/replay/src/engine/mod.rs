@@ -7,7 +7,8 @@
 //! [`Engine`] owns the phase and connects the parts. No part knows the engine.
 //!
 //! Guarantees for every sequence of events:
-//! - A message is acknowledged only after its confirm and its audit record.
+//! - A message is acknowledged only after its confirm and its audit record. If the target reports that it would
+//!   drop the message by age, a consumer must also have taken it.
 //! - At most `window` messages are published and not settled. A crash duplicates at most these, and
 //!   `duplicates_possible` counts them.
 //! - Unacknowledged messages are requeued in their order, channel by channel, after the consumer is cancelled.
@@ -16,6 +17,7 @@
 
 mod checkpoints;
 mod event;
+mod expiry;
 mod fence_estimate;
 mod flow;
 mod guard;
@@ -31,6 +33,7 @@ mod progress;
 mod queue_checks;
 pub mod rate;
 mod retry;
+mod untaken;
 
 use std::time::Duration;
 
@@ -93,6 +96,8 @@ struct EngineFlags {
     observation: Option<TargetObservation>,
     /// Why the target has ended the run.
     target_end: Option<String>,
+    /// Since when only untaken messages delay the end.
+    ending_since: Option<Duration>,
 }
 
 impl Engine {
@@ -275,7 +280,7 @@ impl Engine {
                 }
             }
             EngineEvent::Cancelled => pass.on_cancelled(),
-            EngineEvent::Confirmed(tag) => flow.on_confirmed(tag, pass),
+            EngineEvent::Confirmed(tag) => flow.on_confirmed(tag, pass, now),
             EngineEvent::Unroutable(tag) => {
                 flow.on_unroutable(tag, pass, outbox);
                 progress.counts.unroutable = progress.counts.unroutable.max(pass.counts.unroutable);
@@ -390,6 +395,7 @@ impl Engine {
         let Some(check) = self.checks.on_answer(number, ready) else { return };
         if let Some(observation) = &observation {
             self.guard.observe_target(observation);
+            self.check_expiry(observation, target, check.time, now);
         }
         let permit = observation.map_or(TargetPermit::Allows(u64::MAX), |observation| observation.permit);
         if let TargetPermit::End(why) = &permit {
@@ -593,8 +599,9 @@ impl Engine {
     fn check_queues(&mut self, now: Duration) {
         let awaits_permit =
             self.phase == EnginePhase::Moving && !self.flow.waiting.is_empty() && !self.has_permit();
+        let is_urgent = awaits_permit || !self.flow.untaken.is_empty();
         let state = self.depth_state(now);
-        self.checks.check_periodically(state, self.rate.between_batches(), awaits_permit, &mut self.outbox);
+        self.checks.check_periodically(state, self.rate.between_batches(), is_urgent, &mut self.outbox);
     }
 
     fn has_permit(&self) -> bool {
@@ -702,10 +709,11 @@ impl Engine {
     /// instead, which can duplicate the messages in flight.
     fn settle(&mut self, now: Duration) {
         self.flow.hold_waiting(&mut self.pass, &mut self.outbox);
+        self.wait_for_untaken(now);
         self.advance_flow(now);
         let window = self.controls.pace.window;
         self.pass.advance_consumer(self.flow.is_settled(), &self.progress, window, &mut self.outbox);
-        if self.pass.consumer.state == ConsumerState::Active {
+        if self.pass.consumer.state == ConsumerState::Active || !self.flow.untaken.is_empty() {
             self.check_queues(now);
         }
         let EnginePhase::Settling(next, until) = self.phase.clone() else { return };

@@ -52,16 +52,16 @@ struct PendingCheck {
 }
 
 impl QueueChecks {
-    /// Requests a check if the last one is a second old, or sooner if the run `awaits_permit`. `state` has the engine's
+    /// Requests a check if the last one is a second old, or sooner if it `is_urgent`. `state` has the engine's
     /// numbers and the time.
     pub(super) fn check_periodically(
         &mut self,
         state: DepthCheck,
         is_between_batches: bool,
-        awaits_permit: bool,
+        is_urgent: bool,
         outbox: &mut Outbox,
     ) {
-        let interval = if awaits_permit && self.target_problem.is_none() { MIN_INTERVAL } else { INTERVAL };
+        let interval = if is_urgent && self.target_problem.is_none() { MIN_INTERVAL } else { INTERVAL };
         let next = self.last_request.map_or(state.time, |last| last + interval);
         if self.pending.is_none() && outbox.is_due(next, state.time) {
             self.request(state, is_between_batches, outbox);

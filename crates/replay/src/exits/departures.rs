@@ -21,6 +21,9 @@ const LONGEST_JOB: Duration = Duration::from_mins(30);
 #[derive(Clone, Copy, Debug, Default)]
 struct DepartureTotals {
     time: Duration,
+    /// The time of the check before. `ready` was counted later.
+    previous_time: Duration,
+    ready: u64,
     /// The sum of all decreases of the ready messages.
     taken: u64,
     handled: u64,
@@ -28,7 +31,6 @@ struct DepartureTotals {
 
 #[derive(Debug, Default)]
 pub(super) struct SeenDepartures {
-    ready: u64,
     counter: Option<u64>,
     current: DepartureTotals,
     earlier: VecDeque<DepartureTotals>,
@@ -37,10 +39,10 @@ pub(super) struct SeenDepartures {
 impl SeenDepartures {
     /// `counter` is the broker's count of handled messages.
     pub(super) fn record(&mut self, ready: u64, counter: Option<u64>, now: Duration) {
-        self.current.time = now;
-        self.current.taken += self.ready.saturating_sub(ready);
+        self.current.previous_time = std::mem::replace(&mut self.current.time, now);
+        self.current.taken += self.current.ready.saturating_sub(ready);
         self.current.handled += counter.zip(self.counter).map_or(0, |(new, old)| new.saturating_sub(old));
-        self.ready = ready;
+        self.current.ready = ready;
         self.counter = counter;
         if self.earlier.back().is_none_or(|last| last.time + RESOLUTION <= now) {
             self.earlier.push_back(self.current);
@@ -61,6 +63,25 @@ impl SeenDepartures {
         self.during_last(time).taken.max(by_pace.max(by_timeout) as u64).max(1)
     }
 
+    /// An upper bound for the age of the ready messages: all that were counted earlier have left.
+    pub(super) fn longest_wait(&self, in_work: u64) -> Option<Duration> {
+        let now = self.current;
+        if now.ready == 0 {
+            return Some(Duration::ZERO);
+        }
+        let has_left = |then: &&DepartureTotals| {
+            let handled = self.during_last(now.time.saturating_sub(then.time + COUNTER_DELAY)).handled;
+            then.ready <= (now.taken - then.taken).max(handled.saturating_sub(in_work))
+        };
+        self.earlier.iter().rev().find(has_left).map(|then| now.time.saturating_sub(then.previous_time))
+    }
+
+    /// Whether [`Self::longest_wait`] would show in time that a message behind the ready ones was taken. The broker's
+    /// counter is too late for a short TTL.
+    pub(super) fn can_follow_message(&self, ttl: Duration) -> bool {
+        ttl / 2 >= COUNTER_DELAY * 2 || self.current.ready <= self.during_last(ttl / 2).taken
+    }
+
     pub(super) fn handled(&self) -> u64 {
         self.current.handled
     }
@@ -79,6 +100,7 @@ impl SeenDepartures {
             time: now.time.saturating_sub(first.time),
             taken: now.taken - first.taken,
             handled: now.handled - first.handled,
+            ..now
         }
     }
 }

@@ -29,7 +29,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub use self::builder::ExitBuilder;
-pub use self::monitor::{TargetMonitor, TargetPermit, UnverifiedExits};
+pub use self::monitor::{ExpiringTarget, TargetMonitor, TargetPermit, UnverifiedExits};
 pub(crate) use self::outgoing::dead_lettering_queues;
 pub use self::outgoing::{MessageSize, OutgoingMessages};
 pub(crate) use self::outgoing_records::OutgoingRecords;

@@ -44,6 +44,16 @@ impl TargetPermit {
     }
 }
 
+/// A queue that gets moved messages, and drops those that no consumer takes in time.
+#[derive(Clone, Debug, Default)]
+pub struct ExpiringTarget {
+    pub queue: String,
+    pub ttl: Duration,
+    /// No ready message has been in the queue for longer. `None` if that is unknown.
+    pub longest_wait: Option<Duration>,
+    pub stop_reason: String,
+}
+
 /// The exits through which moved messages may have left unnoticed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UnverifiedExits {
@@ -212,7 +222,7 @@ impl TargetMonitor {
                     self.unverified.add(exit.cause.clone())
                 }
                 ExitEffect::Drops => drop(self.unverified.dropped.get_or_insert_with(|| exit.cause.clone())),
-                // No pace protects the last messages from a consumer that stops.
+                // A consumer that stops requeues its messages, which can then expire.
                 ExitEffect::NeedsPace(PaceRule::Expiring { .. } | PaceRule::Temporary(_))
                 | ExitEffect::Unverified
                 | ExitEffect::Accepted => self.unverified.add(exit.cause.clone()),
@@ -231,12 +241,12 @@ impl TargetMonitor {
     /// `depths` has the [counted queues](TargetExits::counted_queues), counted after `run` was taken.
     pub fn permit(&mut self, depths: &QueueDepths, run: RunDepth, now: Duration) -> TargetPermit {
         let recently_moved = self.record_moves(run.moved, now);
-        if let Some(exit) = self.exits.dropping() {
-            return TargetPermit::Unsafe(exit.refusal());
-        }
         for (queue, depth) in depths {
             let handled = self.vhost.statistics.get(queue).and_then(|statistics| statistics.handled);
             self.departures.entry(queue.clone()).or_default().record(depth.ready, handled, now);
+        }
+        if let Some(exit) = self.exits.dropping() {
+            return TargetPermit::Unsafe(exit.refusal());
         }
         self.record_jobs(depths, run, now);
         let measured = PaceMeasurements {
@@ -260,7 +270,7 @@ impl TargetMonitor {
                 let detector = detector.or_insert_with(|| StallDetector::new(depth.ready, run.moved, now));
                 detector.record_handled(self.departures[queue].handled(), run, now);
                 if detector.is_stalled(depth.ready, run.moved, *ttl, now) {
-                    return TargetPermit::End(describe_expiry(exit, *ttl));
+                    return TargetPermit::End(describe_expiry(exit, *ttl, rule.keeps_originals(depths)));
                 }
             }
             match allowed {
@@ -279,6 +289,26 @@ impl TargetMonitor {
             }
         }
         hold.unwrap_or(TargetPermit::Allows(allowance))
+    }
+
+    /// The queues for whose messages the run keeps the originals. `depths` are those of the last [`Self::permit`].
+    pub fn expiring(&self, depths: &QueueDepths) -> Vec<ExpiringTarget> {
+        let mut targets = Vec::new();
+        for (exit, rule) in self.exits.rules() {
+            let PaceRule::Expiring { queue, ttl } = rule else { continue };
+            if !rule.keeps_originals(depths) {
+                continue;
+            }
+            let held = self.vhost.statistics.get(queue).and_then(|statistics| statistics.unacknowledged);
+            let departures = self.departures.get(queue).filter(|_| depths.contains_key(queue));
+            targets.push(ExpiringTarget {
+                queue: queue.clone(),
+                ttl: *ttl,
+                longest_wait: departures.and_then(|seen| seen.longest_wait(held.unwrap_or_default())),
+                stop_reason: describe_expiry(exit, *ttl, true),
+            });
+        }
+        targets
     }
 
     fn record_jobs(&mut self, depths: &QueueDepths, run: RunDepth, now: Duration) {
@@ -326,9 +356,10 @@ fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> String {
     format!("{why}: wait for the consumers, or {}", exit.remedies())
 }
 
-fn describe_expiry(exit: &TargetExit, ttl: Duration) -> String {
+fn describe_expiry(exit: &TargetExit, ttl: Duration, keeps_originals: bool) -> String {
+    let kept = if keeps_originals { "; those of this replay also remain dead letters" } else { "" };
     format!(
-        "messages wait in {:?} without being taken, and may expire after {}: check its consumers, or {}",
+        "messages wait in {:?} without being taken, and may expire after {}{kept}: check its consumers, or {}",
         exit.queue,
         describe_time(ttl),
         exit.remedies()

@@ -15,6 +15,11 @@ use crate::count::Count;
 /// A temporary queue holds only as many ready messages as its consumers finish in this time.
 const TEMPORARY_BACKLOG: Duration = Duration::from_secs(1);
 
+/// The originals that a run keeps are work for at most this time, so that it can pause or end soon.
+const KEPT_BACKLOG: Duration = Duration::from_secs(8);
+
+const NOT_TAKEN: &str = "its consumers have not taken the waiting messages";
+
 /// Consumers that finish this share of their deliveries count as having no failures. The two rates are never exactly
 /// equal.
 const MIN_HANDLED_SHARE: f64 = 0.95;
@@ -110,6 +115,13 @@ impl PaceRule {
         }
     }
 
+    /// Whether the run keeps each original until a consumer has taken its copy. A long TTL outlasts the time for which the
+    /// broker lets it hold a message, and late counts can't tell a delivery from an expiry.
+    pub(super) fn keeps_originals(&self, depths: &QueueDepths) -> bool {
+        let Self::Expiring { queue, ttl } = self else { return false };
+        *ttl < MIN_RETENTION && depths.get(queue).is_none_or(|depth| !depth.is_delayed)
+    }
+
     /// Whether the queue has no room for one more message by its statistics, and so may have dropped some.
     pub(super) fn is_full(&self, vhost: &VhostState, largest: MessageSize) -> bool {
         let (queue, limits) = match self {
@@ -147,7 +159,10 @@ impl PaceRule {
             }
             Self::ExpiringToDlq { queue, .. } if measured.is_unused(queue)? => Ok(u64::MAX),
             Self::Expiring { queue, ttl } | Self::ExpiringToDlq { queue, ttl } => {
-                let room = measured.short_backlog(queue, *ttl / 2)?;
+                let mut room = measured.short_backlog(queue, *ttl / 2)?;
+                if self.keeps_originals(measured.depths) {
+                    room = room.min(measured.room_for_kept_originals(queue, *ttl)?);
+                }
                 Ok(room.min(measured.room_for_own_jobs(queue, *ttl)?))
             }
             Self::Temporary(queue) => measured.short_backlog(queue, TEMPORARY_BACKLOG),
@@ -312,6 +327,14 @@ impl PaceMeasurements<'_> {
         at_least_one(room, || "its consumers may still be busy with earlier messages".to_owned())
     }
 
+    fn room_for_kept_originals(&self, queue: &str, ttl: Duration) -> Result<u64, PaceHold> {
+        let departures = &self.departures[queue];
+        if !departures.can_follow_message(ttl) {
+            return Err(PaceHold::Passing(NOT_TAKEN.to_owned()));
+        }
+        Ok(departures.expected_within(KEPT_BACKLOG, 0))
+    }
+
     /// Permits as many ready messages as the consumers have been seen to take in `time`.
     fn short_backlog(&self, queue: &str, time: Duration) -> Result<u64, PaceHold> {
         if self.is_unused(queue)? {
@@ -321,7 +344,7 @@ impl PaceMeasurements<'_> {
             self.statistics(queue).unacknowledged.unwrap_or_default().max(self.depth(queue)?.consumers);
         let backlog = self.departures.get(queue).map_or(1, |seen| seen.expected_within(time, in_work));
         let room = backlog.saturating_sub(self.ready_in_target(queue)?);
-        at_least_one(room, || "its consumers have not taken the waiting messages".to_owned())
+        at_least_one(room, || NOT_TAKEN.to_owned())
     }
 }
 

@@ -1,3 +1,4 @@
+mod kept_originals;
 mod long_jobs;
 mod route_changes;
 

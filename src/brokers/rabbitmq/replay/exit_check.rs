@@ -39,8 +39,7 @@ impl ExitCheck {
             self.self_binding.get_or_init(|| self.prevent_diversion(exchange)).await;
         }
         let depths = count_queues(session, &exits.counted_queues()).await?;
-        let permit = self.watch.permit(&depths, run);
-        Ok(TargetObservation::new(permit))
+        Ok(self.watch.observe(&depths, run))
     }
 
     /// If this fails, the run still pauses when a read shows that messages are diverted.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt, stream};
 use parking_lot::{Mutex, MutexGuard};
+use redrive_replay::engine::TargetObservation;
 use redrive_replay::exits::{
     ExitQuery, OutgoingMessages, QueueDepths, QueueStatistics, RunDepth, TargetExits, TargetMonitor,
     TargetPermit, UnverifiedExits, VhostState, list_exits,
@@ -189,6 +190,13 @@ impl TargetWatch {
     /// `depths` has the counted queues of [`Self::current_exits`].
     pub(super) fn permit(&self, depths: &QueueDepths, run: RunDepth) -> TargetPermit {
         self.monitor().permit(depths, run, self.0.began.elapsed())
+    }
+
+    /// As [`Self::permit`], for a running replay.
+    pub(super) fn observe(&self, depths: &QueueDepths, run: RunDepth) -> TargetObservation {
+        let mut monitor = self.monitor();
+        let permit = monitor.permit(depths, run, self.0.began.elapsed());
+        TargetObservation { expiring: monitor.expiring(depths), ..TargetObservation::new(permit) }
     }
 }
 

@@ -56,7 +56,6 @@ mod suggested_command;
 mod table;
 mod units;
 mod version;
-mod wording;
 mod yaml;
 
 use std::ffi::{OsStr, OsString};

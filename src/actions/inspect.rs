@@ -17,6 +17,7 @@ use redrive_replay::message::body::schema;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::trace_link::TraceUrl;
 use redrive_replay::message::{Message, death};
+use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::sqs::format::{MissingTarget, is_sqs_message, missing_target};
 use tokio_util::sync::CancellationToken;
 
@@ -71,6 +72,7 @@ pub(crate) async fn inspect(
     let open = readable.open_with_routes(broker, "redrive inspect", stop).await?;
     let queue = open.state().filter(|queue| !queue.is_stream);
     let mut counter = InspectionCounter::new(&readable, request, epoch_millis());
+    counter.report.capabilities = broker.capabilities();
     counter.report.is_unlocked = queue.is_some() && !open.has_lock();
     let scan = open.scan(counter.request.scan_limit, stop, counter).await;
     let messages = queue.and(open.ready());
@@ -154,10 +156,12 @@ impl InspectionCounter {
     }
 
     pub(crate) fn into_report(self, coverage: ReadCoverage) -> InspectReport {
+        let words = self.report.capabilities.words;
         let key_note = self.key_note();
         let mut report = self.report.with_counts(&self.statistics);
         report.messages = report.messages.map(|_| report.read + coverage.missed());
-        report.not_read = coverage.gaps().iter().map(ToString::to_string).collect();
+        report.not_read =
+            coverage.gaps().iter().map(|gap| gap.describe(SettingNames::Flags, words)).collect();
         report.counts.extend(self.groups.into_counts(coverage.is_complete()));
         report.coverage = coverage;
         report.key_note = key_note;
@@ -174,7 +178,7 @@ impl InspectionCounter {
         report.hidden_headers = self.details.hidden_headers();
         report.suggested_framework_headers = self.details.header_names.suggestion.row().clone();
         if self.request.search.is_some() {
-            let mut not_searched = self.search_gaps.describe();
+            let mut not_searched = self.search_gaps.describe(words);
             not_searched.extend(report.not_read.iter().cloned());
             if report.shown() == 0 {
                 not_searched.extend(self.queue.pipeline.as_deref().and_then(unsearched_retries));

@@ -1,5 +1,7 @@
 //! The figures of a replay's result, which the command and the console show.
 
+use redrive_replay::words::BrokerWords;
+
 use crate::api::{DlqReplay, ReplayOperation, ReplayPlan, ReplaySummary};
 
 /// A number of messages with its label.
@@ -17,6 +19,7 @@ pub(crate) fn result_figures(
     replay: &DlqReplay,
     summary: &ReplaySummary,
     format_count: fn(i64) -> String,
+    words: BrokerWords,
 ) -> Vec<ResultFigure> {
     let selected = summary.selected.unwrap_or(summary.matched);
     if replay.spec.dry_run || selected == 0 && summary.replayed == 0 {
@@ -26,7 +29,7 @@ pub(crate) fn result_figures(
     let stay_reasons = summary
         .stayed_because
         .iter()
-        .map(|stayed| format!("{} {}", format_count(stayed.count), stayed.reason.explanation()));
+        .map(|stayed| format!("{} {}", format_count(stayed.count), stayed.reason.explanation(words)));
     let others = [
         figure("Quarantined", summary.quarantined.unwrap_or_default()),
         ResultFigure {
@@ -39,7 +42,7 @@ pub(crate) fn result_figures(
         ResultFigure {
             label: "Disappeared",
             count: summary.disappeared.unwrap_or_default(),
-            details: vec!["no longer in the queue".to_owned()],
+            details: vec![format!("no longer {}", words.in_queue)],
         },
         figure("Uncounted", summary.uncounted.unwrap_or_default()),
         figure("Failed again", summary.returned.unwrap_or_default()),

@@ -106,13 +106,18 @@ pub(crate) fn shows_all_failures(room: FillLevel, retries: RetryCount) -> bool {
 
 /// The retrying messages that a search of the pipeline's dead letters leaves out.
 pub(crate) fn unsearched_retries(pipeline: &RetryPipeline) -> Option<String> {
+    let words = pipeline.spec.broker.capabilities().words;
     let place = match pipeline.spec.mode() {
-        RetryMode::Broker | RetryMode::Application => "the retry queues",
-        RetryMode::Native => "the work queue",
-        RetryMode::None if pipeline.spec.broker.capabilities().has_leased_reads => "the work queue",
-        RetryMode::None if pipeline.spec.broker.capabilities().has_collector => "the stream",
-        RetryMode::None if pipeline.spec.has_external_dlq() => "any retry queues of the application",
+        RetryMode::Broker | RetryMode::Application => format!("the retry {}", words.queues),
+        RetryMode::Native => format!("the {}", words.work_queue),
+        RetryMode::None if pipeline.spec.broker.capabilities().has_leased_reads => {
+            format!("the {}", words.work_queue)
+        }
+        RetryMode::None if pipeline.spec.broker.capabilities().has_collector => "the stream".to_owned(),
+        RetryMode::None if pipeline.spec.has_external_dlq() => {
+            format!("any retry {} of the application", words.queues)
+        }
         RetryMode::None => return None,
     };
-    Some(format!("{place}, where a failed message waits for its next attempt"))
+    Some(format!("{place}, where a failed {} waits for its next attempt", words.message))
 }

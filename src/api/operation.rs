@@ -1,5 +1,6 @@
 //! What a `DlqReplay` does with its messages, and the words for it.
 
+use redrive_replay::words::BrokerWords;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -35,20 +36,20 @@ impl ReplayOperation {
     }
 
     /// As in "delete 5 messages".
-    pub(crate) const fn verb(self) -> &'static str {
+    pub(crate) const fn verb(self, words: BrokerWords) -> &'static str {
         match self {
             Self::Replay => "replay",
             Self::SetAside => "set aside",
-            Self::Discard => "delete",
+            Self::Discard => words.delete,
         }
     }
 
     /// As in "5 messages were deleted". Scripts rely on "moved" in the results of replays.
-    pub(crate) const fn participle(self) -> &'static str {
+    pub(crate) const fn participle(self, words: BrokerWords) -> &'static str {
         match self {
             Self::Replay => "moved",
             Self::SetAside => "set aside",
-            Self::Discard => "deleted",
+            Self::Discard => words.deleted,
         }
     }
 }

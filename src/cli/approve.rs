@@ -7,10 +7,10 @@ use super::replay::edit::print_examples;
 use super::replay::follow::{Until, follow};
 use super::replay::listing::print_listing;
 use super::replay::{Ending, failed, text};
-use super::wording::{adopt_pipeline, worded};
 use super::{CommandError, print};
 use crate::actions::approve::{self, PendingApproval};
 use crate::api::ReplayOperation;
+use crate::brokers::interface::Capabilities;
 
 const AFTER_HELP: &str = "\
 The approval is valid only for this plan and for at most --max-messages
@@ -83,13 +83,13 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, CommandError> {
     let cluster = arguments.cluster.connect().await?;
     let pending = approve::review(&cluster, &arguments.name, arguments.plan_hash.as_deref(), None).await?;
     let PendingApproval { replay, plan, approver } = &pending;
-    adopt_pipeline(&cluster, &replay.spec.pipeline_ref.name).await;
+    let capabilities = super::cluster::read_capabilities(&cluster, &replay.spec.pipeline_ref.name).await;
     let me = &approver.name;
     let most = arguments.max_messages.unwrap_or_else(|| text::most(replay, plan));
-    print(&format!("{}\n", text::plan(replay, plan)));
+    print(&format!("{}\n", text::plan(replay, plan, capabilities)));
     let stop = print_examples(&cluster, replay).await?;
-    print_listing(&cluster, replay, Some(most), &stop).await?;
-    let (question, consequence) = wording(&pending, most);
+    print_listing(&cluster, replay, Some(most), &stop, capabilities.words).await?;
+    let (question, consequence) = wording(&pending, most, capabilities);
     let answer = stop.run_until_cancelled(ask(format!("As {me}, approve {question}?")));
     if !arguments.yes && !answer.await.unwrap_or(Ok(false))? {
         return Err(ApproveError::Declined.into());
@@ -98,7 +98,7 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, CommandError> {
     print(&format!("approved by {me}: {consequence}\n"));
     match arguments.watch {
         true => stop
-            .run_until_cancelled(follow(&cluster, &approved, Until::Ended, OutputFormat::Text))
+            .run_until_cancelled(follow(&cluster, &approved, Until::Ended, OutputFormat::Text, capabilities))
             .await
             .ok_or(ApproveError::Interrupted)?,
         false => Ok(Ending::Good),
@@ -106,16 +106,20 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, CommandError> {
 }
 
 /// The phrases for the confirmation prompt and for the effect of the approval.
-fn wording(PendingApproval { replay, plan, .. }: &PendingApproval, most: i64) -> (String, String) {
+fn wording(
+    PendingApproval { replay, plan, .. }: &PendingApproval,
+    most: i64,
+    capabilities: Capabilities,
+) -> (String, String) {
     let operation = replay.spec.operation();
     if operation == ReplayOperation::Replay {
         let most = text::number(most);
         let verb = if replay.spec.edit().is_some() { "editing and moving" } else { "moving" };
-        let noun = worded("messages");
+        let noun = capabilities.words.messages;
         return (format!("{verb} at most {most} {noun}"), format!("at most {most} {noun} move"));
     }
     // A higher limit adds no message to an exact plan.
     let messages = if plan.exact.is_some() { most.min(text::most(replay, plan)) } else { most };
-    let action = text::action(operation, messages);
+    let action = text::action(operation, messages, capabilities);
     (format!("the request to {action}"), format!("Redrive will {action}"))
 }

@@ -199,7 +199,6 @@ impl BrokerAccess {
         let Some(endpoint) = self.other_endpoint()? else { return self.connect_to_rabbitmq().await };
         let broker = ReachedBroker::direct(endpoint);
         broker.client().id().await.map_err(BrokerAccessError::Connection)?;
-        super::wording::adopt(self.capabilities());
         Ok(broker)
     }
 

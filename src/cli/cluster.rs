@@ -13,6 +13,7 @@ use crate::actions::cluster::Connected;
 use crate::actions::error::{API_SERVER, ActionError, chain};
 use crate::actions::missing;
 use crate::api::RetryPipeline;
+use crate::brokers::interface::Capabilities;
 use crate::ops::kubernetes::{self, apply_no_proxy};
 
 /// Why the cluster can't be reached, or has refused a request.
@@ -195,10 +196,7 @@ fn missing_kubeconfig() -> Option<PathBuf> {
 /// Reads a pipeline. If it is missing, the error suggests the nearest name.
 pub(super) async fn get_pipeline(cluster: &Connected, name: &str) -> Result<RetryPipeline, ClusterError> {
     match cluster.api::<RetryPipeline>().get(name).await {
-        Ok(pipeline) => {
-            super::wording::adopt(pipeline.spec.broker.capabilities());
-            Ok(pipeline)
-        }
+        Ok(pipeline) => Ok(pipeline),
         Err(error) => Err(ClusterError::Pipeline(missing::explain_pipeline(cluster, name, error).await)),
     }
 }
@@ -208,4 +206,10 @@ pub(super) async fn answered<T>(
     answer: impl Future<Output = Result<T, kube::Error>>,
 ) -> Result<T, ClusterError> {
     answer.await.map_err(|error| ClusterError::Request(error.into()))
+}
+
+/// For a command that otherwise reads only a replay. The user may lack the right to read its pipeline.
+pub(super) async fn read_capabilities(cluster: &Connected, pipeline: &str) -> Capabilities {
+    let pipeline = cluster.api::<RetryPipeline>().get(pipeline).await;
+    pipeline.map(|pipeline| pipeline.spec.broker.capabilities()).unwrap_or_default()
 }

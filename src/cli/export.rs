@@ -5,18 +5,18 @@ use std::io::{self, Write as _};
 
 use redrive_replay::inspection::coverage::CoverageGap;
 use redrive_replay::inspection::export::ExportedMessage;
+use redrive_replay::words::BrokerWords;
 
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
 use super::queue_access::QueueAccess;
 use super::replay::selection::{SelectionArguments, scan_limit, selection_gaps};
 use super::replay::text::{clean, is_invisible};
-use super::wording::{capabilities, worded};
 use super::{CommandError, CommandOutcome, fail};
 use crate::actions::collection::CollectionReport;
 use crate::actions::export::{ExportSummary, MessageExport};
 use crate::api::PolicyNeed;
-use crate::brokers::interface::ScanError;
+use crate::brokers::interface::{Capabilities, ScanError};
 
 const AFTER_HELP: &str = "\
 The command writes one line for each selected message to standard output, and
@@ -78,7 +78,7 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandEr
         suggest_settings();
     }
     let summary = summary.map_err(|error| chosen.explain(error, &arguments.broker))?;
-    eprintln!("{}: {}", clean(&chosen.queue.name), worded(&totals(&summary)));
+    eprintln!("{}: {}", clean(&chosen.queue.name), totals(&summary, chosen.capabilities()));
     chosen.report_omissions(&arguments.broker).await;
     let collection = CollectionReport::read(&*chosen.broker.client(), &chosen.queue.name).await;
     for note in collection.iter().flat_map(|report| &report.notes).filter(|note| note.is_warning()) {
@@ -88,12 +88,16 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandEr
         eprintln!(
             "{} {}",
             summary.of_other_queues,
-            worded("messages have failed in other queues, and are not exported")
+            format!(
+                "{messages} have failed in other {queues}, and are not exported",
+                queues = chosen.capabilities().words.queues,
+                messages = chosen.capabilities().words.messages
+            )
         );
     }
     summary.redelivery_warning.iter().for_each(|warning| eprintln!("warning: {warning}"));
     summary.counts.requeue_warning().iter().for_each(|warning| eprintln!("warning: {warning}"));
-    let gaps = gaps(&summary, chosen.queue.allows_bodies);
+    let gaps = gaps(&summary, chosen.queue.allows_bodies, chosen.capabilities().words);
     gaps.iter().for_each(|gap| eprintln!("warning: {gap}"));
     if !gaps.is_empty()
         && (!chosen.queue.allows_bodies
@@ -105,25 +109,33 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, CommandEr
     Ok(if gaps.is_empty() { CommandOutcome::Nothing } else { CommandOutcome::Changes })
 }
 
-fn totals(summary: &ExportSummary) -> String {
+fn totals(summary: &ExportSummary, capabilities: Capabilities) -> String {
+    let words = capabilities.words;
     let gaps = summary.coverage.gaps();
     let bound = if gaps.iter().any(|gap| gap.messages().is_none()) {
         "at least "
-    } else if capabilities().has_leased_reads && !gaps.is_empty() {
+    } else if capabilities.has_leased_reads && !gaps.is_empty() {
         "about "
     } else {
         ""
     };
     // Another client may acknowledge the messages that it holds.
     let is_undisturbed = gaps.iter().all(|gap| matches!(gap, CoverageGap::BeyondScanLimit(_)));
-    let assurance =
-        if is_undisturbed && summary.counts.has_kept_all() { "; all stay in the queue" } else { "" };
+    let assurance = if is_undisturbed && summary.counts.has_kept_all() {
+        &format!("; all stay in the {}", words.queue)
+    } else {
+        ""
+    };
     let in_queue = summary.read + summary.coverage.missed();
-    format!("{} of {bound}{in_queue} messages exported{assurance}", summary.exported)
+    format!(
+        "{} of {bound}{in_queue} {messages} exported{assurance}",
+        summary.exported,
+        messages = words.messages
+    )
 }
 
 /// The reasons why the export is not a complete archive.
-fn gaps(summary: &ExportSummary, has_bodies: bool) -> Vec<String> {
+fn gaps(summary: &ExportSummary, has_bodies: bool, words: BrokerWords) -> Vec<String> {
     let headers: Vec<String> = summary.omitted_headers.iter().map(|name| clean(name)).collect();
     let gaps = [
         (
@@ -139,7 +151,7 @@ fn gaps(summary: &ExportSummary, has_bodies: bool) -> Vec<String> {
         ),
     ];
     let gaps = gaps.into_iter().filter_map(|(is_gap, text)| is_gap.then_some(text));
-    gaps.chain(selection_gaps(summary, "exported")).collect()
+    gaps.chain(selection_gaps(summary, "exported", words)).collect()
 }
 
 /// Writes one JSON line, and also escapes the control and invisible characters that JSON permits.
@@ -170,7 +182,10 @@ mod tests {
     #[case(Unknown(vec![CoverageGap::OtherConsumers]), "6 of at least 6 messages exported")]
     fn totals_claim_only_what_the_read_has_seen(#[case] coverage: ReadCoverage, #[case] expected: &str) {
         assert_eq!(
-            totals(&ExportSummary { read: 6, exported: 6, coverage, ..ExportSummary::default() }),
+            totals(
+                &ExportSummary { read: 6, exported: 6, coverage, ..ExportSummary::default() },
+                Capabilities::RABBITMQ
+            ),
             expected
         );
     }

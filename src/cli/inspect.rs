@@ -21,7 +21,6 @@ use super::output::OutputFormat;
 use super::queue_access::{ChosenQueue, QueueAccess};
 use super::replay::selection::cause_id;
 use super::replay::{Ending, failed};
-use super::wording::worded;
 use super::{CommandError, CommandOutcome};
 use crate::actions::inspect::{self, InspectReport, InspectRequest};
 use crate::actions::readable_queue::ReadableQueue;
@@ -145,12 +144,12 @@ pub(super) enum InspectError {
     InvalidSearch(#[from] TextSearchError),
     #[error("replayPolicy.traceUrl: {0}")]
     InvalidTraceUrl(&'static str),
-    #[error("no {} has the id {id:?} among the {read} that were read{}", worded("message"), on_next_line(.gaps))]
-    NoSuchId { id: String, read: u64, gaps: String },
-    #[error("none of the {read} {} that were read has the cause {cause}{}", worded("messages"), on_next_line(.gaps))]
-    NoSuchCause { cause: String, read: u64, gaps: String },
-    #[error("--search: no match among {searched} {}{}", worded("messages"), on_next_line(.gaps))]
-    NoMatch { searched: u64, gaps: String },
+    #[error("no {} has the id {id:?} among the {read} that were read{}", .noun, on_next_line(.gaps))]
+    NoSuchId { noun: &'static str, id: String, read: u64, gaps: String },
+    #[error("none of the {read} {} that were read has the cause {cause}{}", .plural, on_next_line(.gaps))]
+    NoSuchCause { plural: &'static str, cause: String, read: u64, gaps: String },
+    #[error("--search: no match among {searched} {}{}", .plural, on_next_line(.gaps))]
+    NoMatch { plural: &'static str, searched: u64, gaps: String },
 }
 
 pub(super) fn run(arguments: &InspectArguments) -> Ending {
@@ -241,13 +240,24 @@ impl InspectArguments {
     fn require_match(&self, report: &InspectReport) -> Result<(), InspectError> {
         let read = report.read;
         if let Some(id) = self.message_id.clone().filter(|_| report.with_other_ids == read) {
-            return Err(InspectError::NoSuchId { id, read, gaps: text::not_read(report) });
+            return Err(InspectError::NoSuchId {
+                noun: report.capabilities.words.message,
+                id,
+                read,
+                gaps: text::not_read(report),
+            });
         }
         if let Some(cause) = self.cause.clone().filter(|_| report.shown() == 0) {
-            return Err(InspectError::NoSuchCause { cause, read, gaps: text::not_read(report) });
+            return Err(InspectError::NoSuchCause {
+                plural: report.capabilities.words.messages,
+                cause,
+                read,
+                gaps: text::not_read(report),
+            });
         }
         if report.search.is_some() && report.shown() == 0 {
             return Err(InspectError::NoMatch {
+                plural: report.capabilities.words.messages,
                 searched: report.without_match,
                 gaps: text::not_searched(report),
             });
@@ -262,7 +272,7 @@ impl InspectArguments {
             [only] if !has_pipeline && !report.causes_at_least => Some(only.clone()),
             // Without routes, only the user knows the target.
             [] if !has_pipeline && !chosen.broker.endpoint.capabilities().has_exchanges => {
-                Some(worded("QUEUE"))
+                Some(chosen.capabilities().words.queue.to_uppercase())
             }
             _ => None,
         };

@@ -12,12 +12,11 @@ use super::escape::clean;
 use super::framework_file::FrameworkFile;
 use super::signals::stop_on_signals;
 use super::suggested_command::SuggestedCommand;
-use super::wording::worded;
 use crate::actions::leased_read::describe_effects;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
 use crate::api::{Category, PolicyNeed, ReplayFrom, RetryPipeline, TargetQueue};
-use crate::brokers::interface::ScanError;
+use crate::brokers::interface::{Capabilities, ScanError};
 
 /// Why the flags name no queue.
 #[derive(Debug, thiserror::Error)]
@@ -235,6 +234,10 @@ pub(super) fn request_read(queue: &mut ReadableQueue, broker: &ReachedBroker) {
 }
 
 impl ChosenQueue {
+    pub(super) fn capabilities(&self) -> Capabilities {
+        self.broker.endpoint.capabilities()
+    }
+
     pub(super) async fn prepare(
         mut queue: ReadableQueue,
         broker: ReachedBroker,
@@ -259,7 +262,7 @@ impl ChosenQueue {
         }
         access.kafka.warn_of_new_ledger(&ledger);
         if let Some(warning) = ledger.read_warning() {
-            eprintln!("warning: {}", worded(&warning));
+            eprintln!("warning: {}", warning);
         }
         if let Some(note) = ledger.read_note() {
             eprintln!("note: {note}");

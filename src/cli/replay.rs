@@ -36,6 +36,7 @@ use super::output::OutputFormat;
 use super::{CommandError, CommandOutcome, fail, print, print_problem};
 use crate::actions;
 use crate::api::{DlqReplay, DlqReplaySpec, Duration, InvalidRun, ReplayPlan};
+use crate::brokers::interface::Capabilities;
 
 const AFTER_HELP: &str = "\
 On a terminal, the command shows the plan, asks, and follows the replay. In a
@@ -295,12 +296,12 @@ pub(super) struct ReplayArguments {
 }
 
 impl ReplayArguments {
-    fn describe_plan(&self) -> fn(&DlqReplay, &ReplayPlan) -> String {
+    fn describe_plan(&self) -> fn(&DlqReplay, &ReplayPlan, Capabilities) -> String {
         if self.details || !stdout().is_terminal() { text::plan } else { text::short_plan }
     }
 
-    fn screen(&self, replay: &DlqReplay) -> Screen {
-        let mut screen = Screen::new(replay, self.output);
+    fn screen(&self, replay: &DlqReplay, capabilities: Capabilities) -> Screen {
+        let mut screen = Screen::new(replay, self.output, capabilities);
         screen.describe_plan = self.describe_plan();
         screen
     }
@@ -367,7 +368,7 @@ fn show(manifest: &DlqReplay, output: OutputFormat) -> Ending {
 
 async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Ending, CommandError> {
     let cluster = arguments.cluster.connect().await?;
-    super::wording::adopt_pipeline(&cluster, &manifest.spec.pipeline_ref.name).await;
+    let capabilities = super::cluster::read_capabilities(&cluster, &manifest.spec.pipeline_ref.name).await;
     // A script that requests JSON or YAML reads the refusal from the resource's status.
     if arguments.output == OutputFormat::Text
         && let Some(error) = actions::create::why_invalid(&cluster, &manifest).await
@@ -379,7 +380,7 @@ async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Endi
         return Ok(refused(&format!("InvalidSpec: {why}")));
     }
     if arguments.is_interactive() {
-        return interactive::run(arguments, &cluster, manifest).await;
+        return interactive::run(arguments, &cluster, manifest, capabilities).await;
     }
     let created = actions::create::create(&cluster, manifest, arguments.name.is_none()).await?;
     let name = created.metadata.name.clone().unwrap_or_default();
@@ -393,7 +394,7 @@ async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Endi
         // Standard output is for the result.
         OutputFormat::Json | OutputFormat::Yaml => eprint!("{done}"),
     }
-    arguments.screen(&created).follow(&cluster, &created, until).await
+    arguments.screen(&created, capabilities).follow(&cluster, &created, until).await
 }
 
 async fn follow_existing(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, CommandError> {
@@ -404,8 +405,8 @@ async fn follow_existing(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Re
     }
     let cluster = arguments.cluster.connect().await?;
     let replay = actions::control::find_replay(&cluster, &spec.pipeline_ref.name).await?;
-    super::wording::adopt_pipeline(&cluster, &replay.spec.pipeline_ref.name).await;
-    let mut screen = arguments.screen(&replay);
+    let capabilities = super::cluster::read_capabilities(&cluster, &replay.spec.pipeline_ref.name).await;
+    let mut screen = arguments.screen(&replay, capabilities);
     screen.shown_plan = None;
     screen.follow(&cluster, &replay, until(arguments).unwrap_or(Until::Ended)).await
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use indicatif::ProgressBar;
 use redrive_replay::inspection::export::ExportReader;
+use redrive_replay::words::BrokerWords;
 use tokio_util::sync::CancellationToken;
 
 pub(super) use self::command_error::RestoreCommandError;
@@ -17,7 +18,6 @@ use super::cluster::Cluster;
 use super::queue_access::{ChosenQueue, QueueArguments, report_lock_wait};
 use super::replay::text::clean;
 use super::signals::stop_on_signals;
-use super::wording::worded;
 use super::{CommandError, CommandOutcome, fail, print};
 use crate::actions::restore::{
     CheckedExport, ExportFile, ExportMessages, QueueRestore, RestoreContext, RestoreError, RestoreEvent,
@@ -128,7 +128,7 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
             return Err(RestoreCommandError::CheckFile(Box::new(error)).into());
         }
     };
-    print_warnings(&checked, undeleted_lines.as_ref());
+    print_warnings(&checked, undeleted_lines.as_ref(), chosen.capabilities().words);
 
     stop_on_signals(chosen.stop.clone())?;
     let total = checked.totals.messages;
@@ -138,19 +138,19 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, Command
         Ok(()) => Ok(print(&format!(
             "{}: {total} of {total} {} restored\n",
             clean(&target.name),
-            worded("messages")
+            chosen.capabilities().words.messages
         ))),
         Err(RestoreError::Write(QueueWriteError::Deleted)) => Err(RestoreCommandError::QueueDeleted.into()),
         Err(error) => {
-            let progress = worded(&progress.describe_stop());
+            let progress = progress.describe_stop(chosen.capabilities().words);
             Err(RestoreCommandError::Stopped { source: Box::new(explain(error)), progress }.into())
         }
     }
 }
 
-fn print_warnings(checked: &CheckedExport, undeleted_lines: Option<&BTreeSet<u64>>) {
+fn print_warnings(checked: &CheckedExport, undeleted_lines: Option<&BTreeSet<u64>>, words: BrokerWords) {
     for (text, count) in &checked.warnings {
-        eprintln!("warning: {count} of {} {}: {text}", checked.totals.messages, worded("messages"));
+        eprintln!("warning: {count} of {} {}: {text}", checked.totals.messages, words.messages);
     }
     if let Some(skipped) = undeleted_lines.map(BTreeSet::len) {
         eprintln!(

@@ -19,7 +19,6 @@ use super::output::OutputFormat;
 use super::replay::text::{clean, lines};
 use super::signals::stop_on_signals;
 use super::table::table;
-use super::wording::worded;
 use super::{CommandError, CommandOutcome, fail};
 use crate::actions::error::ActionError;
 use crate::actions::overview::OverviewMonitor;
@@ -219,7 +218,7 @@ impl StatusArguments {
         mut rows: impl Iterator<Item = [String; N]>,
     ) -> String {
         let counts = column..column + 1;
-        let mut shown = vec![head.map(worded)];
+        let mut shown = vec![head.map(str::to_owned)];
         shown.extend(rows.by_ref().take(self.max_rows()).map(|row| row.map(|cell| clean(&cell))));
         match rows.count() {
             _ if shown.len() == 1 => String::new(),

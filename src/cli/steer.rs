@@ -1,6 +1,7 @@
 //! `redrive cancel`, `suspend` and `resume`: control a replay.
 
 use kube::ResourceExt;
+use redrive_replay::words::BrokerWords;
 
 use super::cluster::Cluster;
 use super::print;
@@ -25,19 +26,23 @@ pub(super) fn run(arguments: &ReplayControlArguments, action: ReplayAction) -> E
         let cluster = arguments.cluster.connect().await?;
         let replay = find_replay(&cluster, &arguments.name).await?;
         change(&cluster, &replay, action).await?;
-        print(&format!("dlqreplay/{} {}\n", replay.name_any(), describe_effect(&replay, action)));
+        print(&format!(
+            "dlqreplay/{} {}\n",
+            replay.name_any(),
+            describe_effect(&replay, action, BrokerWords::COMMON)
+        ));
         Ok(Ending::Good)
     };
     super::block_on(changed).unwrap_or_else(failed)
 }
 
 /// `replay` is the state before the action.
-fn describe_effect(replay: &DlqReplay, action: ReplayAction) -> String {
+fn describe_effect(replay: &DlqReplay, action: ReplayAction, words: BrokerWords) -> String {
     let operation = replay.spec.operation();
     let is_replay = operation == ReplayOperation::Replay;
     let (subject, settled) = match is_replay {
         true => ("it".to_owned(), "settled"),
-        false => (format!("the {}", operation.noun()), operation.participle()),
+        false => (format!("the {}", operation.noun()), operation.participle(words)),
     };
     let when = format!("when the messages in flight are {settled}");
     match action {

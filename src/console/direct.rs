@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
 use redrive_replay::edit::json_difference::compact;
 use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::words::BrokerWords;
 use redrive_topology::names::shell_word;
 use tokio_util::sync::CancellationToken;
 
@@ -82,12 +83,12 @@ impl ConsoleReplay {
         }
     }
 
-    fn explain(&self, error: &DirectReplayError) -> RefusalExplanation {
+    fn explain(&self, error: &DirectReplayError, words: BrokerWords) -> RefusalExplanation {
         let spec = &self.request.spec;
         match error {
             DirectReplayError::HasPipeline(refusal) => {
                 let edit = spec.edit().map(edit_flags).unwrap_or_default();
-                refusal.with_advice(spec, replay_flags(spec).map(|flags| flags + &edit).as_deref())
+                refusal.with_advice(spec, replay_flags(spec).map(|flags| flags + &edit).as_deref(), words)
             }
             _ => error.to_string().into(),
         }
@@ -120,7 +121,7 @@ impl ConsoleReplay {
         for summary in state.parts.iter().filter_map(|part| part.summary().cloned()) {
             let count = summary.replayed;
             let message = &summary.message;
-            let result = broker.translate_effect(&format!("{count} {}: {message}", operation.participle()));
+            let result = format!("{count} {}: {message}", operation.participle(broker.words));
             report(&format!("{queue}: {result}"));
         }
         let Some(audit) = state.audit_file else { return };
@@ -137,19 +138,20 @@ impl ConsoleReplay {
         source: &QueueSource,
         directory: &Path,
     ) -> Result<ReplayReason, RefusalExplanation> {
+        let words = source.capabilities().words;
         let (mut queue, broker) = source.open().await.map_err(|error| error.to_string())?;
         queue.is_requested = true;
         let direct = Box::pin(DirectReplay::plan(
             &queue,
             broker.client(),
             &self.request.spec,
-            SettingNames::Form,
+            SettingNames::Form(source.capabilities().kind),
             Some(directory),
             &self.cancel,
         ))
         .await;
-        let mut direct = direct.map_err(|error| self.explain(&error))?;
-        let mut warnings = direct.unplanned.warnings(SettingNames::Form);
+        let mut direct = direct.map_err(|error| self.explain(&error, words))?;
+        let mut warnings = direct.unplanned.warnings(SettingNames::Form(source.capabilities().kind), words);
         warnings.extend(
             self.ledger_warnings(&*broker.client(), &queue.name).await.map_err(|error| error.to_string())?,
         );
@@ -172,8 +174,13 @@ impl ConsoleReplay {
         };
         if let Some(refusal) = direct.refusal() {
             let leaves_all = refusal == PlanRefusal::Empty && direct.in_queue > 0;
-            let advice = if leaves_all { ": the page of the queue shows their causes" } else { "" };
-            return Err(format!("{refusal}{advice}").into());
+            let words = source.capabilities().words;
+            let advice = if leaves_all {
+                &format!(": the page of the {} shows their causes", words.queue)
+            } else {
+                ""
+            };
+            return Err(format!("{}{advice}", refusal.describe(words)).into());
         }
         self.state().stage = ConsoleReplayStage::Planned;
         let confirmed = tokio::time::timeout(PLAN_LIFETIME, self.confirmed.cancelled());
@@ -284,7 +291,7 @@ impl ConsoleReplays {
         });
         recent.insert(0, replay.clone());
         let report = self.report;
-        let broker = super::wording::capabilities();
+        let broker = source.capabilities();
         scans.reads.clone().spawn(async move {
             let (result, refusal) = match replay.run(&scans, &source, &directory).await {
                 Ok(result) => {

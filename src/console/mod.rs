@@ -18,7 +18,6 @@ mod server;
 mod settings;
 mod state;
 mod team;
-mod wording;
 
 use std::io;
 use std::sync::Arc;
@@ -116,7 +115,6 @@ fn router(console: &Arc<Console>) -> Router {
         .route("/history.json", get(history::json))
         .fallback(missing)
         .layer(axum::middleware::from_fn_with_state(console.clone(), identity::provide))
-        .layer(axum::middleware::from_fn_with_state(console.capabilities(), wording::provide))
         .with_state(console.clone())
 }
 

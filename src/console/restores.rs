@@ -73,7 +73,7 @@ pub(super) struct ConsoleRestore {
     /// Random, so that a form from before a restart confirms no other file.
     pub(super) id: String,
     /// The queue as it was at the check, with the requester's rights.
-    source: QueueSource,
+    pub(super) source: QueueSource,
     pub(super) queue: String,
     /// `None` in the local console.
     pub(super) requester: Option<TeamUser>,

@@ -125,7 +125,7 @@ impl QueueSource {
         if let Self::Pipeline { access, .. } = self { access } else { &QueueAccess::Local }
     }
 
-    fn capabilities(&self) -> Capabilities {
+    pub(super) fn capabilities(&self) -> Capabilities {
         match self {
             Self::Pipeline { pipeline, .. } => pipeline.spec.broker.capabilities(),
             Self::Broker { broker, .. } => broker.endpoint.capabilities(),

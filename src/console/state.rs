@@ -225,7 +225,6 @@ impl Console {
     ) -> Result<QueueSource, PageError> {
         let cluster = Arc::new(self.cluster_for(namespace, name)?);
         let pipeline = Arc::new(cluster.api::<RetryPipeline>().get(name).await?);
-        super::wording::adopt(pipeline.spec.broker.capabilities());
         let access = match self.team() {
             Some(team) => Box::pin(QueueAccess::check(team, &pipeline, &from)).await?,
             None => QueueAccess::Local,
@@ -253,7 +252,7 @@ impl Console {
             } else {
                 self.pipeline_queue(&scope, &name, filter.queue()?).await?
             };
-        if !filter.group.is_empty() && !super::wording::capabilities().has_message_groups {
+        if !filter.group.is_empty() && !source.capabilities().has_message_groups {
             return Err(PageError::invalid(
                 "this broker has no message groups: remove group from the address",
             ));

@@ -58,7 +58,7 @@ mod on_kafka {
         let pace = json!({"messagesPerSecond": 10, "window": 2});
         let mut replay = TestReplay::plan(&fixture, json!({"pace": pace, "adaptivePace": is_adaptive})).await;
         if !is_exact {
-            replay.plan.shown.use_cut_off("the test says so");
+            replay.plan.shown.use_cut_off("the test says so", Default::default());
             replay.plan.messages = None;
         }
         kafka.produce(DLQ, &dead_letters(100..104, -600 * MINUTE)).await;

@@ -1,11 +1,8 @@
 //! What differs between brokers for their users: what a broker can do, and the words of its manual.
 
-use std::sync::LazyLock;
-
-use regex::{Captures, Regex};
-
 use crate::message::Properties;
 use crate::message::broker::BrokerKind;
+use crate::words::BrokerWords;
 
 /// Code above the interface of the brokers asks for these, or matches on `kind`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,13 +35,7 @@ pub struct Capabilities {
 impl Capabilities {
     pub const RABBITMQ: Self = Self {
         kind: BrokerKind::RabbitMq,
-        words: BrokerWords {
-            product: "RabbitMQ",
-            queue: "queue",
-            work_queue: "work queue",
-            message: "message",
-            key: "routing key",
-        },
+        words: BrokerWords { product: "RabbitMQ", ..BrokerWords::COMMON },
         has_vhosts: true,
         has_exchanges: true,
         has_routing_keys: true,
@@ -62,9 +53,15 @@ impl Capabilities {
         words: BrokerWords {
             product: "Kafka",
             queue: "topic",
+            queues: "topics",
             work_queue: "work topic",
+            work_queues: "work topics",
             message: "record",
+            messages: "records",
             key: "key",
+            delete: "discard",
+            deleted: "discarded",
+            in_queue: "among the dead letters",
         },
         has_vhosts: false,
         has_exchanges: false,
@@ -80,13 +77,7 @@ impl Capabilities {
 
     pub const SQS: Self = Self {
         kind: BrokerKind::Sqs,
-        words: BrokerWords {
-            product: "SQS",
-            queue: "queue",
-            work_queue: "work queue",
-            message: "message",
-            key: "message group",
-        },
+        words: BrokerWords { product: "SQS", key: "message group", ..BrokerWords::COMMON },
         has_vhosts: false,
         has_exchanges: false,
         has_routing_keys: false,
@@ -103,10 +94,10 @@ impl Capabilities {
         kind: BrokerKind::Nats,
         words: BrokerWords {
             product: "NATS",
-            queue: "queue",
             work_queue: "consumer",
-            message: "message",
+            work_queues: "consumers",
             key: "subject",
+            ..BrokerWords::COMMON
         },
         has_vhosts: false,
         has_exchanges: false,
@@ -122,27 +113,7 @@ impl Capabilities {
 
     /// Those of the broker from which a message was read.
     pub fn of_message(properties: &Properties) -> Self {
-        match BrokerKind::of(properties) {
-            BrokerKind::RabbitMq => Self::RABBITMQ,
-            BrokerKind::Kafka => Self::KAFKA,
-            BrokerKind::Sqs => Self::SQS,
-            BrokerKind::Nats => Self::NATS,
-        }
-    }
-
-    /// As [`BrokerWords::translate`], for a text about the effect of a replay or a discard. With a ledger, it then
-    /// claims no deletion.
-    pub fn translate_effect(self, text: &str) -> String {
-        let text = self.words.translate(text);
-        if !self.has_ledger {
-            return text;
-        }
-        replace_words(&text, |word| match word {
-            "delete" => Some("discard".to_owned()),
-            "deletes" => Some("discards".to_owned()),
-            "deleted" => Some("discarded".to_owned()),
-            _ => None,
-        })
+        BrokerKind::of(properties).capabilities()
     }
 }
 
@@ -152,88 +123,13 @@ impl Default for Capabilities {
     }
 }
 
-/// The nouns of a broker, in the singular.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BrokerWords {
-    pub product: &'static str,
-    pub queue: &'static str,
-    pub work_queue: &'static str,
-    pub message: &'static str,
-    pub key: &'static str,
-}
-
-impl BrokerWords {
-    /// Rewords a text of Redrive, which is written with RabbitMQ's nouns. Flags, fields, paths and anything in double
-    /// quotes or backticks are kept. Never pass unquoted text from a user or a message.
-    pub fn translate(self, text: &str) -> String {
-        if self == Capabilities::RABBITMQ.words {
-            return text.to_owned();
+impl BrokerKind {
+    pub fn capabilities(self) -> Capabilities {
+        match self {
+            Self::RabbitMq => Capabilities::RABBITMQ,
+            Self::Kafka => Capabilities::KAFKA,
+            Self::Sqs => Capabilities::SQS,
+            Self::Nats => Capabilities::NATS,
         }
-        // A topic keeps its replayed records.
-        let text = match self.queue {
-            "queue" => text.to_owned(),
-            _ => text.replace("no longer in the queue", "no longer among the dead letters"),
-        };
-        replace_words(&text, |word| {
-            let singular = word.strip_suffix('s').unwrap_or(word);
-            let noun = match singular {
-                "queue" => self.queue,
-                "work queue" => self.work_queue,
-                "message" => self.message,
-                "routing key" => self.key,
-                _ => return None,
-            };
-            Some(format!("{noun}{}", &word[singular.len()..]))
-        })
-    }
-}
-
-/// `replace` gets each word in lower case. Its result takes the case of that word.
-fn replace_words(text: &str, replace: impl Fn(&str) -> Option<String>) -> String {
-    static WORDS: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r#""(?:[^"\\]|\\.)*"|`[^`]*`|[Rr]outing keys?|[Ww]ork queues?|WORK QUEUES?|[-./:=0-9A-Z_a-z]*[0-9A-Z_a-z]"#)
-            .expect("a valid pattern")
-    });
-    let replaced = WORDS.replace_all(text, |found: &Captures<'_>| {
-        let word = &found[0];
-        match replace(&word.to_ascii_lowercase()) {
-            None => word.to_owned(),
-            Some(new) if !word.contains(char::is_lowercase) => new.to_uppercase(),
-            Some(new) if word.starts_with(char::is_uppercase) => new[..1].to_uppercase() + &new[1..],
-            Some(new) => new,
-        }
-    });
-    replaced.into_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    use rstest::rstest;
-
-    use super::*;
-
-    #[test]
-    fn work_queue_is_translated_as_one_term() {
-        let text = "Work queues, WORK QUEUE, a work-queue stream";
-        assert_eq!(Capabilities::NATS.words.translate(text), "Consumers, CONSUMER, a work-queue stream");
-        assert_eq!(Capabilities::KAFKA.words.translate(text), "Work topics, WORK TOPIC, a work-queue stream");
-    }
-
-    #[rstest]
-    #[case("Messages stay in the queue.", "Records stay in the topic.")]
-    #[case("QUEUE: the message's routing key", "TOPIC: the record's key")]
-    #[case("2 no longer in the queue", "2 no longer among the dead letters")]
-    #[case("Delete 1 message, 2 deleted", "Discard 1 record, 2 discarded")]
-    fn translation_keeps_number_and_case(#[case] text: &str, #[case] wanted: &str) {
-        assert_eq!(Capabilities::KAFKA.translate_effect(text), wanted);
-        assert_eq!(Capabilities::RABBITMQ.translate_effect(text), text);
-    }
-
-    #[rstest]
-    #[case("--queue --message-id --to queue:a work-queue")]
-    #[case("max.message.bytes /tmp/messages cleanup.policy=delete")]
-    #[case(r#""a \" queue" `a queue` Größe"#)]
-    fn translation_keeps_flags_settings_and_quoted_names(#[case] text: &str) {
-        assert_eq!(Capabilities::KAFKA.translate_effect(text), text);
     }
 }

@@ -40,3 +40,4 @@ pub mod results;
 pub mod run;
 pub mod selection;
 pub mod sqs;
+pub mod words;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use redrive_replay::inspection::export::UnfinishedDiscard;
 use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::words::BrokerWords;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
@@ -71,11 +72,14 @@ impl DirectReplay {
         audit: &Path,
         stop: &CancellationToken,
     ) -> Result<(), DirectReplayError> {
-        let draft =
-            self.draft.take().unwrap_or_else(|| Err(io::Error::other("the plan has saved no messages")));
+        let words = self.capabilities().words;
+        let draft = self
+            .draft
+            .take()
+            .unwrap_or_else(|| Err(io::Error::other(format!("the plan has saved no {}", words.messages))));
         let draft = draft.map_err(|source| DirectReplayError::Archive { path: first.to_owned(), source })?;
         for (path, part) in self.archives(first).into_iter().zip(&mut self.parts) {
-            let written = part.write_archive(&draft, path.clone(), audit, stop.clone()).await;
+            let written = part.write_archive(&draft, path.clone(), audit, stop.clone(), words).await;
             part.archive = Some(written.map_err(|source| DirectReplayError::Archive { path, source })?);
         }
         Ok(())
@@ -89,6 +93,7 @@ impl DirectReplayPart {
         path: PathBuf,
         audit: &Path,
         stop: CancellationToken,
+        words: BrokerWords,
     ) -> io::Result<PartArchive> {
         if self.plan.shown.moves_groups() {
             let writer = Arc::new(GrowingArchive::new(open_durable(&path, true)?, &self.run));
@@ -97,7 +102,10 @@ impl DirectReplayPart {
         let planned = || self.plan.messages.iter().flat_map(|all| all.within(self.run.limits.messages));
         let messages = draft.select(planned());
         if messages.count() < planned().count() as u64 {
-            return Err(io::Error::other("the queue has changed during the plan, so plan again"));
+            return Err(io::Error::other(format!(
+                "the {} has changed during the plan, so plan again",
+                words.queue
+            )));
         }
         let audit_file = path::absolute(audit)?.display().to_string();
         let marker = UnfinishedDiscard { uid: self.run.rewriting.run.clone(), audit_file };
@@ -114,20 +122,31 @@ impl DirectReplayPart {
     }
 
     /// Reduces the archive to the messages that have left the queue. Returns a clause to append to the result message.
-    pub(super) async fn finish_archive(&self, recorded: Vec<Fingerprint>, removed: u64) -> String {
+    pub(super) async fn finish_archive(
+        &self,
+        recorded: Vec<Fingerprint>,
+        removed: u64,
+        words: BrokerWords,
+    ) -> String {
         if self.growing_archive().is_some_and(|archive| archive.is_empty()) {
             self.remove_unused_archive();
         }
         let Some(PartArchive::Planned(archive)) = self.archive.clone() else { return String::new() };
         let planned = archive.index.count();
-        let gone = ReplayOperation::of(&self.run).participle();
+        let gone = ReplayOperation::of(&self.run).participle(words);
         let reduced = spawn_blocking(move || archive.reduce(recorded, removed)).await;
         match reduced.unwrap_or_else(|error| Err(error.into())) {
             Ok(kept) if kept == 0 || removed == planned => String::new(),
-            Ok(kept) if kept == removed => format!("; the archive now has only the {gone} messages"),
-            Ok(kept) => format!("; the archive now has only the messages that may have been {gone} ({kept})"),
+            Ok(kept) if kept == removed => {
+                format!("; the archive now has only the {gone} {}", words.messages)
+            }
+            Ok(kept) => format!(
+                "; the archive now has only the {} that may have been {gone} ({kept})",
+                words.messages
+            ),
             Err(error) => format!(
-                "; the archive can't be reduced to the {gone} messages ({error}), so keep the audit file for a restore"
+                "; the archive can't be reduced to the {gone} {} ({error}), so keep the audit file for a restore",
+                words.messages
             ),
         }
     }

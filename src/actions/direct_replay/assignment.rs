@@ -18,6 +18,7 @@ use redrive_replay::run::RunFence;
 use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use redrive_replay::sqs::format::{is_sqs_message, missing_target};
+use redrive_replay::words::BrokerWords;
 use redrive_topology::routes::notes::list_names;
 use redrive_topology::routes::unroutable::CurrentRoute;
 
@@ -102,26 +103,31 @@ impl AssignedMessages {
     }
 
     /// For a replay to the work queue.
-    pub(super) fn assumed_source_finding(&self, target: &str) -> Option<Finding> {
+    pub(super) fn assumed_source_finding(&self, target: &str, words: BrokerWords) -> Option<Finding> {
         let count = self.by_work_queue.get(&None)?;
         let message = format!(
-            "some messages name no queue in which they have failed, and move to {target:?}, the only known source of this queue ({count} in all)"
+            "some {messages} name no {queue} in which they have failed, and move to {target:?}, the only known source of this {queue} ({count} in all)",
+            queue = words.queue,
+            messages = words.messages
         );
         Some(Finding { severity: Severity::Warning, check: "QueueAssumed".to_owned(), message })
     }
 
     /// Names the queues in which the messages have failed, unless all have failed in `target`.
-    pub(super) fn work_queues_finding(&self, target: &str) -> Option<Finding> {
+    pub(super) fn work_queues_finding(&self, target: &str, words: BrokerWords) -> Option<Finding> {
         self.by_work_queue.keys().find(|queue| queue.as_deref() != Some(target))?;
         let mut queues = Vec::from_iter(&self.by_work_queue);
         queues.sort_by_key(|(_, count)| Reverse(**count));
         let named = queues.iter().take(MAX_NAMED_QUEUES).map(|(queue, count)| match queue {
             Some(queue) => format!("{queue:?} ({count})"),
-            None => format!("an unknown queue ({count})"),
+            None => format!("an unknown {} ({count})", words.queue),
         });
-        let more = (queues.len() > MAX_NAMED_QUEUES).then(|| "and other queues".to_owned());
-        let message =
-            format!("the selected messages have failed in {}", Vec::from_iter(named.chain(more)).join(", "));
+        let more = (queues.len() > MAX_NAMED_QUEUES).then(|| format!("and other {}", words.queues));
+        let message = format!(
+            "the selected {messages} have failed in {}",
+            Vec::from_iter(named.chain(more)).join(", "),
+            messages = words.messages
+        );
         let severity = if queues.len() > 1 { Severity::Warning } else { Severity::Info };
         Some(Finding { severity, check: "WorkQueues".to_owned(), message })
     }

@@ -6,12 +6,12 @@ use super::DirectReplay;
 use crate::api::{DlqReplaySpec, ReplayOperation};
 use crate::brokers::interface::{Broker, BrokerError};
 
-pub(crate) const DISCARD_ERASES_NOTHING: &str = "A discard erases nothing. The ledger hides the messages from Redrive, \
+pub(crate) const DISCARD_ERASES_NOTHING: &str = "A discard erases nothing. The ledger hides the records from Redrive, \
     and other clients can read them until they expire.";
 pub(crate) const ONLY_THIS_MACHINE: &str =
     "Only this machine will know of this replay; others and recovery may repeat it.";
 pub(crate) const NO_HISTORY: &str =
-    "Some messages are older than Redrive's ledger, and another tool may have replayed them.";
+    "Some records are older than Redrive's ledger, and another tool may have replayed them.";
 
 /// Whether the replay may repeat what another tool has replayed, because it has no lower bound and names no messages.
 pub(crate) async fn needs_start_time(

@@ -24,6 +24,7 @@ use std::sync::Arc;
 
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::run::ReplayTarget;
+use redrive_replay::words::BrokerWords;
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 
 use self::archive::PartArchive;
@@ -33,7 +34,7 @@ pub(crate) use self::unplanned::UnplannedMessages;
 use super::edit_examples::EditExample;
 use super::plan_listing::PlanListing;
 use crate::api::{DlqReplay, InvalidRun, Severity};
-use crate::brokers::interface::{Broker, BrokerError, ScanError};
+use crate::brokers::interface::{Broker, BrokerError, Capabilities, ScanError};
 use crate::replay_worker::plan::NewPlan;
 
 /// Takes the place of the namespace in headers and audit records. No namespace can have this name.
@@ -96,19 +97,31 @@ impl DirectReplayPart {
 }
 
 /// Why a plan can't start.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PlanRefusal {
-    #[error("the plan has found an error")]
     HasError,
-    #[error("the plan covers no message of the queue")]
     Empty,
-    #[error(
-        "this is a retry queue: to delete messages that wait for another attempt, run redrive replay with --discard-retries"
-    )]
     RetryQueue,
 }
 
+impl PlanRefusal {
+    pub(crate) fn describe(self, words: BrokerWords) -> String {
+        let BrokerWords { queue, message, messages, .. } = words;
+        match self {
+            Self::HasError => "the plan has found an error".to_owned(),
+            Self::Empty => format!("the plan covers no {message} of the {queue}"),
+            Self::RetryQueue => format!(
+                "this is a retry {queue}: to delete {messages} that wait for another attempt, run redrive replay with --discard-retries"
+            ),
+        }
+    }
+}
+
 impl DirectReplay {
+    pub(crate) fn capabilities(&self) -> Capabilities {
+        self.broker.capabilities()
+    }
+
     pub(crate) fn refusal(&self) -> Option<PlanRefusal> {
         let plans = self.parts.iter().filter_map(|part| part.replay.plan());
         if plans.flat_map(|plan| &plan.findings).any(|finding| finding.severity == Severity::Error) {

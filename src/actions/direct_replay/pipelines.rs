@@ -1,5 +1,6 @@
 //! Refuses the dead letters of a pipeline, whose policy and approvals must apply.
 
+use redrive_replay::words::BrokerWords;
 use redrive_topology::names::shell_word;
 
 use super::DirectReplayError;
@@ -25,26 +26,35 @@ pub(crate) struct PipelineRefusal {
 impl PipelineRefusal {
     /// The refusal with its remedy. `flags` repeats the refused request, with a space before each flag. If it is
     /// `None`, no command is suggested.
-    pub(crate) fn with_advice(&self, spec: &DlqReplaySpec, flags: Option<&str>) -> RefusalExplanation {
+    pub(crate) fn with_advice(
+        &self,
+        spec: &DlqReplaySpec,
+        flags: Option<&str>,
+        words: BrokerWords,
+    ) -> RefusalExplanation {
         let Self { reason, command, if_deleted } = self;
         // A pipeline knows no origin of an unroutable message.
         let is_to_origin = spec.to() == ReplayTo::Origin {};
         let flags = flags.filter(|_| !is_to_origin);
         let advice = match flags {
             _ if is_to_origin => {
-                "Replay them through the pipeline, without --broker. For unroutable messages, use --routing-key KEY --to exchange:NAME --to-key KEY."
+                format!(
+                    "Replay them through the pipeline, without --broker. For unroutable {}, use --routing-key KEY --to exchange:NAME --to-key KEY.",
+                    words.messages
+                )
             }
-            Some(_) => "Run:",
-            None => "Select these messages through the pipeline, without --broker.",
+            Some(_) => "Run:".to_owned(),
+            None => format!("Select these {} through the pipeline, without --broker.", words.messages),
         };
         let mut explanation = RefusalExplanation::from(format!("{reason} {advice}"));
         if let Some(flags) = flags {
             explanation.push_command(format!("{command}{flags}"));
         }
         if spec.operation() == ReplayOperation::Discard {
-            explanation.push_prose(
-                "A pipeline's discard writes no archive: save the messages with `redrive export` first.",
-            );
+            explanation.push_prose(&format!(
+                "A pipeline's discard writes no archive: save the {} with `redrive export` first.",
+                words.messages
+            ));
         }
         explanation.push_prose(if_deleted);
         explanation

@@ -280,6 +280,7 @@ impl PartPlanner {
         coverage: &ReadCoverage,
         stop: &CancellationToken,
     ) -> Result<DirectReplayPart, DirectReplayError> {
+        let words = self.broker.words;
         let mut replay = self.part_replay(number, &messages)?;
         let name = replay.metadata.name.as_deref().unwrap_or_default();
         let mut run = self.part_settings(
@@ -292,8 +293,8 @@ impl PartPlanner {
         let variants = messages.variants(&causes);
         let work_queues = match run.target {
             ReplayTarget::Origin { .. } => messages.fanout_finding(),
-            _ if self.spec.to() == (ReplayTo::WorkQueue {}) => messages.assumed_source_finding(target),
-            _ => messages.work_queues_finding(target),
+            _ if self.spec.to() == (ReplayTo::WorkQueue {}) => messages.assumed_source_finding(target, words),
+            _ => messages.work_queues_finding(target, words),
         };
         let writers = self.writer_findings(target, &messages);
         if messages.counter.groups.is_empty() {
@@ -326,12 +327,13 @@ impl PartPlanner {
         counted: CountedSelection,
         stop: &CancellationToken,
     ) -> Result<NewPlan, ScanError> {
+        let words = self.broker.words;
         let check = open.check(run, lacks_exchange).await?;
         if check.facts().replay_exchange != run.replay_exchange {
             tracing::info!("reading the queue again, because its messages can't keep their routing keys");
-            return make_plan(open, run, stop).await;
+            return make_plan(open, run, stop, words).await;
         }
         let counted = (!check.facts().is_refused).then_some(counted);
-        complete_plan(open, run, &*check, counted, self.made).await
+        complete_plan(open, run, &*check, counted, self.made, words).await
     }
 }

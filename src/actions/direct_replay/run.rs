@@ -142,6 +142,7 @@ impl RunningPart<'_> {
     }
 
     async fn run_to_end(&self) -> ReplaySummary {
+        let words = self.broker.capabilities().words;
         let admitted = clock::now();
         // A worker that has lost its connection ends without an outcome.
         let mut summary = loop {
@@ -158,7 +159,7 @@ impl RunningPart<'_> {
             }
         };
         let recorded = self.audit_file.recorded().await;
-        summary.message += &self.part.finish_archive(recorded, summary.replayed.unsigned_abs()).await;
+        summary.message += &self.part.finish_archive(recorded, summary.replayed.unsigned_abs(), words).await;
         summary
     }
 

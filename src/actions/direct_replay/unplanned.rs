@@ -6,10 +6,11 @@ use redrive_replay::edit::EditFailure;
 use redrive_replay::inspection::coverage::CoverageGap;
 use redrive_replay::message::body::schema::SchemaFailure;
 use redrive_replay::plan::groups::{BLOCKED_ADVICE, LATE_ADVICE};
-use redrive_replay::plan::preflight::SUPERSEDED_ADVICE;
+use redrive_replay::plan::preflight::describe_superseded;
 use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::selection::UNRECORDED_TIME_ADVICE;
 use redrive_replay::sqs::format::MissingTarget;
+use redrive_replay::words::BrokerWords;
 
 /// Messages that the user may expect to move, and that no plan covers.
 #[derive(Clone, Debug, Default)]
@@ -53,7 +54,7 @@ pub(crate) struct UnplannedMessages {
 }
 
 impl UnplannedMessages {
-    pub(crate) fn warnings(&self, names: SettingNames) -> Vec<String> {
+    pub(crate) fn warnings(&self, names: SettingNames, words: BrokerWords) -> Vec<String> {
         let Self {
             without_queue,
             unjudged,
@@ -66,9 +67,9 @@ impl UnplannedMessages {
             uneditable,
             ..
         } = *self;
-        let is_form = names == SettingNames::Form;
+        let is_form = matches!(names, SettingNames::Form(_));
         let choose_target = match is_form {
-            true => "select only these, and then enter a target queue",
+            true => &format!("select only these, and then enter a target {}", words.queue),
             false => "select these with --cause, and then use --to queue:NAME",
         };
         let repeat = if is_form { "make another plan afterwards" } else { "run the command again" };
@@ -77,7 +78,8 @@ impl UnplannedMessages {
             (
                 without_queue,
                 &format!(
-                    "stay, because their work queue is unknown or deleted{or_hidden}: replay the others first, or {choose_target}"
+                    "stay, because their {} is unknown or deleted{or_hidden}: replay the others first, or {choose_target}",
+                    words.work_queue
                 ),
             ),
             (self.without_failure_time, &format!("stay, because {UNRECORDED_TIME_ADVICE}")),
@@ -86,31 +88,34 @@ impl UnplannedMessages {
             (unread, &format!("were not read: {}", names.scan_limit_remedy())),
             (held, "were not read, because another client holds them unacknowledged: stop that client"),
             (gone, "were not read, because they expired or another client took them"),
-            (missing_fingerprints, "with the listed fingerprints are not in the queue"),
-            (superseded, SUPERSEDED_ADVICE),
+            (missing_fingerprints, &format!("with the listed fingerprints are not in the {}", words.queue)),
+            (superseded, &describe_superseded(words)),
             (self.blocked, BLOCKED_ADVICE),
             (self.after_cut_off, LATE_ADVICE),
         ];
         let reasons = reasons.into_iter().chain(self.route_reasons(is_form)).filter(|(count, _)| *count > 0);
         let uneditable = uneditable.map(|(count, why)| {
-            format!("some messages can't be edited, and stay ({count} in all): in the first, {why}")
+            format!("some {} can't be edited, and stay ({count} in all): in the first, {why}", words.messages)
         });
         reasons
-            .map(|(count, why)| format!("some messages {why} ({count} in all)"))
+            .map(|(count, why)| format!("some {} {why} ({count} in all)", words.messages))
             .chain(self.schema_failure.map(|why| format!("some bodies are not decoded, because {why}")))
             .chain(uneditable)
-            .chain(self.target_warnings(choose_target))
-            .chain(self.other_gaps.iter().map(|gap| gap.describe(names)))
+            .chain(self.target_warnings(choose_target, words))
+            .chain(self.other_gaps.iter().map(|gap| gap.describe(names, words)))
             .collect()
     }
 
-    fn target_warnings(&self, choose_target: &str) -> Vec<String> {
+    fn target_warnings(&self, choose_target: &str, words: BrokerWords) -> Vec<String> {
         let missing = self
             .without_target
             .iter()
-            .map(|(why, count)| format!("some messages stay ({count} in all): {why}"));
+            .map(|(why, count)| format!("some {} stay ({count} in all): {why}", words.messages));
         let deleted = self.deleted_targets.iter().map(|(target, count)| {
-            format!("some messages stay, because {target:?} does not exist: {choose_target} ({count} in all)")
+            format!(
+                "some {} stay, because {target:?} does not exist: {choose_target} ({count} in all)",
+                words.messages
+            )
         });
         missing.chain(deleted).collect()
     }

@@ -16,6 +16,7 @@ use super::sample::MessageSample;
 use crate::actions::collection::CollectionReport;
 use crate::actions::expiry::NextExpiry;
 use crate::api::Bucket;
+use crate::brokers::interface::Capabilities;
 
 const MAX_ROWS: usize = 20;
 
@@ -102,6 +103,8 @@ pub(crate) struct InspectReport {
     pub(crate) routes: QueueRoutes,
     #[serde(rename = "routes", skip_serializing_if = "Vec::is_empty")]
     pub(crate) route_notes: Vec<String>,
+    #[serde(skip)]
+    pub(crate) capabilities: Capabilities,
 }
 
 /// The result of a search. The first matches are the report's samples.

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use redrive_replay::words::BrokerWords;
+
 use crate::brokers::interface::WriteOutcome;
 
 pub(crate) struct RestoreProgress {
@@ -43,10 +45,10 @@ impl RestoreProgress {
     }
 
     /// The end of the error message of a restore that has stopped.
-    pub(crate) fn describe_stop(&self) -> String {
+    pub(crate) fn describe_stop(&self, words: BrokerWords) -> String {
         let Self { total, restored, next_line, .. } = self;
         let doubt = match self.lines_in_doubt.as_slice() {
-            [] if *restored == 0 => return "No message was restored.".to_owned(),
+            [] if *restored == 0 => return format!("No {} was restored.", words.message),
             [] => String::new(),
             [line] => format!("Line {line} may have arrived too, and would then be duplicated.\n"),
             [first, .., last] => {
@@ -54,7 +56,8 @@ impl RestoreProgress {
             }
         };
         let mut text = format!(
-            "{doubt}{restored} of {total} messages restored. To continue, use --from-line {next_line}"
+            "{doubt}{restored} of {total} {} restored. To continue, use --from-line {next_line}",
+            words.messages
         );
         let skipped = Vec::from_iter(self.skipped_lines.range(next_line..).map(u64::to_string));
         if !skipped.is_empty() {
@@ -70,6 +73,7 @@ mod tests {
 
     use super::WriteOutcome::{Absent, Confirmed, InDoubt};
     use super::*;
+    use crate::brokers::interface::Capabilities;
 
     /// The user has skipped the lines 2 and 9.
     #[rstest]
@@ -81,6 +85,6 @@ mod tests {
     fn advice_repeats_no_confirmed_line(#[case] outcomes: [WriteOutcome; 3], #[case] expected: &str) {
         let mut progress = RestoreProgress::new(8, 1, BTreeSet::from([2, 9]));
         progress.record(&[1, 3, 4], &outcomes);
-        assert_eq!(progress.describe_stop(), expected);
+        assert_eq!(progress.describe_stop(Capabilities::RABBITMQ.words), expected);
     }
 }

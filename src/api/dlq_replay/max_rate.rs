@@ -18,13 +18,15 @@ impl DlqReplaySpec {
 
 impl DlqReplay {
     pub(crate) fn capped_rate_finding(&self, pipeline: &RetryPipeline) -> Option<Finding> {
+        let words = pipeline.spec.broker.capabilities().words;
         let most = pipeline.spec.replay_policy.clone().unwrap_or_default().resolved().max_rate;
         let rate = self.spec.rate().filter(|rate| *rate > most)?;
         Some(Finding {
             severity: Severity::Warning,
             check: "RateCapped".to_owned(),
             message: format!(
-                "the replay moves at most {most} messages per second: for {rate}, raise replayPolicy.maxRate in the pipeline"
+                "the replay moves at most {most} {} per second: for {rate}, raise replayPolicy.maxRate in the pipeline",
+                words.messages
             ),
         })
     }

@@ -8,6 +8,7 @@ use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES, PlannedMessages};
 use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use redrive_replay::plan::{PlannedReplay, hash};
+use redrive_replay::words::BrokerWords;
 
 use super::{
     Bucket, CauseCount, ExactPlan, Finding, HeaderBuckets, Histogram, PlannedOffsets, ReplayPlan, Severity,
@@ -85,7 +86,7 @@ impl ReplayPlan {
     }
 
     /// Binds the plan and its hash to its messages, or to its time if they are too many.
-    pub(crate) fn bind_to(&mut self, messages: Option<&PlannedMessages>) {
+    pub(crate) fn bind_to(&mut self, messages: Option<&PlannedMessages>, words: BrokerWords) {
         self.exact = messages.map(|all| ExactPlan {
             messages: all.count().cast_signed(),
             digest: all.digest(),
@@ -95,29 +96,31 @@ impl ReplayPlan {
             self.exact.as_ref().map_or_else(|| self.made.0.to_string(), |exact| exact.digest.clone());
         self.hash = hash::with_messages(&self.hash, &covered);
         let why = format!(
-            "it selects more than {MAX_EXACT_PLAN} messages: set select.limit (--limit) to at most that number"
+            "it selects more than {MAX_EXACT_PLAN} {}: set select.limit (--limit) to at most that number",
+            words.messages
         );
         match (messages, self.operation) {
             (Some(_), _) => {}
             (None, Some(ReplayOperation::Discard)) => {
-                let message = format!("a discard needs a plan that names each message, but {why}");
+                let message = format!("a discard needs a plan that names each {}, but {why}", words.message);
                 self.findings.push(Finding {
                     severity: Severity::Error,
                     check: "DiscardTooLarge".to_owned(),
                     message,
                 });
             }
-            (None, _) => self.use_cut_off(&why),
+            (None, _) => self.use_cut_off(&why, words),
         }
     }
 
     /// Limits the plan by its time instead of its messages, with a finding that ends with `why`.
-    pub(crate) fn use_cut_off(&mut self, why: &str) {
+    pub(crate) fn use_cut_off(&mut self, why: &str, words: BrokerWords) {
         self.exact = None;
         self.cut_off = Some(self.made.clone());
         let message = format!(
-            "the plan covers the matching messages up to its cut-off, {}. It does not name each of them, because {why}",
-            self.made.0
+            "the plan covers the matching {messages} up to its cut-off, {}. It does not name each of them, because {why}",
+            self.made.0,
+            messages = words.messages
         );
         self.findings.push(Finding { severity: Severity::Warning, check: "CutOff".to_owned(), message });
     }
@@ -211,6 +214,7 @@ pub(crate) fn buckets(top: &TopValues) -> Vec<Bucket> {
 
 #[cfg(test)]
 mod tests {
+    use redrive_replay::capabilities::Capabilities;
     use redrive_replay::cause::{Cause, CauseExample};
 
     use super::*;
@@ -221,7 +225,7 @@ mod tests {
             "routeCount": 0, "collidingIds": 0,
         });
         let mut plan: ReplayPlan = serde_json::from_value(plan).unwrap();
-        plan.bind_to(messages.map(PlannedMessages::from_bytes).as_ref());
+        plan.bind_to(messages.map(PlannedMessages::from_bytes).as_ref(), Capabilities::RABBITMQ.words);
         plan
     }
 

@@ -1,5 +1,6 @@
 //! Why planned messages are still in their queue.
 
+use redrive_replay::words::BrokerWords;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -37,19 +38,22 @@ pub enum StayReason {
 
 impl StayReason {
     /// As in "3 stayed (above the limit)".
-    pub(crate) const fn explanation(self) -> &'static str {
+    pub(crate) fn explanation(self, words: BrokerWords) -> String {
         match self {
-            Self::AboveLimit => "above the limit",
-            Self::TooManyReplays => "replayed too often",
-            Self::UnknownOrigin => "unknown origin",
-            Self::Incompatible => "incompatible with the consumer",
-            Self::Unmovable => "can't be published again",
-            Self::Unroutable => "routed to no queue",
+            Self::AboveLimit => "above the limit".to_owned(),
+            Self::TooManyReplays => "replayed too often".to_owned(),
+            Self::UnknownOrigin => "unknown origin".to_owned(),
+            Self::Incompatible => "incompatible with the consumer".to_owned(),
+            Self::Unmovable => "can't be published again".to_owned(),
+            Self::Unroutable => format!("routed to no {}", words.queue),
             Self::HeldBack => {
-                "held back, as an interrupted worker may already have taken as many equal messages"
+                format!(
+                    "held back, as an interrupted worker may already have taken as many equal {}",
+                    words.messages
+                )
             }
-            Self::NotReached => "not reached before the end",
-            Self::Unchecked => "not verified, as the queue could not be read to its end",
+            Self::NotReached => "not reached before the end".to_owned(),
+            Self::Unchecked => format!("not verified, as the {} could not be read to its end", words.queue),
         }
     }
 }

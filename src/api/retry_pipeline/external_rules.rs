@@ -3,7 +3,8 @@
 //!
 //! The rules are generated from a list of the fields that apply, so a new field is refused until it is listed.
 
-use redrive_replay::capabilities::{BrokerWords, Capabilities};
+use redrive_replay::capabilities::Capabilities;
+use redrive_replay::words::BrokerWords;
 use redrive_topology::validate::Problem;
 use schemars::Schema;
 use serde_json::Value;

@@ -36,13 +36,11 @@ impl LedgerState {
     pub(crate) fn read_warning(&self) -> Option<String> {
         // No ACL is missing, so the ledger itself is unfit.
         if let Some(why) = self.refusal.as_ref().filter(|_| self.admin_commands.is_none()) {
-            return Some(format!(
-                "some of these messages may have been replayed or discarded already: {why}"
-            ));
+            return Some(format!("some of these records may have been replayed or discarded already: {why}"));
         }
         self.is_hidden.then(|| {
             format!(
-                "some of these messages may have been replayed or discarded already: to leave them out, the user \
+                "some of these records may have been replayed or discarded already: to leave them out, the user \
                  needs Read on the ledger {:?}",
                 self.name
             )
@@ -55,7 +53,7 @@ impl LedgerState {
         let may_write = self.admin_commands.is_none() && self.refusal.is_none();
         (may_write && self.only_in_file > 0).then(|| {
             format!(
-                "some replayed or discarded messages are listed only in {file:?} ({} in all): the next replay that \
+                "some replayed or discarded records are listed only in {file:?} ({} in all): the next replay that \
                  starts copies the list into the ledger {:?}",
                 self.only_in_file, self.name
             )

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 use redrive_replay::exits::{ExitQuery, TargetExit, TargetUse};
 use redrive_replay::kafka::topic::{TopicLookup, find_retry_topics, list_topic_exits, originals_problem};
+use redrive_replay::words::BrokerWords;
 
 use super::cluster_view::ClusterView;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, Capabilities};
 use crate::brokers::polled_target::{PolledWatch, TargetReader};
 
 pub(super) type TopicWatch = PolledWatch<KafkaTargetReader>;
@@ -39,6 +40,7 @@ impl TopicWatch {
 impl TargetReader for KafkaTargetReader {
     type Lookup = TopicLookup;
 
+    const WORDS: BrokerWords = Capabilities::KAFKA.words;
     const NOUN: &str = "topic";
 
     fn look_up<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<TopicLookup, BrokerError>> {

@@ -12,11 +12,12 @@ use redrive_replay::nats::target::{
     ConsumerTarget, OtherReceiver, StreamContext, StreamContextError, collection_problem,
     list_other_receivers,
 };
+use redrive_replay::words::BrokerWords;
 use tokio::time::Instant;
 
 use super::client::NatsClient;
 use super::collector::NatsCollector;
-use crate::brokers::interface::{BrokerError, DeadLetterCollector};
+use crate::brokers::interface::{BrokerError, Capabilities, DeadLetterCollector};
 use crate::brokers::polled_target::{REFRESH_INTERVAL, TargetReader};
 
 #[derive(Clone)]
@@ -173,6 +174,7 @@ impl NatsTargetReader {
 impl TargetReader for NatsTargetReader {
     type Lookup = ConsumerLookup;
 
+    const WORDS: BrokerWords = Capabilities::NATS.words;
     const NOUN: &str = "consumer";
 
     fn look_up<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<ConsumerLookup, BrokerError>> {
@@ -187,7 +189,7 @@ impl TargetReader for NatsTargetReader {
     }
 
     fn list_exits(&self, _: &str, target: &ConsumerLookup, query: &ExitQuery) -> Vec<TargetExit> {
-        let builder = ExitBuilder::new(Self::NOUN, self.name.consumer(), query);
+        let builder = ExitBuilder::new(Self::NOUN, self.name.consumer(), query, Capabilities::NATS.words);
         match target {
             ConsumerLookup::Found(target) => {
                 let mut exits = target.list_exits(query, &self.subjects(), self.allows_fanout);

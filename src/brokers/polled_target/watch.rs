@@ -13,6 +13,7 @@ use redrive_replay::exits::{
 use redrive_replay::message::Outgoing;
 use redrive_replay::plan::exit_findings::exit_findings;
 use redrive_replay::plan::preflight::{FANOUT_CHECK, PreflightFinding};
+use redrive_replay::words::BrokerWords;
 use tokio::time::Instant;
 
 use crate::brokers::interface::{BrokerError, ExitWatch, QueueRoom};
@@ -27,6 +28,7 @@ pub(in crate::brokers) trait TargetReader: Send + Sync {
 
     /// The broker's word for the object.
     const NOUN: &str;
+    const WORDS: BrokerWords;
 
     fn look_up<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Self::Lookup, BrokerError>>;
 
@@ -136,9 +138,10 @@ impl<R: TargetReader> PolledWatch<R> {
         let state = &mut *self.state();
         for (name, now) in &lookups {
             if state.lookups.get(name).is_some_and(|before| R::was_deleted(before, now)) {
-                state
-                    .unverified
-                    .add(format!("{name:?} was deleted during the replay, so moved messages may be lost"));
+                state.unverified.add(format!(
+                    "{name:?} was deleted during the replay, so moved {} may be lost",
+                    R::WORDS.messages
+                ));
             }
         }
         if let Some(name) = &self.target {

@@ -203,7 +203,11 @@ mod tests {
     fn only_a_limit_that_the_user_can_raise_is_called_the_scan_limit() {
         let counts = Some(QueueCounts { visible: 130_000, ..QueueCounts::default() });
         assert_eq!(gap_at_limit(30_000, counts), CoverageGap::BeyondScanLimit(Some(100_000)));
-        assert!(gap_at_limit(MAX_LEASES, counts).to_string().contains("start-message-move-task"));
+        assert!(
+            gap_at_limit(MAX_LEASES, counts)
+                .describe(Default::default(), Default::default())
+                .contains("start-message-move-task")
+        );
         assert_eq!(gap_at_limit(5, Some(QueueCounts::default())), CoverageGap::BeyondScanLimit(None));
     }
 }

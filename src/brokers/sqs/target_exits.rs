@@ -13,6 +13,8 @@ use redrive_replay::plan::preflight::SETTINGS_UNKNOWN_CHECK;
 use redrive_replay::sqs::format::queue_settings::QueueSettings;
 use redrive_replay::sqs::format::{function_name, is_fifo};
 
+use crate::brokers::interface::Capabilities;
+
 /// By default, Lambda retries a failed event after one minute, and after two more. The rest is for the three attempts.
 const FUNCTION_FAILURE_TIME: Duration = Duration::from_secs(240);
 
@@ -87,8 +89,8 @@ pub(super) fn list_target_exits(
     messages: &OutgoingMessages,
 ) -> Vec<TargetExit> {
     let builder = match function_name(name) {
-        Some(function) => ExitBuilder::new("function", function, query),
-        None => ExitBuilder::new("queue", name, query),
+        Some(function) => ExitBuilder::new("function", function, query, Capabilities::SQS.words),
+        None => ExitBuilder::new("queue", name, query, Capabilities::SQS.words),
     };
     let exit = match target {
         TargetLookup::Queue(queue) => {
@@ -133,7 +135,7 @@ fn check_retention(builder: &ExitBuilder<'_>, queue: &QueueSettings) -> Option<T
         return Some(builder.warn(SETTINGS_UNKNOWN_CHECK, "does not report how long it keeps messages", ""));
     };
     let failure_time = queue.failure_time().filter(|_| builder.query.target_use == TargetUse::Consumption);
-    builder.check_retention(retention, failure_time, "messages", "MessageRetentionPeriod")
+    builder.check_retention(retention, failure_time, "MessageRetentionPeriod")
 }
 
 fn check_failures(

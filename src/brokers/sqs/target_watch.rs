@@ -6,10 +6,11 @@ use futures::future::BoxFuture;
 use redrive_replay::exits::{ExitQuery, OutgoingMessages, TargetExit};
 use redrive_replay::message::Outgoing;
 use redrive_replay::sqs::format::{MAX_MESSAGE_BYTES, NewMessage, SendTarget, function_name, is_fifo};
+use redrive_replay::words::BrokerWords;
 
 use super::client::SqsClient;
 use super::target_exits::{TargetLookup, list_target_exits};
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, Capabilities};
 use crate::brokers::polled_target::{PolledWatch, TargetReader};
 
 pub(super) type TargetWatch = PolledWatch<SqsTargetReader>;
@@ -43,6 +44,7 @@ impl TargetWatch {
 impl TargetReader for SqsTargetReader {
     type Lookup = TargetLookup;
 
+    const WORDS: BrokerWords = Capabilities::SQS.words;
     const NOUN: &str = "queue";
 
     fn look_up<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<TargetLookup, BrokerError>> {

@@ -10,9 +10,9 @@ use redrive_replay::message::broker::BrokerKind;
 use super::commands::InspectCommands;
 use crate::actions::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
 use crate::actions::leased_read::mark_count;
+use crate::brokers::interface::Capabilities;
 use crate::cli::replay::text::{buckets, number, paragraph};
 use crate::cli::suggested_command::TERMINAL_COLUMNS;
-use crate::cli::wording::{capabilities, worded};
 
 /// The height of the short output, without sample messages.
 const SCREEN_LINES: usize = 28;
@@ -20,6 +20,7 @@ const SCREEN_LINES: usize = 28;
 const MAX_SHORT_COMMAND_CAUSES: usize = 21;
 
 pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_short: bool) -> String {
+    let capabilities = report.capabilities;
     let mut out = totals(report);
     report.route_notes.iter().for_each(|note| paragraph(&mut out, "Routes: ", note));
     for note in report.collection.iter().flat_map(|collection| &collection.notes) {
@@ -59,23 +60,30 @@ pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_shor
     for CountsBy { by, at_least, values, .. } in
         report.counts.iter().filter(|one| !is_short || is_requested(one))
     {
-        buckets(&mut out, &format!("{by}{}", if *at_least { " (at least)" } else { "" }), values);
+        buckets(
+            &mut out,
+            &format!("{by}{}", if *at_least { " (at least)" } else { "" }),
+            values,
+            capabilities,
+        );
     }
     if !report.oldest.is_empty() {
-        let order = if capabilities().has_leased_reads { "that were read" } else { "in queue order" };
-        out.push_str(&worded(&format!("\nThe first messages {order}\n")));
+        let order = if capabilities.has_leased_reads { "that were read" } else { "in queue order" };
+        out.push_str(&format!("\nThe first {} {order}\n", capabilities.words.messages));
     }
     for (position, message) in (1..).zip(&report.oldest) {
-        sample(&mut out, position, message);
+        sample(&mut out, position, message, capabilities);
     }
     out + &next_step
 }
 
 fn totals(report: &InspectReport) -> String {
+    let capabilities = report.capabilities;
+    let words = capabilities.words;
     let queue = &report.queue;
     let read = count(report.read);
-    let noun = capabilities().words.message;
-    let is_estimate = capabilities().has_leased_reads && !report.coverage.is_complete();
+    let noun = words.message;
+    let is_estimate = capabilities.has_leased_reads && !report.coverage.is_complete();
     let mut out = match report.messages {
         Some(1) if !is_estimate => format!("{queue}: 1 {noun}, {read} read\n"),
         Some(messages) => {
@@ -98,14 +106,15 @@ fn totals(report: &InspectReport) -> String {
     }
     if report.of_other_queues > 0 {
         let others = count(report.of_other_queues);
-        let _ = writeln!(out, "{others} not shown: they have failed in other {}", worded("queues"));
+        let _ = writeln!(out, "{others} not shown: they have failed in other {}", words.queues);
     }
     if report.work_queue_unknown > 0 {
         let unknown = count(report.work_queue_unknown);
-        let by_key = if capabilities().has_exchanges { "--routing-key, " } else { "" };
-        out += &worded(&format!(
-            "{unknown} with work queue unknown: a replay needs {by_key}--message-id or --fingerprint\n"
-        ));
+        let by_key = if capabilities.has_exchanges { "--routing-key, " } else { "" };
+        out += &format!(
+            "{unknown} with {} unknown: a replay needs {by_key}--message-id or --fingerprint\n",
+            words.work_queue
+        );
     }
     out
 }
@@ -136,7 +145,7 @@ fn advice(report: &InspectReport, commands: &InspectCommands, is_short: bool) ->
     if !report.unroutable.is_empty() {
         out += "Bind a queue for the unroutable messages, and replay them with --to origin.\n";
     } else if is_unreported && !suggested.contains_key(&FrameworkColumn::ErrorMessage) {
-        out += &reporting_advice(commands);
+        out += &reporting_advice(commands, report.capabilities);
     }
     if let Some(note) = &commands.recovery_note {
         paragraph(&mut out, "", note);
@@ -145,8 +154,8 @@ fn advice(report: &InspectReport, commands: &InspectCommands, is_short: bool) ->
 }
 
 /// `redrive client` has code only for consumers of RabbitMQ.
-fn reporting_advice(commands: &InspectCommands) -> String {
-    match capabilities().kind {
+fn reporting_advice(commands: &InspectCommands, capabilities: Capabilities) -> String {
+    match capabilities.kind {
         BrokerKind::RabbitMq => {
             let command = commands.client.to_block();
             format!("Consumers can report why a message has failed. To print the code:\n{command}")
@@ -191,17 +200,18 @@ fn next_step(largest: &CauseReport, commands: &InspectCommands) -> String {
 }
 
 fn matches(report: &InspectReport, commands: &InspectCommands, is_short: bool) -> String {
+    let capabilities = report.capabilities;
     let (noun, them) = if report.shown() == 1 { ("match", "it") } else { ("matches", "all matches") };
     let mut out = format!("\n{} {noun}\n", count(report.shown()));
     for (position, message) in (1..).zip(&report.oldest) {
         let Some(matched) = message.matched.as_ref().filter(|_| is_short && message.body.is_none()) else {
-            sample(&mut out, position, message);
+            sample(&mut out, position, message, capabilities);
             continue;
         };
         let columns = [
             message.key.clone(),
             Some(message.fingerprint.clone()),
-            message.work_queue_unknown.then(|| worded("work queue unknown")),
+            message.work_queue_unknown.then(|| format!("{} unknown", capabilities.words.work_queue)),
             message.since.map(|time| time.to_string()),
             message.id.clone(),
             message.error_type.clone().or_else(|| message.reason.clone()),
@@ -226,7 +236,7 @@ fn matches(report: &InspectReport, commands: &InspectCommands, is_short: bool) -
 pub(super) fn not_read(report: &InspectReport) -> String {
     let mut out = String::new();
     for gap in &report.not_read {
-        paragraph(&mut out, "Incomplete: ", &worded(gap));
+        paragraph(&mut out, "Incomplete: ", gap);
     }
     out
 }
@@ -234,7 +244,7 @@ pub(super) fn not_read(report: &InspectReport) -> String {
 pub(super) fn not_searched(report: &InspectReport) -> String {
     let mut out = String::new();
     for gap in report.search.iter().flat_map(|search| &search.not_searched) {
-        paragraph(&mut out, "Not searched: ", &worded(gap));
+        paragraph(&mut out, "Not searched: ", gap);
     }
     out
 }
@@ -243,7 +253,7 @@ fn fit(line: &str, is_short: bool) -> String {
     if is_short { console::truncate_str(line, TERMINAL_COLUMNS, "…").into_owned() } else { line.to_owned() }
 }
 
-fn sample(out: &mut String, position: u64, message: &MessageSample) {
+fn sample(out: &mut String, position: u64, message: &MessageSample, capabilities: Capabilities) {
     let _ = writeln!(out, "  {position}. {}", message.id.as_deref().unwrap_or("without an id"));
     let mut row = |name: &str, text: &str| {
         let _ = writeln!(out, "       {name:<12} {text}");
@@ -251,14 +261,14 @@ fn sample(out: &mut String, position: u64, message: &MessageSample) {
     message.key.iter().for_each(|key| row("key", key));
     row("fingerprint", &message.fingerprint);
     message.matched.iter().for_each(|one| row("match", &format!("{}: {}", one.field, one.excerpt)));
-    if let Some(origin) = message.origin.as_ref().filter(|_| capabilities().has_exchanges) {
+    if let Some(origin) = message.origin.as_ref().filter(|_| capabilities.has_exchanges) {
         row("from", &format!("{:?} with key {:?}", origin.exchange, origin.routing_key));
     }
     message.subject.iter().for_each(|subject| row("subject", subject));
     message.stream_sequence.iter().for_each(|sequence| row("sequence", &sequence.to_string()));
     message.message_group.iter().for_each(|group| row("group", group));
     message.sent.iter().for_each(|time| row("sent", &time.to_string()));
-    let writer = if capabilities().has_leased_reads {
+    let writer = if capabilities.has_leased_reads {
         "sent here by a service or the application"
     } else {
         "sent here by the application"
@@ -268,7 +278,7 @@ fn sample(out: &mut String, position: u64, message: &MessageSample) {
     let since = message.since.map(|since| format!(", at {since} or later")).unwrap_or_default();
     row("dead letter", &format!("{reason}{first}{since}"));
     if message.work_queue_unknown {
-        row(&worded("work queue"), "unknown");
+        row(capabilities.words.work_queue, "unknown");
     }
     message.error_type.iter().for_each(|error| row("error", error));
     for (name, value) in &message.headers {

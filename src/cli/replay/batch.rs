@@ -9,6 +9,8 @@ use futures::future::join_all;
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{DeleteParams, ListParams};
 use kube::{Api, Client, ResourceExt};
+use redrive_replay::message::broker::BrokerKind;
+use redrive_replay::words::{BrokerWords, capitalized};
 
 use super::ending::Ending;
 use super::error::{ReplayFlagError, ReplayStartError};
@@ -22,6 +24,7 @@ use crate::actions::plan_listing::is_small_plan;
 use crate::api::annotations::BATCH;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayOperation, RetryPipeline};
+use crate::brokers::interface::Capabilities;
 use crate::cli::confirm::{ask, require_terminal};
 use crate::cli::signals::interruption;
 use crate::cli::table::table;
@@ -117,7 +120,7 @@ impl BatchMember {
             self.replay.summary().is_some_and(|summary| summary.result != ReplayReason::Completed);
         match self.planned() {
             _ if has_error || self.is_started || self.awaits_approval() => text::phase(&self.replay),
-            Some(0) => format!("nothing to {}", self.replay.spec.operation().verb()),
+            Some(0) => format!("nothing to {}", self.replay.spec.operation().verb(BrokerWords::COMMON)),
             Some(_) => "ready".to_owned(),
             None => format!("no plan yet; {}", text::phase(&self.replay)),
         }
@@ -182,11 +185,14 @@ impl ReplayBatch {
                 print(&describe_unlisted("only the replay of a single pipeline reads them"));
             }
             let operation = spec.operation();
-            let action = format!("{} in {replays} pipelines", text::action(operation, messages));
+            let action = format!(
+                "{} in {replays} pipelines",
+                text::action(operation, messages, Capabilities::default())
+            );
             if arguments.yes {
                 eprintln!("confirmed by --yes: {action}");
-            } else if !ask(format!("{}?", text::capitalize(&action))).await? {
-                return Err(ReplayStartError::NotConfirmed(operation).into());
+            } else if !ask(format!("{}?", capitalized(&action))).await? {
+                return Err(ReplayStartError::NotConfirmed(operation, BrokerKind::default()).into());
             }
             self.follow(arguments.batch_of.parallel.into()).await?;
             print(&format!("\n{}", self.results(operation)));
@@ -294,8 +300,14 @@ impl ReplayBatch {
             let [moved, returned] = counts;
             Some([member.pipeline(), member.replay.name_any(), moved, returned, summary.result.to_string()])
         };
-        let head = ["pipeline", operation.noun(), operation.participle(), "failed again", "result"]
-            .map(str::to_uppercase);
+        let head = [
+            "pipeline",
+            operation.noun(),
+            operation.participle(BrokerWords::COMMON),
+            "failed again",
+            "result",
+        ]
+        .map(str::to_uppercase);
         let rows = [head].into_iter().chain(self.members.iter().filter_map(row));
         if operation == ReplayOperation::Replay {
             return table(&rows.collect::<Vec<_>>(), 2..4);

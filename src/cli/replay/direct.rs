@@ -14,6 +14,7 @@ use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::named_target::TargetNameError;
 use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::words::BrokerWords;
 use redrive_topology::names::shell_word;
 use tokio_util::sync::CancellationToken;
 
@@ -30,13 +31,12 @@ use crate::actions::direct_replay::{DirectReplay, DirectReplayError, PartObserve
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::conditions::ReplayReason;
 use crate::api::{AcceptedLoss, DlqReplay, DlqReplaySpec, ReplayOperation, ReplaySummary, TargetKind};
-use crate::brokers::interface::{Broker, ScanError};
+use crate::brokers::interface::{Broker, Capabilities, ScanError};
 use crate::cli::broker_access::refuse_flags;
 use crate::cli::delivery_limit::offer_to_lift;
 use crate::cli::framework_file::FrameworkFile;
 use crate::cli::queue_access::{ChosenQueue, request_read};
 use crate::cli::signals::stop_on_signals;
-use crate::cli::wording::{capabilities, worded};
 use crate::cli::{CommandError, print};
 
 /// How long a stop may take before the command explains the wait.
@@ -193,8 +193,8 @@ fn check_broker_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Resu
     }
 }
 
-fn refuse_start(spec: &DlqReplaySpec, why: &str) -> Ending {
-    refused(&format!("{}; {}", worded(why), text::nothing_done(spec.operation())))
+fn refuse_start(spec: &DlqReplaySpec, why: &str, words: BrokerWords) -> Ending {
+    refused(&format!("{}; {}", why, text::nothing_done(spec.operation(), words)))
 }
 
 pub(super) async fn run(
@@ -208,7 +208,7 @@ pub(super) async fn run(
     }
     let mut chosen = choose_queue(arguments).await?;
     if let Some(why) = questions::ask_before_plan(arguments, &mut chosen, &mut spec).await? {
-        return Ok(refuse_start(&spec, &why));
+        return Ok(refuse_start(&spec, &why, chosen.capabilities().words));
     }
     stop_on_signals(chosen.stop.clone())?;
     let spec = super::search::select_matches(arguments, spec, &chosen).await?;
@@ -257,28 +257,31 @@ async fn review_and_run(
     chosen: &ChosenQueue,
     mut direct: DirectReplay,
 ) -> Result<Ending, CommandError> {
-    let warnings = describe_unplanned(&direct);
+    let capabilities = chosen.capabilities();
+    let words = capabilities.words;
+    let warnings = describe_unplanned(&direct, capabilities);
     print(&(describe_plans(arguments, &direct) + &warnings));
     let replays: Vec<&DlqReplay> = direct.parts.iter().map(|part| &part.replay).collect();
-    let untouched = |why: &str| refuse_start(spec, why);
+    let untouched = |why: &str| refuse_start(spec, why, words);
     if replays.is_empty() {
         chosen.report_omissions(&arguments.broker).await;
     }
     match direct.refusal() {
-        Some(refusal) if refusal != PlanRefusal::Empty => return Ok(untouched(&refusal.to_string())),
+        Some(refusal) if refusal != PlanRefusal::Empty => return Ok(untouched(&refusal.describe(words))),
         Some(refusal) if direct.in_queue > 0 || !warnings.is_empty() => {
-            let may_be_settled = capabilities().has_ledger && warnings.is_empty();
+            let refusal = refusal.describe(words);
+            let may_be_settled = capabilities.has_ledger && warnings.is_empty();
             let scope = if may_be_settled { " that is not replayed or discarded already" } else { "" };
             return Ok(untouched(&format!("{refusal}{scope}: `redrive inspect` shows their causes")));
         }
         _ => {}
     }
     if replays.is_empty() {
-        print(&worded(if capabilities().has_ledger {
-            "No message is left to replay.\n"
+        print(&if capabilities.has_ledger {
+            format!("No {} is left to replay.\n", words.message)
         } else {
-            "The queue has no ready messages.\n"
-        }));
+            format!("The {queue} has no ready {messages}.\n", messages = words.messages, queue = words.queue)
+        });
         return Ok(Ending::Good);
     }
     let needs_consent = direct.has_unknown_facts() && !arguments.direct.allow_unknown_settings;
@@ -290,9 +293,9 @@ async fn review_and_run(
     }
     let confirm = async {
         if needs_consent {
-            questions::confirm_unknown_facts(spec).await?;
+            questions::confirm_unknown_facts(spec, capabilities.kind).await?;
         }
-        confirm_start(arguments, &replays).await
+        confirm_start(arguments, &replays, capabilities).await
     };
     chosen.stop.run_until_cancelled(confirm).await.ok_or(ReplayStartError::Interrupted)??;
     let audit_file = match prepare(&arguments.direct, &mut direct, &chosen.stop).await {
@@ -305,11 +308,12 @@ async fn review_and_run(
 }
 
 fn end_dry_run(arguments: &DirectArguments, spec: &DlqReplaySpec, direct: &DirectReplay) -> Ending {
+    let words = direct.capabilities().words;
     let (audit, archive) = arguments.files(direct);
     if let Err(error) = DirectReplay::check_files(&audit, archive.as_deref()) {
-        return refuse_start(spec, &error.to_string());
+        return refuse_start(spec, &error.to_string(), words);
     }
-    print(&text::dry_run(spec.operation()));
+    print(&text::dry_run(spec.operation(), words));
     Ending::Good
 }
 
@@ -325,9 +329,9 @@ fn explain_missing_plan(
         }
         DirectReplayError::HasPipeline(refusal) => {
             let flags = given_flags::for_pipeline(std::env::args_os().skip(1));
-            Ok(refused(&refusal.with_advice(spec, flags.as_deref()).to_string()))
+            Ok(refused(&refusal.with_advice(spec, flags.as_deref(), chosen.capabilities().words).to_string()))
         }
-        error => Ok(refused(&worded(&error.to_string()))),
+        error => Ok(refused(&error.to_string())),
     }
 }
 
@@ -385,11 +389,12 @@ async fn choose_queue(arguments: &ReplayArguments) -> Result<ChosenQueue, Comman
 }
 
 fn describe_plans(arguments: &ReplayArguments, direct: &DirectReplay) -> String {
+    let capabilities = direct.capabilities();
     let describe = if arguments.details { text::plan } else { text::short_plan };
     let mut out = String::new();
     for part in &direct.parts {
         let replay = &part.replay;
-        out.extend(replay.plan().map(|plan| describe(replay, plan) + "\n"));
+        out.extend(replay.plan().map(|plan| describe(replay, plan, capabilities) + "\n"));
         if let Some(exchange) = part.new_exchange() {
             text::paragraph(
                 &mut out,
@@ -402,34 +407,37 @@ fn describe_plans(arguments: &ReplayArguments, direct: &DirectReplay) -> String 
         }
     }
     out.extend(direct.examples.as_deref().map(describe_examples));
-    out.extend(direct.listing.as_ref().map(describe_listing));
+    out.extend(direct.listing.as_ref().map(|listing| describe_listing(listing, capabilities.words)));
     out
 }
 
-fn describe_unplanned(DirectReplay { unplanned, routes, .. }: &DirectReplay) -> String {
+fn describe_unplanned(
+    DirectReplay { unplanned, routes, .. }: &DirectReplay,
+    capabilities: Capabilities,
+) -> String {
+    let words = capabilities.words;
     let mut out = String::new();
     unplanned
-        .warnings(SettingNames::Flags)
+        .warnings(SettingNames::Flags, words)
         .into_iter()
-        .for_each(|warning| text::paragraph(&mut out, "warning: ", &worded(&warning)));
+        .for_each(|warning| text::paragraph(&mut out, "warning: ", &warning));
     if unplanned.without_queue > 0
         && let [queue] = routes.work_queues.as_slice()
     {
         let target = text::clean(&shell_word(&format!("queue:{queue}")));
         out += &format!(
             "This is the DLQ of {queue:?}. To move all selected {} there, add --to {target}\n",
-            worded("messages")
+            words.messages
         );
     }
-    let needs_target = match capabilities().kind {
+    let needs_target = match capabilities.kind {
         BrokerKind::Kafka | BrokerKind::Sqs => unplanned.without_queue > 0,
         BrokerKind::RabbitMq | BrokerKind::Nats => false,
     };
     if needs_target {
         out += &format!(
             "To name the target of all selected {}, add --to {}:NAME\n",
-            worded("messages"),
-            worded("queue")
+            words.messages, words.queue
         );
     }
     out
@@ -466,38 +474,47 @@ struct PartPrinter<'a> {
 
 impl PartPrinter<'_> {
     fn note_result(&mut self, index: usize, result: ReplayReason) {
+        let words = self.direct.capabilities().words;
         let plan = self.direct.parts[index].replay.plan().filter(|_| result != ReplayReason::Completed);
-        self.incomplete.extend(plan.map(|plan| format!("{} ({result})", text::routes(plan))));
+        self.incomplete.extend(plan.map(|plan| format!("{} ({result})", text::routes(plan, words))));
     }
 
     fn begin_part(&mut self, index: usize) {
+        let words = self.direct.capabilities().words;
         self.screen = None;
         self.joint = None;
         if let Some(plan) = self.direct.parts[index].replay.plan().filter(|_| self.direct.parts.len() > 1) {
-            print(&format!("\nTo {}\n", text::routes(plan)));
+            print(&format!("\nTo {}\n", text::routes(plan, words)));
         }
     }
 }
 
 impl PartObserver for PartPrinter<'_> {
     fn on_skipped(&mut self, index: usize) {
+        let words = self.direct.capabilities().words;
         self.begin_part(index);
         self.note_result(index, ReplayReason::Cancelled);
-        print(&worded("Not started: its messages stay in the queue\n"));
+        print(&format!(
+            "Not started: its {messages} stay in the {queue}\n",
+            queue = words.queue,
+            messages = words.messages
+        ));
     }
 
     fn on_joint_start(&mut self, indexes: &[usize]) {
-        eprintln!("\nReplaying to {} work {}", indexes.len(), worded("queues"));
+        let capabilities = self.direct.capabilities();
+        eprintln!("\nReplaying to {} work {}", indexes.len(), capabilities.words.queues);
         let joint = JointProgress::new(
             indexes.iter().map(|index| (*index, self.direct.parts[*index].replay.clone())),
         );
-        self.screen = Some(self.arguments.screen(&joint.to_replay()));
+        self.screen = Some(self.arguments.screen(&joint.to_replay(), capabilities));
         self.joint = Some(joint);
     }
 
     fn on_start(&mut self, index: usize) {
         self.begin_part(index);
-        self.screen = Some(self.arguments.screen(&self.direct.parts[index].replay));
+        self.screen =
+            Some(self.arguments.screen(&self.direct.parts[index].replay, self.direct.capabilities()));
     }
 
     fn on_progress(&mut self, index: usize, replay: &DlqReplay) {
@@ -512,22 +529,22 @@ impl PartObserver for PartPrinter<'_> {
     }
 
     fn on_end(&mut self, index: usize, replay: &DlqReplay, summary: ReplaySummary) {
+        let capabilities = self.direct.capabilities();
+        let words = capabilities.words;
         self.screen = None;
         self.note_result(index, summary.result);
         self.has_started |= Ending::of(summary.result) != Ending::Refused;
-        print(&text::wrap_for(&std::io::stdout(), text::summary(replay, &summary)));
-        if capabilities().has_ledger && replay.spec.operation() == ReplayOperation::Discard {
-            print(&text::wrap(&worded(DISCARD_ERASES_NOTHING)));
+        print(&text::wrap_for(&std::io::stdout(), text::summary(replay, &summary, words)));
+        if capabilities.has_ledger && replay.spec.operation() == ReplayOperation::Discard {
+            print(&text::wrap(DISCARD_ERASES_NOTHING));
         }
         if let Some(archive) = self.direct.parts[index].kept_archive() {
             let file = archive.to_string_lossy();
             if summary.returned.is_some_and(|count| count > 0) {
                 print(&format!(
-                    "The originals are in {}.\n{}\n",
+                    "The originals are in {}.\nThe {} that failed again are already back: a restore would duplicate them.\n",
                     text::clean(&file),
-                    worded(
-                        "The messages that failed again are already back: a restore would duplicate them."
-                    )
+                    words.messages
                 ));
                 return;
             }
@@ -536,14 +553,16 @@ impl PartObserver for PartPrinter<'_> {
             print(&format!(
                 "The originals are in {}. To put them back into the {}:\n",
                 text::clean(&file),
-                worded("queue")
+                words.queue
             ));
             print(&restore.to_block());
         } else if !self.arguments.direct.no_archive {
             eprintln!(
                 "{}",
-                worded(
-                    "The archive is not kept, because the command has removed none of its messages from the queue."
+                format!(
+                    "The archive is not kept, because the command has removed none of its {messages} from the {queue}.",
+                    queue = words.queue,
+                    messages = words.messages
                 )
             );
         }

@@ -1,5 +1,6 @@
 //! Why `redrive replay` starts no replay.
 
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::named_target::TargetNameError;
 
 use crate::actions::input_file::InputFileError;
@@ -73,6 +74,6 @@ pub(in crate::cli) enum ReplayStartError {
     Scan(#[source] ExplainedScanError),
     #[error("interrupted before the start")]
     Interrupted,
-    #[error("not confirmed; {}", super::text::nothing_done(*.0))]
-    NotConfirmed(ReplayOperation),
+    #[error("not confirmed; {}", super::text::nothing_done(*.0, .1.capabilities().words))]
+    NotConfirmed(ReplayOperation, BrokerKind),
 }

@@ -11,6 +11,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use kube::core::Status;
 use kube::runtime::WatchStreamExt as _;
 use kube::runtime::watcher::{self, watch_object};
+use redrive_replay::words::BrokerWords;
 
 use super::edit::print_examples;
 use super::ending::Ending;
@@ -20,8 +21,8 @@ use crate::actions::cluster::Connected;
 use crate::actions::error::refusal;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayPlan};
+use crate::brokers::interface::Capabilities;
 use crate::cli::output::OutputFormat;
-use crate::cli::wording::capabilities;
 use crate::cli::{CommandError, print};
 
 /// The shortest time between two lines that only show progress.
@@ -64,8 +65,9 @@ pub(in crate::cli) async fn follow(
     replay: &DlqReplay,
     until: Until,
     output: OutputFormat,
+    capabilities: Capabilities,
 ) -> Result<Ending, CommandError> {
-    Screen::new(replay, output).follow(cluster, replay, until).await
+    Screen::new(replay, output, capabilities).follow(cluster, replay, until).await
 }
 
 /// The text of an error after which the watch is retried, or `Err` for a permanent one.
@@ -109,15 +111,17 @@ pub(super) struct Screen {
     began: Instant,
     /// The hash of the last plan that the user has seen.
     pub(super) shown_plan: Option<String>,
-    pub(super) describe_plan: fn(&DlqReplay, &ReplayPlan) -> String,
+    pub(super) describe_plan: fn(&DlqReplay, &ReplayPlan, Capabilities) -> String,
     output: OutputFormat,
+    capabilities: Capabilities,
 }
 
 impl Screen {
-    pub(super) fn new(replay: &DlqReplay, output: OutputFormat) -> Self {
+    pub(super) fn new(replay: &DlqReplay, output: OutputFormat, capabilities: Capabilities) -> Self {
         let shown_plan = replay.plan().map(|plan| plan.hash.clone());
         let bar = std::io::stderr().is_terminal().then(bar);
         Self {
+            capabilities,
             bar,
             lines: ProgressLines::default(),
             began: Instant::now(),
@@ -139,7 +143,7 @@ impl Screen {
         if self.output == OutputFormat::Text {
             let stop = print_examples(cluster, &last).await?;
             if last.spec.dry_run {
-                print_listing(cluster, &last, None, &stop).await?;
+                print_listing(cluster, &last, None, &stop, self.capabilities.words).await?;
             }
         }
         self.end(&last);
@@ -187,15 +191,17 @@ impl Screen {
             Some(_) => "The plan was made again:\n",
             None => "",
         };
-        Some(format!("{heading}{}\n", (self.describe_plan)(replay, plan)))
+        Some(format!("{heading}{}\n", (self.describe_plan)(replay, plan, self.capabilities)))
     }
 
     pub(super) fn show(&mut self, replay: &DlqReplay, is_end: bool) {
+        let capabilities = self.capabilities;
+        let words = capabilities.words;
         if let Some(plan) = self.next_plan(replay) {
             self.result(&plan);
         }
         let Some(bar) = &self.bar else {
-            for line in self.lines.next(replay, is_end, self.began.elapsed()) {
+            for line in self.lines.next(replay, is_end, self.began.elapsed(), words) {
                 let _ = writeln!(std::io::stderr(), "{line}");
             }
             return;
@@ -211,7 +217,7 @@ impl Screen {
             replay.succeeded().is_some_and(|phase| phase.observed_generation == replay.metadata.generation);
         let is_new = is_current && std::mem::replace(&mut self.lines.phase, message.clone()) != message;
         let is_waiting = |phase: &ReplayReason| match phase {
-            ReplayReason::Canary => capabilities().has_leased_reads,
+            ReplayReason::Canary => capabilities.has_leased_reads,
             phase => matches!(phase, ReplayReason::Paused | ReplayReason::AwaitingApproval),
         };
         if let Some(phase) = replay.phase().filter(is_waiting) {
@@ -223,7 +229,7 @@ impl Screen {
         }
         if let Some(progress) = replay.progress() {
             bar.set_position(progress.replayed.max(0).unsigned_abs());
-            let line = text::progress(replay, progress);
+            let line = text::progress(replay, progress, words);
             message = if text::is_moving(replay) {
                 progress.message.as_deref().map_or(line, text::clean)
             } else {
@@ -242,7 +248,7 @@ impl Screen {
     fn end(&self, replay: &DlqReplay) {
         let summary = replay.status.as_ref().and_then(|status| status.summary.as_ref());
         let text = match summary {
-            Some(summary) => text::summary(replay, summary),
+            Some(summary) => text::summary(replay, summary, self.capabilities.words),
             None => format!("{}\n", text::phase(replay)),
         };
         self.output.print_resource(replay, &text::wrap_for(&std::io::stdout(), text));
@@ -300,7 +306,7 @@ struct ProgressLines {
 impl ProgressLines {
     /// Each new phase, and the progress at most every ten seconds. No line at the end, as the
     /// summary follows.
-    fn next(&mut self, replay: &DlqReplay, is_end: bool, now: Duration) -> Vec<String> {
+    fn next(&mut self, replay: &DlqReplay, is_end: bool, now: Duration, words: BrokerWords) -> Vec<String> {
         let mut lines = Vec::new();
         if is_end {
             return lines;
@@ -311,7 +317,9 @@ impl ProgressLines {
             self.phase = phase;
         }
         let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
-        let Some(progress) = progress.map(|progress| text::progress(replay, progress)) else { return lines };
+        let Some(progress) = progress.map(|progress| text::progress(replay, progress, words)) else {
+            return lines;
+        };
         if progress != self.progress
             && self.last.is_none_or(|last| now.saturating_sub(last) >= PROGRESS_INTERVAL)
         {
@@ -356,9 +364,15 @@ mod tests {
     fn request_for_approval_is_printed_only_if_the_operator_has_seen_the_approval() {
         let approval = json!({"approvedBy": "ben", "planHash": "a", "maxMessages": 1});
         let mut approved = replay("AwaitingApproval", None, approval);
-        assert_eq!(ProgressLines::default().next(&approved, false, Duration::ZERO), ["AwaitingApproval"]);
+        assert_eq!(
+            ProgressLines::default().next(&approved, false, Duration::ZERO, Capabilities::RABBITMQ.words),
+            ["AwaitingApproval"]
+        );
         approved.metadata.generation = Some(2);
-        assert_eq!(ProgressLines::default().next(&approved, false, Duration::ZERO), [""; 0]);
+        assert_eq!(
+            ProgressLines::default().next(&approved, false, Duration::ZERO, Capabilities::RABBITMQ.words),
+            [""; 0]
+        );
     }
 
     #[test]
@@ -366,7 +380,8 @@ mod tests {
         let mut lines = ProgressLines::default();
         let at = Duration::from_secs;
         let running = |replayed| replay("Running", Some(replayed), Value::Null);
-        let mut next = |replay: &DlqReplay, now| lines.next(replay, false, at(now));
+        let mut next =
+            |replay: &DlqReplay, now| lines.next(replay, false, at(now), Capabilities::RABBITMQ.words);
         assert_eq!(next(&replay("Planning", None, Value::Null), 0), ["Planning"]);
         assert_eq!(next(&replay("Planning", None, Value::Null), 1), [""; 0]);
         assert_eq!(next(&running(1), 2), ["Running", "1 moved, 9 read"]);
@@ -374,7 +389,15 @@ mod tests {
         assert_eq!(next(&running(3), 12), ["3 moved, 9 read"]);
         assert_eq!(next(&running(3), 30), [""; 0]);
         // No line at the end, because the summary follows.
-        assert_eq!(lines.next(&replay("Completed", Some(9), Value::Null), true, at(60)), [""; 0]);
+        assert_eq!(
+            lines.next(
+                &replay("Completed", Some(9), Value::Null),
+                true,
+                at(60),
+                Capabilities::RABBITMQ.words
+            ),
+            [""; 0]
+        );
     }
 
     #[test]
@@ -397,7 +420,7 @@ mod tests {
             });
             DlqReplay { status: serde_json::from_value(json!({"plan": plan})).unwrap(), ..planning.clone() }
         };
-        let mut screen = Screen::new(&planning, OutputFormat::Text);
+        let mut screen = Screen::new(&planning, OutputFormat::Text, Capabilities::RABBITMQ);
         assert!(screen.next_plan(&planned("a")).unwrap().starts_with("r: dead letters"));
         assert_eq!(screen.next_plan(&planning), None);
         assert_eq!(screen.next_plan(&planned("a")), None);

@@ -3,6 +3,7 @@
 use kube::ResourceExt;
 use kube::api::DeleteParams;
 use redrive_replay::plan::preflight::NO_SUCH_CAUSE_CHECK;
+use redrive_replay::words::capitalized;
 
 use super::edit::print_examples;
 use super::error::ReplayStartError;
@@ -15,6 +16,7 @@ use crate::actions::create::create;
 use crate::actions::error::ActionError;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, Duration};
+use crate::brokers::interface::Capabilities;
 use crate::cli::confirm::ask;
 use crate::cli::signals::interruption;
 use crate::cli::suggested_command::SuggestedCommand;
@@ -27,6 +29,7 @@ pub(super) async fn run(
     arguments: &ReplayArguments,
     cluster: &Connected,
     mut manifest: DlqReplay,
+    capabilities: Capabilities,
 ) -> Result<Ending, CommandError> {
     manifest.spec.suspend = true;
     // The console would mistake an expiring plan with fingerprints for one of its own.
@@ -36,7 +39,7 @@ pub(super) async fn run(
     let mut interrupted = Box::pin(interruption()?);
     let mut replay = create(cluster, manifest, arguments.name.is_none()).await?;
     let name = replay.name_any();
-    let reviewed = review(arguments, cluster, &mut replay, &mut interrupted).await;
+    let reviewed = review(arguments, cluster, &mut replay, &mut interrupted, capabilities).await;
     if let Some(ended) = reviewed.transpose() {
         if let Err(error) = delete_unstarted(cluster, &name).await {
             eprintln!("warning: dlqreplay/{name} was not deleted: {}", CommandError::from(error));
@@ -45,7 +48,7 @@ pub(super) async fn run(
     }
     control(cluster, &name, ReplayAction::Resume).await?;
     tokio::select! {
-        ended = arguments.screen(&replay).follow(cluster, &replay, Until::Ended) => ended,
+        ended = arguments.screen(&replay, capabilities).follow(cluster, &replay, Until::Ended) => ended,
         () = interrupted => {
             let command = |words: &[&str]| SuggestedCommand::new(words).with(arguments.cluster.flags()).to_string();
             let follow_command = command(&["replay", "--follow", &name]);
@@ -61,10 +64,15 @@ async fn review(
     cluster: &Connected,
     replay: &mut DlqReplay,
     interrupted: &mut (impl Future<Output = ()> + Unpin),
+    capabilities: Capabilities,
 ) -> Result<Option<Ending>, CommandError> {
+    let words = capabilities.words;
     let ending;
-    (*replay, ending) =
-        unless(&mut *interrupted, arguments.screen(replay).watch(cluster, replay, Until::Planned)).await?;
+    (*replay, ending) = unless(
+        &mut *interrupted,
+        arguments.screen(replay, capabilities).watch(cluster, replay, Until::Planned),
+    )
+    .await?;
     let operation = replay.spec.operation();
     if ending == Ending::Good && replay.finding(NO_SUCH_CAUSE_CHECK).is_some() {
         return Ok(Some(refused(
@@ -72,15 +80,16 @@ async fn review(
         )));
     }
     let stop = print_examples(cluster, replay).await?;
-    print_listing(cluster, replay, None, &stop).await?;
+    print_listing(cluster, replay, None, &stop, words).await?;
     if let Some(summary) = replay.summary() {
         let leaves_all = replay.planned_matches() == Some(0) && replay.unselected() > 0;
         let is_preview = replay.spec.dry_run && ending == Ending::Good && !leaves_all;
-        let result = if is_preview { text::dry_run(operation) } else { text::summary(replay, summary) };
+        let result =
+            if is_preview { text::dry_run(operation, words) } else { text::summary(replay, summary, words) };
         print(&text::wrap_for(&std::io::stdout(), result));
         return Ok(Some(ending));
     }
-    unless(interrupted, confirm_start(arguments, &[replay])).await.map(|()| None)
+    unless(interrupted, confirm_start(arguments, &[replay], capabilities)).await.map(|()| None)
 }
 
 async fn unless<T>(
@@ -98,16 +107,20 @@ async fn unless<T>(
 pub(super) async fn confirm_start(
     arguments: &ReplayArguments,
     replays: &[&DlqReplay],
+    capabilities: Capabilities,
 ) -> Result<(), CommandError> {
     let operation = replays.first().map(|replay| replay.spec.operation()).unwrap_or_default();
     let plans = Vec::from_iter(replays.iter().filter_map(|replay| Some((*replay, replay.plan()?))));
-    let action = text::planned_action(operation, &plans);
+    let action = text::planned_action(operation, &plans, capabilities);
     if replays.iter().any(|replay| replay.phase() == Some(ReplayReason::AwaitingApproval)) {
-        eprintln!("Another user must approve this plan before any message is {}.", operation.participle());
+        eprintln!(
+            "Another user must approve this plan before any message is {}.",
+            operation.participle(capabilities.words)
+        );
     }
-    match arguments.yes || ask(format!("{}?", text::capitalize(&action))).await? {
+    match arguments.yes || ask(format!("{}?", capitalized(&action))).await? {
         true => Ok(()),
-        false => Err(ReplayStartError::NotConfirmed(operation).into()),
+        false => Err(ReplayStartError::NotConfirmed(operation, capabilities.kind).into()),
     }
 }
 

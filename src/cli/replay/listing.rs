@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use redrive_replay::words::{BrokerWords, capitalized};
 use tokio_util::sync::CancellationToken;
 
 use super::error::ReplayStartError;
@@ -12,7 +13,6 @@ use crate::api::DlqReplay;
 use crate::cli::escape::clean;
 use crate::cli::signals::stop_on_signals;
 use crate::cli::table::table;
-use crate::cli::wording::worded;
 use crate::cli::{CommandError, print};
 
 /// With this width of the error, a row with a UUID fits 100 columns.
@@ -26,6 +26,7 @@ pub(in crate::cli) async fn print_listing(
     replay: &DlqReplay,
     limit: Option<i64>,
     stop: &CancellationToken,
+    words: BrokerWords,
 ) -> Result<(), CommandError> {
     if !replay.is_under_review() {
         return Ok(());
@@ -41,7 +42,7 @@ pub(in crate::cli) async fn print_listing(
     if stop.is_cancelled() {
         return Err(ReplayStartError::Interrupted.into());
     }
-    print(&listing.as_ref().map_or_else(describe_unlisted, describe_listing));
+    print(&listing.as_ref().map_or_else(describe_unlisted, |listing| describe_listing(listing, words)));
     Ok(())
 }
 
@@ -51,9 +52,9 @@ pub(super) fn describe_unlisted(why: impl Display) -> String {
     out + "\n"
 }
 
-pub(super) fn describe_listing(listing: &PlanListing) -> String {
+pub(super) fn describe_listing(listing: &PlanListing, words: BrokerWords) -> String {
     let rows = Vec::from_iter(listing.found.iter().map(to_row));
-    let mut out = format!("{} of the plan\n{}", worded("Messages"), table(&rows, 0..0));
+    let mut out = format!("{} of the plan\n{}", capitalized(words.messages), table(&rows, 0..0));
     for fingerprint in &listing.missing {
         out += &format!("  {fingerprint}  not found among the messages that you can read\n");
     }

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use redrive_replay::inspection::export::ExportedMessage;
+use redrive_replay::words::BrokerWords;
 
 use super::error::ReplayStartError;
 use super::selection::{scan_limit, selection_gaps};
@@ -17,7 +18,6 @@ use crate::cli::CommandError;
 use crate::cli::cluster::get_pipeline;
 use crate::cli::escape::lines;
 use crate::cli::queue_access::ChosenQueue;
-use crate::cli::wording::worded;
 
 /// How long an interrupted read of planned messages may take to requeue its messages in order.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -35,9 +35,9 @@ pub(in crate::cli) enum ReplaySearchError {
     Credentials(#[source] ActionError),
     #[error(
         "--search selects none of the {read} {} that were read; no replay was started",
-        worded("messages")
+        .plural
     )]
-    NoMatch { read: u64 },
+    NoMatch { plural: &'static str, read: u64 },
     #[error(
         "--search selects {0} messages, and the maximum is {MAX_SELECTED_FINGERPRINTS}: add --limit \
          {MAX_SELECTED_FINGERPRINTS} or another selector"
@@ -86,6 +86,7 @@ pub(super) async fn select_matches(
     spec: DlqReplaySpec,
     chosen: &ChosenQueue,
 ) -> Result<DlqReplaySpec, CommandError> {
+    let words = chosen.capabilities().words;
     let Some(search) = arguments.select.to_search() else { return Ok(spec) };
     let key_advice = chosen.queue.key_advice(&search);
     let select = spec.select.clone().unwrap_or_default();
@@ -97,15 +98,15 @@ pub(super) async fn select_matches(
     }
     let summary =
         summary.map_err(|error| ReplayStartError::Scan(chosen.explain(error, &arguments.broker)))?;
-    selection_gaps(&summary, "selected").iter().for_each(|gap| eprintln!("warning: --search: {gap}"));
+    selection_gaps(&summary, "selected", words).iter().for_each(|gap| eprintln!("warning: --search: {gap}"));
     if let Some(advice) = key_advice.filter(|_| summary.exported == 0) {
         eprintln!("note: {}", lines(&advice));
     }
     if summary.exported == 0 {
         suggest_settings(arguments, &spec, chosen, summary.search_gaps.hidden_headers > 0);
     }
-    let fingerprints = fingerprints(&summary)?;
-    eprintln!("--search selects {} of {} {}", summary.exported, summary.read, worded("messages"));
+    let fingerprints = fingerprints(&summary, words)?;
+    eprintln!("--search selects {} of {} {}", summary.exported, summary.read, words.messages);
     Ok(DlqReplaySpec { select: Some(Selection { fingerprints, ..select }), ..spec })
 }
 
@@ -125,10 +126,10 @@ fn suggest_settings(
 }
 
 /// Never empty, because a selection without fingerprints selects all messages.
-fn fingerprints(summary: &ExportSummary) -> Result<Vec<String>, ReplaySearchError> {
+fn fingerprints(summary: &ExportSummary, words: BrokerWords) -> Result<Vec<String>, ReplaySearchError> {
     let ExportSummary { read, exported, matches, .. } = summary;
     match matches.len() as u64 {
-        0 => Err(ReplaySearchError::NoMatch { read: *read }),
+        0 => Err(ReplaySearchError::NoMatch { plural: words.messages, read: *read }),
         listed if listed < *exported => Err(ReplaySearchError::TooManyMatches(*exported)),
         _ => Ok(matches.iter().map(ToString::to_string).collect()),
     }
@@ -145,7 +146,7 @@ mod tests {
         for (exported, listed, wanted) in [(0, 0, None), (2, 2, Some(2)), (3, 2, None)] {
             let summary =
                 ExportSummary { exported, matches: vec![Fingerprint(1); listed], ..ExportSummary::default() };
-            assert_eq!(fingerprints(&summary).ok().map(|all| all.len()), wanted);
+            assert_eq!(fingerprints(&summary, BrokerWords::COMMON).ok().map(|all| all.len()), wanted);
         }
     }
 }

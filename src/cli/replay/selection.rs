@@ -6,7 +6,9 @@ use jiff::{RoundMode, Timestamp, TimestampRound, Unit};
 use redrive_replay::cause;
 use redrive_replay::inspection::search::TextSearch;
 use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::selection::UNRECORDED_TIME_ADVICE;
+use redrive_replay::words::BrokerWords;
 
 use super::fingerprints::{FingerprintListError, read_list};
 use super::flags::{Header, Reason, moment};
@@ -15,7 +17,6 @@ use crate::api::rules::NO_CAUSE_ID;
 use crate::api::{DeathReason, Duration, MAX_SELECTED_FINGERPRINTS, Selection, Time};
 use crate::brokers::interface::Capabilities;
 use crate::cli::broker_access::{BrokerAccessError, check_message_ids, refuse_flags};
-use crate::cli::wording::worded;
 
 /// The maximum number of messages to read without `--scan-limit`, as in a replay.
 const DEFAULT_SCAN_LIMIT: u64 = 1_000_000;
@@ -196,29 +197,56 @@ pub(in crate::cli) fn scan_limit(select: &Selection) -> u64 {
 }
 
 /// Why a scan may have missed messages that the user wants.
-pub(in crate::cli) fn selection_gaps(summary: &ExportSummary, participle: &str) -> Vec<String> {
+pub(in crate::cli) fn selection_gaps(
+    summary: &ExportSummary,
+    participle: &str,
+    words: BrokerWords,
+) -> Vec<String> {
     let ExportSummary { missing_fingerprints, unjudged, without_failure_time, work_queue_unknown, .. } =
         summary;
     let gaps = [
-        (*missing_fingerprints > 0, format!("{missing_fingerprints} of the listed fingerprints were not found in the queue")),
+        (
+            *missing_fingerprints > 0,
+            format!(
+                "{missing_fingerprints} of the listed fingerprints were not found in the {}",
+                words.queue
+            ),
+        ),
         (
             summary.is_unlocked,
-            "it may lack messages that a replay or a survey holds: give the broker user configure permission on redrive.lock.*".to_owned(),
+            format!(
+                "it may lack {} that a replay or a survey holds: give the broker user configure permission on redrive.lock.*",
+                words.messages
+            ),
         ),
-        (*work_queue_unknown > 0, format!("{work_queue_unknown} messages with work queue unknown are not {participle}: select them with --routing-key, --message-id or --fingerprint")),
+        (
+            *work_queue_unknown > 0,
+            format!(
+                "{work_queue_unknown} {messages} with {work_queue} unknown are not {participle}: select them with --routing-key, --message-id or --fingerprint",
+                work_queue = words.work_queue,
+                messages = words.messages
+            ),
+        ),
         (
             *unjudged > 0,
-            format!("{unjudged} messages are not {participle}, because the selection can't be applied to them"),
+            format!(
+                "{unjudged} {} are not {participle}, because the selection can't be applied to them",
+                words.messages
+            ),
         ),
         (
             *without_failure_time > 0,
-            format!("{without_failure_time} messages are not {participle}, because {UNRECORDED_TIME_ADVICE}"),
+            format!(
+                "{without_failure_time} {} are not {participle}, because {UNRECORDED_TIME_ADVICE}",
+                words.messages
+            ),
         ),
     ];
-    let unsearched = summary.search_gaps.describe().into_iter().map(|gap| format!("not searched: {gap}"));
-    let unread = summary.coverage.gaps().iter().map(ToString::to_string);
+    let unsearched =
+        summary.search_gaps.describe(words).into_iter().map(|gap| format!("not searched: {gap}"));
+    let unread = summary.coverage.gaps().iter().map(|gap| gap.describe(SettingNames::Flags, words));
     let unselected = gaps.into_iter().filter_map(|(is_gap, text)| is_gap.then_some(text));
-    unread.chain(unselected).chain(unsearched).map(|gap| worded(&gap)).collect()
+    unread.chain(unselected).chain(unsearched).collect()
 }
 
 /// Parses a time and rounds it up to whole seconds, the precision of resources and messages. The rounded time selects

@@ -5,43 +5,44 @@ use std::time::Duration;
 
 use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::run::{RunGuard, RunPace};
+use redrive_replay::words::{BrokerWords, capitalized};
 
 use crate::api::{
     AcceptedLoss, DlqReplaySpec, Expiration, OnFailure, ReplayOperation, ReplayPolicy, Selection,
 };
+use crate::brokers::interface::Capabilities;
 use crate::cli::units;
-use crate::cli::wording::{capabilities, worded};
 
 /// The maximum number of fingerprints that are listed individually.
 const MAX_SHOWN_FINGERPRINTS: usize = 3;
 
 /// Each part with its name and its statements. The strings are not escaped.
-pub(super) fn settings(spec: &DlqReplaySpec) -> [(&'static str, Vec<String>); 4] {
+pub(super) fn settings(spec: &DlqReplaySpec, capabilities: Capabilities) -> [(String, Vec<String>); 4] {
+    let words = capabilities.words;
     // The pipeline's maximum rate can only lower the rate.
     let unlimited = ReplayPolicy { max_rate: Some(i32::MAX), ..ReplayPolicy::default() };
     let invalid = |problems: Vec<_>| problems.iter().map(ToString::to_string).collect();
     let mut pace = spec.to_pace(&unlimited).map_or_else(invalid, |resolved| pace(&resolved));
     if spec.is_adaptive() {
-        pace.push("adaptive: speeds up while messages succeed, and slows down if they fail again".to_owned());
+        pace.push(format!(
+            "adaptive: speeds up while {} succeed, and slows down if they fail again",
+            words.messages
+        ));
     }
     pace.extend(spec.not_before.as_ref().map(|time| format!("not before {}", time.0)));
     pace.push(format!("for at most {}", span(spec.time_limit())));
     [
-        ("Selection", selection(&spec.select.clone().unwrap_or_default())),
-        ("Pace", all_worded(&pace)),
+        ("Selection".to_owned(), selection(&spec.select.clone().unwrap_or_default(), words)),
+        ("Pace".to_owned(), pace),
         (
-            "Replay guard",
-            spec.to_guard().map_or_else(invalid, |resolved| all_worded(&guard(&resolved, spec))),
+            "Replay guard".to_owned(),
+            spec.to_guard().map_or_else(invalid, |resolved| guard(&resolved, spec, capabilities)),
         ),
-        ("Messages", messages(spec)),
+        (capitalized(words.messages), messages(spec, capabilities)),
     ]
 }
 
-fn all_worded(statements: &[String]) -> Vec<String> {
-    statements.iter().map(|statement| worded(statement)).collect()
-}
-
-fn selection(select: &Selection) -> Vec<String> {
+fn selection(select: &Selection, words: BrokerWords) -> Vec<String> {
     // Without `..`, so that a new filter can't be hidden from the approver.
     let Selection {
         causes,
@@ -70,8 +71,8 @@ fn selection(select: &Selection) -> Vec<String> {
     parts.extend(any_of("cause", causes));
     parts.extend(any_of("reason", &reasons));
     parts.extend(any_of("first dead-lettered in", first_death_queues));
-    parts.extend(any_of(&worded("routing key"), routing_keys));
-    parts.extend(any_of("message id", message_ids));
+    parts.extend(any_of(words.key, routing_keys));
+    parts.extend(any_of(&format!("{} id", words.message), message_ids));
     let (shown, rest) = fingerprints.split_at(fingerprints.len().min(MAX_SHOWN_FINGERPRINTS));
     parts.extend(any_of("fingerprint", shown));
     if !rest.is_empty() {
@@ -84,10 +85,10 @@ fn selection(select: &Selection) -> Vec<String> {
     parts.extend(expression.as_ref().map(|expression| format!("expression {expression}")));
     parts.extend(empty_fields.iter().map(|field| format!("{field} without a value")));
     if parts.is_empty() {
-        parts.push(worded("all messages"));
+        parts.push(format!("all {}", words.messages));
     }
     parts.extend(limit.map(|limit| format!("at most {limit}")));
-    parts.extend(scan_limit.map(|limit| worded(&format!("among the first {limit} of the queue"))));
+    parts.extend(scan_limit.map(|limit| format!("among the first {limit} of the {}", words.queue)));
     parts
 }
 
@@ -104,7 +105,8 @@ fn pace(pace: &RunPace) -> Vec<String> {
     parts
 }
 
-fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
+fn guard(guard: &RunGuard, spec: &DlqReplaySpec, capabilities: Capabilities) -> Vec<String> {
+    let words = capabilities.words;
     let RunGuard {
         stop_on_return_percent: percent,
         sample,
@@ -115,16 +117,18 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
         max_unroutable,
         wait_for_returns,
     } = guard;
-    let is_leased = capabilities().has_leased_reads;
+    let is_leased = capabilities.has_leased_reads;
     let consumers = match require_consumers {
-        true if is_leased => "waits for test messages to leave the target",
-        true if capabilities().has_collector => "waits for a client of the consumer",
-        false if capabilities().has_collector => "moves messages even if the consumer has no client",
+        true if is_leased => &format!("waits for test {} to leave the target", words.messages),
+        true if capabilities.has_collector => "waits for a client of the consumer",
+        false if capabilities.has_collector => {
+            &format!("moves {} even if the consumer has no client", words.messages)
+        }
         true => "waits for a consumer",
-        false => "moves messages even without a consumer",
+        false => &format!("moves {} even without a consumer", words.messages),
     };
     let unroutable =
-        capabilities().has_exchanges.then(|| format!(", and stops after {max_unroutable} unroutable"));
+        capabilities.has_exchanges.then(|| format!(", and stops after {max_unroutable} unroutable"));
     // With leased reads, only the first test shows whether there is a consumer.
     let has_effect = !is_leased || !wait_for_returns.is_zero();
     let mut target =
@@ -133,12 +137,16 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
         pause_above_target_depth.map(|depth| format!("pauses while the target has more than {depth}")),
     );
     let breaker = [
-        format!("pauses if {percent} % of the last {sample} messages fail again, and at least {min_returns}"),
         format!(
-            "then tests {} messages every {}, and stops after {} failed tests",
+            "pauses if {percent} % of the last {sample} {} fail again, and at least {min_returns}",
+            words.messages
+        ),
+        format!(
+            "then tests {} {messages} every {}, and stops after {} failed tests",
             canary.messages,
             span(canary.after),
-            canary.tries
+            canary.tries,
+            messages = words.messages
         ),
     ];
     let end = match wait_for_returns.is_zero() {
@@ -148,7 +156,11 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
     };
     match spec.operation() {
         ReplayOperation::Replay if spec.is_adaptive() => {
-            let test = "tests each cause first, and leaves it in the queue if all its messages fail again";
+            let test = format!(
+                "tests each cause first, and leaves it in the {queue} if all its {messages} fail again",
+                messages = words.messages,
+                queue = words.queue
+            );
             [test.to_owned()].into_iter().chain(target).collect()
         }
         ReplayOperation::Replay => breaker.into_iter().chain(target).chain([end]).collect(),
@@ -158,11 +170,13 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
 }
 
 /// The settings for moved messages that differ from the defaults.
-fn messages(spec: &DlqReplaySpec) -> Vec<String> {
-    let fanout = match capabilities().kind {
+fn messages(spec: &DlqReplaySpec, capabilities: Capabilities) -> Vec<String> {
+    let fanout = match capabilities.kind {
         BrokerKind::Nats => "may reach other consumers",
         BrokerKind::Kafka => "may reach several consumer groups",
-        BrokerKind::RabbitMq | BrokerKind::Sqs => "may be copied to several queues",
+        BrokerKind::RabbitMq | BrokerKind::Sqs => {
+            &format!("may be copied to several {}", capabilities.words.queues)
+        }
     };
     let flags = [
         (spec.on_failure == Some(OnFailure::Retry), "are retried if they fail again"),
@@ -175,7 +189,7 @@ fn messages(spec: &DlqReplaySpec) -> Vec<String> {
         flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, text)| text.to_owned()).collect();
     parts.extend(spec.accept_loss.iter().map(|loss| {
         let exit = match loss {
-            AcceptedLoss::Rejection if capabilities().has_collector => "they are terminated",
+            AcceptedLoss::Rejection if capabilities.has_collector => "they are terminated",
             AcceptedLoss::Rejection => "they are rejected",
             AcceptedLoss::Expiry => "they expire",
             AcceptedLoss::Overflow => "the target overflows",

@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use redrive_replay::cause::UNTYPED_ERROR;
 use redrive_replay::plan::counts::MAX_PLANNED_VARIANTS;
 use redrive_replay::sqs::format::function_name;
+use redrive_replay::words::BrokerWords;
 use redrive_topology::remedy_command::RemedyCommand;
 use regex::Regex;
 
@@ -21,10 +22,10 @@ use crate::api::{
     Bucket, CauseCount, DlqReplay, Finding, Histogram, ReplayFrom, ReplayOperation, ReplayPlan,
     ReplayProgress, ReplaySummary, ReplayTo, Severity,
 };
+use crate::brokers::interface::Capabilities;
 pub(in crate::cli) use crate::cli::escape::{clean, is_invisible, lines};
 use crate::cli::suggested_command::SuggestedCommand;
 use crate::cli::units;
-use crate::cli::wording::{capabilities, worded, worded_effect};
 
 /// The maximum number of values in one section of the histogram.
 const SHOWN: usize = 10;
@@ -39,7 +40,7 @@ const ROUTINE_CHECKS: [&str; 2] = ["ConsumerTimeout", "NoErrorTypes"];
 const WIDTH: usize = 96;
 
 /// Name, source, target, requester and justification of a replay.
-pub(in crate::cli) fn head(replay: &DlqReplay) -> String {
+pub(in crate::cli) fn head(replay: &DlqReplay, capabilities: Capabilities) -> String {
     let spec = &replay.spec;
     let meta = &replay.metadata;
     let mut out = match meta.namespace.as_deref() {
@@ -51,7 +52,7 @@ pub(in crate::cli) fn head(replay: &DlqReplay) -> String {
         ": {} of {} to {}{}",
         source(&spec.from()),
         clean(&spec.pipeline_ref.name),
-        target(&spec.to()),
+        target(&spec.to(), capabilities),
         if spec.dry_run { ", a dry run" } else { "" },
     );
     let by = spec.requested_by.as_deref().unwrap_or("an unknown user");
@@ -68,22 +69,21 @@ fn source(from: &ReplayFrom) -> String {
     }
 }
 
-fn target(to: &ReplayTo) -> String {
+fn target(to: &ReplayTo, capabilities: Capabilities) -> String {
+    let words = capabilities.words;
     match to {
-        ReplayTo::WorkQueue {} => worded("the work queue"),
+        ReplayTo::WorkQueue {} => format!("the {}", words.work_queue),
         ReplayTo::Origin {} => "their original exchanges".to_owned(),
         ReplayTo::Quarantine(one) => format!("quarantine {}", one.category),
         ReplayTo::ParkingLot {} => "the parking lot".to_owned(),
-        ReplayTo::Queue(queue)
-            if function_name(&queue.name).is_some() && capabilities().has_resource_names =>
-        {
+        ReplayTo::Queue(queue) if function_name(&queue.name).is_some() && capabilities.has_resource_names => {
             clean(&queue.name)
         }
-        ReplayTo::Queue(queue) => format!("{} {}", worded("queue"), clean(&queue.name)),
+        ReplayTo::Queue(queue) => format!("{} {}", words.queue, clean(&queue.name)),
         ReplayTo::Exchange(exchange) => {
             format!("exchange {} with key {:?}", clean(&exchange.name), exchange.routing_key)
         }
-        ReplayTo::Discard {} => worded_effect(ReplayOperation::Discard, "be deleted"),
+        ReplayTo::Discard {} => format!("be {}", words.deleted),
         ReplayTo::Edited(_) => "their target".to_owned(),
     }
 }
@@ -96,7 +96,11 @@ pub(in crate::cli) fn most(replay: &DlqReplay, plan: &ReplayPlan) -> i64 {
 }
 
 /// The operation of these plans with their messages, including those that their groups hide.
-pub(super) fn planned_action(operation: ReplayOperation, plans: &[(&DlqReplay, &ReplayPlan)]) -> String {
+pub(super) fn planned_action(
+    operation: ReplayOperation,
+    plans: &[(&DlqReplay, &ReplayPlan)],
+    capabilities: Capabilities,
+) -> String {
     let seen = plans.iter().map(|(replay, plan)| most(replay, plan).min(plan.matching)).sum();
     let mut open = plans.iter().filter(|(replay, plan)| may_move_unseen(replay, plan));
     let rest = match open.next().map(|(replay, _)| replay.message_limit()) {
@@ -104,7 +108,7 @@ pub(super) fn planned_action(operation: ReplayOperation, plans: &[(&DlqReplay, &
         Some(None) => " and the unseen rest of their groups",
         Some(Some(_)) => " and the unseen rest of their groups, up to the limit",
     };
-    action(operation, seen) + rest
+    action(operation, seen, capabilities) + rest
 }
 
 fn may_move_unseen(replay: &DlqReplay, plan: &ReplayPlan) -> bool {
@@ -112,39 +116,35 @@ fn may_move_unseen(replay: &DlqReplay, plan: &ReplayPlan) -> bool {
 }
 
 /// An operation with its number of messages: `delete 5 messages permanently`.
-pub(in crate::cli) fn action(operation: ReplayOperation, messages: i64) -> String {
-    let noun = if messages == 1 { "message" } else { "messages" };
+pub(in crate::cli) fn action(
+    operation: ReplayOperation,
+    messages: i64,
+    capabilities: Capabilities,
+) -> String {
+    let words = capabilities.words;
+    let noun = if messages == 1 { words.message } else { words.messages };
     let effect = match operation {
-        ReplayOperation::Discard if capabilities().has_ledger => " without erasing anything",
+        ReplayOperation::Discard if capabilities.has_ledger => " without erasing anything",
         ReplayOperation::Discard => " permanently",
         _ => "",
     };
-    worded_effect(operation, &format!("{} {} {noun}{effect}", operation.verb(), number(messages)))
+    format!("{} {} {noun}{effect}", operation.verb(words), number(messages))
 }
 
 /// Such as `no message was moved`.
-pub(super) fn nothing_done(operation: ReplayOperation) -> String {
-    format!("no {} was {}", worded("message"), participle(operation))
-}
-
-fn participle(operation: ReplayOperation) -> String {
-    worded_effect(operation, operation.participle())
-}
-
-pub(super) fn capitalize(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+pub(super) fn nothing_done(operation: ReplayOperation, words: BrokerWords) -> String {
+    format!("no {} was {}", words.message, operation.participle(words))
 }
 
 /// The plan of a replay, as `redrive replay` and `redrive approve` print it.
 #[must_use]
-pub fn plan(replay: &DlqReplay, plan: &ReplayPlan) -> String {
-    plan_at(replay, plan, Timestamp::now())
+pub fn plan(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
+    plan_at(replay, plan, Timestamp::now(), capabilities)
 }
 
 /// The counts, the top causes and the findings: what a user needs to start their own replay.
-pub(super) fn short_plan(replay: &DlqReplay, plan: &ReplayPlan) -> String {
-    let mut out = overview(replay, plan);
+pub(super) fn short_plan(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
+    let mut out = overview(replay, plan, capabilities);
     for (index, cause) in plan.causes.iter().take(SHORT_CAUSES).enumerate() {
         let line = format!("{}  {}  {}", cause.id, number(cause.count), clean(&cause.summary));
         row(&mut out, if index == 0 { "Causes" } else { "" }, &cut(&line, WIDTH - 14));
@@ -184,46 +184,47 @@ pub(super) fn error_text_hint(replay: &DlqReplay) -> Option<String> {
     (replay.spec.from() == ReplayFrom::DeadLetter {}).then(|| format!("See the error texts: {command}\n"))
 }
 
-pub(super) fn dry_run(operation: ReplayOperation) -> String {
-    format!("This is a dry run: {}.\n", nothing_done(operation))
+pub(super) fn dry_run(operation: ReplayOperation, words: BrokerWords) -> String {
+    format!("This is a dry run: {}.\n", nothing_done(operation, words))
 }
 
 /// The operation, with the numbers that the plan knows.
-fn planned_counts(replay: &DlqReplay, plan: &ReplayPlan) -> String {
+fn planned_counts(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
+    let words = capabilities.words;
     let operation = replay.spec.operation();
     let mut out = String::new();
     if plan.is_uncounted() {
-        row(&mut out, "Operation", &worded_effect(operation, operation.verb()));
+        row(&mut out, "Operation", operation.verb(words));
         if plan.in_queue > 0 {
-            row(&mut out, "In the queue", &number(plan.in_queue));
+            row(&mut out, &format!("In the {}", words.queue), &number(plan.in_queue));
         }
         row(&mut out, "Selected", "not counted, because a check has failed");
         return out;
     }
     let most = most(replay, plan);
-    row(&mut out, "Operation", &planned_action(operation, &[(replay, plan)]));
-    row(&mut out, "In the queue", &number(plan.in_queue));
+    row(&mut out, "Operation", &planned_action(operation, &[(replay, plan)], capabilities));
+    row(&mut out, &format!("In the {}", words.queue), &number(plan.in_queue));
     let limited = match operation {
         _ if most >= plan.matching => String::new(),
         ReplayOperation::Replay => format!(", of which {} move", number(most)),
-        _ => format!(", of which {} will be {}", number(most), participle(operation)),
+        _ => format!(", of which {} will be {}", number(most), operation.participle(words)),
     };
     let bound = if plan.has_unseen_messages() { "at least " } else { "" };
     row(&mut out, "Selected", &format!("{bound}{}{limited}", number(plan.matching)));
     out
 }
 
-fn overview(replay: &DlqReplay, plan: &ReplayPlan) -> String {
+fn overview(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
     let operation = replay.spec.operation();
-    let mut out = format!("{}\n{}", head(replay), planned_counts(replay, plan));
+    let mut out = format!("{}\n{}", head(replay, capabilities), planned_counts(replay, plan, capabilities));
     if let Some(expected) = plan.expected_duration {
         // With leased reads, the replay guard also reads the queue, and waits for a backlog of the target.
-        let may_take_longer = replay.spec.is_adaptive() || capabilities().has_leased_reads;
+        let may_take_longer = replay.spec.is_adaptive() || capabilities.has_leased_reads;
         let (name, bound) = if may_take_longer { ("Takes", "at least ") } else { ("Takes about", "") };
         row(&mut out, name, &format!("{bound}{}", units::span(expected.as_millis())));
     }
     if operation != ReplayOperation::Discard {
-        row(&mut out, "Reaches", &routes(plan));
+        row(&mut out, "Reaches", &routes(plan, capabilities.words));
     }
     for (index, statement) in replay.spec.edit().into_iter().flat_map(describe_edit).enumerate() {
         row(&mut out, if index == 0 { "Edit" } else { "" }, &clean(&statement));
@@ -231,29 +232,29 @@ fn overview(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     out
 }
 
-fn plan_at(replay: &DlqReplay, plan: &ReplayPlan, now: Timestamp) -> String {
+fn plan_at(replay: &DlqReplay, plan: &ReplayPlan, now: Timestamp, capabilities: Capabilities) -> String {
     let operation = replay.spec.operation();
-    let mut out = overview(replay, plan);
+    let mut out = overview(replay, plan, capabilities);
     if plan.colliding_ids > 0 {
         row(&mut out, "Same id", &format!("{}, indistinguishable", number(plan.colliding_ids)));
     }
-    for (name, parts) in settings(&replay.spec) {
+    for (name, parts) in settings(&replay.spec, capabilities) {
         for (index, part) in parts.iter().enumerate() {
-            row(&mut out, if index == 0 { name } else { "" }, &clean(part));
+            row(&mut out, if index == 0 { &name } else { "" }, &clean(part));
         }
     }
     row(&mut out, "Plan", &clean(&plan.hash));
     row(&mut out, "Plan age", &age(plan.made.0, now));
-    scope(&mut out, replay, plan);
+    scope(&mut out, replay, plan, capabilities.words);
     let cause =
         |cause: &CauseCount| Bucket { value: format!("{}  {}", cause.id, cause.summary), count: cause.count };
-    buckets(&mut out, "cause", &plan.causes.iter().map(cause).collect::<Vec<_>>());
+    buckets(&mut out, "cause", &plan.causes.iter().map(cause).collect::<Vec<_>>(), capabilities);
     for cause in plan.causes.iter().take(SHOWN) {
-        buckets(&mut out, &format!("variant of {}", clean(&cause.id)), &variants(plan, cause));
+        buckets(&mut out, &format!("variant of {}", clean(&cause.id)), &variants(plan, cause), capabilities);
     }
     out.extend(error_text_hint(replay));
     if let Some(found) = &plan.histogram {
-        histogram(&mut out, found);
+        histogram(&mut out, found, capabilities);
     }
     findings(&mut out, &plan.findings, operation);
     out
@@ -267,17 +268,21 @@ fn age(made: Timestamp, now: Timestamp) -> String {
 }
 
 /// Which messages the plan covers. The plan of an older operator is neither exact nor has a cut-off.
-fn scope(out: &mut String, replay: &DlqReplay, plan: &ReplayPlan) {
+fn scope(out: &mut String, replay: &DlqReplay, plan: &ReplayPlan, words: BrokerWords) {
     match (&plan.exact, &plan.cut_off) {
         (Some(_), _) => {
-            row(out, "Scope", &worded("exact: the plan names its messages, and covers no others"))
+            row(out, "Scope", &format!("exact: the plan names its {}, and covers no others", words.messages))
         }
-        (_, Some(time)) if plan.moves_groups() => {
-            row(out, "Scope", &format!("groups: their messages that arrived up to {}", time.0))
-        }
-        (_, Some(time)) => {
-            row(out, "Scope", &format!("cut-off: matching messages that failed up to {}", time.0))
-        }
+        (_, Some(time)) if plan.moves_groups() => row(
+            out,
+            "Scope",
+            &format!("groups: their {messages} that arrived up to {}", time.0, messages = words.messages),
+        ),
+        (_, Some(time)) => row(
+            out,
+            "Scope",
+            &format!("cut-off: matching {messages} that failed up to {}", time.0, messages = words.messages),
+        ),
         (None, None) => return,
     }
     let is_binding = plan.for_review || replay.spec.approval.is_some() || replay.admission().is_some();
@@ -287,13 +292,13 @@ fn scope(out: &mut String, replay: &DlqReplay, plan: &ReplayPlan) {
 }
 
 fn row(out: &mut String, name: &str, text: &str) {
-    let _ = writeln!(out, "{:<14}{text}", worded(name));
+    let _ = writeln!(out, "{:<14}{text}", name);
 }
 
-pub(super) fn routes(plan: &ReplayPlan) -> String {
+pub(super) fn routes(plan: &ReplayPlan, words: BrokerWords) -> String {
     if plan.routes.is_empty() {
         return match plan.route_count {
-            0 => worded("no known queue"),
+            0 => format!("no known {}", words.queue),
             count => format!("{count} queues"),
         };
     }
@@ -306,23 +311,23 @@ pub(super) fn routes(plan: &ReplayPlan) -> String {
 }
 
 /// Counts of the selected messages by several properties, each with its most frequent values.
-fn histogram(out: &mut String, found: &Histogram) {
-    if !capabilities().has_leased_reads {
-        buckets(out, "reason", &found.reasons);
+fn histogram(out: &mut String, found: &Histogram, capabilities: Capabilities) {
+    if !capabilities.has_leased_reads {
+        buckets(out, "reason", &found.reasons, capabilities);
     }
-    buckets(out, "error type", &found.error_types);
-    buckets(out, "origin", &found.origins);
-    buckets(out, "age", &found.ages);
+    buckets(out, "error type", &found.error_types, capabilities);
+    buckets(out, "origin", &found.origins, capabilities);
+    buckets(out, "age", &found.ages, capabilities);
     for header in &found.headers {
-        buckets(out, &format!("header {}", clean(&header.name)), &header.values);
+        buckets(out, &format!("header {}", clean(&header.name)), &header.values, capabilities);
     }
 }
 
 /// Appends a histogram section with the most frequent values and their counts.
-pub(in crate::cli) fn buckets(out: &mut String, name: &str, values: &[Bucket]) {
+pub(in crate::cli) fn buckets(out: &mut String, name: &str, values: &[Bucket], capabilities: Capabilities) {
     // An origin is an exchange with a routing key, or a subject.
-    let name = if name == "origin" && capabilities().has_collector { capabilities().words.key } else { name };
-    if values.is_empty() || name == "origin" && !capabilities().has_exchanges {
+    let name = if name == "origin" && capabilities.has_collector { capabilities.words.key } else { name };
+    if values.is_empty() || name == "origin" && !capabilities.has_exchanges {
         return;
     }
     let _ = writeln!(out, "\nBy {name}");
@@ -354,7 +359,7 @@ fn findings(out: &mut String, found: &[Finding], operation: ReplayOperation) {
         // A wrapped command can't be pasted.
         let message = clean(&finding.message);
         let (prose, command) = RemedyCommand::split_message(&message);
-        paragraph(out, mark, &worded(prose));
+        paragraph(out, mark, prose);
         if let Some(command) = command {
             let _ = writeln!(out, "    {command}");
         }
@@ -418,17 +423,17 @@ pub(super) fn warnings(replay: &DlqReplay) -> impl Iterator<Item = String> {
 
 /// The phase with its reason, such as `Paused: 12 of the last 50 came back`.
 pub(in crate::cli) fn phase(replay: &DlqReplay) -> String {
-    clean(&worded_effect(replay.spec.operation(), &replay.describe_phase()))
+    clean(&replay.describe_phase())
 }
 
 /// The progress in one line.
-pub(in crate::cli) fn progress(replay: &DlqReplay, progress: &ReplayProgress) -> String {
+pub(in crate::cli) fn progress(replay: &DlqReplay, progress: &ReplayProgress, words: BrokerWords) -> String {
     let plan = replay.status.as_ref().and_then(|status| status.plan.as_ref());
     let of = plan
         .filter(|plan| !may_move_unseen(replay, plan))
         .map(|plan| format!(" of {}", number(most(replay, plan))))
         .unwrap_or_default();
-    let done = participle(replay.spec.operation());
+    let done = replay.spec.operation().participle(words);
     let mut text = format!("{}{of} {done}, {} read", number(progress.replayed), number(progress.examined));
     if progress.failed > 0 {
         let _ = write!(text, ", {} failed", number(progress.failed));
@@ -455,28 +460,23 @@ pub(in crate::cli) fn progress(replay: &DlqReplay, progress: &ReplayProgress) ->
 }
 
 /// The result of a replay.
-pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary) -> String {
-    let operation = replay.spec.operation();
-    let mut out = format!("{}: {}\n", ended.result, lines(&worded_effect(operation, &ended.message)));
-    let figures = result_figures(replay, ended, number);
+pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary, words: BrokerWords) -> String {
+    let mut out = format!("{}: {}\n", ended.result, lines(&ended.message));
+    let figures = result_figures(replay, ended, number, words);
     if figures.is_empty() {
         return out;
     }
     for figure in figures {
-        row(&mut out, &worded_effect(operation, figure.label), &number(figure.count));
-        figure.details.iter().for_each(|detail| row(&mut out, "", &format!("- {}", worded(detail))));
+        row(&mut out, figure.label, &number(figure.count));
+        figure.details.iter().for_each(|detail| row(&mut out, "", &format!("- {}", detail)));
     }
     let progress = replay.progress();
     if let Some(count) = progress.map(|progress| progress.beyond_fence).filter(|count| *count > 0) {
         row(&mut out, "Newer", &format!("up to {}, which arrived after the start", number(count)));
     }
     for message in progress.iter().flat_map(|progress| &progress.unmovable_messages) {
-        let _ = writeln!(
-            out,
-            "can't be published again, and stays in the {}: {}",
-            worded("queue"),
-            clean(message)
-        );
+        let _ =
+            writeln!(out, "can't be published again, and stays in the {}: {}", words.queue, clean(message));
     }
     if let Some(started) = &ended.started {
         let took = ended.finished.0.duration_since(started.0).as_millis();

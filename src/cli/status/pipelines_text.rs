@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
+use redrive_replay::words::BrokerWords;
 
 use super::StatusArguments;
 use super::text::{
@@ -38,7 +39,7 @@ pub(super) fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview
     let mut sections = vec![
         first,
         arguments.table(["NAMESPACE", "PIPELINE", "NEXT EXPIRY"], expiries),
-        queue_table(arguments, "DLQ WITHOUT A PIPELINE", queues, *now),
+        queue_table(arguments, "DLQ WITHOUT A PIPELINE", queues, *now, BrokerWords::COMMON),
         arguments.table(["PIPELINE", "CAUSE", "MESSAGES", "ACTIVITY", "AS OF", "ERROR"], causes.flatten()),
         collection_notes(arguments, overview),
         arguments.table(["NAMESPACE", "PIPELINE", "GIVEN UP", "RECOVERY", "RETRIES"], recoveries),

@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::words::BrokerWords;
 use redrive_topology::routes::notes::list_names;
 use redrive_topology::routes::roles::RouteRole;
 use serde_json::json;
@@ -16,7 +17,6 @@ use crate::actions::overview::{DeadLetterOverview, OverviewMonitor, QueueOvervie
 use crate::actions::port_forward::ReachedBroker;
 use crate::brokers::interface::DiscoveredQueue;
 use crate::cli::replay::text::paragraph;
-use crate::cli::wording::worded;
 
 pub(super) async fn read(
     arguments: &StatusArguments,
@@ -25,6 +25,7 @@ pub(super) async fn read(
     monitor: &OverviewMonitor,
     wait: Duration,
 ) -> Result<StatusScreen, StatusCommandError> {
+    let words = broker.endpoint.capabilities().words;
     let mut overview = monitor.of_broker(broker, vhost, wait).await;
     if overview.queues.is_empty() && overview.unlisted.len() >= overview.vhosts {
         let unlisted = overview.unlisted.first().ok_or(StatusCommandError::NoVhost)?;
@@ -41,14 +42,14 @@ pub(super) async fn read(
     let shows_all = arguments.all || monitor.only_queue.is_some();
     let is_hidden = |row: &mut QueueOverviewRow| !row.queue.routes.role.keeps_messages() && !shows_all;
     let others = Vec::from_iter(overview.queues.extract_if(.., is_hidden).map(|row| row.queue));
-    let mut text = to_text(arguments, &overview, &others);
+    let mut text = to_text(arguments, &overview, &others, words);
     text += &describe_consumers(arguments, without_dlq.as_deref().unwrap_or_default());
     let filled = |row: &&QueueOverviewRow| {
         row.queue.routes.role.keeps_messages() && (row.queue.messages > Some(0) || row.causes.is_some())
     };
     if let Some(worst) = overview.queues.iter().find(filled) {
         let command = arguments.broker.command("inspect", &worst.queue.vhost, &worst.queue.name);
-        let _ = write!(text, "\nSee why the {} have failed:\n{}", worded("messages"), command.to_block());
+        let _ = write!(text, "\nSee why the {} have failed:\n{}", words.messages, command.to_block());
     }
     let mut value = json!({"queues": overview.queues, "omissions": overview.omissions});
     if !overview.dropping_queues.is_empty() {
@@ -60,18 +61,23 @@ pub(super) async fn read(
     Ok(StatusScreen { value, text, warnings: overview.omissions })
 }
 
-fn to_text(arguments: &StatusArguments, overview: &DeadLetterOverview, others: &[DiscoveredQueue]) -> String {
+fn to_text(
+    arguments: &StatusArguments,
+    overview: &DeadLetterOverview,
+    others: &[DiscoveredQueue],
+    words: BrokerWords,
+) -> String {
     let table = match overview.queues.as_slice() {
-        [] if overview.unlisted.is_empty() => worded("No dead-letter queue was found.\n"),
-        queues => queue_table(arguments, "QUEUE", queues, overview.now),
+        [] if overview.unlisted.is_empty() => format!("No dead-letter {} was found.\n", words.queue),
+        queues => queue_table(arguments, &words.queue.to_uppercase(), queues, overview.now, words),
     };
     let estimates = notes(estimate_note(overview).into_iter()) + &collection_notes(arguments, overview);
     table
         + if estimates.is_empty() { "" } else { "\n" }
         + &estimates
-        + &describe_causes(arguments, overview)
+        + &describe_causes(arguments, overview, words)
         + &describe_copies(&overview.queues)
-        + &describe_others(others)
+        + &describe_others(others, words)
 }
 
 fn describe_consumers(arguments: &StatusArguments, without_dlq: &[String]) -> String {
@@ -84,11 +90,14 @@ fn describe_consumers(arguments: &StatusArguments, without_dlq: &[String]) -> St
     )
 }
 
-fn describe_causes(arguments: &StatusArguments, overview: &DeadLetterOverview) -> String {
+fn describe_causes(arguments: &StatusArguments, overview: &DeadLetterOverview, words: BrokerWords) -> String {
     let rows = overview.queues.iter().filter_map(|row| {
         Some(cause_cells(&row.queue.name, row.causes.as_ref()?, row.age, arguments.all, overview.now))
     });
-    let table = arguments.table(["QUEUE", "CAUSE", "MESSAGES", "ACTIVITY", "AS OF", "ERROR"], rows.flatten());
+    let table = arguments.table(
+        [&words.queue.to_uppercase(), "CAUSE", &words.messages.to_uppercase(), "ACTIVITY", "AS OF", "ERROR"],
+        rows.flatten(),
+    );
     if table.is_empty() { table } else { format!("\n{table}") }
 }
 
@@ -108,17 +117,17 @@ fn describe_copies(rows: &[QueueOverviewRow]) -> String {
     out
 }
 
-fn describe_others(others: &[DiscoveredQueue]) -> String {
+fn describe_others(others: &[DiscoveredQueue], words: BrokerWords) -> String {
     let mut out = match others.len() {
         0 => String::new(),
-        1 => worded("\n--all also lists 1 other queue.\n"),
-        count => worded(&format!("\n--all also lists {count} other queues.\n")),
+        1 => format!("\n--all also lists 1 other {}.\n", words.queue),
+        count => format!("\n--all also lists {count} other {}.\n", words.queues),
     };
     let names = list_names(
         others.iter().filter(|queue| queue.routes.role == RouteRole::Retry).map(|queue| &queue.name),
     );
     if !names.is_empty() {
-        paragraph(&mut out, &worded("Retry queues: "), &names);
+        paragraph(&mut out, &format!("Retry {}: ", words.queues), &names);
     }
     out
 }

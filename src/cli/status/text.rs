@@ -1,6 +1,7 @@
 //! The parts of the text that a cluster and a broker share.
 
 use jiff::Timestamp;
+use redrive_replay::words::BrokerWords;
 use redrive_topology::routes::roles::RouteRole;
 
 use super::StatusArguments;
@@ -9,7 +10,6 @@ use crate::actions::overview::{CauseList, DataAge, DeadLetterOverview, QueueOver
 use crate::brokers::interface::DiscoveredQueue;
 use crate::cli::escape::clean;
 use crate::cli::replay::text::{number, paragraph};
-use crate::cli::wording::worded;
 
 /// The causes of one queue that are shown without `--all`, unless more of them still fail.
 const SHOWN_CAUSES: usize = 3;
@@ -67,6 +67,7 @@ pub(super) fn queue_table(
     title: &str,
     queues: &[QueueOverviewRow],
     now: Timestamp,
+    words: BrokerWords,
 ) -> String {
     let rows = queues.iter().map(|QueueOverviewRow { queue, age, trend, is_approximate, .. }| {
         let growth =
@@ -78,10 +79,11 @@ pub(super) fn queue_table(
             growth,
             sparkline(&trend.depths),
             age.describe(now),
-            describe_senders(queue),
+            describe_senders(queue, words),
         ]
     });
-    let head = ["VHOST", title, "MESSAGES", "GROWTH", "LAST 10 MIN", "AS OF", "DEAD LETTERS OF"];
+    let messages = words.messages.to_uppercase();
+    let head = ["VHOST", title, &messages, "GROWTH", "LAST 10 MIN", "AS OF", "DEAD LETTERS OF"];
     if queues.iter().any(|row| row.queue.retention_seconds.is_some()) {
         let rows = rows
             .zip(queues)
@@ -128,7 +130,7 @@ pub(super) fn cause_cells(
     rows
 }
 
-fn describe_senders(DiscoveredQueue { routes, .. }: &DiscoveredQueue) -> String {
+fn describe_senders(DiscoveredQueue { routes, .. }: &DiscoveredQueue, words: BrokerWords) -> String {
     let abbreviate = |names: &[String]| match names {
         [] => "unknown".to_owned(),
         [only] => only.clone(),
@@ -136,8 +138,8 @@ fn describe_senders(DiscoveredQueue { routes, .. }: &DiscoveredQueue) -> String 
     };
     match routes.role {
         RouteRole::Other => "-".to_owned(),
-        RouteRole::Retry if routes.returns_to.is_empty() => worded("- (retry queue)"),
-        RouteRole::Retry => format!("- (retry {} of {})", worded("queue"), abbreviate(&routes.returns_to)),
+        RouteRole::Retry if routes.returns_to.is_empty() => format!("- (retry {})", words.queue),
+        RouteRole::Retry => format!("- (retry {} of {})", words.queue, abbreviate(&routes.returns_to)),
         _ if routes.work_queues.is_empty() && !routes.unroutable_of.is_empty() => {
             format!("- (unroutable in {})", abbreviate(&routes.unroutable_of))
         }

@@ -7,13 +7,13 @@ use maud::{Markup, html};
 use redrive_replay::cause::Cause;
 use redrive_replay::cause::activity::CauseActivity;
 use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::words::BrokerWords;
 
 use super::parts::{counted, number};
 use crate::api::Selection;
 use crate::console::index::MessageRow;
 use crate::console::scans::{QueueSource, ScanProgress};
 use crate::console::state::Console;
-use crate::console::wording::worded;
 
 /// The maximum number of causes that a warning names.
 const MAX_NAMES: usize = 3;
@@ -63,23 +63,24 @@ impl<'a> SelectedActivity<'a> {
         selected
     }
 
-    pub(super) fn warning(&self) -> Markup {
+    pub(super) fn warning(&self, words: BrokerWords) -> Markup {
         let names = Vec::from_iter(self.failing_names.iter().copied().take(MAX_NAMES));
         let others = self.failing_names.len() - names.len();
         html! {
             @if self.failing > 0 { p.notice.warn.still-failing {
                 b { "Failed recently: " (names.join(", ")) @if others > 0 { " and " (number(others)) " more" } ". " }
-                (counted(self.failing, "message")) " may fail again in a replay, unless the cause is fixed."
+                (counted(self.failing, words.message)) " may fail again in a replay, unless the cause is fixed."
             } }
-            @if self.unknown > 0 { p.muted { "For " (counted(self.unknown, "message")) " it is unknown whether the cause still fails." } }
-            @if !self.is_read { p.muted { (worded("Without a read of the queue it is unknown whether a cause still fails.")) } }
+            @if self.unknown > 0 { p.muted { "For " (counted(self.unknown, words.message)) " it is unknown whether the cause still fails." } }
+            @if !self.is_read { p.muted { "Without a read of the " (words.queue) " it is unknown whether a cause still fails." } }
         }
     }
 }
 
 /// The warning in the form of a replay. Without fingerprints it counts all messages of the selected causes.
 pub(super) fn form_warning(console: &Console, source: &QueueSource, select: &Selection) -> Markup {
-    let Some(scan) = console.scans.last(source) else { return SelectedActivity::default().warning() };
+    let words = source.capabilities().words;
+    let Some(scan) = console.scans.last(source) else { return SelectedActivity::default().warning(words) };
     let progress = scan.progress();
     let fingerprints: BTreeSet<Fingerprint> =
         select.fingerprints.iter().flat_map(|text| text.parse()).collect();
@@ -89,5 +90,5 @@ pub(super) fn form_warning(console: &Console, source: &QueueSource, select: &Sel
             && (causes.is_empty() || row.has_cause(&causes))
     });
     let limit = if fingerprints.is_empty() { usize::MAX } else { select.fingerprints.len() };
-    SelectedActivity::new(&progress, rows.take(limit), Timestamp::now()).warning()
+    SelectedActivity::new(&progress, rows.take(limit), Timestamp::now()).warning(words)
 }

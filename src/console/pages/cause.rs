@@ -5,6 +5,7 @@ use maud::{Markup, html};
 use redrive_replay::cause::activity::CauseActivity;
 use redrive_replay::cause::{Cause, cause_of_id};
 use redrive_replay::inspection::body_traits::TraitCount;
+use redrive_replay::words::{BrokerWords, capitalized};
 
 use super::activity::mark;
 use super::cause_groups::{CauseOrder, MessageGroup};
@@ -19,7 +20,6 @@ use super::{ConsoleState, PageResult, header_values, message, stack_trace};
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::index::{MessageIndex, MessageRow};
-use crate::console::wording::worded;
 
 pub(in crate::console) async fn show(
     State(console): ConsoleState,
@@ -29,6 +29,7 @@ pub(in crate::console) async fn show(
     let order = CauseOrder::from_query(&filter.sort)?;
     let search =
         QueueSearch::open(&console, scope, name, MessageFilter { cause: id.clone(), ..filter }).await?;
+    let capabilities = search.capabilities();
     let notes = ShownNotes::read(&search).await;
     let progress = search.scan.progress();
     let index = progress.index.as_ref();
@@ -37,9 +38,13 @@ pub(in crate::console) async fn show(
         .transpose()
         .map_err(PageError::invalid)?
         .unwrap_or_default();
-    let groups = index.map(|index| MessageGroup::of_causes(index, &rows)).unwrap_or_default();
+    let groups = index.map(|index| MessageGroup::of_causes(index, &rows, capabilities)).unwrap_or_default();
     let (title, text, parts) = match (index, &groups[..]) {
-        (Some(index), [group]) => (group.name().to_owned(), group.description(index), group.parts(index)),
+        (Some(index), [group]) => (
+            group.name().to_owned(),
+            group.description(index, capabilities),
+            group.parts(index, capabilities),
+        ),
         (_, []) => {
             let cause = index.and_then(|index| index.cause(cause_of_id(&id)));
             (cause.map_or("Cause", Cause::summary).to_owned(), id.clone(), groups)
@@ -57,7 +62,7 @@ pub(in crate::console) async fn show(
             (notes.cause_section())
             @if let Some(index) = index.filter(|_| !rows.is_empty()) {
                 div { (search.actions(&progress)) }
-                (failures(index, &rows, activity, progress.read_until()))
+                (failures(index, &rows, activity, progress.read_until(), capabilities.words))
                 @if !parts.is_empty() { section.card #causes {
                     h2 { @if id.contains(',') { "Causes" } @else { "Variants" } }
                     (lists::causes(&search, &progress, index, parts, order, &notes))
@@ -66,12 +71,7 @@ pub(in crate::console) async fn show(
                 (header_values::section(&search, index, &rows))
                 (example(&search, index, rows[0]))
             } @else if progress.result == Some(Ok(())) {
-                p.card.empty {
-                    (worded("No message of the last read matches this cause and search."))
-                    @if index.is_some_and(|index| index.queue.is_isolated && index.of_other_queues > 0) {
-                        (worded(" The team console hides messages whose work queue is unknown: ")) code { "redrive inspect" } " lists their causes."
-                    }
-                }
+                (no_match(index, capabilities.words))
             } @else if search.queue.source.access().refusal().is_some() || progress.result.is_some() { (surveyed(&search, &notes)) }
         }
         (search.form())
@@ -82,6 +82,17 @@ pub(in crate::console) async fn show(
     let parents = &[(&*search.queue.name, &*search.address("", &search.filter.cleared()))];
     let refresh = QueueSearch::refresh(&progress);
     Ok(PageLayout { title: &title, parents, has_history: console.has_cluster(), refresh }.render(&content))
+}
+
+fn no_match(index: Option<&MessageIndex>, words: BrokerWords) -> Markup {
+    html! {
+        p.card.empty {
+            "No " (words.message) " of the last read matches this cause and search."
+            @if index.is_some_and(|index| index.queue.is_isolated && index.of_other_queues > 0) {
+                " The team console hides " (words.messages) " whose " (words.work_queue) " is unknown: " code { "redrive inspect" } " lists their causes."
+            }
+        }
+    }
 }
 
 /// What the status reports of the cause, for a user who can't read the queue.
@@ -122,18 +133,19 @@ fn failures(
     rows: &[(usize, &MessageRow)],
     activity: CauseActivity,
     read_until: u64,
+    words: BrokerWords,
 ) -> Markup {
     let times = || rows.iter().filter_map(|(_, row)| row.time);
     html! {
         div.figures {
-            (figure("Messages", number(rows.len())))
-            (figure("Share of the queue", format!("{} %", rows.len() * 100 / index.rows.len())))
+            (figure(&capitalized(words.messages), number(rows.len())))
+            (figure(&format!("Share of the {}", words.queue), format!("{} %", rows.len() * 100 / index.rows.len())))
             (figure("Earliest failure", ago(times().min())))
             (figure("Last failure seen", ago(times().max())))
         }
         @if let Some(period) = ChartPeriod::new(times(), read_until, now()) {
             section.card.large.failing[activity.is_failing()] {
-                div.heading { h2 { "Failures" } span.muted { (worded("Each message counts at its most recent failure")) } }
+                div.heading { h2 { "Failures" } span.muted { "Each " (words.message) " counts at its most recent failure" } }
                 (period.failures(times()))
                 div.heading.muted { span { (date(Some(period.start))) } (period.legend()) span { "now" } }
             }
@@ -149,7 +161,7 @@ fn example(search: &QueueSearch, index: &MessageIndex, (position, row): (usize, 
     let is_unreported = matches!(index.cause(&row.cause), Some(Cause::Unreported { .. }));
     html! {
         section.card {
-            div.heading { h2 { "Example" } a href=(message_path(search, row)) { (worded("Open this message")) } }
+            div.heading { h2 { "Example" } a href=(message_path(search, row)) { "Open this " (search.capabilities().words.message) } }
             (facts([
                 ("Error", Some(html! { span.error { (row.error) } })),
                 ("Typical", shared.map(|shared| html! { @for shared in shared { span.tag { (shared.name) " = " (shared.value) } } })),

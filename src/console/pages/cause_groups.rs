@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 use redrive_replay::cause::{Cause, CauseVariant, cause_of_id, group_similar};
 
+use crate::brokers::interface::Capabilities;
 use crate::console::error::PageError;
 use crate::console::index::{MessageIndex, MessageRow};
-use crate::console::wording::capabilities;
 
 /// The messages of a variant, a cause, or similar causes.
 pub(super) struct MessageGroup<'a> {
@@ -20,8 +20,12 @@ pub(super) struct MessageGroup<'a> {
 
 impl<'a> MessageGroup<'a> {
     /// Similar causes form one group, unless they have several variants.
-    pub(super) fn of_causes(index: &'a MessageIndex, rows: &[(usize, &'a MessageRow)]) -> Vec<Self> {
-        let causes = Self::by_id(index, rows.iter().map(|(_, row)| (&*row.cause, *row)));
+    pub(super) fn of_causes(
+        index: &'a MessageIndex,
+        rows: &[(usize, &'a MessageRow)],
+        capabilities: Capabilities,
+    ) -> Vec<Self> {
+        let causes = Self::by_id(index, rows.iter().map(|(_, row)| (&*row.cause, *row)), capabilities);
         let (mut groups, single): (Vec<_>, Vec<_>) = causes.into_iter().partition(Self::has_parts);
         for similar in group_similar(&single.iter().map(|group| &*group.cause).collect::<Vec<_>>()) {
             let members = || similar.members.iter().map(|member| &single[*member]);
@@ -35,14 +39,18 @@ impl<'a> MessageGroup<'a> {
     }
 
     /// The largest group first.
-    fn by_id(index: &'a MessageIndex, rows: impl Iterator<Item = (&'a str, &'a MessageRow)>) -> Vec<Self> {
+    fn by_id(
+        index: &'a MessageIndex,
+        rows: impl Iterator<Item = (&'a str, &'a MessageRow)>,
+        capabilities: Capabilities,
+    ) -> Vec<Self> {
         let mut by_id = BTreeMap::<_, Vec<_>>::new();
         rows.for_each(|(id, row)| by_id.entry(id).or_default().push(row));
         let to_group = |(id, rows)| {
             Some(Self { ids: vec![id], cause: Cow::Borrowed(index.cause(cause_of_id(id))?), rows })
         };
         let mut groups: Vec<Self> = by_id.into_iter().filter_map(to_group).collect();
-        CauseOrder::Largest.sort(&mut groups, index);
+        CauseOrder::Largest.sort(&mut groups, index, capabilities);
         groups
     }
 
@@ -51,10 +59,14 @@ impl<'a> MessageGroup<'a> {
     }
 
     /// The group's similar causes, or else its variants. Empty unless there are at least two.
-    pub(super) fn parts(&self, index: &'a MessageIndex) -> Vec<Self> {
+    pub(super) fn parts(&self, index: &'a MessageIndex, capabilities: Capabilities) -> Vec<Self> {
         let with_id =
             |row: &'a MessageRow| (if self.ids.len() > 1 { &*row.cause } else { &*row.variant }, row);
-        if self.has_parts() { Self::by_id(index, self.rows.iter().copied().map(with_id)) } else { Vec::new() }
+        if self.has_parts() {
+            Self::by_id(index, self.rows.iter().copied().map(with_id), capabilities)
+        } else {
+            Vec::new()
+        }
     }
 
     pub(super) fn times(&self) -> impl Iterator<Item = u64> {
@@ -66,12 +78,12 @@ impl<'a> MessageGroup<'a> {
     }
 
     /// The variant's label or the cause's description, with `<*>` for variable parts.
-    pub(super) fn description(&self, index: &MessageIndex) -> String {
-        index.variant(self.ids[0]).map_or_else(|| describe(&self.cause), CauseVariant::label)
+    pub(super) fn description(&self, index: &MessageIndex, capabilities: Capabilities) -> String {
+        index.variant(self.ids[0]).map_or_else(|| describe(&self.cause, capabilities), CauseVariant::label)
     }
 }
 
-fn describe(cause: &Cause) -> String {
+fn describe(cause: &Cause, capabilities: Capabilities) -> String {
     if let Some(queue) = cause.source_queue() {
         return format!("from {queue}; no error was reported");
     }
@@ -79,7 +91,7 @@ fn describe(cause: &Cause) -> String {
         Cause::Error { pattern, .. } => pattern.clone().unwrap_or_default(),
         Cause::Unreported { routing_key, message_type, .. } => {
             let message_type = message_type.as_ref().map(|name| format!(", type {name}")).unwrap_or_default();
-            let broker = capabilities();
+            let broker = capabilities;
             let key = broker.has_routing_keys.then(|| format!("; {} {routing_key}", broker.words.key));
             format!("no error was reported{}{message_type}", key.unwrap_or_default())
         }
@@ -110,15 +122,20 @@ impl CauseOrder {
         })
     }
 
-    pub(super) fn sort(self, groups: &mut [MessageGroup<'_>], index: &MessageIndex) {
+    pub(super) fn sort(
+        self,
+        groups: &mut [MessageGroup<'_>],
+        index: &MessageIndex,
+        capabilities: Capabilities,
+    ) {
         groups.sort_by_key(|group| Reverse(group.rows.len()));
         match self {
             Self::Largest => {}
             Self::Newest => groups.sort_by_cached_key(|group| Reverse(group.times().min())),
             Self::LastFailure => groups.sort_by_cached_key(|group| Reverse(group.times().max())),
-            Self::Name => {
-                groups.sort_by_cached_key(|group| (group.name().to_lowercase(), group.description(index)))
-            }
+            Self::Name => groups.sort_by_cached_key(|group| {
+                (group.name().to_lowercase(), group.description(index, capabilities))
+            }),
         }
     }
 }

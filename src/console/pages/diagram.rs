@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
+use redrive_replay::words::capitalized;
 
-use super::parts::{ago, number, plain_text, seconds, words};
+use super::parts::{ago, number, plain_text, seconds, split_words};
 use crate::actions::leased_read::mark_count;
 use crate::api::conditions::PipelineCondition;
 use crate::api::{Category, DriftAction, QueueDepth, QueueRole, ReplayFrom, RetryPipeline, TargetQueue};
 use crate::console::filter::MessageFilter;
-use crate::console::wording::worded;
 
 /// The conditions that can report a problem, each with the status that means a problem and the tone of its badge.
 const PROBLEMS: [(PipelineCondition, &str, &str); 8] = [
@@ -25,13 +25,14 @@ const PROBLEMS: [(PipelineCondition, &str, &str); 8] = [
 
 /// Shows the live `depths` from the broker, or else the depths in the status, but never a mix of both.
 pub(super) fn queues(pipeline: &RetryPipeline, path: &str, depths: &BTreeMap<String, i64>) -> Markup {
+    let words = pipeline.spec.broker.capabilities().words;
     let all = pipeline.status.as_ref().map_or(&[][..], |status| &status.queues);
     let counted = pipeline.status.as_ref().and_then(|status| status.dead_letters_counted.as_ref());
     let links = links(pipeline, path);
     let is_approximate = pipeline.spec.broker.capabilities().has_leased_reads;
     let stage = |title: &str, roles: &[QueueRole]| {
         let queues: Vec<&QueueDepth> = all.iter().filter(|queue| roles.contains(&queue.role)).collect();
-        html! { @if !queues.is_empty() { li.stage { h3 { (worded(title)) } ul { @for queue in queues {
+        html! { @if !queues.is_empty() { li.stage { h3 { (title) } ul { @for queue in queues {
             @let depth = if depths.is_empty() { Some(queue.total()) } else { depths.get(&queue.name).copied() };
             @let link = links.get(&queue.name);
             li.queue.alarm[depth > Some(0) && link.is_some() && queue.role != QueueRole::ParkingLot] {
@@ -42,10 +43,10 @@ pub(super) fn queues(pipeline: &RetryPipeline, path: &str, depths: &BTreeMap<Str
     };
     html! {
         @if !all.is_empty() { section.card {
-            div.heading { h2 { (worded("Queues")) } span.muted { @if depths.is_empty() { "Counted by the operator" @if let Some(time) = counted { ", dead letters " (ago(Some(seconds(time)))) } } @else if is_approximate { "Messages, approximate" } @else { (worded("Messages, live")) } } }
+            div.heading { h2 { (capitalized(words.queues)) } span.muted { @if depths.is_empty() { "Counted by the operator" @if let Some(time) = counted { ", dead letters " (ago(Some(seconds(time)))) } } @else if is_approximate { (capitalized(words.messages)) ", approximate" } @else { (capitalized(words.messages)) ", live" } } }
             ol.diagram {
-                (stage("Work queue", &[QueueRole::Source]))
-                (stage("Retry queues, which return messages", &[QueueRole::Retry]))
+                (stage(&capitalized(words.work_queue), &[QueueRole::Source]))
+                (stage(&format!("Retry {queues}, which return {messages}", messages = words.messages, queues = words.queues), &[QueueRole::Retry]))
                 (stage("Dead letters", &[QueueRole::DeadLetter, QueueRole::Quarantine, QueueRole::ParkingLot]))
             }
         } }
@@ -78,7 +79,7 @@ pub(super) fn problems(pipeline: &RetryPipeline) -> Markup {
     html! {
         @for (kind, status, tone) in PROBLEMS {
             @if let Some(found) = super::parts::condition(pipeline, kind).filter(|found| found.status == status && shown.insert(&found.message)) {
-                p class={ "notice " (tone) } { b { (words(&found.reason)) ": " } (plain_text(&found.message)) }
+                p class={ "notice " (tone) } { b { (split_words(&found.reason)) ": " } (plain_text(&found.message)) }
             }
         }
         @if let Some(drift) = drift {

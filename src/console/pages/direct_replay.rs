@@ -7,10 +7,11 @@ use axum::extract::{Query, State};
 use axum::http::Uri;
 use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
+use redrive_replay::words::{BrokerWords, capitalized};
 use serde::Deserialize;
 
 use super::layout::{PageLayout, PageRefresh};
-use super::parts::{ago, badge, capitalized, command, counted, facts, phase_badge, seconds};
+use super::parts::{ago, badge, command, counted, facts, phase_badge, seconds};
 use super::planned_messages::PlannedSection;
 use super::replay::ReplayPageQuery;
 use super::{ConsoleState, PageResult, edit, replay_sections as sections};
@@ -19,12 +20,12 @@ use crate::actions::error::ActionError;
 use crate::actions::explanation::ExplanationLine;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayOperation};
+use crate::brokers::interface::Capabilities;
 use crate::console::direct::ConsoleReplayStage::{Ended, Planned, Planning, Preparing, Running};
 use crate::console::direct::{ConsoleReplay, ConsoleReplayState, ConsoleReplays};
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::state::Console;
-use crate::console::wording::{capabilities, participle, worded, worded_effect};
 
 fn find(console: &Console, page: &Uri) -> Result<Arc<ConsoleReplay>, PageError> {
     let replay = console.own_replays()?.recent().iter().find(|replay| replay.path == page.path()).cloned();
@@ -37,6 +38,8 @@ pub(in crate::console) async fn show(
     page: Uri,
     Query(query): Query<ReplayPageQuery>,
 ) -> PageResult {
+    let capabilities = console.capabilities();
+    let words = capabilities.words;
     let replay = find(&console, &page)?;
     let state = replay.state().clone();
     let spec = &replay.request.spec;
@@ -47,34 +50,35 @@ pub(in crate::console) async fn show(
     let operation = spec.operation();
     let queue = &spec.pipeline_ref.name;
     let title = title(&replay);
-    let stage = stage(console.own_replays()?, &replay, &state);
+    let stage = stage(console.own_replays()?, &replay, &state, capabilities);
     let queue_path = console.queue_path(&replay.vhost, queue);
     let (class, verb) = match operation {
         ReplayOperation::Discard => ("destructive", "delete"),
         _ if spec.edit().is_some() => ("primary", "edit and replay"),
         _ => ("primary", "replay"),
     };
-    let examples = state.examples.as_deref().map(edit::examples).unwrap_or_default();
+    let examples =
+        state.examples.as_deref().map(|examples| edit::examples(examples, words)).unwrap_or_default();
     let listing = state.listing.clone().filter(|_| state.stage == Planned);
     let planned = listing.map_or(PlannedSection::Absent, PlannedSection::Listed);
     let content = html! {
         div #state .stack data-live {
             div { div.title { h1 { (title) } (stage_badge(&state)) } p.lead { (spec.justification) } }
             (stage)
-            (sections::count_difference(counts))
-            @for warning in &state.warnings { p.notice.warn { (capitalized(&worded(warning))) "." } }
+            (sections::count_difference(counts, words))
+            @for warning in &state.warnings { p.notice.warn { (capitalized(warning)) "." } }
         }
-        div #planned data-live { (planned.render(&queue_path, &MessageFilter::default())) }
+        div #planned data-live { (planned.render(&queue_path, &MessageFilter::default(), words)) }
         div #controls data-live { form.actions method="post" {
-            @if state.stage == Planned { button class={ "button " (class) } name="action" value="Start" { "Start: " (worded_effect(operation, verb)) " " (bound) (counted(total, "message")) } }
-            @if let Ended(_) = state.stage { a.button href=(queue_path) { (worded("Back to the queue")) } }
+            @if state.stage == Planned { button class={ "button " (class) } name="action" value="Start" { "Start: " (verb) " " (bound) (counted(total, words.message)) } }
+            @if let Ended(_) = state.stage { a.button href=(queue_path) { "Back to the " (words.queue) } }
             @else { button.button.danger name="action" value="Cancel" disabled[replay.cancel.is_cancelled()] { "Cancel the " (operation.noun()) } }
         } }
         div #progress .stack data-live {
-            @if matches!(state.stage, Running | Ended(_)) && state.refusal.is_none() { @for part in parts { (progress(part)) } }
+            @if matches!(state.stage, Running | Ended(_)) && state.refusal.is_none() { @for part in parts { (progress(part, words)) } }
         }
         div #edit data-live { (edit::section(spec.edit(), &examples)) }
-        div #plan .columns data-live { @for part in parts { (sections::plan(part)) } (sections::request(&replay.request)) }
+        div #plan .columns data-live { @for part in parts { (sections::plan(part, capabilities)) } (sections::request(&replay.request, words)) }
     };
     let refresh = match state.stage {
         Ended(_) => PageRefresh::Never,
@@ -105,7 +109,13 @@ fn stage_badge(state: &ConsoleReplayState) -> Markup {
 }
 
 /// The current stage of the replay, and its audit and archive files.
-fn stage(replays: &ConsoleReplays, replay: &ConsoleReplay, state: &ConsoleReplayState) -> Markup {
+fn stage(
+    replays: &ConsoleReplays,
+    replay: &ConsoleReplay,
+    state: &ConsoleReplayState,
+    capabilities: Capabilities,
+) -> Markup {
+    let words = capabilities.words;
     let operation = replay.request.spec.operation();
     let queue = &replay.request.spec.pipeline_ref.name;
     let is_discard = operation == ReplayOperation::Discard;
@@ -115,28 +125,28 @@ fn stage(replays: &ConsoleReplays, replay: &ConsoleReplay, state: &ConsoleReplay
         .collect();
     html! { section.card {
         @match state.stage {
-            Planning => { p { (worded("The console reads the queue and checks the targets. It waits while another reader has the queue.")) } }
+            Planning => { p { "The console reads the " (words.queue) " and checks the targets. It waits while another reader has the " (words.queue) "." } }
             Planned => {
-                p { (worded("The plan is ready, and no message was ")) (participle(operation)) ". Read the plan, then start the " (operation.noun()) " within an hour." }
-                @if is_discard && capabilities().has_ledger { p.notice.warn { (worded(DISCARD_ERASES_NOTHING)) } }
-                @else if is_discard { p.notice.bad { b { (worded("No consumer gets these messages.")) } (worded(" The discard saves them in the archive, and then deletes them from the queue.")) } }
-                @for exchange in &state.new_exchanges { p.muted { "The replay adds the exchange " code { (exchange) } (worded(", so that messages keep their routing key.")) } }
+                p { "The plan is ready, and no " (words.message) " was " (operation.participle(words)) ". Read the plan, then start the " (operation.noun()) " within an hour." }
+                @if is_discard && capabilities.has_ledger { p.notice.warn { (DISCARD_ERASES_NOTHING) } }
+                @else if is_discard { p.notice.bad { b { "No consumer gets these " (words.messages) "." } " The discard saves them in the archive, and then deletes them from the " (words.queue) "." } }
+                @for exchange in &state.new_exchanges { p.muted { "The replay adds the exchange " code { (exchange) } ", so that " (words.messages) " keep their " (words.key) "." } }
             }
-            Preparing if !state.archives.is_empty() => { p { (worded("The console writes the archive. No message is ")) (participle(operation)) " until the archive is complete." } }
-            Preparing | Running => { p { (worded("You can close this page. If you stop the console, the remaining messages stay in the queue.")) } }
+            Preparing if !state.archives.is_empty() => { p { "The console writes the archive. No " (words.message) " is " (operation.participle(words)) " until the archive is complete." } }
+            Preparing | Running => { p { "You can close this page. If you stop the console, the remaining " (words.messages) " stay in the " (words.queue) "." } }
             Ended(_) => {}
         }
         @if let Some(why) = &state.refusal {
-            p { b { (worded("No message was ")) (participle(operation)) "." } }
+            p { b { "No " (words.message) " was " (operation.participle(words)) "." } }
             @for line in &why.lines {
                 @match line {
-                    ExplanationLine::Prose(text) => { p { (capitalized(&worded(text))) } }
+                    ExplanationLine::Prose(text) => { p { (capitalized(text)) } }
                     ExplanationLine::Command(text) => { (command(text)) }
                 }
             }
         } @else if let Some(audit) = &state.audit_file {
             (facts([
-                ("Vhost", capabilities().has_vhosts.then(|| html! { (replay.vhost) })),
+                ("Vhost", capabilities.has_vhosts.then(|| html! { (replay.vhost) })),
                 ("Audit records", Some(html! { code #audit { (audit.display()) } })),
                 ("Archive", (!state.archives.is_empty()).then(|| html! { div #archive { @for archive in &state.archives { div { code { (archive.display()) } } } } })),
                 (if is_discard { "To undo" } else { "To restore the originals" }, (!restores.is_empty()).then(|| command(&restores.join("\n")))),
@@ -145,15 +155,15 @@ fn stage(replays: &ConsoleReplays, replay: &ConsoleReplay, state: &ConsoleReplay
     } }
 }
 
-fn progress(part: &DlqReplay) -> Markup {
+fn progress(part: &DlqReplay, words: BrokerWords) -> Markup {
     let Some(plan) = part.plan() else { return html! {} };
     let total = sections::expected(part, plan);
     let message = part.succeeded().map(|condition| &condition.message);
     let message = part.summary().map(|summary| &summary.message).or(message);
     html! { section.card {
-        h2 { (capitalized(sections::bound(part))) (counted(total, "message")) @if !plan.routes.is_empty() { " to " (plan.routes.join(", ")) } }
-        p { (capitalized(&worded_effect(part.spec.operation(), message.map_or("Not started.", String::as_str)))) }
-        @if let Some(progress) = part.progress() { (sections::bar(part, progress, total)) (sections::figures(part, progress, total)) }
+        h2 { (capitalized(sections::bound(part))) (counted(total, words.message)) @if !plan.routes.is_empty() { " to " (plan.routes.join(", ")) } }
+        p { (capitalized(message.map_or("Not started.", String::as_str))) }
+        @if let Some(progress) = part.progress() { (sections::bar(part, progress, total, words)) (sections::figures(part, progress, total, words)) }
     } }
 }
 

@@ -6,17 +6,16 @@ mod review;
 use maud::{Markup, html};
 use redrive_replay::edit::by_example::{EqualValues, ExamplePatch, OtherValues};
 use redrive_replay::edit::json_difference::{differences, to_patch};
+use redrive_replay::words::{BrokerWords, capitalized};
 use serde::Deserialize;
 
 use self::error::EditFormError;
 pub(super) use self::review::EditReview;
 use super::body::FormattedBody;
-use super::parts::capitalized;
 use crate::actions::edit_examples::{EditExample, describe_edit};
 use crate::api::{EditedHeader, ReplayEdit, ReplayPolicy};
 use crate::console::edit_trial::ScannedBodies;
 use crate::console::team::{MessageData, QueueAccess};
-use crate::console::wording::worded;
 
 const EXAMPLE_PATCH: &str = r#"[{"op": "replace", "path": "/currency", "value": "EUR"}]"#;
 
@@ -145,6 +144,7 @@ impl EditFields {
         access: &QueueAccess,
         is_single: bool,
         preview: &Markup,
+        words: BrokerWords,
     ) -> Markup {
         html! {
             @if let Ok(edit) = serde_json::from_str::<ReplayEdit>(&self.tested_edit) {
@@ -156,7 +156,7 @@ impl EditFields {
                 } @else if let Err(why) = access.require_visible(&[MessageData::Bodies]) {
                     p.notice.plain { "You can edit only headers. " (capitalized(&why.to_string())) "." }
                 } @else {
-                    (self.body_fields(is_single))
+                    (self.body_fields(is_single, words))
                     (preview)
                 }
                 label { "Headers to set" textarea name="set_headers" rows="2" spellcheck="false" { (set_headers) } small { "NAME=VALUE on each line." } }
@@ -166,11 +166,11 @@ impl EditFields {
         }
     }
 
-    fn body_fields(&self, is_single: bool) -> Markup {
+    fn body_fields(&self, is_single: bool, words: BrokerWords) -> Markup {
         let has_example = !self.original.is_empty();
         let patch = html! { label { "JSON Patch" textarea name="patch" rows="5" spellcheck="false" { (self.patch) }
             @if !has_example { small { "There is no body to edit as text, because it is not JSON, is hidden, is too large, or was not read." } }
-            small { "For example " code { (EXAMPLE_PATCH) } (worded(". A message to which the patch does not apply stays in the queue.")) }
+            small { "For example " code { (EXAMPLE_PATCH) } ". A " (words.message) " to which the patch does not apply stays in the " (words.queue) "." }
         } };
         html! {
             // The Enter key presses the first button of a form.
@@ -183,14 +183,14 @@ impl EditFields {
                     textarea name="body" rows=(self.body.lines().count().clamp(4, 24)) spellcheck="false" { (self.body) }
                     small {
                         @if is_single { "Only the values that you change are replaced. The body keeps its formatting and the order of its keys." }
-                        @else { (worded("Correct this message, and the others get the same change. A renamed field keeps each message's own value.")) }
+                        @else { "Correct this " (words.message) ", and the others get the same change. A renamed field keeps each " (words.message) "'s own value." }
                     }
                 }
             } @else { (patch) }
             @if has_example && !is_single { div {
                 label.choice { input type="checkbox" name="overwrite" value="true" checked[self.overwrite.is_some()]; span {
                     "Overwrite other values too"
-                    small { (worded("Otherwise a message stays in the queue if its old value differs from the example's.")) }
+                    small { "Otherwise a " (words.message) " stays in the " (words.queue) " if its old value differs from the example's." }
                 } }
                 label.choice { input type="checkbox" name="constants" value="true" checked[self.constants.is_some()]; span {
                     "New fields have a fixed value"
@@ -229,10 +229,10 @@ pub(super) fn section(edit: Option<&ReplayEdit>, examples: &Markup) -> Markup {
     html! { @if let Some(edit) = edit { section.card { h2 { "Edit" } (statements(edit)) (examples) } } }
 }
 
-pub(super) fn examples(examples: &[EditExample]) -> Markup {
+pub(super) fn examples(examples: &[EditExample], words: BrokerWords) -> Markup {
     html! {
-        @if examples.is_empty() { p.notice.warn { (worded("The edit applies to no selected message in the queue.")) } } @else { table.changes {
-            thead { tr { th { (worded("First messages")) } th { "Before" } th { "After" } } }
+        @if examples.is_empty() { p.notice.warn { "The edit applies to no selected " (words.message) " in the " (words.queue) "." } } @else { table.changes {
+            thead { tr { th { "First " (words.messages) } th { "Before" } th { "After" } } }
             @for example in examples { tbody {
                 tr { td colspan="3" { b { (example.message) } @if let Some(note) = &example.note { small { (capitalized(note)) "." } } } }
                 @for [field, before, after] in &example.changes { tr {

@@ -80,8 +80,8 @@ pub(in crate::console) async fn download(
                 if !summary.coverage.is_complete()
                     && (needs_whole_queue || summary.missing_fingerprints > 0) =>
             {
-                let gaps = Vec::from_iter(summary.coverage.gaps().iter().map(ToString::to_string));
-                format!("the export is incomplete: {}", gaps.join("; "))
+                let gaps = summary.coverage.describe_gaps(source.capabilities().words);
+                format!("the export is incomplete: {}", gaps.unwrap_or_default())
             }
             Ok(summary) if summary.missing_fingerprints > 0 => {
                 "the export is incomplete, because messages have left the queue: choose Read again".to_owned()

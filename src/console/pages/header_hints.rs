@@ -2,21 +2,22 @@
 
 use maud::{Markup, html};
 use redrive_replay::sqs::format::MissingTarget;
+use redrive_replay::words::BrokerWords;
 
 use super::parts::{command, counted};
 use crate::console::index::MessageIndex;
 
-pub(super) fn notices(index: &MessageIndex) -> Markup {
+pub(super) fn notices(index: &MessageIndex, words: BrokerWords) -> Markup {
     let row = index.header_names.suggestion.row();
     let lines =
         String::from_iter(row.iter().map(|(column, header)| format!("\n  {}: {header}", column.field())));
     html! {
         @if index.without_topic > 0 { p.notice.warn {
-            "No known header names the work topic of " (counted(index.without_topic, "message")) ". For a replay, enter a target topic in its form."
+            "No known header names the work topic of " (counted(index.without_topic, words.message)) ". For a replay, enter a target topic in its form."
         } }
         @for (why, count) in &index.without_target {
             @if *why != MissingTarget::Unrecorded || index.routes.work_queues.len() != 1 { p.notice.warn {
-                b { (counted(count, "message")) " without a target: " } (describe_missing_target(*why)) "."
+                b { (counted(count, words.message)) " without a target: " } (describe_missing_target(*why)) "."
             } }
         }
         @if !row.is_empty() {

@@ -3,13 +3,13 @@
 use maud::{Markup, html};
 use redrive_replay::cause::header_spread::{HeaderSpread, HeaderStatistics};
 use redrive_replay::message::HeaderValue;
+use redrive_replay::words::capitalized;
 
 use super::lists::cause_path;
 use super::parts::{counted, date, number};
 use super::search::QueueSearch;
 use crate::console::filter::MessageFilter;
 use crate::console::index::{MessageIndex, MessageRow};
-use crate::console::wording::worded;
 
 /// The maximum number of values for which a header is shown expanded.
 const MAX_OPEN_VALUES: usize = 8;
@@ -32,7 +32,7 @@ pub(super) fn section(search: &QueueSearch, index: &MessageIndex, rows: &[(usize
                 summary { (spread.name) ": " @if spread.other > 0 { "more than " } (counted(spread.values.len(), "value")) }
                 (table(search, spread))
             } }
-            @if open.is_empty() && folded.is_empty() { p { (worded("These messages have no visible header to compare.")) } }
+            @if open.is_empty() && folded.is_empty() { p { "These " (search.capabilities().words.messages) " have no visible header to compare." } }
             @if index.queue.headers.is_some() { p.muted { "To compare another header, add its name to replayPolicy.visibleHeaders in the pipeline." } }
         }
     }
@@ -43,7 +43,7 @@ fn table(search: &QueueSearch, spread: &HeaderSpread) -> Markup {
     let mut values = Vec::from_iter(&spread.values);
     values.sort_by_key(|value| (value.first_failure.is_none(), value.first_failure));
     html! { table {
-        thead { tr { th.name { (spread.name) } th.number { (worded("Messages")) } th aria-sort="ascending" { "Earliest failure" } } }
+        thead { tr { th.name { (spread.name) } th.number { (capitalized(search.capabilities().words.messages)) } th aria-sort="ascending" { "Earliest failure" } } }
         tbody {
             @for value in values { tr {
                 @let label = if value.value.trim().is_empty() { "(blank)" } else { &value.value };

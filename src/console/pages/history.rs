@@ -150,7 +150,7 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
                     td.wide { (row.justification.as_deref().unwrap_or("–")) }
                     td.number {
                         (number(row.moved)) @if let Some(more) = row.uncounted { " to " (number(row.moved + more)) }
-                        @if let Some(operation) = row.operation { small { (operation.participle()) } }
+                        @if let Some(operation) = row.operation { small { (operation.participle(console.capabilities().words)) } }
                         @if let Some(count @ 1..) = row.failed_again { small { (number(count)) " failed again" } }
                     }
                     td { @if let Some(operation) = row.operation { (operation_badge(operation)) " " } @if row.edit.is_some() { (badge("plain", "Edit")) " " } (row.result.map_or_else(|| badge("plain", "New"), phase_badge)) }

@@ -8,7 +8,6 @@ use crate::console::filter::MessageFilter;
 use crate::console::index::MessageIndex;
 use crate::console::scans::QueueChange;
 use crate::console::state::{Console, ShownQueue};
-use crate::console::wording::worded;
 
 /// `filter` has opened the form at `page`, and has selected `shown` messages.
 pub(super) async fn notice(
@@ -18,6 +17,7 @@ pub(super) async fn notice(
     shown: usize,
     page: &str,
 ) -> Markup {
+    let words = queue.source.capabilities().words;
     let is_named = !filter.fingerprint.is_empty() || !filter.after.is_empty();
     let Some(scan) = console.scans.last(&queue.source).filter(|_| !is_named) else {
         return Markup::default();
@@ -30,14 +30,14 @@ pub(super) async fn notice(
     let list = MessageFilter { scan: None, at: None, to: String::new(), ..filter.clone() };
     html! {
         @if later > 0 { p.notice.warn.later-messages {
-            b { "This form leaves out " (counted(later, "matching message")) } " that a later read has found. "
+            b { "This form leaves out " (counted(later, &format!("matching {}", words.message))) } " that a later read has found. "
             a href=(current.address(&format!("{}{page}", queue.path))) { "Start again with all of them" }
         } }
         @if progress.change.is_some() || index.is_none() { p.notice.warn {
-            b { (worded("This form may leave out matching messages: ")) }
+            b { "This form may leave out matching " (words.messages) ": " }
             @match progress.change {
-                Some(QueueChange::Depth { before, now }) if now > before => { (worded("the queue has grown by ")) (number(now - before)) " since the last read. " }
-                _ => { (worded("the queue may have changed since the last read. ")) }
+                Some(QueueChange::Depth { before, now }) if now > before => { "the " (words.queue) " has grown by " (number(now - before)) " since the last read. " }
+                _ => { "the " (words.queue) " may have changed since the last read. " }
             }
             a href=(list.address(&queue.path)) { "Select again" }
         } }

@@ -2,14 +2,14 @@
 
 use jiff::Timestamp;
 use maud::{Markup, html};
+use redrive_replay::words::capitalized;
 
-use super::parts::capitalized;
 use crate::actions::leased_read::describe_effects;
+use crate::brokers::interface::Capabilities;
 use crate::console::scans::ScanProgress;
-use crate::console::wording::capabilities;
 
-pub(super) fn notices(progress: &ScanProgress, now: Timestamp) -> Markup {
-    if !capabilities().has_leased_reads {
+pub(super) fn notices(progress: &ScanProgress, now: Timestamp, capabilities: Capabilities) -> Markup {
+    if !capabilities.has_leased_reads {
         return Markup::default();
     }
     html! {

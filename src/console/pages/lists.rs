@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use redrive_replay::cause::activity::CauseActivity;
 use redrive_replay::message::truncate;
+use redrive_replay::words::capitalized;
 
 use super::activity::mark;
 use super::cause_groups::{CauseOrder, MessageGroup};
@@ -14,7 +15,6 @@ use crate::api::CauseCount;
 use crate::console::filter::MessageFilter;
 use crate::console::index::MessageIndex;
 use crate::console::scans::ScanProgress;
-use crate::console::wording::{capabilities, worded};
 
 const PAGE_SIZE: usize = 20;
 /// The maximum number of variants and body traits in the row of a cause.
@@ -53,7 +53,8 @@ pub(super) fn causes(
     order: CauseOrder,
     notes: &ShownNotes<'_>,
 ) -> Markup {
-    order.sort(&mut groups, index);
+    let capabilities = search.capabilities();
+    order.sort(&mut groups, index, capabilities);
     let total = groups.iter().map(|group| group.rows.len()).sum::<usize>();
     let summaries = index.summaries();
     let period = ChartPeriod::new(groups.iter().flat_map(MessageGroup::times), progress.read_until(), now());
@@ -78,7 +79,7 @@ pub(super) fn causes(
         } }
         table {
             thead { tr {
-                th.number { (worded("Messages")) } th { "Cause" } th.wide { "Failures" @if let Some(period) = period { ", from " (ago(Some(period.start))) } }
+                th.number { (capitalized(capabilities.words.messages)) } th { "Cause" } th.wide { "Failures" @if let Some(period) = period { ", from " (ago(Some(period.start))) } }
                 th.wide { "Earliest" } th.wide { "Last seen" } th.wide { span.hidden { "Actions" } }
             } }
             tbody { @for group in &groups[start..end] { tr {
@@ -88,12 +89,12 @@ pub(super) fn causes(
                 td.number { b { (number(group.rows.len())) } small { (group.rows.len() * 100 / total) " %" } }
                 td.main {
                     a.row href=(cause_path(search, &filter)) { (group.name()) } " " (mark(activity, search.now))
-                    span.error { (pattern(truncate(&group.description(index), MAX_ERROR))) }
+                    span.error { (pattern(truncate(&group.description(index, capabilities), MAX_ERROR))) }
                     @for shared in summary.iter().flat_map(|summary| &summary.shared_values) { span.tag { (shared.name) " = " (shared.value) } }
                     @if group.ids.len() > 1 { span.tag { (group.ids.len()) " similar causes" } } @else { (subgroups(search, index, group)) }
                     (notes.excerpts(&group.ids))
                 }
-                td.wide.failing[activity.is_failing()] { @if let Some(period) = period.filter(|_| group.times().next().is_some() || !capabilities().has_leased_reads) { (period.failures(group.times())) } }
+                td.wide.failing[activity.is_failing()] { @if let Some(period) = period.filter(|_| group.times().next().is_some() || !capabilities.has_leased_reads) { (period.failures(group.times())) } }
                 td.wide { (ago(group.times().min())) }
                 td.wide { (ago(group.times().max())) }
                 td.wide { (replay_button(search, &filter, progress)) }
@@ -109,14 +110,15 @@ pub(super) fn causes(
 
 /// Links to the largest variants and body traits of one cause.
 fn subgroups(search: &QueueSearch, index: &MessageIndex, group: &MessageGroup<'_>) -> Markup {
-    let variants = group.parts(index);
+    let capabilities = search.capabilities();
+    let variants = group.parts(index, capabilities);
     let filter = group_filter(search, group);
     let traits = body_traits(index, &filter);
     let count = variants.len() + traits.len();
     let variants = variants.iter().map(|variant| {
         (
             variant.rows.len() as u64,
-            format!("× {}", variant.description(index)),
+            format!("× {}", variant.description(index, capabilities)),
             group_filter(search, variant),
         )
     });
@@ -146,7 +148,7 @@ fn body_traits(index: &MessageIndex, filter: &MessageFilter) -> Vec<(u64, String
 pub(super) fn trait_section(search: &QueueSearch, progress: &ScanProgress, index: &MessageIndex) -> Markup {
     let traits = body_traits(index, &search.filter);
     html! { @if !traits.is_empty() { section.card #traits { h2 { "What sets their bodies apart" } table {
-        thead { tr { th.number { (worded("Messages")) } th { "Bodies" } th { span.hidden { "Actions" } } } }
+        thead { tr { th.number { (capitalized(search.capabilities().words.messages)) } th { "Bodies" } th { span.hidden { "Actions" } } } }
         tbody { @for (count, text, filter) in &traits { tr {
             td.number { b { (number(count)) } }
             td.rest { a.row href=(cause_path(search, filter)) { (text) } }
@@ -159,7 +161,7 @@ pub(super) fn trait_section(search: &QueueSearch, progress: &ScanProgress, index
 pub(super) fn surveyed_causes(search: &QueueSearch, causes: &[CauseCount], notes: &ShownNotes<'_>) -> Markup {
     html! {
         table {
-            thead { tr { th.number { (worded("Messages")) } th { "Cause" } th.wide { "Since" } th { span.hidden { "Actions" } } } }
+            thead { tr { th.number { (capitalized(search.capabilities().words.messages)) } th { "Cause" } th.wide { "Since" } th { span.hidden { "Actions" } } } }
             tbody { @for cause in causes {
                 @let filter = MessageFilter { cause: cause.id.clone(), ..search.filter.cleared() };
                 tr {

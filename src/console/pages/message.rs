@@ -5,6 +5,7 @@ use axum::response::{IntoResponse, Redirect};
 use base64::Engine as _;
 use maud::{Markup, html};
 use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::words::capitalized;
 use serde_json::Value;
 
 use super::body::{FormattedBody, unformatted};
@@ -18,7 +19,6 @@ use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::index::{MessageDetails, MessageIndex, MessageRow};
 use crate::console::scans::ScanProgress;
-use crate::console::wording::{capabilities, worded};
 
 pub(in crate::console) async fn show(
     State(console): ConsoleState,
@@ -34,16 +34,19 @@ pub(in crate::console) async fn show(
     let row = found.map(|(index, position)| &index.rows[position]);
     let listed = found.map(|(index, position)| index.to_listed(&index.rows[position]));
     let name = listed.as_ref().and_then(ListedMessage::name);
-    let title = name.map_or_else(|| format!("{} {fingerprint}", worded("Message")), str::to_owned);
+    let title = name.map_or_else(
+        || format!("{} {fingerprint}", capitalized(search.capabilities().words.message)),
+        str::to_owned,
+    );
     let queue = search.address("", &all);
     let content = html! {
         div #state .stack data-live {
             div.heading { h1 { (title) } (search.state(&progress)) }
             @if let Some((index, position)) = found { (summary(&search, &progress, index, position)) }
             @else if progress.result == Some(Ok(())) && !progress.is_pending() { section.card.empty {
-                h2 { (worded("The last read did not find this message")) }
-                p { (capabilities().translate_effect("It may have been replayed, set aside or deleted. A message that fails again gets a new fingerprint.")) }
-                a.button href=(queue) { (worded("Search the queue")) }
+                h2 { "The last read did not find this " (search.capabilities().words.message) }
+                p { "It may have been replayed, set aside or " (search.capabilities().words.deleted) ". A " (search.capabilities().words.message) " that fails again gets a new fingerprint." }
+                a.button href=(queue) { "Search the " (search.capabilities().words.queue) }
             } }
         }
         // A separate element, because a live update resets the scroll position of the body.
@@ -83,14 +86,14 @@ fn summary(search: &QueueSearch, progress: &ScanProgress, index: &MessageIndex, 
     let copies = index.rows.iter().filter(|other| other.fingerprint == row.fingerprint).count();
     html! {
         div { p.error.lead { (row.error) } p.meta { span { "Fingerprint " code { (row.fingerprint) } } } }
-        @if copies > 1 { p.notice.plain { "The last read found " (counted(copies, "identical message")) ". The buttons act on one of them." } }
+        @if copies > 1 { p.notice.plain { "The last read found " (counted(copies, &format!("identical {}", search.capabilities().words.message))) ". The buttons act on one of them." } }
         div #actions { (search.actions(progress)) }
     }
 }
 
 fn sections(search: &QueueSearch, index: &MessageIndex, position: usize) -> Markup {
     let Some(details) = &index.details(position) else {
-        return html! { p.notice.warn { (worded("The console has not kept the details of this message. Export it to read them.")) } };
+        return html! { p.notice.warn { "The console has not kept the details of this " (search.capabilities().words.message) ". Export it to read them." } };
     };
     html! {
         div.columns {

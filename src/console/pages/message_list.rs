@@ -7,16 +7,17 @@ use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
 use redrive_replay::inspection::search::{SearchableText, TextSearch, body_start, to_text};
 use redrive_replay::message::truncate;
+use redrive_replay::words::capitalized;
 
 use super::parts::{ago, message_link, message_name, number};
 use super::search::{MessageAction, QueueSearch};
 use super::{ConsoleState, PageResult};
 use crate::actions::plan_listing::ListedMessage;
+use crate::brokers::interface::Capabilities;
 use crate::console::error::PageError;
 use crate::console::filter::{MessageFilter, NEWEST_FIRST};
 use crate::console::index::MessageRow;
 use crate::console::scans::ScanProgress;
-use crate::console::wording::{capabilities, worded};
 
 const PAGE_SIZE: usize = 25;
 /// The longest error or preview in the table, in characters.
@@ -34,6 +35,8 @@ pub(super) fn messages(
     path: &str,
     rows: &[(usize, &MessageRow)],
 ) -> Markup {
+    let capabilities = search.capabilities();
+    let words = capabilities.words;
     let Some(index) = &progress.index else { return html! {} };
     let filter = &search.filter;
     let start = filter.start.filter(|start| *start < rows.len()).unwrap_or_default();
@@ -51,17 +54,17 @@ pub(super) fn messages(
     html! {
         form.card #messages action={ (search.queue.path) "/checked" } autocomplete="off" {
             @if !filter.from.is_empty() { input type="hidden" name="from" value=(filter.from); }
-            div.heading { h2 { (worded("Messages")) } nav.actions aria-label="Order of messages" {
-                @for (order, label) in ["", NEWEST_FIRST].into_iter().zip(order_labels(rows)) {
-                    @if filter.order == order { b aria-current="true" { (worded(label)) } } @else { a href=(link(None, order)) { (worded(label)) } }
+            div.heading { h2 { (capitalized(words.messages)) } nav.actions aria-label="Order of messages" {
+                @for (order, label) in ["", NEWEST_FIRST].into_iter().zip(order_labels(rows, capabilities)) {
+                    @if filter.order == order { b aria-current="true" { (label) } } @else { a href=(link(None, order)) { (label) } }
                 }
             } }
             table {
                 thead { tr {
                     @if search.may_replay.is_ok() { th.check { span.hidden { "Checked" } } }
-                    th { (worded("Message")) } th { "Error" } th.wide { (worded("Routing key")) } th.number.wide { "Attempts" } th.wide { "Failed" }
+                    th { (capitalized(words.message)) } th { "Error" } th.wide { (capitalized(words.key)) } th.number.wide { "Attempts" } th.wide { "Failed" }
                 } }
-                tbody { @for ((_, row), text) in shown.zip(texts) { (table_row(search, row, &index.to_listed(row), shown_key(row, &text), &excerpt(row, &text, wanted.as_ref()))) } }
+                tbody { @for ((_, row), text) in shown.zip(texts) { (table_row(search, row, &index.to_listed(row), shown_key(row, &text, capabilities), &excerpt(row, &text, wanted.as_ref()))) } }
             }
             @if search.may_replay.is_ok() { div.actions {
                 @for action in search.offered_actions(progress) {
@@ -94,19 +97,19 @@ fn sort_by_time<'a>(rows: &[(usize, &'a MessageRow)], is_newest_first: bool) -> 
     sorted
 }
 
-fn order_labels(rows: &[(usize, &MessageRow)]) -> [&'static str; 2] {
+fn order_labels(rows: &[(usize, &MessageRow)], capabilities: Capabilities) -> [String; 2] {
     if rows.iter().any(|(_, row)| row.time.is_some()) {
-        ["Oldest first", "Newest first"]
-    } else if capabilities().has_leased_reads {
-        ["As read", "Reversed"]
+        ["Oldest first", "Newest first"].map(str::to_owned)
+    } else if capabilities.has_leased_reads {
+        ["As read", "Reversed"].map(str::to_owned)
     } else {
-        ["Queue order", "Reversed"]
+        [format!("{} order", capitalized(capabilities.words.queue)), "Reversed".to_owned()]
     }
 }
 
 /// The searchable text has a record's key only if the user may see it.
-fn shown_key<'a>(row: &'a MessageRow, text: &'a SearchableText) -> &'a str {
-    let broker = capabilities();
+fn shown_key<'a>(row: &'a MessageRow, text: &'a SearchableText, capabilities: Capabilities) -> &'a str {
+    let broker = capabilities;
     if broker.has_routing_keys || broker.has_message_groups && !row.routing_key.is_empty() {
         return &row.routing_key;
     }
@@ -129,7 +132,7 @@ fn table_row(
         td.main {
             span.error { (truncate(&row.error, MAX_TEXT)) }
             (excerpt)
-            @if row.has_unknown_queue { span.muted { (worded("work queue unknown")) } }
+            @if row.has_unknown_queue { span.muted { (search.capabilities().words.work_queue) " unknown" } }
         }
         td.wide.id { span.key { (key) } }
         td.number.wide { (row.attempts.map_or_else(|| "–".to_owned(), number)) }

@@ -8,13 +8,14 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 use maud::{Markup, html};
 use redrive_replay::sqs::format::is_fifo;
+use redrive_replay::words::{BrokerWords, capitalized};
 use serde::Deserialize;
 use serde_json::json;
 
 use super::edit::{EditFields, EditReview, MAX_CANDIDATES};
 use super::layout::PageLayout;
 use super::missing_settings::policy_refusal;
-use super::parts::{NO_REQUESTER, ago, capitalized, command, counted, facts};
+use super::parts::{NO_REQUESTER, ago, command, counted, facts};
 use super::replay_sections::selection;
 use super::search::from_flag;
 use super::{ConsoleState, PageResult, later_messages, replay, rest};
@@ -26,12 +27,12 @@ use crate::api::{
     DlqReplay, DlqReplaySpec, EffectiveReplayPolicy, ReplayEdit, ReplayPolicy, ReplayTo, Selection,
     TargetKind, TargetQueue,
 };
+use crate::brokers::interface::Capabilities;
 use crate::console::edit_trial::ScannedBodies;
 use crate::console::error::PageError;
 use crate::console::filter::{MessageFilter, ShownSelection};
 use crate::console::state::{Console, ShownQueue};
 use crate::console::team::MessageData;
-use crate::console::wording::{capabilities, worded};
 
 /// The number of messages in a test replay.
 const TEST_MESSAGES: i64 = 5;
@@ -72,6 +73,7 @@ pub(in crate::console) struct ReplayForm {
 impl ReplayForm {
     /// The number of messages, the age of their read, and what the form leaves out.
     async fn describe_messages(&self, console: &Console, queue: &ShownQueue) -> Result<Markup, PageError> {
+        let words = queue.source.capabilities().words;
         let query = self.opened_with.as_deref().unwrap_or_default();
         let filter: MessageFilter = serde_urlencoded::from_str(query).map_err(invalid_form)?;
         let page = if self.edit.is_present() { "/edit" } else { "/replay" };
@@ -84,10 +86,10 @@ impl ReplayForm {
         Ok(html! {
             input type="hidden" name="opened_with" value=(query);
             @if let Some(count) = self.shown {
-                b { (counted(count, "message")) }
+                b { (counted(count, words.message)) }
                 @if !filter.after.is_empty() { " left by the test" } @else if read.is_some() { ", read " (ago(read)) } @else { " at the last read" }
             }
-            small { @if is_exact { (worded("The plan takes no other message.")) } @else { (worded("The plan applies the selection to the queue, and counts the messages.")) } }
+            small { @if is_exact { "The plan takes no other " (words.message) "." } @else { "The plan applies the selection to the " (words.queue) ", and counts the " (words.messages) "." } }
             (notice)
         })
     }
@@ -155,6 +157,8 @@ async fn render(
     example: Option<String>,
     problem: Option<String>,
 ) -> PageResult {
+    let capabilities = queue.source.capabilities();
+    let words = capabilities.words;
     let is_direct = !console.has_cluster();
     let may_create =
         is_direct || is_permitted(&console.cluster_for(&queue.scope, &queue.name)?, "create", None).await?;
@@ -164,19 +168,13 @@ async fn render(
     let limits = policy.as_ref().map(ReplayPolicy::resolved);
     let kind = target(console, filter, "")?.map_or(TargetKind::WorkQueue, |to| to.kind());
     let keeps_originals = policy.as_ref().is_some_and(|policy| policy.keep_originals);
-    let replay_title = if is_edit { "Edit and replay" } else { "Replay messages" };
-    let (title, to, destination) = match (kind, is_direct) {
-        (TargetKind::Discard, true) => ("Discard messages", "", "an archive on this machine"),
-        (TargetKind::Discard, false) if keeps_originals => {
-            ("Discard messages", " --to discard", "the pipeline's queue of originals")
-        }
-        (TargetKind::Discard, false) => ("Discard messages", " --to discard", "no queue"),
-        (TargetKind::ParkingLot, _) => ("Set messages aside", " --to parking-lot", "its parking lot"),
-        (TargetKind::Origin, _) => ("Route messages again", "", "the exchange that could not route them"),
-        (_, true) => (replay_title, "", "the queue in which each message has failed"),
-        (_, false) => (replay_title, "", "its work queue"),
+    let title = &form_title(kind, is_edit, words);
+    let destination = describe_destination(kind, is_direct, keeps_originals, words);
+    let to = match kind {
+        TargetKind::Discard => " --to discard",
+        TargetKind::ParkingLot => " --to parking-lot",
+        _ => "",
     };
-    let title = &worded(title);
     let flags = filter.flags(&select).filter(|_| !is_direct && !is_edit);
     let address = MessageFilter { to: filter.to.clone(), ..filter.cleared() }
         .address(&format!("{}/replay", queue.path));
@@ -185,24 +183,24 @@ async fn render(
         h1 { (title) }
         @if let Some(refusal) = policy_refusal(console, queue, filter, kind, is_edit) { (refusal) } @else { form.card.form method="post" action=(address) {
             @if let Some(problem) = problem { p.notice.bad role="alert" { (capitalized(&problem)) } }
-            @if kind == TargetKind::Discard { (discard_notice(is_direct || keeps_originals)) }
+            @if kind == TargetKind::Discard { (discard_notice(is_direct || keeps_originals, capabilities)) }
             @if kind == TargetKind::WorkQueue && !is_edit { (super::activity::form_warning(console, &queue.source, &select)) }
             input type="hidden" name="name" value=(form.name);
             input type="hidden" name="select" value=(form.select);
             @if let Some(count) = form.shown { input type="hidden" name="shown" value=(count); }
             (facts([
-                (worded("Messages").as_str(), Some(messages)),
-                ("Selection", Some(selection(Some(&select)))),
-                (worded("First message").as_str(), example.map(|error| html! { span.error { (error) } })),
-                ("From", Some(html! { @if !is_direct { @if filter.from.is_empty() { (worded("the dead-letter queue")) } @else { (filter.from) } " of " } (queue.name) })),
-                ("To", Some(html! { (worded(destination)) })),
-                ("Approval", policy.as_ref().and_then(|policy| approval(console, policy, kind, is_edit))),
+                (capitalized(words.messages).as_str(), Some(messages)),
+                ("Selection", Some(selection(Some(&select), words))),
+                (format!("First {}", words.message).as_str(), example.map(|error| html! { span.error { (error) } })),
+                ("From", Some(html! { @if !is_direct { @if filter.from.is_empty() { "the dead-letter " (words.queue) } @else { (filter.from) } " of " } (queue.name) })),
+                ("To", Some(html! { (destination) })),
+                ("Approval", policy.as_ref().and_then(|policy| approval(console, policy, kind, is_edit, words))),
             ]))
-            (form.edit.render(policy.as_ref(), queue.source.access(), select.fingerprints.len() == 1, &form.preview))
-            (fields(form, kind, limits.as_ref()))
+            (form.edit.render(policy.as_ref(), queue.source.access(), select.fingerprints.len() == 1, &form.preview, words))
+            (fields(form, kind, limits.as_ref(), capabilities))
             div.actions {
-                button.button.primary disabled[!may_create] { @if capabilities().has_leased_reads { "Read the queue and make the plan" } @else { "Make the plan" } }
-                span.muted { @if may_create { (worded("No message leaves the queue until you have seen the plan and start it.")) } @else { (NO_REQUESTER) } }
+                button.button.primary disabled[!may_create] { @if capabilities.has_leased_reads { "Read the " (words.queue) " and make the plan" } @else { "Make the plan" } }
+                span.muted { @if may_create { "No " (words.message) " leaves the " (words.queue) " until you have seen the plan and start it." } @else { (NO_REQUESTER) } }
             }
             @if let Some(flags) = flags { div {
                 h2.label { "Command with the same filter" }
@@ -214,10 +212,10 @@ async fn render(
     Ok(PageLayout { title, parents, has_history: !is_direct, ..PageLayout::default() }.render(&content))
 }
 
-fn discard_notice(keeps_copy: bool) -> Markup {
+fn discard_notice(keeps_copy: bool, capabilities: Capabilities) -> Markup {
     html! {
-        @if capabilities().has_ledger { p.notice.warn { (worded(DISCARD_ERASES_NOTHING)) } }
-        @else if !keeps_copy { p.notice.bad { b { (worded("A discard deletes messages permanently.")) } " To keep a copy, export them first." } }
+        @if capabilities.has_ledger { p.notice.warn { (DISCARD_ERASES_NOTHING) } }
+        @else if !keeps_copy { p.notice.bad { b { "A discard deletes " (capabilities.words.messages) " permanently." } " To keep a copy, export them first." } }
     }
 }
 
@@ -260,7 +258,7 @@ async fn selected(
     }
     let test =
         console.cluster_for(&queue.scope, &filter.after)?.api::<DlqReplay>().get(&filter.after).await?;
-    let rest = rest::after_test(&test).ok_or_else(|| {
+    let rest = rest::after_test(&test, queue.source.capabilities()).ok_or_else(|| {
         PageError::invalid(
             "this replay is no completed test, or has settings that the form lacks: use redrive replay",
         )
@@ -273,7 +271,7 @@ fn moves_groups(queue: &ShownQueue, filter: &MessageFilter) -> bool {
         .source
         .pipeline()
         .map_or_else(|| queue.name.clone(), |pipeline| pipeline.spec.dead_letter_name());
-    capabilities().has_message_groups && is_fifo(&name) && filter.to.is_empty()
+    queue.source.capabilities().has_message_groups && is_fifo(&name) && filter.to.is_empty()
 }
 
 fn target(console: &Console, filter: &MessageFilter, queue: &str) -> Result<Option<ReplayTo>, PageError> {
@@ -281,7 +279,7 @@ fn target(console: &Console, filter: &MessageFilter, queue: &str) -> Result<Opti
         ("", "", _) => Ok(None),
         ("", name, false) => Ok(Some(ReplayTo::Queue(TargetQueue { name: name.to_owned() }))),
         ("parking-lot", "", true) => Ok(Some(ReplayTo::ParkingLot {})),
-        ("origin", "", false) if capabilities().has_exchanges => Ok(Some(ReplayTo::Origin {})),
+        ("origin", "", false) if console.capabilities().has_exchanges => Ok(Some(ReplayTo::Origin {})),
         ("discard", "", _) => Ok(Some(ReplayTo::Discard {})),
         (other, "", _) | (_, other, _) => Err(PageError::invalid(format!(
             "the console can't move messages to {other:?}: use redrive replay --to"
@@ -289,12 +287,18 @@ fn target(console: &Console, filter: &MessageFilter, queue: &str) -> Result<Opti
     }
 }
 
-fn approval(console: &Console, policy: &ReplayPolicy, kind: TargetKind, is_edit: bool) -> Option<Markup> {
+fn approval(
+    console: &Console,
+    policy: &ReplayPolicy,
+    kind: TargetKind,
+    is_edit: bool,
+    words: BrokerWords,
+) -> Option<Markup> {
     let rule = match policy.resolved().messages_without_approval {
         _ if kind == TargetKind::Discard || (is_edit && policy.edits_need_approval()) => {
             Some(html! { "always, by another user" })
         }
-        Some(free @ 1..) => Some(html! { "by another user, above " (counted(free, "message")) " a day" }),
+        Some(free @ 1..) => Some(html! { "by another user, above " (counted(free, words.message)) " a day" }),
         Some(_) => Some(html! { "by another user" }),
         None => policy.require_approval.then(|| html! { "by another user" }),
     }?;
@@ -304,47 +308,53 @@ fn approval(console: &Console, policy: &ReplayPolicy, kind: TargetKind, is_edit:
     } } })
 }
 
-fn fields(form: &ReplayForm, kind: TargetKind, policy: Option<&EffectiveReplayPolicy>) -> Markup {
+fn fields(
+    form: &ReplayForm,
+    kind: TargetKind,
+    policy: Option<&EffectiveReplayPolicy>,
+    capabilities: Capabilities,
+) -> Markup {
+    let words = capabilities.words;
     let is_aside = !matches!(kind, TargetKind::WorkQueue | TargetKind::Origin);
     let is_direct = policy.is_none();
     let offers_test = !is_aside && form.shown.is_none_or(|count| count as u64 > TEST_MESSAGES.unsigned_abs());
-    let watches_consumers = !is_aside && !capabilities().has_leased_reads;
+    let watches_consumers = !is_aside && !capabilities.has_leased_reads;
     let max_rate = policy.map(|policy| policy.max_rate);
     html! {
         @if offers_test { fieldset {
             legend { "How many" }
             label.choice { input type="radio" name="is_test" value="false" checked[!form.is_test]; span {
-                (worded("All selected messages"))
+                "All selected " (words.messages)
                 small { "The replay pauses if they fail again" @if watches_consumers { ", unless its pace is adaptive" } "." }
             } }
             label.choice { input type="radio" name="is_test" value="true" checked[form.is_test]; span {
-                (TEST_MESSAGES) (worded(" test messages first")) small { @if is_direct { (worded("The rest stays in the queue.")) } @else { "The result offers to replay the rest." } }
+                (TEST_MESSAGES) " test " (words.messages) " first" small { @if is_direct { "The rest stays in the " (words.queue) "." } @else { "The result offers to replay the rest." } }
             } }
         } }
-        label { (worded("Messages per second")) input.short type="number" name="rate" value=(form.rate) min="1" max=[max_rate] required;
+        label { (capitalized(words.messages)) " per second" input.short type="number" name="rate" value=(form.rate) min="1" max=[max_rate] required;
             @if let Some(max_rate) = max_rate { small { "The pipeline permits up to " (max_rate) "." } }
         }
         @if watches_consumers { label.choice { input type="checkbox" name="is_adaptive" value="true" checked[form.is_adaptive]; span {
             "Adaptive pace"
-            small { (worded("Tests each cause first, and speeds up to this rate while messages succeed. A cause that still fails stays in the queue.")) }
+            small { "Tests each cause first, and speeds up to this rate while " (words.messages) " succeed. A cause that still fails stays in the " (words.queue) "." }
         } } }
         @if is_direct && watches_consumers {
             label.choice { input type="checkbox" name="without_consumers" value="true" checked[form.without_consumers]; span {
-                "Without consumers" small { (worded("Moves messages even if their target has no consumer. Otherwise the replay waits for one.")) }
+                "Without consumers" small { "Moves " (words.messages) " even if their target has no consumer. Otherwise the replay waits for one." }
             } }
         }
-        @if capabilities().has_consumer_groups && !is_aside {
+        @if capabilities.has_consumer_groups && !is_aside {
             label.choice { input type="checkbox" name="allow_fanout" value="true" checked[form.allow_fanout]; span {
-                @if capabilities().has_collector {
+                @if capabilities.has_collector {
                     "Allow other consumers" small { "Every consumer whose filter matches the subject gets the messages, even if it has handled them before." }
                 } @else {
-                    "Allow several consumer groups" small { (worded("Every group that reads the target gets the messages, even if it has handled them before.")) }
+                    "Allow several consumer groups" small { "Every group that reads the target gets the " (words.messages) ", even if it has handled them before." }
                 }
             } }
         }
-        @if is_direct && kind == TargetKind::WorkQueue && !capabilities().has_collector {
-            label { (worded("Target queue, optional")) input name="target_queue" value=(form.target_queue) autocomplete="off";
-                small { (worded("Sends all selected messages to this queue instead, even if their work queue is unknown.")) @if capabilities().has_leased_reads { " For a Lambda function, write function:NAME." } }
+        @if is_direct && kind == TargetKind::WorkQueue && !capabilities.has_collector {
+            label { "Target " (words.queue) ", optional" input name="target_queue" value=(form.target_queue) autocomplete="off";
+                small { "Sends all selected " (words.messages) " to this " (words.queue) " instead, even if their " (words.work_queue) " is unknown." @if capabilities.has_leased_reads { " For a Lambda function, write function:NAME." } }
             }
         }
         label { "Justification" input name="justification" value=(form.justification) minlength="5" required autofocus[!form.edit.is_present()] autocomplete="off";
@@ -451,13 +461,43 @@ async fn make_plan(
     Ok(Redirect::to(&(replay::path(&created) + &query)).into_response())
 }
 
+fn form_title(kind: TargetKind, is_edit: bool, words: BrokerWords) -> String {
+    let messages = words.messages;
+    match kind {
+        TargetKind::Discard => format!("Discard {messages}"),
+        TargetKind::ParkingLot => format!("Set {messages} aside"),
+        TargetKind::Origin => format!("Route {messages} again"),
+        _ if is_edit => "Edit and replay".to_owned(),
+        _ => format!("Replay {messages}"),
+    }
+}
+
+fn describe_destination(
+    kind: TargetKind,
+    is_direct: bool,
+    keeps_originals: bool,
+    words: BrokerWords,
+) -> String {
+    let BrokerWords { queue, work_queue, message, .. } = words;
+    match kind {
+        TargetKind::Discard if is_direct => "an archive on this machine".to_owned(),
+        TargetKind::Discard if keeps_originals => format!("the pipeline's {queue} of originals"),
+        TargetKind::Discard => format!("no {queue}"),
+        TargetKind::ParkingLot => "its parking lot".to_owned(),
+        TargetKind::Origin => "the exchange that could not route them".to_owned(),
+        _ if is_direct => format!("the {queue} in which each {message} has failed"),
+        _ => format!("its {work_queue}"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn form_accepts_a_justification_as_short_as_the_commands_do() {
-        let page = fields(&ReplayForm::default(), TargetKind::WorkQueue, None).into_string();
+        let page =
+            fields(&ReplayForm::default(), TargetKind::WorkQueue, None, Capabilities::RABBITMQ).into_string();
         assert!(page.contains(r#"name="justification" value="" minlength="5""#), "{page}");
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use kube::ResourceExt;
 use maud::{Markup, html};
+use redrive_replay::words::{BrokerWords, capitalized};
 
 use super::layout::{PageLayout, PageRefresh};
 use super::overview_rows::{self, ShownDlq};
@@ -19,9 +20,9 @@ use crate::api::{DlqReplay, RetryPipeline};
 use crate::console::error::PageError;
 use crate::console::state::{Console, ConsoleSource};
 use crate::console::team::TeamUser;
-use crate::console::wording::{capabilities, worded};
 
 pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult {
+    let words = console.capabilities().words;
     let overview = Box::pin(read_overview(&console)).await?;
     let opened = opened_queues::follow(&console, &overview).await;
     let rows = ShownDlq::list(&console, &overview, &opened);
@@ -30,8 +31,8 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
             h1 { "Dead letters" }
             // Without rows, zeros would suggest that there are no dead letters.
             @if !rows.is_empty() { (figures(&console, &overview, &rows)) }
-            @if !overview.replays.is_empty() { (open_replays(&overview.replays)) }
-            @if rows.is_empty() { (empty_list(&console, &overview)) } @else { (overview_rows::section(&rows, overview.now)) }
+            @if !overview.replays.is_empty() { (open_replays(&overview.replays, words)) }
+            @if rows.is_empty() { (empty_list(&console, &overview)) } @else { (overview_rows::section(&rows, overview.now, words)) }
             (collection::notices(&overview.collection_notes()))
             @if overview.has_approximate_counts() { p.muted { (APPROXIMATE_COUNTS) } }
             @if !overview.omissions.is_empty() { section.omissions {
@@ -95,6 +96,8 @@ fn figures(console: &Console, overview: &DeadLetterOverview, rows: &[ShownDlq<'_
 }
 
 fn empty_list(console: &Console, overview: &DeadLetterOverview) -> Markup {
+    let capabilities = console.capabilities();
+    let words = capabilities.words;
     html! { section.card.empty {
         @if let Ok(user) = TeamUser::current() {
             h2 { "You can see no pipeline" }
@@ -102,33 +105,35 @@ fn empty_list(console: &Console, overview: &DeadLetterOverview) -> Markup {
             p.muted { "If it has that role, an administrator has to list the namespace in the chart value console.namespaces." }
         } @else if console.has_cluster() {
             h2 { "No pipelines yet" }
-            p { (worded("You can see no RetryPipeline. Describe the queues that you already have, without changing them:")) }
+            p { "You can see no RetryPipeline. Describe the " (words.queues) " that you already have, without changing them:" }
             (command("redrive import --external --vhost VHOST --broker http://USER@HOST:15672"))
         } @else if !overview.unlisted.is_empty() {
-            h2 { (worded("The dead-letter queues are not known yet")) }
-        } @else if capabilities().has_collector {
+            h2 { "The dead-letter " (words.queues) " are not known yet" }
+        } @else if capabilities.has_collector {
             p { @if overview.queues.is_empty() { "The user sees no durable consumer. Check its account and its permissions." } @else { "No consumer has a dead-letter queue yet. To create one, open a consumer below." } }
         } @else if overview.queues.is_empty() {
-            p { (worded("The broker user sees no queue. Give it read permission")) @if capabilities().has_vhosts { " in a vhost" } "." }
+            p { "The broker user sees no " (words.queue) ". Give it read permission" @if capabilities.has_vhosts { " in a vhost" } "." }
         } @else {
-            p { @if capabilities().has_exchanges { (worded("No queue dead-letters to another.")) } @else { (worded("No dead-letter queue was found.")) } (worded(" If your application keeps failed messages in a queue, open it below.")) }
+            p { @if capabilities.has_exchanges { "No " (words.queue) " dead-letters to another." } @else { "No dead-letter " (words.queue) " was found." } " If your application keeps failed " (words.messages) " in a " (words.queue) ", open it below." }
         }
     } }
 }
 
 /// The queues of a broker that are not known to keep dead letters.
 fn other_queues(console: &Console, overview: &DeadLetterOverview) -> Markup {
-    if capabilities().has_collector {
+    let capabilities = console.capabilities();
+    let words = capabilities.words;
+    if capabilities.has_collector {
         return collection::consumers_without_dlq(console, overview);
     }
     let rows = Vec::from_iter(overview.queues.iter().filter(|row| !row.queue.routes.role.keeps_messages()));
     // With consumer groups, a queue has no single depth.
-    let has_depths = !capabilities().has_consumer_groups;
-    html! { @if !rows.is_empty() { section.card { h2 { (worded("Other queues")) } table {
-        thead { tr { th { (worded("Queue")) } @if capabilities().has_vhosts { th { "Vhost" } } @if has_depths { th.number { (worded("Messages")) } } } }
+    let has_depths = !capabilities.has_consumer_groups;
+    html! { @if !rows.is_empty() { section.card { h2 { "Other " (words.queues) } table {
+        thead { tr { th { (capitalized(words.queue)) } @if capabilities.has_vhosts { th { "Vhost" } } @if has_depths { th.number { (capitalized(words.messages)) } } } }
         tbody { @for row in rows { tr {
             td { a.row href=(console.queue_path(&row.queue.vhost, &row.queue.name)) { (row.queue.name) } }
-            @if capabilities().has_vhosts { td { (row.queue.vhost) } }
+            @if capabilities.has_vhosts { td { (row.queue.vhost) } }
             @if has_depths { td.number {
                 (row.queue.messages.map_or_else(|| "–".to_owned(), |depth| mark_count(number(depth), row.is_approximate)))
                 @if !row.age.is_live() { small { (row.age.describe(overview.now)) } }
@@ -137,10 +142,10 @@ fn other_queues(console: &Console, overview: &DeadLetterOverview) -> Markup {
     } } } }
 }
 
-pub(super) fn open_replays(replays: &[DlqReplay]) -> Markup {
+pub(super) fn open_replays(replays: &[DlqReplay], words: BrokerWords) -> Markup {
     html! {
         section.card { h2 { "Open replays" } table {
-            thead { tr { th { "Replay" } th.wide { "Justification" } th.wide { "Requested by" } th.number { (worded("Messages")) } th { "State" } } }
+            thead { tr { th { "Replay" } th.wide { "Justification" } th.wide { "Requested by" } th.number { (capitalized(words.messages)) } th { "State" } } }
             tbody { @for one in replays {
                 @let status = one.status.as_ref();
                 tr {
@@ -149,7 +154,7 @@ pub(super) fn open_replays(replays: &[DlqReplay]) -> Markup {
                     td.wide { (one.spec.requested_by.as_deref().unwrap_or("–")) }
                     td.number {
                         (number(status.and_then(|status| status.progress.as_ref()).map_or(0, |progress| progress.replayed)))
-                        @if let Some(plan) = status.and_then(|status| status.plan.as_ref()) { small { "of " (number(expected(one, plan))) " " (one.spec.operation().participle()) } }
+                        @if let Some(plan) = status.and_then(|status| status.plan.as_ref()) { small { "of " (number(expected(one, plan))) " " (one.spec.operation().participle(words)) } }
                     }
                     td { (operation_badge(one.spec.operation())) " " @if one.spec.edit().is_some() { (badge("plain", "Edit")) " " } (replay_phase(one)) }
                 }

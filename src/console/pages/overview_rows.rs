@@ -7,6 +7,7 @@ use kube::ResourceExt;
 use maud::{Markup, html};
 use redrive_replay::cause::activity::describe_age;
 use redrive_replay::inspection::depth_trend::DepthTrend;
+use redrive_replay::words::{BrokerWords, capitalized};
 use redrive_topology::names::shell_word;
 use redrive_topology::routes::notes::list_names;
 
@@ -19,7 +20,6 @@ use crate::actions::leased_read::mark_count;
 use crate::actions::overview::{CauseList, DataAge, DeadLetterOverview, PipelineRow, QueueOverviewRow};
 use crate::actions::retries::may_hide_failures;
 use crate::console::state::Console;
-use crate::console::wording::worded;
 
 /// The number of causes in a row, unless more than these still fail.
 const SHOWN_CAUSES: usize = 3;
@@ -132,7 +132,7 @@ impl<'a> ShownDlq<'a> {
         (self.trend.growth.is_unknown() || self.has_uncounted_retries) && !self.is_failing()
     }
 
-    fn render(&self, now: Timestamp) -> Markup {
+    fn render(&self, now: Timestamp, words: BrokerWords) -> Markup {
         let growth = html! { @if self.trend.growth.is_unknown() { "rate " } (self.trend.growth) };
         html! { li.dlq.failing[self.is_failing()] {
             div.title { (self.title) }
@@ -147,24 +147,24 @@ impl<'a> ShownDlq<'a> {
                 @if let Some(share) = &self.share { small { (share) } }
                 small { @if self.age == DataAge::Unknown { "age " } (self.age.describe(now)) }
             }
-            div.causes { @if let Some(list) = self.causes { (causes(list, &self.path, now)) } (self.advice) }
+            div.causes { @if let Some(list) = self.causes { (causes(list, &self.path, now, words)) } (self.advice) }
         } }
     }
 }
 
-pub(super) fn section(rows: &[ShownDlq<'_>], now: Timestamp) -> Markup {
+pub(super) fn section(rows: &[ShownDlq<'_>], now: Timestamp, words: BrokerWords) -> Markup {
     html! { section.card.dlqs {
         div.dlq-head.label {
-            h2.label { (worded("Queues, failing first")) }
+            h2.label { (capitalized(words.queues)) ", failing first" }
             span { "Last 10 min " span.legend { "not seen" } }
             span.number { "Growth" }
             span.number { "Dead letters" }
         }
-        ul { @for row in rows { (row.render(now)) } }
+        ul { @for row in rows { (row.render(now, words)) } }
     } }
 }
 
-fn causes(list: &CauseList, path: &str, now: Timestamp) -> Markup {
+fn causes(list: &CauseList, path: &str, now: Timestamp, words: BrokerWords) -> Markup {
     let failing = list.causes.iter().filter(|cause| cause.activity.is_failing()).count();
     // The largest of the other causes follows those that still fail.
     let shown = SHOWN_CAUSES.max(failing + 1);
@@ -178,7 +178,7 @@ fn causes(list: &CauseList, path: &str, now: Timestamp) -> Markup {
             span { (mark(cause.activity, now)) }
         } } }
         small {
-            "Causes of " @if !list.is_complete { "only " } (counted(list.messages, "message")) ", " (list.age.describe(now))
+            "Causes of " @if !list.is_complete { "only " } (counted(list.messages, words.message)) ", " (list.age.describe(now))
             @if list.missing > 0 { " · " (number(list.missing)) " more not read" }
             @if others > 0 { " · " (number(others)) " with other causes" }
             @if let Some(oldest) = list.oldest.filter(|_| list.next_expiry.is_none()) { " · oldest " (describe_age(oldest, now)) }

@@ -7,7 +7,6 @@ use crate::actions::plan_listing::ListedMessage;
 use crate::api::conditions::{PipelineCondition, ReplayReason};
 use crate::api::field_phrase::FieldPhrase;
 use crate::api::{Condition, DlqReplay, ReplayOperation, RetryPipeline, Time};
-use crate::console::wording::worded;
 
 pub(super) const NO_REQUESTER: &str = "To replay you need the role redrive-requester in this namespace.";
 
@@ -32,7 +31,7 @@ pub(super) fn number(count: impl ToString) -> String {
 
 pub(super) fn counted(count: impl ToString, noun: &str) -> String {
     let count = number(count);
-    format!("{count} {}{}", worded(noun), if count == "1" { "" } else { "s" })
+    format!("{count} {}{}", noun, if count == "1" { "" } else { "s" })
 }
 
 /// Formats seconds since 1970 as date and time in UTC.
@@ -65,13 +64,13 @@ pub(super) fn readiness(pipeline: &RetryPipeline) -> Markup {
     match condition(pipeline, PipelineCondition::Ready) {
         _ if pipeline.spec.suspend => badge("warn", "Suspended"),
         _ if pipeline.is_ready() => badge("good", "Ready"),
-        Some(ready) if ready.status == "False" => badge("bad", &words(&ready.reason)),
+        Some(ready) if ready.status == "False" => badge("bad", &split_words(&ready.reason)),
         _ => badge("plain", "Waiting for the operator"),
     }
 }
 
 /// Converts `AwaitingApproval` to `Awaiting approval`.
-pub(super) fn words(reason: &str) -> String {
+pub(super) fn split_words(reason: &str) -> String {
     let spaced = reason.char_indices().map(|(index, letter)| match letter {
         'A'..='Z' if index > 0 => format!(" {}", letter.to_ascii_lowercase()),
         _ => letter.to_string(),
@@ -79,18 +78,16 @@ pub(super) fn words(reason: &str) -> String {
     spaced.collect()
 }
 
-pub(super) fn capitalized(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).collect()
-}
-
 /// Replaces the field names in a status message with wording for the console.
 pub(super) fn plain_text(message: &str) -> String {
-    worded(&FieldPhrase::reword_message(message))
+    FieldPhrase::reword_message(message)
 }
 
 pub(super) fn operation_badge(operation: ReplayOperation) -> Markup {
-    badge(if operation == ReplayOperation::Discard { "bad" } else { "plain" }, &words(operation.as_str()))
+    badge(
+        if operation == ReplayOperation::Discard { "bad" } else { "plain" },
+        &split_words(operation.as_str()),
+    )
 }
 
 pub(super) fn phase_badge(phase: ReplayReason) -> Markup {
@@ -103,7 +100,7 @@ pub(super) fn phase_badge(phase: ReplayReason) -> Markup {
         ReplayReason::Cancelled => "plain",
         _ => "bad",
     };
-    badge(tone, &words(phase.as_str()))
+    badge(tone, &split_words(phase.as_str()))
 }
 
 pub(super) fn replay_phase(replay: &DlqReplay) -> Markup {
@@ -123,7 +120,7 @@ pub(super) fn command(text: &str) -> Markup {
 pub(super) fn link_button(class: &str, label: &str, address: Result<String, &str>) -> Markup {
     match address {
         Ok(address) => html! { a class={ "button " (class) } href=(address) { (label) } },
-        Err(why) => html! { button.button disabled title=(worded(why)) { (label) } },
+        Err(why) => html! { button.button disabled title=(why) { (label) } },
     }
 }
 
@@ -140,7 +137,7 @@ pub(super) fn facts<'a>(rows: impl IntoIterator<Item = (&'a str, Option<Markup>)
 
 /// A number with its label.
 pub(super) fn figure(label: &str, value: impl maud::Render) -> Markup {
-    html! { div.figure { span.label { (worded(label)) } span.value { (value) } } }
+    html! { div.figure { span.label { (label) } span.value { (value) } } }
 }
 
 pub(super) fn message_name(message: &ListedMessage) -> String {

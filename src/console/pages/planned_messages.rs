@@ -2,8 +2,9 @@
 
 use kube::ResourceExt;
 use maud::{Markup, html};
+use redrive_replay::words::{BrokerWords, capitalized};
 
-use super::parts::{ago, capitalized, message_link};
+use super::parts::{ago, message_link};
 use crate::actions::plan_listing::PlanListing;
 use crate::api::DlqReplay;
 use crate::api::conditions::ReplayReason;
@@ -12,7 +13,6 @@ use crate::console::filter::MessageFilter;
 use crate::console::scans::{NextScan, QueueScan, QueueSource};
 use crate::console::state::Console;
 use crate::console::team::MessageData;
-use crate::console::wording::worded;
 
 /// What a page knows about the messages of its plan.
 pub(super) enum PlannedSection {
@@ -81,18 +81,18 @@ impl PlannedSection {
     }
 
     /// `queue_path` and `queue` give the addresses of the messages' pages.
-    pub(super) fn render(&self, queue_path: &str, queue: &MessageFilter) -> Markup {
+    pub(super) fn render(&self, queue_path: &str, queue: &MessageFilter, words: BrokerWords) -> Markup {
         let content = match self {
             Self::Absent => return html! {},
             Self::Reading => {
-                html! { p.muted { (worded("The console reads the queue, to list the messages.")) } }
+                html! { p.muted { "The console reads the " (words.queue) ", to list the " (words.messages) "." } }
             }
-            Self::Listed(listing) => table(listing, queue_path, queue),
+            Self::Listed(listing) => table(listing, queue_path, queue, words),
             Self::Unavailable(why) => {
-                html! { p.notice.plain { b { (worded("The messages are not listed. ")) } (capitalized(why)) } }
+                html! { p.notice.plain { b { "The " (words.messages) " are not listed. " } (capitalized(why)) } }
             }
         };
-        html! { section.card { h2 { (worded("Messages of the plan")) } (content) } }
+        html! { section.card { h2 { (capitalized(words.messages)) " of the plan" } (content) } }
     }
 }
 
@@ -106,10 +106,10 @@ async fn permitted_queue(console: &Console, replay: &DlqReplay) -> Result<QueueS
     Ok(source)
 }
 
-fn table(listing: &PlanListing, queue_path: &str, queue: &MessageFilter) -> Markup {
+fn table(listing: &PlanListing, queue_path: &str, queue: &MessageFilter, words: BrokerWords) -> Markup {
     html! {
         table {
-            thead { tr { th { (worded("Message")) } th { "Error" } th.wide { "Failed" } } }
+            thead { tr { th { (capitalized(words.message)) } th { "Error" } th.wide { "Failed" } } }
             tbody {
                 @for message in &listing.found { tr {
                     td.id { (message_link(message, &queue.address(&format!("{queue_path}/messages/{}", message.fingerprint)))) }
@@ -118,7 +118,7 @@ fn table(listing: &PlanListing, queue_path: &str, queue: &MessageFilter) -> Mark
                 } }
                 @for fingerprint in &listing.missing { tr {
                     td.id { (fingerprint) }
-                    td.muted colspan="2" { (worded("Not among the messages of the console's last read")) }
+                    td.muted colspan="2" { "Not among the " (words.messages) " of the console's last read" }
                 } }
             }
         }

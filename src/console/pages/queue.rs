@@ -4,12 +4,13 @@ use axum::extract::{Path, Query, State};
 use axum::http::Uri;
 use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
+use redrive_replay::words::capitalized;
 use serde::Deserialize;
 
 use super::cause_groups::{CauseOrder, MessageGroup};
 use super::layout::PageLayout;
 use super::notes::ShownNotes;
-use super::parts::{ago, capitalized, external_link, readiness, seconds};
+use super::parts::{ago, external_link, readiness, seconds};
 use super::search::QueueSearch;
 use super::{
     ConsoleState, PageResult, collection, diagram, header_hints, lists, message_list, overview, recovery,
@@ -21,7 +22,6 @@ use crate::api::DlqReplay;
 use crate::brokers::interface::LedgerState;
 use crate::console::filter::MessageFilter;
 use crate::console::scans::{QueueSource, ScanProgress};
-use crate::console::wording::{capabilities, worded};
 
 pub(in crate::console) async fn show(
     State(console): ConsoleState,
@@ -46,7 +46,7 @@ pub(in crate::console) async fn show(
                 div.title { h1 { (queue.name) } @if let Some(pipeline) = pipeline { (readiness(pipeline)) span.narrow { (recovery::badges(pipeline)) } } }
                 p.meta {
                     @if !queue.scope.is_empty() { span { @if pipeline.is_some() { "Namespace " } @else { "Vhost " } (queue.scope) } }
-                    @if !capabilities().has_vhosts { span { (capabilities().words.product) } }
+                    @if !search.capabilities().has_vhosts { span { (search.capabilities().words.product) } }
                     @else if let Some(pipeline) = pipeline { span { "Vhost " (pipeline.spec.vhost()) } }
                     @if let Some(team) = owner.and_then(|owner| owner.team.as_ref()) { span { "Team " (team) } }
                     @if let Some(contact) = owner.and_then(|owner| owner.contact.as_ref()) { span { (contact) } }
@@ -77,7 +77,7 @@ async fn open_replays(search: &QueueSearch) -> Markup {
         Ok(mut replays) => {
             replays.retain(|replay| replay.spec.pipeline_ref.name == search.queue.name);
             retain_open(&mut replays);
-            html! { @if !replays.is_empty() { (overview::open_replays(&replays)) } }
+            html! { @if !replays.is_empty() { (overview::open_replays(&replays, search.capabilities().words)) } }
         }
         Err(error) => html! { p.notice.warn { b { "The open replays can't be listed: " } (error) } },
     }
@@ -89,6 +89,8 @@ fn results(
     order: CauseOrder,
     notes: &ShownNotes<'_>,
 ) -> Markup {
+    let capabilities = search.capabilities();
+    let words = capabilities.words;
     let rows = progress.index.as_ref().map(|index| (index, search.filter.rows(index, search.now)));
     let status = search.queue.source.pipeline().and_then(|pipeline| pipeline.reported_status());
     let survey =
@@ -100,13 +102,13 @@ fn results(
             @match &rows {
                 Some((_, Err(why))) => { p.notice.bad { b { "The search is invalid: " } (why) } }
                 Some((index, Ok(rows))) if !rows.is_empty() => {
-                    (lists::causes(search, progress, index, MessageGroup::of_causes(index, rows), order, notes))
+                    (lists::causes(search, progress, index, MessageGroup::of_causes(index, rows, capabilities), order, notes))
                     (search.actions(progress))
-                    (header_hints::notices(index))
+                    (header_hints::notices(index, words))
                 }
-                _ if progress.is_pending() => { p.empty { (worded("The causes appear while the queue is read.")) } }
+                _ if progress.is_pending() => { p.empty { "The causes appear while the " (words.queue) " is read." } }
                 Some(_) if search.filter.is_filtered() => {
-                    p.empty { (worded("No message matches. ")) a href=(search.address("", &search.filter.cleared())) { "Show all" } }
+                    p.empty { "No " (words.message) " matches. " a href=(search.address("", &search.filter.cleared())) { "Show all" } }
                 }
                 Some(_) if progress.change.is_some() || !progress.coverage.is_complete() => { p.empty { "The last read found no dead letters." } }
                 Some(_) => { p.empty { "There are no dead letters." } }
@@ -116,7 +118,7 @@ fn results(
                         @if let Some(why) = &survey.incomplete { p.notice { "In that read, " (why) "." } }
                         (lists::surveyed_causes(search, &survey.causes, notes))
                     } @else if status.is_some() && search.may_replay.is_ok() {
-                        p.muted { (worded("The plan of a replay lists the causes too, before any message moves.")) }
+                        p.muted { "The plan of a replay lists the causes too, before any " (words.message) " moves." }
                     }
                     @if status.is_some() { (search.actions(progress)) }
                 }

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use maud::{Markup, html};
 
-use super::parts::{ago, badge, date, figure, number, plain_text, seconds, words};
+use super::parts::{ago, badge, date, figure, number, plain_text, seconds, split_words};
 use crate::actions::recovery_label::recovery_label;
 use crate::api::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
 
@@ -37,17 +37,17 @@ pub(super) fn section(pipeline: &RetryPipeline) -> Markup {
         section.card #recovery {
             div.heading { h2 { "Recovery" } span { (badges(pipeline)) } }
             @if let Some(warning) = status.staleness(Timestamp::now()) { p.notice.warn { b { "Warning: " } (warning) } }
-            p { b { (words(&status.reason)) ": " } (plain_text(&status.message)) }
+            p { b { (split_words(&status.reason)) ": " } (plain_text(&status.message)) }
             @if let Some(breaker) = status.circuit_breaker.as_ref().filter(|one| one.state != BreakerState::Closed) {
                 p.notice.warn {
-                    b { "Circuit breaker: " (words(&format!("{:?}", breaker.state)).to_lowercase()) ", " (ago(Some(seconds(&breaker.since)))) ": " }
+                    b { "Circuit breaker: " (split_words(&format!("{:?}", breaker.state)).to_lowercase()) ", " (ago(Some(seconds(&breaker.since)))) ": " }
                     (breaker.message)
                 }
             }
             @if let Some(overload) = &status.overload { p.notice.warn { b { "Slowed: " } (overload) } }
             div.figures { (figure("Due", count(status.due))) (figure("Given up", count(status.given_up))) }
             @for entry in &status.given_up_because {
-                p { b { (words(&entry.reason)) " (" (number(entry.count)) "): " } (entry.remedy) }
+                p { b { (split_words(&entry.reason)) " (" (number(entry.count)) "): " } (entry.remedy) }
             }
             p.meta {
                 @if let Some(time) = &status.next_attempt { span { "Next attempt " (date(Some(seconds(time)))) } }

@@ -5,12 +5,11 @@ use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect};
 use kube::ResourceExt;
 use maud::{Markup, html};
+use redrive_replay::words::{BrokerWords, capitalized};
 use serde::Deserialize;
 
 use super::layout::{PageLayout, PageRefresh};
-use super::parts::{
-    NO_REQUESTER, badge, capitalized, command, counted, link_button, operation_badge, replay_phase,
-};
+use super::parts::{NO_REQUESTER, badge, command, counted, link_button, operation_badge, replay_phase};
 use super::planned_messages::PlannedSection;
 use super::{ConsoleState, PageResult, edit, replay_sections as sections, rest};
 use crate::actions::approve::{Approver, approvable, approve, has_unmapped_requester, review};
@@ -21,13 +20,13 @@ use crate::actions::error::ActionError;
 use crate::actions::rights::is_permitted;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayFrom, ReplayOperation, ReplayTo, RetryPipeline};
+use crate::brokers::interface::Capabilities;
 use crate::console::edit_reads::EditRead;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::scans::QueueSource;
 use crate::console::state::Console;
 use crate::console::team::MessageData;
-use crate::console::wording::{adopt, capabilities, verb, worded};
 
 /// The maximum number of fingerprints in a link. More would make the URL too long.
 const MAX_LINKED_MESSAGES: usize = 200;
@@ -59,39 +58,38 @@ pub(in crate::console) async fn show(
     let flags = console.flags(&namespace);
     let pipeline = &replay.spec.pipeline_ref.name;
     // The user may lack the right to read the pipeline.
-    if let Ok(pipeline) = cluster.api::<RetryPipeline>().get(pipeline).await {
-        adopt(pipeline.spec.broker.capabilities());
-    }
+    let found = cluster.api::<RetryPipeline>().get(pipeline).await;
+    let capabilities = found.map(|pipeline| pipeline.spec.broker.capabilities()).unwrap_or_default();
     let pipeline_path = console.queue_path(&namespace, pipeline);
     let is_open = replay.summary().is_none();
     let buttons = if is_open {
-        controls(&cluster, &replay, &flags).await?
+        controls(&cluster, &replay, &flags, capabilities.words).await?
     } else {
         let may_create = console.team().is_none() || is_permitted(&cluster, "create", None).await?;
-        next_steps(&replay, &pipeline_path, may_create)
+        next_steps(&replay, &pipeline_path, may_create, capabilities)
     };
     let is_waiting = replay.phase() == Some(ReplayReason::AwaitingApproval);
     let approval = if is_waiting {
-        approval(&console, &cluster, &replay, &flags).await?
+        approval(&console, &cluster, &replay, &flags, capabilities).await?
     } else {
         html! {}
     };
-    let (preview, is_reading) = Box::pin(edit_preview(&console, &cluster, &replay)).await;
+    let (preview, is_reading) = Box::pin(edit_preview(&console, &cluster, &replay, capabilities.words)).await;
     let planned = Box::pin(PlannedSection::of_replay(&console, &replay)).await;
     let content = html! {
         div #state .stack data-live {
             div { div.title { h1 { (name) } (operation_badge(replay.spec.operation())) @if replay.spec.edit().is_some() { (badge("plain", "Edit")) } (replay_phase(&replay)) } p.lead { (replay.spec.justification) } }
-            (sections::progress(&replay))
-            (sections::difference(&replay, query.shown))
-            (deletion_warning(&replay))
-            (messages_link(&replay, &pipeline_path))
+            (sections::progress(&replay, capabilities.words))
+            (sections::difference(&replay, query.shown, capabilities.words))
+            (deletion_warning(&replay, capabilities))
+            (messages_link(&replay, &pipeline_path, capabilities.words))
         }
-        div #planned data-live { (planned.render(&pipeline_path, &queue_filter(&replay))) }
+        div #planned data-live { (planned.render(&pipeline_path, &queue_filter(&replay), capabilities.words)) }
         div #controls data-live { (buttons) }
         div #edit data-live { (edit::section(replay.spec.edit(), &preview)) }
-        div #plan .columns data-live { (sections::request(&replay)) (sections::plan(&replay)) }
+        div #plan .columns data-live { (sections::request(&replay, capabilities.words)) (sections::plan(&replay, capabilities)) }
         div #approval data-live { (approval) }
-        div #records data-live { (sections::records(&replay, &flags).await?) }
+        div #records data-live { (sections::records(&replay, &flags, capabilities).await?) }
     };
     let is_moving = !matches!(replay.phase(), Some(ReplayReason::AwaitingApproval | ReplayReason::Scheduled))
         && !is_held(&replay);
@@ -106,7 +104,12 @@ pub(in crate::console) async fn show(
 }
 
 /// The examples of an edit, and whether they are still being read.
-async fn edit_preview(console: &Console, cluster: &Connected, replay: &DlqReplay) -> (Markup, bool) {
+async fn edit_preview(
+    console: &Console,
+    cluster: &Connected,
+    replay: &DlqReplay,
+    words: BrokerWords,
+) -> (Markup, bool) {
     let granted = match granted_queue(console, replay).await {
         Ok(granted) => granted,
         Err(PageError(why)) => return (missing_examples(&why.to_string()), false),
@@ -116,7 +119,7 @@ async fn edit_preview(console: &Console, cluster: &Connected, replay: &DlqReplay
         source.access().log_read("edit", None);
     }
     let is_reading = read.as_ref().is_some_and(|read| read.get().is_none());
-    (examples(replay, read.as_ref()), is_reading)
+    (examples(replay, read.as_ref(), words), is_reading)
 }
 
 /// The queue of an edit in the team console. Fails unless the user may see its examples.
@@ -135,11 +138,11 @@ fn missing_examples(why: &str) -> Markup {
     html! { p.notice.plain { b { "Before and after are not shown. " } (capitalized(why)) } }
 }
 
-fn examples(replay: &DlqReplay, read: Option<&EditRead>) -> Markup {
+fn examples(replay: &DlqReplay, read: Option<&EditRead>, words: BrokerWords) -> Markup {
     html! { @match read.map(|read| read.get()) {
         None => { p.muted { "Before and after are shown between the plan and the start." } }
-        Some(None) => { p.muted { (worded("The console reads the messages, to show their values before and after.")) } }
-        Some(Some(Ok(examples))) => { (edit::examples(examples)) }
+        Some(None) => { p.muted { "The console reads the " (words.messages) ", to show their values before and after." } }
+        Some(Some(Ok(examples))) => { (edit::examples(examples, words)) }
         Some(Some(Err(why))) => {
             (missing_examples(why))
             form method="post" action={ (path(replay)) "/read" } { button.button.small { "Read again" } }
@@ -152,41 +155,46 @@ fn is_held(replay: &DlqReplay) -> bool {
 }
 
 /// "delete N messages", for a discard that can still delete them.
-fn deletion(replay: &DlqReplay) -> Option<String> {
+fn deletion(replay: &DlqReplay, words: BrokerWords) -> Option<String> {
     let left = sections::expected(replay, replay.plan()?)
         - replay.progress().map_or(0, |progress| progress.replayed);
     let is_open = replay.summary().is_none() && !replay.spec.dry_run && !replay.spec.cancel;
     (is_open && replay.spec.operation() == ReplayOperation::Discard)
-        .then(|| format!("{} {}", verb(ReplayOperation::Discard), counted(left.max(0), "message")))
+        .then(|| format!("{} {}", ReplayOperation::Discard.verb(words), counted(left.max(0), words.message)))
 }
 
-fn deletion_warning(replay: &DlqReplay) -> Markup {
-    html! { @if let Some(deletion) = deletion(replay) {
-        @if capabilities().has_ledger { p.notice.warn { (worded(DISCARD_ERASES_NOTHING)) } }
+fn deletion_warning(replay: &DlqReplay, capabilities: Capabilities) -> Markup {
+    html! { @if let Some(deletion) = deletion(replay, capabilities.words) {
+        @if capabilities.has_ledger { p.notice.warn { (DISCARD_ERASES_NOTHING) } }
         @else { p.notice.bad { b { "This discard will " (deletion) " permanently." } " No consumer gets them, and they can't be restored." } }
     } }
 }
 
 /// The class and the label of a button that lets a replay proceed.
-fn proceed_button(replay: &DlqReplay, label: &str) -> (&'static str, String) {
-    deletion(replay).map_or_else(
+fn proceed_button(replay: &DlqReplay, label: &str, words: BrokerWords) -> (&'static str, String) {
+    deletion(replay, words).map_or_else(
         || ("primary", label.to_owned()),
         |deletion| ("destructive", format!("{label}: {deletion}")),
     )
 }
 
-async fn controls(cluster: &Connected, replay: &DlqReplay, flags: &str) -> Result<Markup, PageError> {
+async fn controls(
+    cluster: &Connected,
+    replay: &DlqReplay,
+    flags: &str,
+    words: BrokerWords,
+) -> Result<Markup, PageError> {
     let name = replay.name_any();
     let may_change = is_permitted(cluster, "patch", Some(&name)).await?;
     let awaits_test = sections::next_test(replay).is_some();
     let (action, (class, label)) = match (replay.spec.suspend, replay.admission()) {
-        _ if awaits_test => ("resume", proceed_button(replay, "Test now")),
+        _ if awaits_test => ("resume", proceed_button(replay, "Test now", words)),
         (false, _) => ("suspend", ("", "Pause".to_owned())),
-        (true, Some(_)) => ("resume", proceed_button(replay, "Resume")),
+        (true, Some(_)) => ("resume", proceed_button(replay, "Resume", words)),
         (true, None) if replay.phase() == Some(ReplayReason::AwaitingApproval) => {
-            ("resume", proceed_button(replay, "Start when approved"))
+            ("resume", proceed_button(replay, "Start when approved", words))
         }
-        (true, None) => ("resume", proceed_button(replay, "Start")),
+        (true, None) => ("resume", proceed_button(replay, "Start", words)),
     };
     let is_enabled = may_change && !replay.spec.cancel;
     let is_unapprovable =
@@ -212,7 +220,9 @@ async fn approval(
     cluster: &Connected,
     replay: &DlqReplay,
     flags: &str,
+    capabilities: Capabilities,
 ) -> Result<Markup, PageError> {
+    let words = capabilities.words;
     let name = replay.name_any();
     let (may_approve, user) =
         tokio::try_join!(is_permitted(cluster, "approve", Some(&name)), cluster.own_name())?;
@@ -221,15 +231,15 @@ async fn approval(
     let obstacle =
         approvable(replay, &approver).and(require_approvals(console)).err().map(|error| error.to_string());
     let obstacle = obstacle.or_else(|| (!may_approve).then(|| NO_APPROVER.to_owned()));
-    let (class, label) = proceed_button(replay, "Approve this plan");
+    let (class, label) = proceed_button(replay, "Approve this plan", words);
     Ok(html! {
         form.card method="post" action={ (path(replay)) "/approve" } {
             h2 { "Approval" }
-            (deletion_warning(replay))
-            @if replay.spec.edit().is_some() { p.notice.warn { b { (worded("This replay changes its messages.")) } " Your approval covers " a href="#edit" { "the edit" } "." } }
+            (deletion_warning(replay, capabilities))
+            @if replay.spec.edit().is_some() { p.notice.warn { b { "This replay changes its " (words.messages) "." } " Your approval covers " a href="#edit" { "the edit" } "." } }
             input type="hidden" name="plan" value=(plan.hash);
             fieldset.search disabled[obstacle.is_some()] aria-label="Approval" {
-                label { (capitalized(&verb(replay.spec.operation()))) " at most" input type="number" name="messages" value=(sections::maximum(replay, plan)) min="1" required; }
+                label { (capitalized(replay.spec.operation().verb(words))) " at most" input type="number" name="messages" value=(sections::maximum(replay, plan)) min="1" required; }
                 label.grow { "Comment, optional" input name="comment" autocomplete="off"; }
                 button class={ "button " (class) } { (label) }
             }
@@ -250,28 +260,33 @@ fn queue_filter(replay: &DlqReplay) -> MessageFilter {
 }
 
 /// Lets an approver read the messages that the request lists by fingerprint.
-fn messages_link(replay: &DlqReplay, pipeline_path: &str) -> Markup {
+fn messages_link(replay: &DlqReplay, pipeline_path: &str, words: BrokerWords) -> Markup {
     let listed = replay.spec.select.as_ref().map_or(&[][..], |select| &select.fingerprints);
     html! { @if replay.admission().is_none() && (1..=MAX_LINKED_MESSAGES).contains(&listed.len()) {
         @let filter = MessageFilter { fingerprint: listed.join(","), ..queue_filter(replay) };
-        p { a href=(filter.address(pipeline_path)) { "Show the " (counted(listed.len(), "message")) " of the request" } }
+        p { a href=(filter.address(pipeline_path)) { "Show the " (counted(listed.len(), words.message)) " of the request" } }
     } }
 }
 
-fn next_steps(replay: &DlqReplay, pipeline_path: &str, may_create: bool) -> Markup {
+fn next_steps(
+    replay: &DlqReplay,
+    pipeline_path: &str,
+    may_create: bool,
+    capabilities: Capabilities,
+) -> Markup {
     let spec = &replay.spec;
     let to = match spec.to() {
         ReplayTo::WorkQueue {} => Some(String::new()),
         ReplayTo::ParkingLot {} => Some("parking-lot".to_owned()),
         _ => None,
     };
-    let rest = to.filter(|_| rest::after_test(replay).is_some());
+    let rest = to.filter(|_| rest::after_test(replay, capabilities).is_some());
     let rest = rest.map(|to| MessageFilter { to, after: replay.name_any(), ..queue_filter(replay) });
     html! {
         div.actions {
             @if let Some(rest) = rest {
                 @let address = may_create.then(|| rest.address(&format!("{pipeline_path}/replay"))).ok_or(NO_REQUESTER);
-                (link_button("primary", &format!("{} the rest…", capitalized(spec.operation().verb())), address))
+                (link_button("primary", &format!("{} the rest…", capitalized(spec.operation().verb(capabilities.words))), address))
             }
             a.button href=(pipeline_path) { "Back to " (spec.pipeline_ref.name) }
         }
@@ -312,7 +327,7 @@ pub(in crate::console) async fn change(
                 console.pipeline_queue(&namespace, &replay.spec.pipeline_ref.name, replay.spec.from()).await;
             console.edit_reads.forget_failures(&replay);
             // Otherwise the next page starts the read, or shows the error.
-            if let Some(source) = source.ok().filter(|_| capabilities().has_leased_reads) {
+            if let Some(source) = source.ok().filter(|source| source.capabilities().has_leased_reads) {
                 console.edit_reads.of_replay(&console.scans, &cluster, &replay, Some(source), true).await;
             }
             replay

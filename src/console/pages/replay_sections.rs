@@ -4,11 +4,10 @@ use kube::ResourceExt;
 use maud::{Markup, html};
 use redrive_replay::edit::EditRecord;
 use redrive_replay::message::truncate;
+use redrive_replay::words::{BrokerWords, capitalized};
 use serde_json::{Value, json};
 
-use super::parts::{
-    ago, capitalized, command, counted, date, facts, figure, number, plain_text, seconds, words,
-};
+use super::parts::{ago, command, counted, date, facts, figure, number, plain_text, seconds, split_words};
 use crate::actions::approve::has_unmapped_requester;
 use crate::actions::audit::{needs_stream, read_records};
 use crate::actions::replay_result::result_figures;
@@ -17,8 +16,8 @@ use crate::api::{
     AdmittedBy, DlqReplay, ReplayOperation, ReplayPlan, ReplayProgress, ReplaySummary, Selection, Severity,
     Time,
 };
+use crate::brokers::interface::Capabilities;
 use crate::console::error::PageError;
-use crate::console::wording::{capabilities, participle, verb, worded, worded_effect};
 
 /// The maximum number of audit records on the page.
 const MAX_RECORDS: usize = 20;
@@ -50,27 +49,30 @@ pub(super) fn next_test(replay: &DlqReplay) -> Option<&Time> {
 }
 
 /// A warning if the plan's message count differs from the number that the form has `shown` or the selection lists.
-pub(super) fn difference(replay: &DlqReplay, shown: Option<usize>) -> Markup {
+pub(super) fn difference(replay: &DlqReplay, shown: Option<usize>, words: BrokerWords) -> Markup {
     let listed =
         replay.spec.select.as_ref().map(|select| select.fingerprints.len()).filter(|count| *count > 0);
-    count_difference(shown.or(listed).zip(replay.plan().and_then(|plan| usize::try_from(plan.matching).ok())))
+    count_difference(
+        shown.or(listed).zip(replay.plan().and_then(|plan| usize::try_from(plan.matching).ok())),
+        words,
+    )
 }
 
-pub(super) fn count_difference(counts: Option<(usize, usize)>) -> Markup {
+pub(super) fn count_difference(counts: Option<(usize, usize)>, words: BrokerWords) -> Markup {
     html! { @if let Some((chosen, planned)) = counts.filter(|(chosen, planned)| chosen != planned) {
         p.notice.warn {
-            b { "The plan has " (counted(planned, "message")) " instead of the chosen " (number(chosen)) ". " }
-            @if planned > chosen { (worded("It includes messages that the console has not shown.")) } @else { (worded("The others have left the queue, or can't be selected.")) }
+            b { "The plan has " (counted(planned, words.message)) " instead of the chosen " (number(chosen)) ". " }
+            @if planned > chosen { "It includes " (words.messages) " that the console has not shown." } @else { "The others have left the " (words.queue) ", or can't be selected." }
         }
     } }
 }
 
 /// Renders every field of a part of the spec, so that the page hides nothing from an approver.
-fn fields(value: &Value) -> Markup {
+fn fields(value: &Value, words: BrokerWords) -> Markup {
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     html! { @for (name, value) in value.as_object().into_iter().flatten() {
-        span.tag { (worded(&words(name))) @match value {
-            Value::Array(values) if name == "fingerprints" && values.len() > MAX_FINGERPRINTS => { " of " (counted(values.len(), "message")) }
+        span.tag { (label(name, words)) @match value {
+            Value::Array(values) if name == "fingerprints" && values.len() > MAX_FINGERPRINTS => { " of " (counted(values.len(), words.message)) }
             Value::Array(values) => { ": " (values.iter().map(text).collect::<Vec<_>>().join(", ")) }
             Value::Object(fields) if fields.is_empty() => {}
             value => { ": " (text(value)) }
@@ -78,13 +80,13 @@ fn fields(value: &Value) -> Markup {
     } }
 }
 
-pub(super) fn selection(select: Option<&Selection>) -> Markup {
+pub(super) fn selection(select: Option<&Selection>, words: BrokerWords) -> Markup {
     select
         .filter(|select| **select != Selection::default())
-        .map_or_else(|| html! { (worded("all messages")) }, |select| fields(&json!(select)))
+        .map_or_else(|| html! { "all " (words.messages) }, |select| fields(&json!(select), words))
 }
 
-pub(super) fn progress(replay: &DlqReplay) -> Markup {
+pub(super) fn progress(replay: &DlqReplay, words: BrokerWords) -> Markup {
     let plan = replay.plan();
     let progress = replay.progress();
     let summary = replay.summary();
@@ -95,7 +97,7 @@ pub(super) fn progress(replay: &DlqReplay) -> Markup {
     let steps = [
         ("Plan", plan.is_some()),
         ("Approval", replay.admission().is_some() || is_unstarted),
-        (&capitalized(&verb(operation)), progress.is_some() && summary.is_some()),
+        (&capitalized(operation.verb(words)), progress.is_some() && summary.is_some()),
         ("Result", summary.is_some()),
     ];
     let current = steps.iter().position(|(_, is_done)| !is_done).filter(|_| summary.is_none());
@@ -104,60 +106,70 @@ pub(super) fn progress(replay: &DlqReplay) -> Markup {
             ol.steps { @for (index, (name, is_done)) in steps.into_iter().enumerate() {
                 li.done[is_done] aria-current=[(current == Some(index)).then_some("step")] { (name) }
             } }
-            p #message { @if is_unstarted { (worded("The plan is ready, and no message was ")) (participle(operation)) ". Read the plan, then start the " (operation.noun()) "." }
-            @else if replay.phase() == Some(ReplayReason::AwaitingApproval) { (worded("No message was ")) (participle(operation)) ". " @if has_unmapped_requester(replay) { "It needs an approval, " a href="#approval" { "which no user can give" } "." } @else { "Another user has to read the plan and approve it." } }
+            p #message { @if is_unstarted { "The plan is ready, and no " (words.message) " was " (operation.participle(words)) ". Read the plan, then start the " (operation.noun()) "." }
+            @else if replay.phase() == Some(ReplayReason::AwaitingApproval) { "No " (words.message) " was " (operation.participle(words)) ". " @if has_unmapped_requester(replay) { "It needs an approval, " a href="#approval" { "which no user can give" } "." } @else { "Another user has to read the plan and approve it." } }
             @else {
-                (plain_text(&worded_effect(operation, replay.succeeded().map_or("The operator has not seen this replay yet. If this persists, run redrive check.", |condition| &condition.message))))
+                (plain_text(replay.succeeded().map_or("The operator has not seen this replay yet. If this persists, run redrive check.", |condition| &condition.message)))
             } }
             @if let Some(time) = next_test(replay) {
                 p.notice.warn { b { "Next test at " (date(Some(seconds(time)))) ". " } "If the consumer is fixed, choose Test now." }
             }
-            @if let Some(progress) = progress { (bar(replay, progress, total)) }
+            @if let Some(progress) = progress { (bar(replay, progress, total, words)) }
         }
-        @if let Some(progress) = progress { (figures(replay, progress, total)) }
+        @if let Some(progress) = progress { (figures(replay, progress, total, words)) }
     }
 }
 
-pub(super) fn bar(replay: &DlqReplay, progress: &ReplayProgress, total: i64) -> Markup {
-    html! { progress value=(progress.replayed) max=(total.max(1)) aria-label={ (worded("Messages ")) (participle(replay.spec.operation())) } {} }
+pub(super) fn bar(replay: &DlqReplay, progress: &ReplayProgress, total: i64, words: BrokerWords) -> Markup {
+    html! { progress value=(progress.replayed) max=(total.max(1)) aria-label={ (capitalized(words.messages)) " " (replay.spec.operation().participle(words)) } {} }
 }
 
-pub(super) fn figures(replay: &DlqReplay, progress: &ReplayProgress, total: i64) -> Markup {
+pub(super) fn figures(
+    replay: &DlqReplay,
+    progress: &ReplayProgress,
+    total: i64,
+    words: BrokerWords,
+) -> Markup {
     match replay.summary() {
-        Some(summary) => figures_of_result(replay, summary),
-        None => figures_of_progress(replay, progress, total),
+        Some(summary) => figures_of_result(replay, summary, words),
+        None => figures_of_progress(replay, progress, total, words),
     }
 }
 
-fn figures_of_result(replay: &DlqReplay, summary: &ReplaySummary) -> Markup {
+fn figures_of_result(replay: &DlqReplay, summary: &ReplaySummary, words: BrokerWords) -> Markup {
     html! { div.figures {
-        @for shown in result_figures(replay, summary, number) {
-            (figure(&worded_effect(replay.spec.operation(), shown.label), html! {
+        @for shown in result_figures(replay, summary, number, words) {
+            (figure(shown.label, html! {
                 (number(shown.count))
-                @for detail in &shown.details { small { (worded(detail)) } }
+                @for detail in &shown.details { small { (detail) } }
             }))
         }
     } }
 }
 
-fn figures_of_progress(replay: &DlqReplay, progress: &ReplayProgress, total: i64) -> Markup {
+fn figures_of_progress(
+    replay: &DlqReplay,
+    progress: &ReplayProgress,
+    total: i64,
+    words: BrokerWords,
+) -> Markup {
     let operation = replay.spec.operation();
     let unknown = || "–".to_owned();
     html! { div.figures {
-        (figure(&format!("{}, of {}", capitalized(&participle(operation)), number(total)), number(progress.replayed)))
+        (figure(&format!("{}, of {}", capitalized(operation.participle(words)), number(total)), number(progress.replayed)))
         @if let Some(returned) = progress.returned.filter(|_| operation == ReplayOperation::Replay) { (figure("Failed again", number(returned))) }
         @if progress.quarantined > 0 { (figure("Quarantined", number(progress.quarantined))) }
-        (figure(&format!("Could not {}", verb(operation)), number(progress.failed + progress.skipped)))
+        (figure(&format!("Could not {}", operation.verb(words)), number(progress.failed + progress.skipped)))
         (figure("Per second", progress.rate.clone().unwrap_or_else(unknown)))
         (figure("Time left", progress.eta.map_or_else(unknown, |eta| eta.to_string())))
     } }
 }
 
-pub(super) fn request(replay: &DlqReplay) -> Markup {
+pub(super) fn request(replay: &DlqReplay, words: BrokerWords) -> Markup {
     let spec = &replay.spec;
     let approval = spec.approval.as_ref().map(|approval| {
         html! {
-            (approval.approved_by) ", for at most " (counted(approval.max_messages, "message"))
+            (approval.approved_by) ", for at most " (counted(approval.max_messages, words.message))
             @if let Some(comment) = &approval.comment { small { (comment) } }
         }
     });
@@ -192,31 +204,31 @@ pub(super) fn request(replay: &DlqReplay) -> Markup {
             ("Requested by", spec.requested_by.as_ref().map(|user| html! { (user) })),
             ("Created", Some(html! { (date(replay.creation_timestamp().as_ref().map(seconds))) })),
             ("Approval", approval.or(without_approval)),
-            ("Selection", Some(selection(spec.select.as_ref()))),
-            ("From", Some(fields(&json!(spec.from())))),
-            ("To", Some(fields(&json!(spec.to())))),
+            ("Selection", Some(selection(spec.select.as_ref(), words))),
+            ("From", Some(fields(&json!(spec.from()), words))),
+            ("To", Some(fields(&json!(spec.to()), words))),
             ("Pace", (spec.pace.is_some() || spec.is_adaptive()).then(|| html! {
-                (fields(&json!(spec.pace)))
+                (fields(&json!(spec.pace), words))
                 @if spec.is_adaptive() { small { "Adaptive: the rate is an upper limit." } }
             })),
-            ("Replay guard", spec.guard.as_ref().map(|guard| fields(&json!(guard)))),
-            ("Options", (others != json!({})).then(|| fields(&others))),
+            ("Replay guard", spec.guard.as_ref().map(|guard| fields(&json!(guard), words))),
+            ("Options", (others != json!({})).then(|| fields(&others, words))),
             ("Ended", replay.summary().map(|summary| html! { (date(Some(seconds(&summary.finished)))) })),
         ])) }
     }
 }
 
 /// Which messages a plan can take.
-fn scope(replay: &DlqReplay, plan: &ReplayPlan) -> Markup {
+fn scope(replay: &DlqReplay, plan: &ReplayPlan, words: BrokerWords) -> Markup {
     let is_waiting = replay.admission().is_none() && replay.summary().is_none();
     let is_reviewed = plan.for_review
         || replay.spec.approval.is_some()
         || replay.phase() == Some(ReplayReason::AwaitingApproval);
     html! {
         @if is_waiting && !is_reviewed { "Preliminary: the plan is made again at the start." }
-        @else if plan.exact.is_some() { (worded("Exact: no other message is ")) (participle(replay.spec.operation())) "." }
+        @else if plan.exact.is_some() { "Exact: no other " (words.message) " is " (replay.spec.operation().participle(words)) "." }
         @else if let Some(time) = plan.cut_off.as_ref().filter(|_| plan.moves_groups()) { "Whole groups, with the messages that have arrived until " (date(Some(seconds(time)))) "." }
-        @else if let Some(time) = &plan.cut_off { (worded("Cut-off: matching messages that have failed until ")) (date(Some(seconds(time)))) "." }
+        @else if let Some(time) = &plan.cut_off { "Cut-off: matching " (words.messages) " that have failed until " (date(Some(seconds(time)))) "." }
         @else { "Not exact: the selection is applied again at the start." }
     }
 }
@@ -230,13 +242,14 @@ fn expiry(replay: &DlqReplay, plan: &ReplayPlan) -> Option<Markup> {
     Some(html! { (date(Some(seconds(&plan.made) + lifetime.as_secs()))) ", unless it is started" })
 }
 
-pub(super) fn plan(replay: &DlqReplay) -> Markup {
+pub(super) fn plan(replay: &DlqReplay, capabilities: Capabilities) -> Markup {
+    let words = capabilities.words;
     let plan = replay.plan();
     html! {
         section.card { h2 { "Plan" } @if let Some(plan) = plan {
             (facts([
-                ("Operation", Some(html! { b { @if replay.spec.edit().is_some() { "Edit and replay" } @else { (capitalized(&verb(replay.spec.operation()))) } @if !plan.is_uncounted() { " " (bound(replay)) (counted(expected(replay, plan), "message")) } } })),
-                ("Selected", (!plan.is_uncounted()).then(|| html! { b { @if plan.has_unseen_messages() { "at least " } (number(plan.matching)) } " of " (counted(plan.in_queue, "message")) (worded(" in the queue")) small { (scope(replay, plan)) } })),
+                ("Operation", Some(html! { b { @if replay.spec.edit().is_some() { "Edit and replay" } @else { (capitalized(replay.spec.operation().verb(words))) } @if !plan.is_uncounted() { " " (bound(replay)) (counted(expected(replay, plan), words.message)) } } })),
+                ("Selected", (!plan.is_uncounted()).then(|| html! { b { @if plan.has_unseen_messages() { "at least " } (number(plan.matching)) } " of " (counted(plan.in_queue, words.message)) " in the " (words.queue) small { (scope(replay, plan, words)) } })),
                 ("Made", Some(ago(Some(seconds(&plan.made))))),
                 ("Expires", expiry(replay, plan)),
                 ("Causes", (!plan.causes.is_empty()).then(|| html! { @for cause in &plan.causes { div {
@@ -244,15 +257,15 @@ pub(super) fn plan(replay: &DlqReplay) -> Markup {
                     @for variant in plan.variants_of(&cause.id) { small { (number(variant.count)) " " (variant.description()) " " code { (variant.id) } } }
                 } } })),
                 ("Target", (!plan.routes.is_empty()).then(|| html! { (plan.routes.join(", ")) })),
-                ("Duration", plan.expected_duration.map(|duration| html! { @if replay.spec.is_adaptive() || capabilities().has_leased_reads { "at least " } @else { "about " } (duration) })),
+                ("Duration", plan.expected_duration.map(|duration| html! { @if replay.spec.is_adaptive() || capabilities.has_leased_reads { "at least " } @else { "about " } (duration) })),
                 ("Hash", Some(html! { code title=(plan.hash) { (truncate(&plan.hash, 12)) } })),
             ]))
             @for finding in &plan.findings {
                 @let tone = match finding.severity { Severity::Error => "bad", Severity::Warning => "warn", Severity::Info => "plain" };
-                p class={ "notice " (tone) } { b { (worded(&words(&finding.check))) ": " } (worded(&finding.message)) }
+                p class={ "notice " (tone) } { b { (label(&finding.check, words)) ": " } (finding.message) }
             }
         } @else if replay.summary().is_some() { p.muted { "The " (replay.spec.operation().noun()) " has ended without a plan." } }
-        @else { p.muted { (worded("The operator reads the queue and checks the target.")) } } }
+        @else { p.muted { "The operator reads the " (words.queue) " and checks the target." } } }
     }
 }
 
@@ -266,7 +279,12 @@ fn edit_record(edit: &EditRecord) -> Markup {
 }
 
 /// The first audit records in the status. Records in an audit stream are not shown: they need the stream's credentials.
-pub(super) async fn records(replay: &DlqReplay, flags: &str) -> Result<Markup, PageError> {
+pub(super) async fn records(
+    replay: &DlqReplay,
+    flags: &str,
+    capabilities: Capabilities,
+) -> Result<Markup, PageError> {
+    let words = capabilities.words;
     let mut records = Vec::new();
     let name = replay.name_any();
     let coverage =
@@ -278,16 +296,35 @@ pub(super) async fn records(replay: &DlqReplay, flags: &str) -> Result<Markup, P
         @if coverage.records + coverage.missing > 0 { section.card {
             div.heading { h2 { "Audit records" } span.muted { (number(records.len())) " of " (number(coverage.records)) " in the status" } }
             @if !records.is_empty() { table {
-                thead { tr { th { "Id or fingerprint" } th { "Outcome" } @if capabilities().has_exchanges { th.wide { (worded("Routing key")) } } th.wide { "Time" } } }
+                thead { tr { th { "Id or fingerprint" } th { "Outcome" } @if capabilities.has_exchanges { th.wide { (capitalized(words.key)) } } th.wide { "Time" } } }
                 tbody { @for record in &records { tr {
                     td.id { (record.message_id.as_deref().or(record.fingerprint.as_deref()).unwrap_or("–")) }
-                    td { (words(&format!("{:?}", record.outcome))) @if let Some(edit) = &record.edit { (edit_record(edit)) } }
-                    @if capabilities().has_exchanges { td.wide.id { (record.origin.routing_key) } } td.wide { (record.time) }
+                    td { (split_words(&format!("{:?}", record.outcome))) @if let Some(edit) = &record.edit { (edit_record(edit)) } }
+                    @if capabilities.has_exchanges { td.wide.id { (record.origin.routing_key) } } td.wide { (record.time) }
                 } } }
             } }
             @if needs_stream(replay) { p.muted { "The audit stream has further records. This command prints all:" } }
-            @else if coverage.missing > 0 && replay.summary().is_some() { p.muted { "The status has no records of " (counted(coverage.missing, "message")) ". An audit stream would keep all." } }
+            @else if coverage.missing > 0 && replay.summary().is_some() { p.muted { "The status has no records of " (counted(coverage.missing, words.message)) ". An audit stream would keep all." } }
             (command(&format!("redrive audit {name}{flags}")))
         } }
     })
+}
+
+/// The name of a field or of a finding, in words.
+fn label(name: &str, words: BrokerWords) -> String {
+    let BrokerWords { queue, queues, work_queue, work_queues, message, messages, key, .. } = words;
+    match name {
+        "queue" => queue.to_owned(),
+        "workQueue" => work_queue.to_owned(),
+        "routingKeys" => format!("{key}s"),
+        "messageIds" => format!("{message} ids"),
+        "messagesPerSecond" => format!("{messages} per second"),
+        "firstDeathQueues" => format!("first death {queues}"),
+        "NoSuchMessage" => format!("No such {message}"),
+        "OtherQueues" => format!("Other {queues}"),
+        "UnknownQueue" => format!("Unknown {queue}"),
+        "QueueAssumed" => format!("{} assumed", capitalized(queue)),
+        "WorkQueues" => capitalized(work_queues),
+        _ => split_words(name),
+    }
 }

@@ -5,11 +5,11 @@ use serde_json::json;
 
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, Duration, ReplayPlan, Selection, Time};
+use crate::brokers::interface::Capabilities;
 use crate::console::filter::ShownSelection;
-use crate::console::wording::capabilities;
 
 /// `None` unless the replay has completed at its limit, and the form for a new replay can express its settings.
-pub(super) fn after_test(test: &DlqReplay) -> Option<ShownSelection> {
+pub(super) fn after_test(test: &DlqReplay, capabilities: Capabilities) -> Option<ShownSelection> {
     let spec = &test.spec;
     let plan = test.plan()?;
     let summary = test.summary()?;
@@ -24,19 +24,24 @@ pub(super) fn after_test(test: &DlqReplay) -> Option<ShownSelection> {
         select.scan_limit,
     ]);
     let is_supported = options.as_array()?.iter().all(serde_json::Value::is_null)
-        && select.reasons.is_empty() && select.first_death_queues.is_empty() && (select.routing_keys.is_empty() || capabilities().has_message_groups)
+        && select.reasons.is_empty() && select.first_death_queues.is_empty() && (select.routing_keys.is_empty() || capabilities.has_message_groups)
         // Only the console is known to list fingerprints in the order of the queue.
         && (select.fingerprints.is_empty() || spec.plan_expires_after.is_some());
     let moved = test.progress()?.moved();
     if !is_supported || summary.result != ReplayReason::Completed || moved >= plan.matching {
         return None;
     }
-    remaining(select, plan, moved)
+    remaining(select, plan, moved, capabilities)
 }
 
-fn remaining(select: &Selection, plan: &ReplayPlan, moved: i64) -> Option<ShownSelection> {
+fn remaining(
+    select: &Selection,
+    plan: &ReplayPlan,
+    moved: i64,
+    capabilities: Capabilities,
+) -> Option<ShownSelection> {
     let mut select = Selection { limit: None, ..select.clone() };
-    if capabilities().has_leased_reads {
+    if capabilities.has_leased_reads {
         // The test has taken any of the messages, and a period would leave out those without a failure time.
     } else if select.fingerprints.is_empty() {
         let before_plan = |age: Duration| plan.made.0.checked_sub(age.to_std()).ok().map(Time);
@@ -77,7 +82,10 @@ mod tests {
             "hash": "", "made": "2026-11-29T22:00:00Z", "inSource": 3, "matching": 3, "routeCount": 1, "collidingIds": 0,
             "histogram": {"ages": [{"value": age, "count": 3}]},
         }))?;
-        assert_eq!(json!(remaining(&from_value(select)?, &plan, 2).map(|rest| rest.select)), expected);
+        assert_eq!(
+            json!(remaining(&from_value(select)?, &plan, 2, Capabilities::RABBITMQ).map(|rest| rest.select)),
+            expected
+        );
         Ok(())
     }
 }

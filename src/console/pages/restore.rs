@@ -12,10 +12,11 @@ use axum::http::header::CONTENT_LENGTH;
 use axum::response::{IntoResponse, Redirect, Response};
 use futures::StreamExt;
 use maud::{Markup, html};
+use redrive_replay::words::capitalized;
 use tokio::time::timeout;
 
 use super::layout::PageLayout;
-use super::parts::{capitalized, counted};
+use super::parts::counted;
 use super::search::QueueSearch;
 use super::{ConsoleState, PageResult};
 use crate::actions::error::ActionError;
@@ -26,7 +27,6 @@ use crate::console::filter::MessageFilter;
 use crate::console::restores::{ConsoleRestore, require_restorer};
 use crate::console::state::{Console, ShownQueue};
 use crate::console::team::TeamUser;
-use crate::console::wording::worded;
 
 const TITLE: &str = "Restore an export";
 /// The file, and the form around it.
@@ -79,13 +79,14 @@ pub(in crate::console) async fn show(
 }
 
 fn render(console: &Console, queue: &ShownQueue, filter: &MessageFilter, problem: Option<&str>) -> Response {
+    let words = queue.source.capabilities().words;
     let recent = console.restores.of_queue(&queue.source);
     let content = html! {
         h1 { (TITLE) }
         form.card.form method="post" enctype="multipart/form-data" {
             @if let Some(problem) = problem { p.notice.bad role="alert" { (capitalized(problem)) } }
             p {
-                (worded("A restore adds the messages of an export to the end of the queue, for example to undo a discard."))
+                "A restore adds the " (words.messages) " of an export to the end of the " (words.queue) ", for example to undo a discard."
                 @if console.team().is_some() { " Another user must approve it." }
             }
             label { "Export file" input type="file" name="file" required;
@@ -93,13 +94,13 @@ fn render(console: &Console, queue: &ShownQueue, filter: &MessageFilter, problem
             }
             div.actions {
                 button.button.primary { "Check the file" }
-                span.muted { (worded("No message is restored until the next page is confirmed.")) }
+                span.muted { "No " (words.message) " is restored until the next page is confirmed." }
             }
         }
         @if !recent.is_empty() { section.card.form {
             h2 { "Recent uploads" }
             @for restore in &recent { p.actions {
-                a href=(address(queue, filter, restore, "")) { (counted(restore.messages, "message")) }
+                a href=(address(queue, filter, restore, "")) { (counted(restore.messages, words.message)) }
                 @if let Some(user) = &restore.requester { span { (user.name) } }
                 (confirm::phase_badge(&restore.state().phase))
             } }

@@ -10,28 +10,28 @@ use redrive_replay::inspection::fill_level::FillLevel;
 use redrive_replay::inspection::search::SearchGaps;
 use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::words::capitalized;
 use redrive_topology::names::shell_word;
 use redrive_topology::routes::roles::RouteRole;
 
 use super::activity::SelectedActivity;
 use super::layout::PageRefresh;
 use super::leased_read;
-use super::parts::{NO_REQUESTER, ago, capitalized, command, counted, link_button, number, plain_text};
+use super::parts::{NO_REQUESTER, ago, command, counted, link_button, number, plain_text};
 use super::replay::path_of;
 use crate::actions::leased_read::mark_count;
 use crate::actions::readable_queue::ASK_FOR_BODIES;
 use crate::actions::retries::unsearched_retries;
 use crate::actions::rights::is_permitted;
 use crate::api::{MessageKey, TargetKind};
-use crate::brokers::interface::LedgerState;
+use crate::brokers::interface::{Capabilities, LedgerState};
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::index::MessageIndex;
 use crate::console::scans::{NextScan, QueueChange, QueueScan, QueueSource, ScanProgress};
 use crate::console::state::{Console, READ_ONLY, ShownQueue};
-use crate::console::wording::{capabilities, worded};
 
-const STILL_READING: &str = "Wait until the queue is read.";
+const STILL_READING: &str = "Wait until the read has ended.";
 const AGES: [&str; 5] = ["15m", "1h", "6h", "1d", "7d"];
 const MAX_ROUTING_KEYS: usize = 5;
 
@@ -67,6 +67,10 @@ pub(super) struct QueueSearch {
 }
 
 impl QueueSearch {
+    pub(super) fn capabilities(&self) -> Capabilities {
+        self.queue.source.capabilities()
+    }
+
     pub(super) async fn open(
         console: &Console,
         scope: String,
@@ -158,22 +162,24 @@ impl QueueSearch {
 
     /// A warning if the console can't follow a change of the queue.
     pub(super) fn change(&self, progress: &ScanProgress) -> Markup {
+        let capabilities = self.capabilities();
+        let words = capabilities.words;
         html! { @if let Some(next) = progress.next.as_ref().filter(|_| progress.index.is_some()) {
             p.notice.warn {
                 b { "This page may be out of date: " }
-                "it shows the last read (" (self.age()) (worded("), and some of its messages may have left the queue."))
-                @if let NextScan::Failed(why) = next { (worded(" The queue can't be read now: ")) (plain_text(&why.to_string())) }
+                "it shows the last read (" (self.age()) "), and some of its " (words.messages) " may have left the " (words.queue) "."
+                @if let NextScan::Failed(why) = next { " The " (words.queue) " can't be read now: " (plain_text(&why.to_string())) }
             }
         } @else if let Some(change) = progress.change.as_ref().filter(|_| progress.result == Some(Ok(())) && self.followed_change(progress).is_none()) {
             p.notice.warn { b { "This page may be out of date: " } @match change {
                 QueueChange::OpenReplay(name) => { a href=(path_of(&self.queue.scope, name)) { (name) } " has been running since the last read." }
                 QueueChange::EndedReplay => { "a replay has run since the last read." }
                 QueueChange::Depth { before, now } => {
-                    (worded("the queue has ")) (mark_count(counted(now, "message"), capabilities().has_leased_reads)) ", " (number(now.abs_diff(*before)))
+                    "the " (words.queue) " has " (mark_count(counted(now, words.message), capabilities.has_leased_reads)) ", " (number(now.abs_diff(*before)))
                     @if now > before { " more" } @else { " fewer" } " than at the last read."
-                    @if let Some(why) = progress.why_not_followed { (worded(" Choose Read again. The console does not follow this queue, because it ")) (why) "." }
+                    @if let Some(why) = progress.why_not_followed { " Choose Read again. The console does not follow this " (words.queue) ", because it " (why) "." }
                 }
-                QueueChange::Unknown => { (worded("the broker does not report the current number of messages.")) }
+                QueueChange::Unknown => { "the broker does not report the current number of " (words.messages) "." }
             } }
         } }
     }
@@ -196,6 +202,8 @@ impl QueueSearch {
 
     /// The scan's progress while it runs, and its age afterwards.
     pub(super) fn state(&self, progress: &ScanProgress) -> Markup {
+        let capabilities = self.capabilities();
+        let words = capabilities.words;
         let (read, listed, others) = progress
             .index
             .as_ref()
@@ -203,12 +211,12 @@ impl QueueSearch {
         html! {
             form.scan method="post" {
                 @match &progress.result {
-                    _ if progress.is_pending() && (progress.index.is_none() || progress.next.is_some()) => { span { (worded("Waiting until the queue can be read: a replay or another read may be using it")) } }
+                    _ if progress.is_pending() && (progress.index.is_none() || progress.next.is_some()) => { span { "Waiting until the " (words.queue) " can be read: a replay or another read may be using it" } }
                     None => {
-                        span { "Reading: " (number(read)) " of " (mark_count(number(progress.in_queue), capabilities().has_leased_reads)) }
+                        span { "Reading: " (number(read)) " of " (mark_count(number(progress.in_queue), capabilities.has_leased_reads)) }
                         progress value=(read) max=(progress.in_queue.max(1)) aria-label="Messages read" {}
                     }
-                    Some(Ok(())) => { span { (counted(read, "message")) " read " (self.age()) (self.followed_change(progress).unwrap_or_default()) } }
+                    Some(Ok(())) => { span { (counted(read, words.message)) " read " (self.age()) (self.followed_change(progress).unwrap_or_default()) } }
                     Some(Err(_)) => {}
                 }
                 @if let Some(time) = progress.postponed_until(self.now) {
@@ -218,28 +226,29 @@ impl QueueSearch {
                 } @else if !progress.is_pending() && self.queue.source.access().refusal().is_none() { button.button.small { "Read again" } }
             }
             (self.change(progress))
-            (leased_read::notices(progress, self.now))
-            @if let Some(Err(why)) = progress.result.as_ref().filter(|_| !progress.awaits_request()) { p.notice.warn { b { (worded("The messages can't be read: ")) } (why) } }
+            (leased_read::notices(progress, self.now, capabilities))
+            @if let Some(Err(why)) = progress.result.as_ref().filter(|_| !progress.awaits_request()) { p.notice.warn { b { "The " (words.messages) " can't be read: " } (why) } }
             @if progress.result == Some(Ok(())) {
                 @if listed + others < read {
-                    p.notice.warn { "This page and its search cover the first " (number(listed + others)) " of " (number(progress.in_queue.max(read))) (worded(" messages, in queue order. The command redrive replay can select the others.")) }
+                    p.notice.warn { "This page and its search cover the first " (number(listed + others)) " of " (number(progress.in_queue.max(read))) " " (words.messages) ", in " (words.queue) " order. The command redrive replay can select the others." }
                 }
-                @for gap in progress.coverage.gaps() { p.notice.warn { b { "Incomplete: " } (worded(&gap.describe(SettingNames::Form))) "." } }
+                @for gap in progress.coverage.gaps() { p.notice.warn { b { "Incomplete: " } (gap.describe(SettingNames::Form(capabilities.kind), words)) "." } }
             }
-            @if others > 0 { p.notice.plain { (counted(others, "message")) (worded(" in this queue belong to other ")) @if self.is_team { "or unknown " } (worded("work queues, and are not shown.")) } }
+            @if others > 0 { p.notice.plain { (counted(others, words.message)) " in this " (words.queue) " belong to other " @if self.is_team { "or unknown " } (words.work_queues) ", and are not shown." } }
             @if let Some(warning) = progress.index.as_ref().and_then(|index| index.redelivery_warning.as_ref()) { p.notice.warn { (warning) } }
             @for note in progress.index.iter().flat_map(|index| index.routes.notes(&index.queue.name)) {
                 p.notice.warn[note.is_warning].plain[!note.is_warning] { (note.message) "." }
             }
-            @if progress.room == FillLevel::Full { p.notice.warn { b { (worded("The queue is full or nearly full, ")) } "so it may not show all failures. Raise its limit, or make room." } }
-            @if let Some(warning) = progress.ledger.as_ref().and_then(LedgerState::read_warning) { p.notice.warn { (capitalized(&worded(&warning))) "." } }
-            @if progress.is_unlocked { p.notice.plain { (worded("The broker user has no configure permission on redrive.lock.*, so messages that a replay holds may be missing.")) } }
-            @if let Some(index) = &progress.index { (unknown_queues(index)) (self.search_gaps(index)) }
+            @if progress.room == FillLevel::Full { p.notice.warn { b { "The " (words.queue) " is full or nearly full, " } "so it may not show all failures. Raise its limit, or make room." } }
+            @if let Some(warning) = progress.ledger.as_ref().and_then(LedgerState::read_warning) { p.notice.warn { (capitalized(&warning)) "." } }
+            @if progress.is_unlocked { p.notice.plain { "The broker user has no configure permission on redrive.lock.*, so " (words.messages) " that a replay holds may be missing." } }
+            @if let Some(index) = &progress.index { (unknown_queues(index, capabilities)) (self.search_gaps(index)) }
         }
     }
 
     /// The parts of messages to which the filter could not be applied.
     fn search_gaps(&self, index: &MessageIndex) -> Markup {
+        let words = self.capabilities().words;
         let mut gaps = Vec::new();
         let text = self.filter.text_search().ok().flatten();
         let is_by_key = text.as_ref().is_some_and(|text| index.queue.wanted_key(text).is_some());
@@ -247,24 +256,22 @@ impl QueueSearch {
             if let Some(why) = index.queue.why_key_is_hidden() {
                 return html! { p.notice.warn { b { "Not searched. " } (why) } };
             }
-            gaps.extend(index.key_gaps.describe());
+            gaps.extend(index.key_gaps.describe(words));
         }
         if self.filter.has_text() && !is_by_key || !self.filter.body.is_empty() {
             let hidden_headers = if self.filter.has_text() { index.gaps.hidden_headers } else { 0 };
             let hidden_bodies = if index.queue.lacks_body_right { 0 } else { index.gaps.hidden_bodies };
             gaps.extend(index.queue.lacks_body_right.then(|| format!("the bodies ({ASK_FOR_BODIES})")));
-            gaps.extend(SearchGaps { hidden_bodies, hidden_headers, ..index.gaps }.describe());
+            gaps.extend(SearchGaps { hidden_bodies, hidden_headers, ..index.gaps }.describe(words));
             gaps.extend(Some(index.rows_without_contents()).filter(|count| *count > 0).map(|count| {
-                format!("the body, properties and stack trace of the last {} in queue order (beyond the console's memory: use redrive export --search)", counted(count, "message"))
+                format!("the body, properties and stack trace of the last {} in queue order (beyond the console's memory: use redrive export --search)", counted(count, words.message))
             }));
         }
         if self.filter.has_age() {
             let count = self.filter.count_unknown_ages(index, self.now);
-            gaps.extend(
-                (count > 0).then(|| {
-                    format!("{} without a failure time (choose any age)", counted(count, "message"))
-                }),
-            );
+            gaps.extend((count > 0).then(|| {
+                format!("{} without a failure time (choose any age)", counted(count, words.message))
+            }));
         }
         let advice = text.and_then(|text| index.queue.key_advice(&text));
         let has_no_match =
@@ -274,7 +281,7 @@ impl QueueSearch {
             gaps.extend(index.queue.pipeline.as_deref().and_then(unsearched_retries));
         }
         html! {
-            @if !gaps.is_empty() { p.notice.plain { b { "Not searched: " } (worded(&gaps.join("; "))) "." } }
+            @if !gaps.is_empty() { p.notice.plain { b { "Not searched: " } (gaps.join("; ")) "." } }
             @if let Some(advice) = advice { p.notice.plain { (advice) } }
         }
     }
@@ -288,7 +295,7 @@ impl QueueSearch {
         };
         match key {
             Some(key) => format!("{} or any text", key.label("…")),
-            None => match capabilities().kind {
+            None => match self.capabilities().kind {
                 BrokerKind::Sqs => "in body, attributes or error".to_owned(),
                 BrokerKind::Nats => "in subject, body, headers or error".to_owned(),
                 BrokerKind::Kafka => "in key, body, headers or error".to_owned(),
@@ -298,6 +305,7 @@ impl QueueSearch {
     }
 
     pub(super) fn form(&self) -> Markup {
+        let capabilities = self.capabilities();
         let filter = &self.filter;
         let age = |name: &str, label: &str, chosen: &str| {
             html! {
@@ -316,8 +324,8 @@ impl QueueSearch {
                 label.grow { "Text" input #search type="search" name="text" value=(filter.text) placeholder=(self.placeholder()); }
                 label.word { input type="checkbox" name="whole" value="true" checked[filter.whole]; "Whole word" }
                 label { "Header" input name="header" value=(filter.header) placeholder="name=value"; }
-                label { (worded("Message id")) input name="id" value=(filter.id); }
-                @if capabilities().has_message_groups { label { "Message group" input name="group" value=(filter.group); } }
+                label { (capitalized(capabilities.words.message)) " id" input name="id" value=(filter.id); }
+                @if capabilities.has_message_groups { label { "Message group" input name="group" value=(filter.group); } }
                 (age("newer", "Newer than", &filter.newer))
                 (age("older", "Older than", &filter.older))
                 button.button { "Search" }
@@ -335,7 +343,7 @@ impl QueueSearch {
         }
         let filter = MessageFilter { cause: activity.ended_ids.join(","), ..self.filter.clone() };
         let count = filter.selection(progress.index.as_ref(), self.now).ok()?.count?;
-        let label = format!("Replay {} of ended causes…", counted(count, "message"));
+        let label = format!("Replay {} of ended causes…", counted(count, self.capabilities().words.message));
         Some(link_button(
             "primary replay",
             &label,
@@ -345,13 +353,15 @@ impl QueueSearch {
 
     /// The buttons for the messages of the filter, with their commands.
     pub(super) fn actions(&self, progress: &ScanProgress) -> Markup {
+        let capabilities = self.capabilities();
+        let words = capabilities.words;
         let selection =
             self.filter.selection(progress.index.as_ref(), self.now).map_err(|error| error.to_string());
         let is_selectable = selection.as_ref().map(drop).map_err(String::as_str);
         let shown = selection.as_ref().ok();
         let label = match shown.and_then(|shown| shown.count) {
-            Some(1) if !self.filter.fingerprint.is_empty() => worded("Replay this message…"),
-            Some(count) => format!("Replay {}…", counted(count, "message")),
+            Some(1) if !self.filter.fingerprint.is_empty() => format!("Replay this {}…", words.message),
+            Some(count) => format!("Replay {}…", counted(count, words.message)),
             None => "Replay…".to_owned(),
         };
         let address = |action| is_selectable.and(self.action_address(action, &self.filter, progress));
@@ -361,17 +371,17 @@ impl QueueSearch {
             progress.index.iter().flat_map(|index| self.filter.rows(index, self.now).unwrap_or_default());
         let activity = SelectedActivity::new(progress, rows.map(|(_, row)| row), self.now);
         html! {
-            @if !progress.is_pending() { div.replay-warnings { (activity.warning()) } }
+            @if !progress.is_pending() { div.replay-warnings { (activity.warning(words)) } }
             div.actions.all-matching {
                 (self.replay_of_ended(progress, &activity).unwrap_or_default())
                 (link_button(if activity.failing > 0 { "replay" } else { "primary replay" }, &label, address(MessageAction::REPLAY)))
                 @for action in self.offered_actions(progress).skip(1) { (link_button("", &format!("{}…", action.label), address(action))) }
                 @if rules.is_some() { @match export {
-                    Ok(address) if capabilities().has_leased_reads => { form method="post" action=(address) { button.button { "Read again and export" } } }
+                    Ok(address) if capabilities.has_leased_reads => { form method="post" action=(address) { button.button { "Read again and export" } } }
                     Ok(address) if self.is_team => { form method="post" action=(address) { button.button { "Export" } } }
                     export => { (link_button("", "Export", export)) }
                 } }
-                @if let Some(why) = self.offered_actions(progress).find_map(|action| address(action).err()) { span.muted { (worded(why)) } }
+                @if let Some(why) = self.offered_actions(progress).find_map(|action| address(action).err()) { span.muted { (why) } }
                 @if rules.is_some_and(|rules| rules.lacks_body_right) { span.muted { "An export has no bodies: " (ASK_FOR_BODIES) "." } }
                 @else if rules.is_some_and(|rules| !rules.allows_bodies) { span.muted { "An export has no bodies, because replayPolicy.allowBody is false." } }
             }
@@ -389,7 +399,8 @@ impl QueueSearch {
 }
 
 /// Counts the messages that may belong to another work queue, by routing key.
-fn unknown_queues(index: &MessageIndex) -> Markup {
+fn unknown_queues(index: &MessageIndex, capabilities: Capabilities) -> Markup {
+    let words = capabilities.words;
     let mut counts = BTreeMap::<&str, usize>::new();
     index
         .rows
@@ -400,8 +411,8 @@ fn unknown_queues(index: &MessageIndex) -> Markup {
     let mut counts = Vec::from_iter(counts);
     counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     html! { @if total > 0 { p.notice.plain {
-        (worded("The work queue of ")) (counted(total, "message")) " is unknown. To select them, check their rows" @if capabilities().has_exchanges { ", or use redrive replay --routing-key" } ". "
-        @for (key, count) in counts.iter().filter(|(key, _)| !key.is_empty() || !capabilities().has_message_groups).take(MAX_ROUTING_KEYS) { span.tag { (key) ": " (number(count)) } }
+        "The " (words.work_queue) " of " (counted(total, words.message)) " is unknown. To select them, check their rows" @if capabilities.has_exchanges { ", or use redrive replay --routing-key" } ". "
+        @for (key, count) in counts.iter().filter(|(key, _)| !key.is_empty() || !capabilities.has_message_groups).take(MAX_ROUTING_KEYS) { span.tag { (key) ": " (number(count)) } }
     } } }
 }
 

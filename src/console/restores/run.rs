@@ -174,6 +174,7 @@ impl ConsoleRestore {
         restored_by: Option<String>,
         stop: &CancellationToken,
     ) -> Result<(), ConsoleRestoreError> {
+        let words = self.source.capabilities().words;
         let mut open = CheckedRestore::open(&self.source, export, restored_by, stop).await?;
         let report = |event| match event {
             RestoreEvent::Warning(text) => self.state().warnings.push(text),
@@ -182,7 +183,7 @@ impl ConsoleRestore {
         let result = open.restore.publish(&RestoreContext { accepted: &[], stop, report: &report }).await;
         let progress = open.restore.close().await;
         self.state().may_have_published = progress.may_have_published();
-        let progress = progress.describe_stop();
+        let progress = progress.describe_stop(words);
         let Err(error) = result else { return Ok(()) };
         if matches!(error, RestoreError::Write(QueueWriteError::Deleted)) {
             return Err(ConsoleRestoreError::QueueDeleted);

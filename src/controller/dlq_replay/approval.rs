@@ -5,6 +5,7 @@ use kube::ResourceExt;
 use redrive_replay::plan::preflight::{
     GROUPS_UNKNOWN_CHECK, PARTITION_UNKNOWN_CHECK, SETTINGS_UNKNOWN_CHECK,
 };
+use redrive_replay::words::BrokerWords;
 
 use super::conditions::ReplayConditionUpdate;
 use super::facts::ReplayFacts;
@@ -46,12 +47,15 @@ impl ApprovalState {
 
 impl Allowance {
     /// Adds the condition Approved to an update.
-    pub(super) fn shown_in(self, update: ReplayConditionUpdate) -> ReplayConditionUpdate {
-        let (reason, text) = match self.by {
+    pub(super) fn shown_in(self, update: ReplayConditionUpdate, words: BrokerWords) -> ReplayConditionUpdate {
+        let (reason, text): (_, &str) = match self.by {
             AdmittedBy::Approval => (ReplayReason::Approved, "another user has approved the plan"),
             AdmittedBy::Budget => (
                 ReplayReason::WithinBudget,
-                "the replay is within the number of messages that may move without approval in 24 hours",
+                &format!(
+                    "the replay is within the number of {} that may move without approval in 24 hours",
+                    words.messages
+                ),
             ),
             AdmittedBy::Recovery => {
                 (ReplayReason::ApprovalNotRequired, "the pipeline's recovery rule permits the replay")
@@ -78,6 +82,7 @@ fn doubtful_finding<'a>(replay: &'a DlqReplay, pipeline: &RetryPipeline) -> Opti
 
 /// Whether a replay may move the messages of its plan.
 pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &ReplayPlan) -> ApprovalState {
+    let words = pipeline.spec.broker.capabilities().words;
     let replay = &facts.replay;
     let given = |by, max_messages| ApprovalState::Given(Allowance { by, max_messages });
     if replay.is_automatic() {
@@ -98,7 +103,7 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
     let needed = replay.message_limit().unwrap_or(i64::MAX).min(plan.max_messages());
     let missing = |why: &str| ApprovalState::Missing(format!("{why}: {}", how_to_approve(replay, plan)));
     if replay.spec.always_needs_approval(pipeline.spec.replay_policy.as_ref()) {
-        let messages = counted(needed);
+        let messages = counted(needed, words);
         return missing(&match replay.spec.edit() {
             Some(_) => format!(
                 "this replay would edit {messages}, which requires an approval with the preset OnCall"
@@ -120,7 +125,7 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
     let left = budget.saturating_sub(moved).saturating_sub(facts.reserved_budget).max(0);
     match left > 0 && needed <= left {
         true => given(AdmittedBy::Budget, Some(needed)),
-        false => missing(&over_budget(replay, needed, left, budget)),
+        false => missing(&over_budget(replay, needed, left, budget, words)),
     }
 }
 
@@ -153,14 +158,17 @@ pub(super) fn approved_since(replay: &DlqReplay) -> Option<&Time> {
     approved.map(|approved| &approved.last_transition_time)
 }
 
-fn counted(messages: i64) -> String {
-    format!("{messages} {}", if messages == 1 { "message" } else { "messages" })
+fn counted(messages: i64, words: BrokerWords) -> String {
+    format!("{messages} {}", if messages == 1 { words.message } else { words.messages })
 }
 
-fn over_budget(replay: &DlqReplay, needed: i64, left: i64, budget: i64) -> String {
+fn over_budget(replay: &DlqReplay, needed: i64, left: i64, budget: i64, words: BrokerWords) -> String {
     let noun = replay.spec.operation().noun();
     let verb = if replay.plan().is_some_and(ReplayPlan::has_unseen_messages) { "could" } else { "would" };
-    let why = format!("the {noun} {verb} move {}, and the limit without approval is {left}", counted(needed));
+    let why = format!(
+        "the {noun} {verb} move {}, and the limit without approval is {left}",
+        counted(needed, words)
+    );
     match left < budget {
         true => format!("{why} ({budget} in 24 hours, less those of earlier replays)"),
         false => why,

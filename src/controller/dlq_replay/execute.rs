@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
+use redrive_replay::words::BrokerWords;
 
 use super::conditions::ReplayConditionUpdate;
 use super::facts::ReplayFacts;
@@ -33,6 +34,7 @@ pub(super) async fn execute(
     facts: &ReplayFacts<'_>,
     context: &Arc<Context>,
 ) -> Result<Recheck, ReplayError> {
+    let words = facts.capabilities().words;
     let replay = &facts.replay;
     let replays = &context.replays;
     let client = &context.client;
@@ -45,7 +47,7 @@ pub(super) async fn execute(
             start_plan(facts, context);
             return Ok(WHILE_PLANNING);
         }
-        ReplayStep::SavePlan(plan) => save_plan(replay, *plan, context).await?,
+        ReplayStep::SavePlan(plan) => save_plan(replay, *plan, context, words).await?,
         ReplayStep::DropPlan => {
             let text = "no user has reviewed the plan, so it is made again for the start";
             let update = ReplayConditionUpdate::waiting(ReplayReason::Planning, text);
@@ -60,7 +62,7 @@ pub(super) async fn execute(
         ReplayStep::Admit(allowance) => {
             let marked = finalizer::mark_as_run(client, replay).await?;
             let admission = Admission { by: allowance.by, max_messages: allowance.max_messages, time: now() };
-            let update = allowance.shown_in(ReplayConditionUpdate::starting());
+            let update = allowance.shown_in(ReplayConditionUpdate::starting(), words);
             save(&marked, &update, context, |status| status.admission = Some(admission)).await?;
         }
         ReplayStep::MarkAsRun => drop(finalizer::mark_as_run(client, replay).await?),
@@ -99,9 +101,10 @@ async fn save_plan(
     replay: &DlqReplay,
     NewPlan { mut shown, messages }: NewPlan,
     context: &Context,
+    words: BrokerWords,
 ) -> Result<(), WriteError> {
     if let Some(messages) = messages.filter(|messages| messages.count() > 0 && !replay.spec.dry_run) {
-        context.replays.stored_plans.save(replay, &mut shown, &messages).await?;
+        context.replays.stored_plans.save(replay, &mut shown, &messages, words).await?;
     }
     let update = ReplayConditionUpdate::waiting(ReplayReason::Planning, "the plan is complete");
     save(replay, &update, context, |status| status.plan = Some(shown)).await?;

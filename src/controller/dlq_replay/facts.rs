@@ -8,6 +8,7 @@ use super::finished_replays::FinishedReplays;
 use super::line::Turn;
 use super::planning::Planning;
 use crate::api::{DlqReplay, RetryPipeline, Time};
+use crate::brokers::interface::Capabilities;
 use crate::controller::ReplaySettings;
 use crate::kubernetes::replay::WorkerState;
 
@@ -35,6 +36,10 @@ pub(super) struct ReplayFacts<'a> {
 }
 
 impl<'a> ReplayFacts<'a> {
+    pub(super) fn capabilities(&self) -> Capabilities {
+        self.pipeline.as_ref().map(|pipeline| pipeline.spec.broker.capabilities()).unwrap_or_default()
+    }
+
     /// The facts of a replay without a pipeline, a plan or a worker.
     pub(super) fn new(replay: DlqReplay, settings: &'a ReplaySettings, now: Timestamp) -> Self {
         Self {

@@ -97,14 +97,15 @@ impl FinishedReplays {
     /// A finding for a replay that was created together with a pipeline whose earlier replays this cluster has not
     /// recorded.
     pub(super) fn takeover_finding(&self, replay: &DlqReplay, pipeline: &RetryPipeline) -> Option<Finding> {
+        let words = pipeline.spec.broker.capabilities().words;
         let until = self.unknown_takeover(pipeline)?.checked_add(APPLIED_TOGETHER).unwrap_or(Timestamp::MAX);
         (replay.creation_timestamp()?.0 <= until).then(|| Finding {
             severity: Severity::Warning,
             check: MAY_HAVE_RUN.to_owned(),
             message: format!(
-                "this replay may have run for the previous owner of the queues. If it has not, create it again after \
+                "this replay may have run for the previous owner of the {}. If it has not, create it again after \
                  {until}, five minutes after the pipeline took them over. This replay needs an approval"
-            ),
+            , words.queues),
         })
     }
 

@@ -58,10 +58,11 @@ pub(super) fn has_run(status: &RetryPipelineStatus, name: &str, spec_hash: &str)
     if let Some(record) = status.replays.iter().rev().find(same) {
         let broker = if status.ledger.is_some() { Capabilities::KAFKA } else { Capabilities::RABBITMQ };
         return Some(format!(
-            "a replay of this name and spec ended as {} and {} {} messages: use another name for a new replay",
+            "a replay of this name and spec ended as {} and {} {} {messages}: use another name for a new replay",
             record.result,
-            broker.translate_effect(record.operation.unwrap_or_default().participle()),
-            record.moved
+            record.operation.unwrap_or_default().participle(broker.words),
+            record.moved,
+            messages = broker.words.messages
         ));
     }
     let short = short_hash(name, spec_hash);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use redrive_replay::framework::is_sqs_error_text;
 use redrive_replay::plan::preflight::PARTITION_UNKNOWN_CHECK;
 use redrive_replay::run::ReplayTarget;
+use redrive_replay::words::BrokerWords;
 use redrive_topology::routes::notes::RETRY_QUEUE_CHECK;
 use tokio_util::sync::CancellationToken;
 
@@ -50,6 +51,7 @@ pub(super) async fn make_plan(
     failed_before: bool,
     stop: &CancellationToken,
 ) -> Result<NewPlan, PlanFailure> {
+    let words = pipeline.spec.broker.capabilities().words;
     let failure =
         |message, can_pass| PlanFailure { reason: ReplayReason::PreflightFailed, message, can_pass };
     let mut run = replay
@@ -73,7 +75,7 @@ pub(super) async fn make_plan(
         };
         // Each further attempt would hide the messages again, and count as a receive.
         may_repeat = !broker.capabilities().has_leased_reads;
-        let plan = plan::make_plan(&*queue, &run, stop).await;
+        let plan = plan::make_plan(&*queue, &run, stop, words).await;
         queue.close().await;
         plan
     };
@@ -94,11 +96,11 @@ pub(super) async fn make_plan(
         refuse_unknown_partitions(&mut plan.shown.findings);
     }
     if !run.withheld.is_empty() {
-        plan.shown.findings.push(withheld_finding(plan.messages.is_some()));
+        plan.shown.findings.push(withheld_finding(plan.messages.is_some(), words));
     }
     plan.shown.findings.extend(replay.capped_rate_finding(pipeline));
     plan.shown.findings.extend(check_headers(pipeline));
-    plan.shown.findings.extend(check_audit(context).await);
+    plan.shown.findings.extend(check_audit(context, words).await);
     Ok(plan)
 }
 
@@ -110,7 +112,8 @@ async fn require_recorded_broker(broker: &dyn Broker, pipeline: &RetryPipeline) 
         && *recorded != found
     {
         return Err(ScanError::Unsafe(format!(
-            "replayPolicy.secretRef leads to the broker {found}, but the pipeline's queues are on {recorded}: correct that Secret"
+            "replayPolicy.secretRef leads to the broker {found}, but the pipeline's {} are on {recorded}: correct that Secret",
+            broker.capabilities().words.queues
         )));
     }
     Ok(())
@@ -138,11 +141,16 @@ fn refuse_unknown_partitions(findings: &mut [Finding]) {
 }
 
 /// Only an exact plan can leave out single messages.
-fn withheld_finding(is_exact: bool) -> Finding {
+fn withheld_finding(is_exact: bool, words: BrokerWords) -> Finding {
     let message = match is_exact {
-        true => "the plan leaves out the messages of replays that are paused or await approval",
+        true => {
+            format!("the plan leaves out the {} of replays that are paused or await approval", words.messages)
+        }
         false => {
-            "the plan is too large to leave out the messages of a replay that is on hold: approve, resume or cancel that replay"
+            format!(
+                "the plan is too large to leave out the {} of a replay that is on hold: approve, resume or cancel that replay",
+                words.messages
+            )
         }
     };
     let severity = if is_exact { Severity::Info } else { Severity::Error };
@@ -150,14 +158,15 @@ fn withheld_finding(is_exact: bool) -> Finding {
 }
 
 /// A finding if the audit stream accepts no records. It is not part of the plan's hash, because it can be transient.
-async fn check_audit(context: &Context) -> Option<Finding> {
+async fn check_audit(context: &Context, words: BrokerWords) -> Option<Finding> {
     let why = match resolve::stream(context).await {
         Ok(stream) => stream?.to_client(&context.replays.guard).check().await.err()?.to_string(),
         Err(error) => error.to_string(),
     };
     let message = format!(
-        "the audit stream accepts no records ({why}): repair it first, or messages wait (replayPolicy.audit: \
-         Required) or move without a durable record"
+        "the audit stream accepts no records ({why}): repair it first, or {} wait (replayPolicy.audit: \
+         Required) or move without a durable record",
+        words.messages
     );
     let check = ReplayReason::AuditStreamUnavailable.to_string();
     Some(Finding { severity: Severity::Warning, check, message: cut(&message, MAX_FINDING) })

@@ -10,6 +10,7 @@ use kube::api::{DeleteParams, ObjectMeta, PostParams};
 use kube::{Api, Client, ResourceExt};
 use parking_lot::{Mutex, MutexGuard};
 use redrive_replay::plan::messages::PlannedMessages;
+use redrive_replay::words::BrokerWords;
 
 use super::uid;
 use crate::api::{DlqReplay, Finding, ReplayOperation, ReplayPlan, Severity};
@@ -45,6 +46,7 @@ impl StoredPlans {
         replay: &DlqReplay,
         plan: &mut ReplayPlan,
         messages: &Arc<PlannedMessages>,
+        words: BrokerWords,
     ) -> Result<(), WriteError> {
         self.forget(replay);
         let config_map = config_map(replay, messages);
@@ -76,7 +78,7 @@ impl StoredPlans {
             let message = format!("this plan {effect}, because {NOT_STORED}");
             plan.findings.push(Finding { severity, check: NOT_STORED_CHECK.to_owned(), message });
         } else {
-            plan.use_cut_off(NOT_STORED);
+            plan.use_cut_off(NOT_STORED, words);
         }
         Ok(())
     }

@@ -6,6 +6,7 @@ use k8s_openapi::jiff::Timestamp;
 use redrive_replay::cause::message_statistics::MessageHistogram;
 use redrive_replay::cause::sketch::TopValues;
 use redrive_replay::inspection::coverage::ReadCoverage;
+use redrive_replay::words::BrokerWords;
 
 use crate::api::conditions::shortened;
 use crate::api::{self, CauseCount, DeadLetterSurvey, RetryPipeline, Time, buckets, timestamp};
@@ -117,7 +118,7 @@ pub(super) fn status(
     };
     let survey = DeadLetterSurvey {
         framework_hash,
-        incomplete: coverage.describe_gaps().map(shortened),
+        incomplete: coverage.describe_gaps(BrokerWords::COMMON).map(shortened),
         messages: i64::try_from(messages).ok(),
         work_queue_unknown: i64::try_from(unknown).ok().filter(|count| *count > 0),
         oldest: histogram.oldest.and_then(timestamp).map(Time),

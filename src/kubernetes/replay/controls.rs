@@ -55,7 +55,7 @@ pub(crate) fn directive(
         return end(ReplayReason::Stopped, "the pipeline's replayTopic has changed since the plan was made");
     }
     if let Some(why) = forbidden(replay, pipeline, has_stream) {
-        return end(ReplayReason::Stopped, why);
+        return end(ReplayReason::Stopped, &why);
     }
     let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
     let invalid = pace_and_guard(&replay.spec.within_max_rate(&policy), &policy).err();
@@ -123,32 +123,37 @@ pub(crate) fn is_checked_by_operator(pipeline: &RetryPipeline) -> bool {
 }
 
 /// Why the pipeline's current policy forbids the running replay, if it does.
-fn forbidden(replay: &DlqReplay, pipeline: &RetryPipeline, has_stream: bool) -> Option<&'static str> {
+fn forbidden(replay: &DlqReplay, pipeline: &RetryPipeline, has_stream: bool) -> Option<String> {
+    let words = pipeline.spec.broker.capabilities().words;
     let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
     if replay.spec.edit().is_some_and(|edit| edit.why_forbidden(&policy).is_some()) {
-        return Some("the pipeline's replayPolicy no longer allows its edit");
+        return Some("the pipeline's replayPolicy no longer allows its edit".to_owned());
     }
     let policy = policy.resolved();
     let to = replay.spec.to();
     if !policy.allowed_targets.contains(&to.kind()) {
-        return Some("the pipeline's replayPolicy.allowedTargets no longer lists its target");
+        return Some("the pipeline's replayPolicy.allowedTargets no longer lists its target".to_owned());
     }
     if pipeline.spec.why_unlisted_target(&to).is_some() {
-        return Some("the pipeline's broker.sqs.replayTargets no longer lists its target");
+        return Some("the pipeline's broker.sqs.replayTargets no longer lists its target".to_owned());
     }
     if policy.audit == AuditLevel::Required && !has_stream {
-        return Some("the pipeline's replayPolicy.audit is Required now, and there is no audit stream");
+        return Some(
+            "the pipeline's replayPolicy.audit is Required now, and there is no audit stream".to_owned(),
+        );
     }
     let admission = replay.status.as_ref().and_then(|status| status.admission.as_ref());
     if admission.is_some_and(|admission| !admission.uses_budget()) {
         return None;
     }
     if replay.spec.always_needs_approval(pipeline.spec.replay_policy.as_ref()) {
-        return Some("the replay edits or discards messages, which requires an approval");
+        return Some(format!("the replay edits or discards {}, which requires an approval", words.messages));
     }
     let free = policy.messages_without_approval?;
     let most = admission.and_then(|admission| admission.max_messages).unwrap_or(i64::MAX);
-    (most > free).then_some("the pipeline lets fewer messages move without approval than when it started")
+    (most > free).then(|| {
+        format!("the pipeline lets fewer {} move without approval than when it started", words.messages)
+    })
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use redrive_replay::cause::CauseSummary;
 use redrive_replay::cause::activity::{CauseActivity, CauseEvidence};
 use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::words::BrokerWords;
 
 use crate::api::{CauseCount, Finding, ReplayOperation, Severity, timestamp};
 
@@ -16,6 +17,7 @@ pub(super) fn check_failing_causes(
     run: &RunSettings,
     causes: &[CauseSummary],
     made: Timestamp,
+    words: BrokerWords,
 ) -> Option<Finding> {
     if ReplayOperation::of(run) != ReplayOperation::Replay
         || run.edit.is_some()
@@ -41,11 +43,11 @@ pub(super) fn check_failing_causes(
         severity: Severity::Warning,
         check: "StillFailing".to_owned(),
         message: format!(
-            "failed as recently as {last_failure}: {}. {} of the selected messages may fail again, unless the cause \
+            "failed as recently as {last_failure}: {}. {} of the selected {messages} may fail again, unless the cause \
              is fixed",
             names.join(", "),
             describe_count(count.unsigned_abs(), run.limits.messages)
-        ),
+        , messages = words.messages),
     })
 }
 

@@ -5,8 +5,9 @@ use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::setting_names::NamedSetting;
+use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::sqs::format::function_name;
+use redrive_replay::words::BrokerWords;
 
 use crate::api::conditions::cut;
 use crate::api::{Finding, MAX_FINDING, ReplayPlan, Severity};
@@ -17,13 +18,19 @@ pub(crate) const INCOMPLETE_READ_CHECK: &str = "ReadIncomplete";
 const ORIGINALS_KEPT_CHECK: &str = "OriginalsKept";
 
 /// A finding for missed messages. The scan limit and other consumers have their own findings.
-pub(super) fn check_coverage(coverage: &ReadCoverage, shown: &ReplayPlan) -> Option<Finding> {
+pub(super) fn check_coverage(
+    coverage: &ReadCoverage,
+    shown: &ReplayPlan,
+    words: BrokerWords,
+) -> Option<Finding> {
     let is_unreported = |gap: &&CoverageGap| match gap {
         CoverageGap::Leased(LeaseGap::BehindGroup(_)) => !shown.has_unseen_messages(),
         _ => matches!(gap, CoverageGap::Held(_) | CoverageGap::ExpiredOrTaken(_) | CoverageGap::Leased(_)),
     };
-    let message =
-        Vec::from_iter(coverage.gaps().iter().filter(is_unreported).map(ToString::to_string)).join("; ");
+    let message = Vec::from_iter(
+        coverage.gaps().iter().filter(is_unreported).map(|gap| gap.describe(SettingNames::Flags, words)),
+    )
+    .join("; ");
     (!message.is_empty()).then(|| Finding {
         severity: Severity::Warning,
         check: INCOMPLETE_READ_CHECK.to_owned(),
@@ -32,13 +39,13 @@ pub(super) fn check_coverage(coverage: &ReadCoverage, shown: &ReplayPlan) -> Opt
 }
 
 /// The rounds of an adaptive replay depend on the returned messages, which are at the end of the queue.
-pub(super) fn check_adaptive_reach(run: &RunSettings, in_queue: u64) -> Option<Finding> {
+pub(super) fn check_adaptive_reach(run: &RunSettings, in_queue: u64, words: BrokerWords) -> Option<Finding> {
     (run.is_adaptive && in_queue > run.limits.scan).then(|| Finding {
         severity: Severity::Error,
         check: "ReturnsUnseen".to_owned(),
         message: format!(
-            "an adaptive replay must read the whole queue to see the messages that fail again: raise {} above {in_queue}", run.names.name(NamedSetting::SCAN_LIMIT)
-        ),
+            "an adaptive replay must read the whole {queue} to see the {messages} that fail again: raise {} above {in_queue}", run.names.name(NamedSetting::SCAN_LIMIT)
+        , messages = words.messages, queue = words.queue),
     })
 }
 
@@ -76,6 +83,7 @@ pub(in crate::replay_worker) fn check_originals(
     run: &RunSettings,
     routes: &[String],
     problem: Option<&str>,
+    words: BrokerWords,
 ) -> Option<Finding> {
     let queue = run.originals_queue()?;
     let finding = |severity, check: &str, message: String| Finding {
@@ -90,29 +98,32 @@ pub(in crate::replay_worker) fn check_originals(
         Some(why) => finding(
             Severity::Error,
             ORIGINALS_CHECK,
-            format!("the queue for the originals, {queue:?}, {why}"),
+            format!("the {} for the originals, {queue:?}, {why}", words.queue),
         ),
         None if run.edits_messages() => finding(
             Severity::Info,
             "Edit",
-            format!("the messages are edited, and {queue:?} keeps their originals"),
+            format!("the {} are edited, and {queue:?} keeps their originals", words.messages),
         ),
-        None => finding(Severity::Info, ORIGINALS_KEPT_CHECK, describe_kept_originals(queue)),
+        None => finding(Severity::Info, ORIGINALS_KEPT_CHECK, describe_kept_originals(queue, words)),
     })
 }
 
-fn describe_kept_originals(queue: &str) -> String {
-    cut(&format!("{queue:?} keeps the originals of the messages"), MAX_FINDING)
+fn describe_kept_originals(queue: &str, words: BrokerWords) -> String {
+    cut(&format!("{queue:?} keeps the originals of the {}", words.messages), MAX_FINDING)
 }
 
 /// Why the run must end: its plan names a queue for the originals that the pipeline no longer uses.
 pub(in crate::replay_worker) fn check_planned_originals(
     run: &RunSettings,
     shown: &ReplayPlan,
+    words: BrokerWords,
 ) -> Option<String> {
     let planned = shown.finding(ORIGINALS_KEPT_CHECK)?;
-    let is_planned_queue =
-        run.originals_queue().is_some_and(|queue| describe_kept_originals(queue) == planned);
+    // Released versions have stored the common words on every broker.
+    let is_planned_queue = run.originals_queue().is_some_and(|queue| {
+        [words, BrokerWords::COMMON].iter().any(|words| describe_kept_originals(queue, *words) == planned)
+    });
     let changed = if run.originals_queue().is_some() { "originalsQueue" } else { "keepOriginals" };
     (!is_planned_queue).then(|| {
         format!(

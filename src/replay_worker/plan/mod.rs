@@ -26,6 +26,7 @@ use redrive_replay::run::{ReplayTarget, RunFence};
 use redrive_replay::selection::classifier::ReplayClassifier;
 use redrive_replay::selection::{CompiledSelection, ExpressionError};
 use redrive_replay::sqs::message_groups::GroupScope;
+use redrive_replay::words::BrokerWords;
 use tokio_util::sync::CancellationToken;
 
 use self::failing_causes::check_failing_causes;
@@ -89,6 +90,7 @@ pub(crate) async fn make_plan(
     queue: &dyn DeadLetterQueue,
     run: &RunSettings,
     stop: &CancellationToken,
+    words: BrokerWords,
 ) -> Result<NewPlan, ScanError> {
     let check = queue.check(run, false).await?;
     let now = clock::now();
@@ -99,7 +101,7 @@ pub(crate) async fn make_plan(
         let as_of = if run.criteria.recovery.is_some() { now } else { made };
         counted = Some(count_selection(queue, run, check.facts(), as_of, stop).await?);
     }
-    complete_plan(queue, run, &*check, counted, made).await
+    complete_plan(queue, run, &*check, counted, made, words).await
 }
 
 /// The time of a plan whose read begins `now`. The status keeps whole seconds.
@@ -131,12 +133,13 @@ pub(crate) async fn complete_plan(
     check: &dyn PlanCheck,
     counted: Option<CountedSelection>,
     made: Timestamp,
+    words: BrokerWords,
 ) -> Result<NewPlan, ScanError> {
     let counts = counted.as_ref().map(|counted| counted.counter.counts());
     let outgoing = counted.as_ref().map(|counted| counted.counter.outgoing().clone()).unwrap_or_default();
     let mut found = check.findings(counts.as_ref(), &outgoing).await?;
     let failing =
-        counts.as_ref().and_then(|counts| check_failing_causes(run, &counts.histogram.causes, made));
+        counts.as_ref().and_then(|counts| check_failing_causes(run, &counts.histogram.causes, made, words));
     let PlanFacts { ready, routes, .. } = check.facts();
     let is_discard = run.target == ReplayTarget::Discard;
     found.hashed.extend(counted.iter().flat_map(|counted| check_selection(&counted.counter, run, *ready)));
@@ -168,8 +171,8 @@ pub(crate) async fn complete_plan(
     if let Some(counted) = &counted {
         add_route_findings(&mut shown.findings, &counted.counter, &run.from);
     }
-    shown.findings.splice(..0, check_originals(run, routes, found.originals_problem));
-    shown.findings.splice(..0, check_adaptive_reach(run, shown.in_queue.unsigned_abs()));
+    shown.findings.splice(..0, check_originals(run, routes, found.originals_problem, words));
+    shown.findings.splice(..0, check_adaptive_reach(run, shown.in_queue.unsigned_abs(), words));
     shown.findings.extend(failing);
     shown.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
     shown.findings.extend(found.routing_key_problem.as_deref().map(routing_key_finding));
@@ -178,14 +181,14 @@ pub(crate) async fn complete_plan(
     };
     shown.expected_duration =
         shown.expected_duration.map(|paced| add_guard_waits(paced, run, check, &counter));
-    shown.findings.extend(check_coverage(&coverage, &shown));
+    shown.findings.extend(check_coverage(&coverage, &shown, words));
     if let Some(names) = counter.groups.planned_names() {
         let groups = counter.groups.to_stored_list();
         shown.bind_to_groups(&groups, &names);
         return Ok(NewPlan { shown, messages: Some(Arc::new(groups)) });
     }
     let messages = counter.planned_messages(limits.messages);
-    shown.bind_to(messages.as_ref());
+    shown.bind_to(messages.as_ref(), words);
     Ok(NewPlan { shown, messages: messages.map(Arc::new) })
 }
 

@@ -5,6 +5,7 @@ use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::preflight::{COLLIDING_IDS_CHECK, STAYING_CHECKS};
 use redrive_replay::run::ReplayTarget;
 use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
+use redrive_replay::words::BrokerWords;
 
 use crate::api::conditions::{ReplayReason, now, shortened};
 use crate::api::{ProgressOutcome, ReplayOperation, ReplayProgress, StayReason};
@@ -42,15 +43,18 @@ pub(in crate::replay_worker) fn outcome_of(
     requested_end: Option<RequestedEnd>,
     plan: &WorkerPlan,
 ) -> ProgressOutcome {
+    let words = plan.broker.capabilities().words;
     let noun = ReplayOperation::of(&plan.run).noun();
-    let moved = &plan.broker.capabilities().translate_effect(ReplayOperation::of(&plan.run).participle());
+    let moved = ReplayOperation::of(&plan.run).participle(words);
     match ended {
         ReplayOutcome::Completed => match plan.limit().filter(|limit| plan.shown.matching > *limit) {
             Some(limit) => outcome(
                 ReplayReason::Completed,
-                &format!("selected messages were {moved} up to the limit of {limit}"),
+                &format!("selected {} were {moved} up to the limit of {limit}", words.messages),
             ),
-            None => outcome(ReplayReason::Completed, &format!("every selected message was {moved}")),
+            None => {
+                outcome(ReplayReason::Completed, &format!("every selected {} was {moved}", words.message))
+            }
         },
         ReplayOutcome::CompletedWithFailures => {
             outcome(ReplayReason::CompletedWithFailures, &format!("the {noun} is incomplete"))
@@ -61,17 +65,21 @@ pub(in crate::replay_worker) fn outcome_of(
         ),
         ReplayOutcome::Stopped(why) => outcome(ReplayReason::Stopped, &why),
         ReplayOutcome::Unroutable => refused_by_target(plan),
-        ReplayOutcome::ScanLimitReached => scan_limit_reached(plan.run.limits.scan, plan.run.names),
-        ReplayOutcome::DeadlineExceeded => deadline_exceeded(plan.run.names),
+        ReplayOutcome::ScanLimitReached => scan_limit_reached(plan.run.limits.scan, plan.run.names, words),
+        ReplayOutcome::DeadlineExceeded => deadline_exceeded(plan.run.names, words),
         ReplayOutcome::Failed(why) => outcome(ReplayReason::Failed, &why),
     }
 }
 
 fn refused_by_target(plan: &WorkerPlan) -> ProgressOutcome {
+    let words = plan.broker.capabilities().words;
     match plan.broker.capabilities().kind {
         BrokerKind::Sqs | BrokerKind::Nats => outcome(
             ReplayReason::Stopped,
-            "the target has rejected a message as too large or invalid, so it stayed: check the target's settings, or leave that message out of a new replay",
+            &format!(
+                "the target has rejected a {message} as too large or invalid, so it stayed: check the target's settings, or leave that {message} out of a new replay",
+                message = words.message
+            ),
         ),
         BrokerKind::Kafka => outcome(
             ReplayReason::Stopped,
@@ -79,24 +87,31 @@ fn refused_by_target(plan: &WorkerPlan) -> ProgressOutcome {
         ),
         BrokerKind::RabbitMq if matches!(plan.run.target, ReplayTarget::Queue(_)) => outcome(
             ReplayReason::Unroutable,
-            "a target queue or its binding was deleted: declare it again, then create a new replay",
+            &format!(
+                "a target {} or its binding was deleted: declare it again, then create a new replay",
+                words.queue
+            ),
         ),
         BrokerKind::RabbitMq => outcome(
             ReplayReason::Unroutable,
-            "the target routed messages to no queue, so they stayed: bind a queue for them, or choose another target in a new replay",
+            &format!(
+                "the target routed {messages} to no {queue}, so they stayed: bind a {queue} for them, or choose another target in a new replay",
+                queue = words.queue,
+                messages = words.messages
+            ),
         ),
     }
 }
 
-fn scan_limit_reached(limit: u64, names: SettingNames) -> ProgressOutcome {
+fn scan_limit_reached(limit: u64, names: SettingNames, words: BrokerWords) -> ProgressOutcome {
     let setting = names.name(NamedSetting::SCAN_LIMIT);
-    let text = format!("{limit} messages were read: raise {setting} in a new replay to read more");
+    let text = format!("{limit} {} were read: raise {setting} in a new replay to read more", words.messages);
     outcome(ReplayReason::ScanLimitReached, &text)
 }
 
-fn deadline_exceeded(names: SettingNames) -> ProgressOutcome {
+fn deadline_exceeded(names: SettingNames, words: BrokerWords) -> ProgressOutcome {
     let setting = names.full_name(NamedSetting::DEADLINE);
-    let text = format!("{setting} has passed: create a new replay for the remaining messages");
+    let text = format!("{setting} has passed: create a new replay for the remaining {}", words.messages);
     outcome(ReplayReason::DeadlineExceeded, &text)
 }
 
@@ -182,11 +197,12 @@ fn with_staying(reached: ProgressOutcome, plan: &WorkerPlan) -> ProgressOutcome 
 
 /// The results of the planned messages, with one clause for each result.
 fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
-    let moved = &plan.broker.capabilities().translate_effect(ReplayOperation::of(&plan.run).participle());
+    let words = plan.broker.capabilities().words;
+    let moved = ReplayOperation::of(&plan.run).participle(words);
     let planned = plan.shown.exact.as_ref().map_or(plan.shown.matching, |exact| exact.messages);
     let stayed = progress.stayed_because.iter().map(|one| match one.reason {
         StayReason::Unchecked if is_leased(plan) => (one.count, NOT_FOUND.to_owned()),
-        reason => (one.count, format!("stayed ({})", reason.explanation())),
+        reason => (one.count, format!("stayed ({})", reason.explanation(words))),
     });
     let unexplained = if progress.stayed_because.is_empty() { progress.failed + progress.skipped } else { 0 };
     let has_ledger = plan.broker.capabilities().has_ledger;
@@ -202,7 +218,7 @@ fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
     );
     let gone = match has_ledger {
         true => "were taken by another replay or discard, or have expired",
-        false => "no longer in the queue",
+        false => &format!("no longer {}", words.in_queue),
     };
     let others = [
         (unexplained, "stayed".to_owned()),
@@ -213,10 +229,13 @@ fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
     let clauses = stayed.chain(others).filter(|(count, _)| *count > 0);
     let replayed = progress.replayed;
     let first = match progress.under_way {
-        _ if !plan.shown.moves_groups() => format!("{replayed} of {planned} planned messages were {moved}"),
-        0 => format!("{replayed} messages of the selected groups were {moved}"),
+        _ if !plan.shown.moves_groups() => {
+            format!("{replayed} of {planned} planned {} were {moved}", words.messages)
+        }
+        0 => format!("{replayed} {} of the selected groups were {moved}", words.messages),
         more => format!(
-            "{replayed} messages of the selected groups were {moved}, and up to {more} more while a worker was interrupted"
+            "{replayed} {} of the selected groups were {moved}, and up to {more} more while a worker was interrupted",
+            words.messages
         ),
     };
     clauses.fold(first, |text, (count, clause)| format!("{text}; {count} {clause}"))
@@ -227,10 +246,13 @@ mod tests {
     use redrive_replay::run::setting_names::assert_names_no_field;
 
     use super::*;
+    use crate::brokers::interface::Capabilities;
 
     #[test]
     fn result_with_flags_names_no_field() {
-        assert_names_no_field(&scan_limit_reached(10, SettingNames::Flags).message);
-        assert_names_no_field(&deadline_exceeded(SettingNames::Flags).message);
+        assert_names_no_field(
+            &scan_limit_reached(10, SettingNames::Flags, Capabilities::RABBITMQ.words).message,
+        );
+        assert_names_no_field(&deadline_exceeded(SettingNames::Flags, Capabilities::RABBITMQ.words).message);
     }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use redrive_replay::count::Count;
 use redrive_replay::exits::UnverifiedExits;
 use redrive_replay::results::returns::ReturnCauses;
+use redrive_replay::words::BrokerWords;
 
 use super::outcome::{outcome, with};
 use crate::api::conditions::{ReplayReason, now};
@@ -47,16 +48,20 @@ impl FinalCheck {
     }
 
     /// "None came back" needs finished messages, a complete count, and exits that all lead to the counted queues.
-    pub(in crate::replay_worker) fn add_to(&self, reached: ProgressOutcome) -> ProgressOutcome {
+    pub(in crate::replay_worker) fn add_to(
+        &self,
+        reached: ProgressOutcome,
+        words: BrokerWords,
+    ) -> ProgressOutcome {
         let is_uncertain = self.exits.describe().is_some() || self.unfinished > 0;
         let waited = span(self.waited);
         let ended = match (self.returned.at_least(), self.returned.gap()) {
-            (1.., _) => self.add_returned(reached, is_uncertain),
+            (1.., _) => self.add_returned(reached, is_uncertain, words),
             (0, Some(why)) => with(reached, &format!("whether some came back is unknown: {why}")),
             (0, None) if is_uncertain => with(reached, &format!("no failure was seen within {waited}")),
             (0, None) => with(reached, &format!("none came back within {waited}")),
         };
-        let clauses = [self.causes.describe(), self.describe_finished(), self.describe_unknown()];
+        let clauses = [self.causes.describe(), self.describe_finished(), self.describe_unknown(words)];
         let ended = clauses.iter().flatten().fold(ended, |ended, clause| with(ended, clause));
         with_exits(ProgressOutcome { finished: now(), ..ended }, &self.exits)
     }
@@ -67,17 +72,30 @@ impl FinalCheck {
         (finished > 0 && self.exits.describe().is_none()).then(|| format!("consumers {verb} {finished}"))
     }
 
-    fn describe_unknown(&self) -> Option<String> {
-        let place = if self.has_retry_queues { "the target or its retry queues" } else { "the target" };
+    fn describe_unknown(&self, words: BrokerWords) -> Option<String> {
+        let place = if self.has_retry_queues {
+            &format!("the target or its retry {}", words.queues)
+        } else {
+            "the target"
+        };
         (self.unknown() > 0)
             .then(|| format!("not yet known: up to {} may still be in {place}", self.unknown()))
     }
 
-    fn add_returned(&self, reached: ProgressOutcome, is_uncertain: bool) -> ProgressOutcome {
+    fn add_returned(
+        &self,
+        reached: ProgressOutcome,
+        is_uncertain: bool,
+        words: BrokerWords,
+    ) -> ProgressOutcome {
         let returned = self.returned.at_least();
         let may_be_more = returned < self.moved && (is_uncertain || self.returned.gap().is_some());
         let bound = if may_be_more { "at least " } else { "" };
-        let text = format!("{bound}{returned} of {} moved messages came back", self.moved.max(returned));
+        let text = format!(
+            "{bound}{returned} of {} moved {messages} came back",
+            self.moved.max(returned),
+            messages = words.messages
+        );
         if reached.result != ReplayReason::Completed {
             return with(reached, &text);
         }
@@ -109,6 +127,7 @@ mod tests {
     use rstest::rstest;
 
     use super::*;
+    use crate::brokers::interface::Capabilities;
 
     fn dropped() -> UnverifiedExits {
         UnverifiedExits { dropped: Some("the route was gone".to_owned()), ..UnverifiedExits::default() }
@@ -143,7 +162,7 @@ mod tests {
         let mut reached = outcome(ReplayReason::Completed, "moved");
         let end_of_wait = reached.finished.0;
         reached.finished.0 -= waited;
-        let ended = check.add_to(reached);
+        let ended = check.add_to(reached, Capabilities::RABBITMQ.words);
         assert!(ended.finished.0 >= end_of_wait, "the wait is part of the replay");
         let text = format!("{}: {}", ended.result, ended.message);
         assert!(text.starts_with(wanted), "{text}");

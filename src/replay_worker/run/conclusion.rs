@@ -6,6 +6,7 @@ use redrive_replay::plan::preflight::SCAN_LIMIT_CHECK;
 use super::{WorkResult, Worker};
 use crate::api::StayReason;
 use crate::api::conditions::ReplayReason;
+use crate::brokers::interface::Capabilities;
 use crate::replay_worker::report::outcome::{at_end, outcome_of, with, with_counts};
 use crate::replay_worker::report::verdict::with_exits;
 
@@ -15,6 +16,10 @@ use crate::replay_worker::report::verdict::with_exits;
 pub(super) struct WorkerGroup<'a>(pub(super) &'a [&'a Worker]);
 
 impl WorkerGroup<'_> {
+    pub(super) fn capabilities(&self) -> Capabilities {
+        self.0.first().map(|worker| worker.capabilities()).unwrap_or_default()
+    }
+
     /// Accounts for all planned messages, and counts those that have failed again.
     pub(super) async fn conclude(self, mut ended: ReplayOutcome) -> Vec<WorkResult> {
         let Some(first) = self.0.first() else { return Vec::new() };

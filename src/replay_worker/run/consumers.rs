@@ -70,8 +70,13 @@ impl Worker {
         if report.finished.presumed < moved && can_learn_more && has_time {
             return Some("waiting until the consumers have finished them".to_owned());
         }
-        (waited < guard.wait_for_returns)
-            .then(|| format!("waiting {} for messages that come back", span(guard.wait_for_returns)))
+        (waited < guard.wait_for_returns).then(|| {
+            format!(
+                "waiting {} for {messages} that come back",
+                span(guard.wait_for_returns),
+                messages = self.capabilities().words.messages
+            )
+        })
     }
 
     /// Messages that still wait in the target can take an exit that has changed since their move.
@@ -93,6 +98,7 @@ impl Worker {
     }
 
     pub(super) fn report_waiting(&self, text: String) {
+        let words = self.capabilities().words;
         let pause = self.supervision.controls.borrow().pause.clone();
         if let Some(why) = pause {
             return self.pause(&why);
@@ -101,9 +107,9 @@ impl Worker {
             progress.queue_released = true;
             progress.state = Some(ProgressState::Running);
             let state = if progress.moved() >= self.task.plan.total() {
-                "all messages have moved"
+                format!("all {} have moved", words.messages)
             } else {
-                "no more messages move"
+                format!("no more {} move", words.messages)
             };
             if progress.message.replace(shortened(format!("{state}; {text}"))) != progress.message {
                 tracing::info!(why = text, "the replay waits");

@@ -26,6 +26,7 @@ use futures::stream::BoxStream;
 use futures::{FutureExt, StreamExt};
 use redrive_replay::engine::outcome::{Activity, ReplayOutcome, RunEnd};
 use redrive_replay::recovery::adaptive::ReplayRound;
+use redrive_replay::words::BrokerWords;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -46,7 +47,7 @@ use super::store::{Directive, ReplayStore, RequestedEnd, StoreError};
 use super::transfer::{RunReport, TransferSteering};
 use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{ProgressOutcome, ProgressState, ReplayProgress};
-use crate::brokers::interface::{BrokerError, ScanError};
+use crate::brokers::interface::{BrokerError, Capabilities, ScanError};
 
 /// The interval between checks for unsaved progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -94,12 +95,15 @@ pub(crate) async fn work(
     trail: AuditTrail,
     stop: &CancellationToken,
 ) -> Result<WorkerEnd, WorkerError> {
+    let words = plan.broker.capabilities().words;
     if store.saved_progress().outcome.is_some() {
         return Ok(WorkerEnd::Finished);
     }
     if !plan.is_intact() {
-        let why = "the stored list of the planned messages is missing or was changed: create a new replay"
-            .to_owned();
+        let why = format!(
+            "the stored list of the planned {} is missing or was changed: create a new replay",
+            words.messages
+        );
         return end_without_run(store, &RequestedEnd { reason: ReplayReason::Failed, why }, stop).await;
     }
     let mut directives = store.directives();
@@ -142,6 +146,10 @@ struct Worker {
 }
 
 impl Worker {
+    fn capabilities(&self) -> Capabilities {
+        self.task.plan.broker.capabilities()
+    }
+
     fn new(
         plan: WorkerPlan,
         store: Arc<dyn ReplayStore>,
@@ -221,7 +229,8 @@ impl Worker {
             && recorded != found
         {
             let why = format!(
-                "the connection leads to the broker {found}, but the pipeline's queues are on {recorded}: correct the connection, then create a new replay"
+                "the connection leads to the broker {found}, but the pipeline's {} are on {recorded}: correct the connection, then create a new replay",
+                self.capabilities().words.queues
             );
             return Ok(ControlFlow::Break(WorkResult::Ended(outcome(ReplayReason::Failed, &why))));
         }
@@ -283,7 +292,7 @@ impl Worker {
                     }
                     // With free reads, the plan has taken no lock, so it has reported no wait.
                     () = &mut silence, if self.task.plan.broker.capabilities().has_free_reads => {
-                        self.progress.update(explain_slow_opening);
+                        self.progress.update(|progress| explain_slow_opening(progress, self.capabilities().words));
                         continue;
                     }
                     changed = reports.changed() => if changed.is_err() { return },
@@ -378,11 +387,12 @@ impl Worker {
 }
 
 /// A run has no state until it has opened its queue or has paused. Both replace the message.
-fn explain_slow_opening(progress: &mut ReplayProgress) {
+fn explain_slow_opening(progress: &mut ReplayProgress, words: BrokerWords) {
     if progress.state.is_none() {
-        progress.message = Some(
-            "waiting for the queue, which another replay may hold, also shortly after a kill".to_owned(),
-        );
+        progress.message = Some(format!(
+            "waiting for the {}, which another replay may hold, also shortly after a kill",
+            words.queue
+        ));
     }
 }
 
@@ -428,7 +438,7 @@ mod tests {
     fn slow_opening_is_explained_only_before_the_first_state() {
         for state in [None, Some(ProgressState::Running), Some(ProgressState::Paused)] {
             let mut progress = ReplayProgress { state, ..ReplayProgress::default() };
-            explain_slow_opening(&mut progress);
+            explain_slow_opening(&mut progress, Default::default());
             assert_eq!(progress.state, state);
             assert_eq!(progress.message.is_some(), state.is_none());
         }

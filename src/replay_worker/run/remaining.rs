@@ -57,6 +57,7 @@ impl<'a> ExactRun<'a> {
 impl WorkerGroup<'_> {
     /// Accounts for the messages of exact plans. Returns false if that needed a read, which has failed.
     pub(super) async fn account_for_plans(self, stop: &CancellationToken) -> bool {
+        let words = self.capabilities().words;
         let mut incomplete = Vec::new();
         for run in self.0.iter().copied().filter_map(ExactRun::of) {
             if run.worker.progress.update(|progress| progress.moved()) >= run.planned {
@@ -66,8 +67,11 @@ impl WorkerGroup<'_> {
             run.worker.progress.update(|progress| {
                 progress.state = Some(ProgressState::Running);
                 progress.queue_released = false;
-                progress.message =
-                    Some("counting the planned messages that are still in the queue".to_owned());
+                progress.message = Some(format!(
+                    "counting the planned {messages} that are still in the {queue}",
+                    queue = words.queue,
+                    messages = words.messages
+                ));
                 progress.rate = None;
                 progress.eta = None;
                 progress.next_test = None;

@@ -157,7 +157,8 @@ async fn count_returns(pending: &mut [&mut PendingCount<'_>]) -> Option<()> {
     for PendingCount { check, unidentified, .. } in pending.iter_mut().filter(|count| count.unidentified > 0)
     {
         check.add_gap(format!(
-            "{unidentified} of the dead letters may be moved messages without Redrive's headers, or other failures"
+            "{unidentified} of the dead letters may be moved {} without Redrive's headers, or other failures",
+            first.capabilities().words.messages
         ));
     }
     Some(())
@@ -209,7 +210,7 @@ impl Worker {
         if check.unknown() > 0 && !check.is_automatic {
             self.progress.update(|progress| progress.unfinished = Some(check.unknown().cast_signed()));
         }
-        self.with_missing_evidence(check.add_to(reached))
+        self.with_missing_evidence(check.add_to(reached, self.capabilities().words))
     }
 
     /// Adds the exits that this worker has seen to the progress, so that its successor reports them too. Returns all.
@@ -236,7 +237,7 @@ impl Worker {
             });
         }
         if task.failure_queues().is_empty() {
-            return Some("the target is a queue for dead letters".to_owned());
+            return Some(format!("the target is a {} for dead letters", self.capabilities().words.queue));
         }
         let target =
             task.plan.run.target.only_queue(&task.plan.shown.routes).filter(|_| !guard.require_consumers)?;
@@ -253,7 +254,13 @@ impl Worker {
     /// Adds the messages that the last round of an adaptive replay has not waited for.
     pub(super) fn with_unfinished(&self, reached: ProgressOutcome) -> ProgressOutcome {
         match self.progress.update(|progress| progress.unfinished) {
-            Some(count) => with(reached, &format!("{count} may still be in the target or its retry queues")),
+            Some(count) => with(
+                reached,
+                &format!(
+                    "{count} may still be in the target or its retry {}",
+                    self.capabilities().words.queues
+                ),
+            ),
             None => reached,
         }
     }

@@ -9,6 +9,7 @@ use redrive_replay::recovery::adaptive::{
 };
 use redrive_replay::results::progress::FinishedMessages;
 use redrive_replay::run::RunPace;
+use redrive_replay::words::BrokerWords;
 use tokio::time::Instant;
 
 use super::round_reader::RoundReader;
@@ -47,7 +48,10 @@ impl Worker {
             let Some(returned) = read.returned.complete() else {
                 incomplete_reads += 1;
                 if incomplete_reads == MAX_INCOMPLETE_READS {
-                    return Ok(RunEnd::Finished(outcome_without_returns(&read.returned)));
+                    return Ok(RunEnd::Finished(outcome_without_returns(
+                        &read.returned,
+                        self.capabilities().words,
+                    )));
                 }
                 delay = RETRY_DELAY;
                 continue;
@@ -154,7 +158,11 @@ impl Worker {
 
     fn outcome_with_failing_causes(&self, pace: &AdaptivePace, returned: u64) -> ReplayOutcome {
         let is_recovery = self.task.plan.run.criteria.recovery.is_some();
-        ReplayOutcome::Stopped(pace.remaining_causes().describe(returned > 0, is_recovery))
+        ReplayOutcome::Stopped(pace.remaining_causes().describe(
+            returned > 0,
+            is_recovery,
+            self.capabilities().words,
+        ))
     }
 
     /// Waits for `time`, and while the replay is paused. Returns an end if there is to be no further round.
@@ -176,7 +184,10 @@ impl Worker {
                 None if time > CHECK_INTERVAL => self.progress.update(|progress| {
                     progress.state.take_if(|state| *state == ProgressState::Paused);
                     progress.state.get_or_insert(ProgressState::Running);
-                    progress.message = Some("waiting for the result of the moved messages".to_owned());
+                    progress.message = Some(format!(
+                        "waiting for the result of the moved {}",
+                        self.capabilities().words.messages
+                    ));
                     progress.rate = None;
                     progress.eta = None;
                     progress.queue_released = false;
@@ -246,9 +257,12 @@ impl Worker {
 }
 
 /// Only a complete count of the returns permits another round.
-fn outcome_without_returns(returned: &Count) -> ReplayOutcome {
+fn outcome_without_returns(returned: &Count, words: BrokerWords) -> ReplayOutcome {
     let why = returned.gap().unwrap_or_default();
-    ReplayOutcome::Stopped(format!("the adaptive pace can't see the messages that fail again, because {why}"))
+    ReplayOutcome::Stopped(format!(
+        "the adaptive pace can't see the {} that fail again, because {why}",
+        words.messages
+    ))
 }
 
 fn is_end_of_round(outcome: &ReplayOutcome) -> bool {

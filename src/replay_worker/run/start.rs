@@ -2,6 +2,7 @@
 
 use redrive_replay::exits::{ExitKind, ORIGINALS_CHECK};
 use redrive_replay::plan::preflight::{PreflightSeverity, TARGET_SUBJECT_CHECK};
+use redrive_replay::words::BrokerWords;
 
 use super::leased::refuse_leased_run;
 use crate::api::conditions::cut;
@@ -12,6 +13,7 @@ use crate::replay_worker::plan::findings::{check_originals, check_planned_origin
 
 /// Why the first message must not move. A run that has started continues.
 pub(super) fn refuse_start(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
+    let words = plan.broker.capabilities().words;
     let facts = transfer.facts();
     let dropping_exit = || {
         let exits = transfer.exits()?.current();
@@ -22,7 +24,7 @@ pub(super) fn refuse_start(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option
         .clone()
         .or_else(|| refuse_other_framework(plan))
         .or_else(|| refuse_other_subject(plan, transfer))
-        .or_else(|| compare_routes(&facts.routes, &plan.shown.routes))
+        .or_else(|| compare_routes(&facts.routes, &plan.shown.routes, words))
         .or_else(|| refuse_full_queue(plan, transfer))
         .or_else(dropping_exit)
         .or_else(|| refuse_leased_run(plan))
@@ -47,10 +49,11 @@ fn skips_messages(plan: &WorkerPlan) -> bool {
 
 /// Why the originals may be lost. This also ends a run that has started.
 pub(super) fn refuse_originals(plan: &WorkerPlan, transfer: &dyn Transfer) -> Option<String> {
+    let words = plan.broker.capabilities().words;
     let facts = transfer.facts();
-    let finding = check_originals(&plan.run, &facts.routes, facts.originals_problem);
+    let finding = check_originals(&plan.run, &facts.routes, facts.originals_problem, words);
     let error = finding.filter(|finding| finding.severity == Severity::Error).map(|finding| finding.message);
-    error.or_else(|| check_planned_originals(&plan.run, &plan.shown))
+    error.or_else(|| check_planned_originals(&plan.run, &plan.shown, words))
 }
 
 /// Other headers could select other messages than the plan has counted, or assign them to another work queue. This also
@@ -67,13 +70,13 @@ pub(super) fn refuse_other_subject(plan: &WorkerPlan, transfer: &dyn Transfer) -
     (plan.shown.finding(TARGET_SUBJECT_CHECK) != Some(current)).then(|| why.to_owned())
 }
 
-fn compare_routes(current: &[String], planned: &[String]) -> Option<String> {
+fn compare_routes(current: &[String], planned: &[String], words: BrokerWords) -> Option<String> {
     let current = Vec::from_iter(current.iter().take(MAX_PLAN_ITEMS).map(|route| cut(route, MAX_PLAN_VALUE)));
     (current != planned).then(|| {
         format!(
-            "the target reaches different queues than when the plan was made ({} and not {}): make a new replay",
+            "the target reaches different {queues} than when the plan was made ({} and not {}): make a new replay",
             current.join(", "),
             planned.join(", ")
-        )
+        , queues = words.queues)
     })
 }

@@ -63,8 +63,9 @@ impl ReplayTask {
             may_drop_headers: plan.may_drop_headers,
             earlier_records: run.end_offsets.clone(),
         };
-        let returns = ReturnTracker::new(criteria, run.limits.scan, run.names)
-            .unordered(plan.broker.capabilities().has_leased_reads);
+        let returns =
+            ReturnTracker::new(criteria, run.limits.scan, run.names, plan.broker.capabilities().words)
+                .unordered(plan.broker.capabilities().has_leased_reads);
         Self {
             plan,
             checklist: checklist.map(SharedChecklist::new),
@@ -289,6 +290,7 @@ impl ReplayTask {
                 planned: Some(RunFence::at(shown.in_queue.unsigned_abs(), shown.made.0)),
             },
             options: EngineOptions {
+                words: self.plan.broker.capabilities().words,
                 wakes_consumers: run.criteria.recovery.is_some(),
                 is_round: round.is_some(),
                 extent,

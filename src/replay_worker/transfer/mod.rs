@@ -69,6 +69,7 @@ impl TransferRun {
     /// A broker error that lasts until an administrator acts, and [`BrokerError::InUse`] if another reader has the lock
     /// before the run has begun.
     pub(crate) async fn run(self, steering: TransferSteering) -> Result<RunEnd, BrokerError> {
+        let words = self.options.words;
         let Self { parts, check, queue, setup, options, audit_headers, journal } = self;
         let tracked = Vec::from_iter(parts.iter().map(|part| part.tracking.clone()));
         let transfer = tracked[0].transfer.clone();
@@ -106,9 +107,10 @@ impl TransferRun {
         // A batch that is still being classified could mark messages in the checklist of the next round.
         let _ = classification.await;
         match end {
-            Err(BrokerError::NotFound { .. }) => {
-                Ok(RunEnd::Finished(ReplayOutcome::Failed(format!("the queue {queue:?} does not exist"))))
-            }
+            Err(BrokerError::NotFound { .. }) => Ok(RunEnd::Finished(ReplayOutcome::Failed(format!(
+                "the {} {queue:?} does not exist",
+                words.queue
+            )))),
             end => end,
         }
     }

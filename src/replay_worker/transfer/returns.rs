@@ -12,6 +12,7 @@ use redrive_replay::results::returns::{
 };
 use redrive_replay::run::RunFence;
 use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
+use redrive_replay::words::BrokerWords;
 use tokio_util::sync::CancellationToken;
 
 use crate::brokers::interface::{DeadLetterQueue, MessageVisitor, ScanError};
@@ -28,11 +29,18 @@ pub(crate) struct ReturnTracker {
     moved: Arc<Mutex<MovedKeys>>,
     /// By the last read of each queue.
     causes: Arc<Mutex<BTreeMap<String, ReturnCauses>>>,
+    words: BrokerWords,
 }
 
 impl ReturnTracker {
-    pub(crate) fn new(criteria: ReturnCriteria, scan_limit: u64, names: SettingNames) -> Self {
+    pub(crate) fn new(
+        criteria: ReturnCriteria,
+        scan_limit: u64,
+        names: SettingNames,
+        words: BrokerWords,
+    ) -> Self {
         Self {
+            words,
             criteria,
             scan_limit,
             names,
@@ -52,9 +60,10 @@ impl ReturnTracker {
 
     /// Why a read of the queue may have missed returns.
     pub(crate) fn gap(&self, queue: &dyn DeadLetterQueue, coverage: &ReadCoverage) -> Option<String> {
+        let words = self.words;
         let name = queue.state().map(|_| queue.name())?;
         if self.is_unordered {
-            return coverage.describe_gaps();
+            return coverage.describe_gaps(words);
         }
         // Expired messages don't matter: they leave from the head of a queue, and returns are at its tail.
         let other_client = coverage.may_miss_held_messages().then(|| {
@@ -69,15 +78,22 @@ impl ReturnTracker {
             }
         });
         let is_uncounted = coverage.has_reached_scan_limit() && queue.ready().is_none();
-        self.unreachable_end(queue).or(other_client).or(coverage.describe_gaps().filter(|_| is_uncounted))
+        self.unreachable_end(queue)
+            .or(other_client)
+            .or(coverage.describe_gaps(words).filter(|_| is_uncounted))
     }
 
     /// Why a read of the queue can't reach its end, where the returns are.
     fn unreachable_end(&self, queue: &dyn DeadLetterQueue) -> Option<String> {
         let limit = self.scan_limit;
         let setting = self.names.name(NamedSetting::SCAN_LIMIT);
-        (!self.is_unordered && queue.ready() > Some(limit))
-            .then(|| format!("{} has more than {limit} messages ({setting})", queue.name()))
+        (!self.is_unordered && queue.ready() > Some(limit)).then(|| {
+            format!(
+                "{} has more than {limit} {messages} ({setting})",
+                queue.name(),
+                messages = self.words.messages
+            )
+        })
     }
 
     /// Reads the queue, unless the read can't be complete.

@@ -15,7 +15,7 @@ use super::fixture::{BrokerFixture, WORK_QUEUE};
 use super::storage::{ReplayStorage, WorkerStorage};
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplaySpec, ProgressOutcome, ProgressState, ReplayProgress, RunName};
-use crate::brokers::interface::{Broker, ScanError};
+use crate::brokers::interface::{Broker, Capabilities, ScanError};
 use crate::replay_worker::audit::{AuditSubject, AuditTrail};
 use crate::replay_worker::plan::{NewPlan, make_plan, open_options};
 use crate::replay_worker::store::{Directive, RequestedEnd};
@@ -67,7 +67,7 @@ impl TestReplay {
         let mut options = open_options(&run);
         options.lock_wait = Duration::from_secs(10);
         let queue = broker.open(&run.vhost, &run.from, options).await?;
-        let plan = make_plan(&*queue, &run, &CancellationToken::new()).await;
+        let plan = make_plan(&*queue, &run, &CancellationToken::new(), Capabilities::RABBITMQ.words).await;
         queue.close().await;
         let storage = Arc::new(ReplayStorage::new(Directive::Go(run.initial_controls())));
         Ok(Self { broker, run, plan: plan?, admitted: clock::now(), retry_queues: None, storage })

@@ -20,6 +20,7 @@ use super::pass::Pass;
 use crate::results::progress::LEASED_COUNT_DELAY;
 use crate::results::replay_guard::{DepthCheck, FailedSample, GuardCheck, ReplayGuard, exceeds, returned};
 use crate::run::{RunFence, RunGuard};
+use crate::words::BrokerWords;
 
 /// How long a run that waits for no evidence watches its test messages at most.
 const MAX_WATCH: Duration = Duration::from_secs(30);
@@ -134,11 +135,13 @@ pub(super) struct GuardStateMachine {
     is_estimate: bool,
     leased: Option<LeasedGuard>,
     begun_groups: BegunGroups,
+    words: BrokerWords,
 }
 
 impl GuardStateMachine {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(words: BrokerWords) -> Self {
         Self {
+            words,
             state: GuardState::Open,
             replay_guard: None,
             usual: 0.0,
@@ -168,18 +171,18 @@ impl GuardStateMachine {
     }
 
     /// Why the replay guard pauses the run.
-    pub(super) fn pause(&self) -> Option<&str> {
+    pub(super) fn pause(&self) -> Option<String> {
         match &self.state {
             GuardState::Counting { subject: CountSubject::Sample, .. } => {
-                Some("the replay counts the messages that came back")
+                Some(format!("the replay counts the {} that came back", self.words.messages))
             }
-            GuardState::Waiting { why, .. } => Some(why),
+            GuardState::Waiting { why, .. } => Some(why.clone()),
             _ => None,
         }
     }
 
     pub(super) fn restore_pause(&mut self, PendingTest { at, returned }: PendingTest, now: Duration) {
-        let why = "too many of the moved messages came back".to_owned();
+        let why = format!("too many of the moved {} came back", self.words.messages);
         self.state = GuardState::Waiting { until: at.as_duration().unsigned_abs(), why };
         self.count_since = now;
         self.total_returned = returned;
@@ -348,7 +351,7 @@ impl GuardStateMachine {
     }
 
     fn repeat_test(&mut self, now: Duration) {
-        let why = "the test with a few messages was interrupted, and is repeated".to_owned();
+        let why = format!("the test with a few {} was interrupted, and is repeated", self.words.messages);
         self.state = GuardState::Waiting { until: now, why };
     }
 
@@ -475,13 +478,14 @@ impl GuardStateMachine {
         guard: &RunGuard,
         now: Duration,
     ) -> Option<CountVerdict> {
+        let words = self.words;
         let Some(FailedSample { failed, size }) = failed else {
             self.state = GuardState::Open;
             return Some(CountVerdict::FalseAlarm);
         };
         let why = match self.is_estimate {
-            true => format!("up to {failed} of the last {size} messages have failed again"),
-            false => format!("{failed} of the last {size} messages came back"),
+            true => format!("up to {failed} of the last {size} {} have failed again", words.messages),
+            false => format!("{failed} of the last {size} {} came back", words.messages),
         };
         self.failed_tests = 0;
         self.wait_for_test(format!("{why}, the limit is {} %", guard.stop_on_return_percent), guard, now);
@@ -502,13 +506,14 @@ impl GuardStateMachine {
         guard: &RunGuard,
         now: Duration,
     ) -> Option<CountVerdict> {
+        let words = self.words;
         self.failed_tests += 1;
         // The test fails as soon as enough messages are back.
         let so_far = if returned < pass.counts.acked { "at least " } else { "" };
         let tested = pass.counts.acked;
         let why = match self.is_estimate {
-            true => format!("up to {tested} test messages have failed again"),
-            false => format!("{so_far}{returned} of {tested} test messages came back"),
+            true => format!("up to {tested} test {} have failed again", words.messages),
+            false => format!("{so_far}{returned} of {tested} test {} came back", words.messages),
         };
         if self.failed_tests < guard.canary.tries {
             self.wait_for_test(why, guard, now);

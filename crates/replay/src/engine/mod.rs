@@ -104,7 +104,7 @@ impl Engine {
     /// An engine that begins with its first event. Times count from 1970.
     #[doc(hidden)]
     pub fn start(setup: Setup, options: EngineOptions, now: Duration) -> Self {
-        let mut guard = GuardStateMachine::new();
+        let mut guard = GuardStateMachine::new(options.words);
         if let Some((planned, checkpoint)) = setup.planned.zip(setup.checkpoint.as_ref()) {
             guard.set_usual_arrivals(planned, checkpoint.fence);
         }
@@ -217,8 +217,9 @@ impl Engine {
     pub fn activity(&self, now: Duration) -> Activity {
         let blocked = "the broker is blocking publishers: it is short of memory or disk";
         let failing = self.backoffs().into_iter().filter(|backoff| backoff.at > now);
+        let by_guard = self.guard.pause();
         let pause = (self.controls.pause.as_deref())
-            .or(self.guard.pause())
+            .or(by_guard.as_deref())
             .or(self.flow.is_blocked.then_some(blocked))
             .or_else(|| failing.filter_map(|backoff| backoff.why.as_deref()).next())
             .or_else(|| self.checks.target_problem.as_ref().map(|(why, _)| why.as_str()))

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 
 use crate::exits::{ExpiringTarget, TargetPermit};
 use crate::run::setting_names::{NamedSetting, SettingNames};
+use crate::words::BrokerWords;
 
 #[derive(Clone, Debug, Default)]
 pub struct EngineOptions {
@@ -27,22 +28,24 @@ pub struct EngineOptions {
     pub targets_consumer: bool,
     /// How the reason for a pause names a setting.
     pub names: SettingNames,
+    pub words: BrokerWords,
 }
 
 impl EngineOptions {
     pub(super) fn describe_wait_for_consumers(&self) -> String {
         format!(
-            "the results of the moved messages are not known yet: wait for the consumers, or set {} to 0s to move without their results",
-            self.names.name(NamedSetting::WAIT_FOR_RETURNS)
+            "the results of the moved {messages} are not known yet: wait for the consumers, or set {} to 0s to move without their results",
+            self.names.name(NamedSetting::WAIT_FOR_RETURNS),
+            messages = self.words.messages
         )
     }
 
     /// Why the run waits after a refused publish.
     pub(super) fn describe_refusal(&self) -> String {
-        let by_target = "the target refuses messages; they are published again";
+        let by_target = format!("the target refuses {}; they are published again", self.words.messages);
         match &self.originals_queue {
             Some(queue) => format!("{queue:?} is missing or refuses the originals, or {by_target}"),
-            None => by_target.to_owned(),
+            None => by_target,
         }
     }
 }

@@ -164,12 +164,18 @@ fn target_problem(
     unconsumed: Option<u64>,
     options: &EngineOptions,
 ) -> Option<String> {
+    let words = options.words;
     if target == TargetQueueState::MISSING {
-        return Some("the target queue was deleted: declare it again, or cancel the replay".to_owned());
+        return Some(format!(
+            "the target {} was deleted: declare it again, or cancel the replay",
+            words.queue
+        ));
     }
     if let Some(limit) = unconsumed.filter(|_| target.consumers == 0) {
-        let why =
-            "messages wait in the target, which has no consumer: the replay continues when they are taken";
+        let why = format!(
+            "{} wait in the target, which has no consumer: the replay continues when they are taken",
+            words.messages
+        );
         return (target.ready >= limit).then(|| why.to_owned());
     }
     if guard.require_consumers && target.consumers == 0 {
@@ -180,5 +186,5 @@ fn target_problem(
         return Some(format!("{problem}: start one, or use {}", options.names.without_consumers()));
     }
     let limit = guard.pause_above_target_depth.filter(|limit| target.ready > *limit)?;
-    Some(format!("the target has more than {limit} messages"))
+    Some(format!("the target has more than {limit} {}", words.messages))
 }

@@ -3,18 +3,20 @@
 use std::time::Duration;
 
 use super::{ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, TargetExit, describe_time};
+use crate::words::BrokerWords;
 
 /// Each `cause` continues the `label`.
 pub struct ExitBuilder<'a> {
     pub query: &'a ExitQuery,
     name: &'a str,
     label: String,
+    words: BrokerWords,
 }
 
 impl<'a> ExitBuilder<'a> {
     /// `noun` is the broker's word for the object.
-    pub fn new(noun: &str, name: &'a str, query: &'a ExitQuery) -> Self {
-        Self { query, name, label: format!("the {noun} {name:?}") }
+    pub fn new(noun: &str, name: &'a str, query: &'a ExitQuery, words: BrokerWords) -> Self {
+        Self { query, name, words, label: format!("the {noun} {name:?}") }
     }
 
     /// An exit that no accepted loss permits.
@@ -27,6 +29,7 @@ impl<'a> ExitBuilder<'a> {
             cause: format!("{} {cause}", self.label),
             repair: repair.to_owned(),
             names: self.query.names,
+            words: self.words,
         }
     }
 
@@ -39,12 +42,11 @@ impl<'a> ExitBuilder<'a> {
         TargetExit { kind, effect, ..exit }
     }
 
-    /// `messages` and `setting` are the broker's words.
+    /// `setting` is the broker's name for the retention.
     pub fn check_retention(
         &self,
         retention: Duration,
         failure_time: Option<Duration>,
-        messages: &str,
         setting: &str,
     ) -> Option<TargetExit> {
         let (detail, needed) = match failure_time.filter(|time| *time >= retention) {
@@ -55,7 +57,7 @@ impl<'a> ExitBuilder<'a> {
             None if retention < MIN_RETENTION => ("even unread ones", "to at least an hour".to_owned()),
             None => return None,
         };
-        let cause = format!("deletes {messages} after {}, {detail}", describe_time(retention));
+        let cause = format!("deletes {} after {}, {detail}", self.words.messages, describe_time(retention));
         let exit = self.refuse("TargetExpires", &cause, &format!("raise its {setting} {needed}"));
         Some(self.unless_accepted(exit, ExitKind::Expiry))
     }

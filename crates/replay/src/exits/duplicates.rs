@@ -6,6 +6,7 @@ use redrive_topology::read_safety::DROPS_HEAD_CHECK;
 
 use super::vhost::VhostState;
 use super::{ExitEffect, ExitKind, ExitQuery, ORIGIN_FILLS_CHECK, PaceRule, TargetExit, TargetExits};
+use crate::capabilities::Capabilities;
 
 /// `None` if the replayed queue pushes out nothing, or no message can return to it. `listed` has all other exits.
 pub(super) fn duplicate_exit(
@@ -22,6 +23,7 @@ pub(super) fn duplicate_exit(
     let by_policy =
         queue.settings.overflow_remedy().map(|remedy| format!("{remedy}, or ")).unwrap_or_default();
     (has_route_back || has_consumers).then(|| TargetExit {
+        words: Capabilities::RABBITMQ.words,
         kind: ExitKind::DlqOverflow,
         queue: name.clone(),
         effect: ExitEffect::NeedsPace(PaceRule::DuplicateRoom { queue: name.clone(), limits }),

@@ -41,8 +41,10 @@ use self::queue_exits::QueueExits;
 use self::reached::reached_queues;
 pub(crate) use self::vhost::LengthLimits;
 pub use self::vhost::{QueueStatistics, VhostState};
+use crate::capabilities::Capabilities;
 use crate::run::ReplayTarget;
 use crate::run::setting_names::SettingNames;
+use crate::words::BrokerWords;
 
 /// The shortest retention that counts as storage. A queue with a shorter one drops messages before a user can react.
 pub const MIN_RETENTION: Duration = Duration::from_secs(3_600);
@@ -100,6 +102,7 @@ pub struct TargetExit {
     pub repair: String,
     /// How its remedies name the setting that accepts the loss.
     pub names: SettingNames,
+    pub words: BrokerWords,
 }
 
 impl TargetExit {
@@ -112,6 +115,7 @@ impl TargetExit {
         names: SettingNames,
     ) -> Self {
         Self {
+            words: Capabilities::RABBITMQ.words,
             kind: ExitKind::OtherRoute,
             queue: String::new(),
             effect,

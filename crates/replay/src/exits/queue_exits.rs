@@ -17,6 +17,7 @@ use super::{
     ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, ORIGIN_FILLS_CHECK, REFUSING_LIMIT_CHECK, TargetExit,
     TargetExits, TargetUse,
 };
+use crate::capabilities::Capabilities;
 
 /// The shortest TTL that pacing can protect: checks of a queue's depth are too slow for a shorter one.
 const MIN_PACED_TTL: Duration = Duration::from_secs(1);
@@ -67,6 +68,7 @@ impl QueueExits<'_> {
     fn add(&mut self, ExitName(kind, check): ExitName, effect: ExitEffect, cause: String, repair: &str) {
         let queue = self.queue.name.to_owned();
         self.listed.exits.push(TargetExit {
+            words: Capabilities::RABBITMQ.words,
             kind,
             queue,
             effect,

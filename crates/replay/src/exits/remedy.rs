@@ -11,7 +11,7 @@ pub const RESTORE_ROUTE: &str = "restore the route, or replace this replay with 
 pub(super) fn choose_target(queue: &str, names: SettingNames) -> String {
     match names {
         SettingNames::Fields => format!("replace this replay with one to {queue}"),
-        SettingNames::Flags | SettingNames::Form => format!("choose {queue}"),
+        SettingNames::Flags | SettingNames::Form(_) => format!("choose {queue}"),
     }
 }
 
@@ -38,7 +38,7 @@ impl ExitKind {
         let setting = names.accepted_loss(flag, field);
         Some(match names {
             SettingNames::Fields => format!("replace this replay with one that has {setting}"),
-            SettingNames::Flags | SettingNames::Form => format!("use {setting}"),
+            SettingNames::Flags | SettingNames::Form(_) => format!("use {setting}"),
         })
     }
 }
@@ -52,7 +52,9 @@ impl TargetExit {
     pub(super) fn with_acceptance(&self, advice: &str) -> String {
         match self.kind.acceptance(self.names).filter(|_| self.check != ORIGINALS_CHECK) {
             // An expired message may be kept as a dead letter.
-            Some(how) if self.kind == ExitKind::Expiry => format!("{advice}. To let messages expire, {how}"),
+            Some(how) if self.kind == ExitKind::Expiry => {
+                format!("{advice}. To let {} expire, {how}", self.words.messages)
+            }
             Some(how) => format!("{advice}. To accept the loss, {how}"),
             None => advice.to_owned(),
         }

@@ -3,9 +3,8 @@
 //! No conclusion rests on RabbitMQ's statistics. They lag by five seconds, and can show the messages of an earlier
 //! reader as unacknowledged.
 
-use std::fmt;
-
 use crate::run::setting_names::SettingNames;
+use crate::words::BrokerWords;
 
 /// How much of a queue a read has seen. Messages that arrive after its start don't count.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -186,8 +185,8 @@ impl ReadCoverage {
     }
 
     /// All reasons as one string; `None` without a gap.
-    pub fn describe_gaps(&self) -> Option<String> {
-        let reasons = self.gaps().iter().map(ToString::to_string);
+    pub fn describe_gaps(&self, words: BrokerWords) -> Option<String> {
+        let reasons = self.gaps().iter().map(|gap| gap.describe(SettingNames::Flags, words));
         reasons.reduce(|all, next| format!("{all}; {next}"))
     }
 
@@ -240,11 +239,11 @@ impl CoverageGap {
         }
     }
 
-    pub fn describe(self, names: SettingNames) -> String {
+    pub fn describe(self, names: SettingNames, words: BrokerWords) -> String {
         let (subject, pronoun) = match self.messages() {
-            Some(1) => ("1 message was not read".to_owned(), "it"),
-            Some(count) => (format!("{count} messages were not read"), "them"),
-            None => ("some messages may not have been read".to_owned(), "them"),
+            Some(1) => (format!("1 {} was not read", words.message), "it"),
+            Some(count) => (format!("{count} {} were not read", words.messages), "them"),
+            None => (format!("some {} may not have been read", words.messages), "them"),
         };
         match self {
             Self::Held(_) => format!(
@@ -257,15 +256,17 @@ impl CoverageGap {
             }
             Self::BeyondScanLimit(_) => format!("{subject}: {}", names.scan_limit_remedy()),
             Self::OtherConsumers => format!(
-                "{subject}, because other clients consume from the queue and can hold them unacknowledged: stop \
-                 those clients, and read again"
+                "{subject}, because other clients consume from the {} and can hold them unacknowledged: stop \
+                 those clients, and read again",
+                words.queue
             ),
             Self::OpenTransaction => {
                 format!("{subject}, because an open transaction hides them: read again when it has ended")
             }
             Self::Uncollected(Some(_)) => format!(
-                "up to {subject}, because no collector has copied {pronoun} to the dead-letter queue yet: read again \
-                 as a user who may collect, and check that the queue has room"
+                "up to {subject}, because no collector has copied {pronoun} to the dead-letter {queue} yet: read again \
+                 as a user who may collect, and check that the {queue} has room",
+                queue = words.queue
             ),
             Self::Uncollected(None) => format!(
                 "{subject}, because it is unknown whether all failures are collected: check that all streams of the \
@@ -279,12 +280,6 @@ impl CoverageGap {
                 "{subject}, because the management API did not report whether another client holds any: read again"
             ),
         }
-    }
-}
-
-impl fmt::Display for CoverageGap {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.describe(SettingNames::Flags))
     }
 }
 
@@ -352,8 +347,14 @@ mod tests {
     #[test]
     fn only_the_scan_limit_gap_mentions_the_scan_limit_flag() {
         for gap in [Held(2), ExpiredOrTaken(2), OtherConsumers, HeldNotReported] {
-            assert!(!gap.to_string().contains("--scan-limit"), "{gap}");
+            assert!(
+                !gap.describe(SettingNames::Flags, BrokerWords::COMMON).contains("--scan-limit"),
+                "{gap:?}"
+            );
         }
-        assert_eq!(BeyondScanLimit(Some(1)).to_string(), "1 message was not read: raise --scan-limit");
+        assert_eq!(
+            BeyondScanLimit(Some(1)).describe(SettingNames::Flags, BrokerWords::COMMON),
+            "1 message was not read: raise --scan-limit"
+        );
     }
 }

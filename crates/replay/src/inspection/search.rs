@@ -17,6 +17,7 @@ use crate::message::body::{BodyError, BodyFormat, Compression, DecodedBody};
 use crate::message::{HeaderValue, Message, truncate};
 use crate::nats::format::is_nats_message;
 use crate::sqs::format::{SqsView, sns_message};
+use crate::words::BrokerWords;
 
 const MAX_SEARCH_CHARACTERS: usize = 200;
 /// The characters of an excerpt on each side of the match.
@@ -300,11 +301,11 @@ impl AddAssign for SearchGaps {
 
 impl SearchGaps {
     /// The phrases after `Not searched:`.
-    pub fn describe(&self) -> Vec<String> {
+    pub fn describe(&self, words: BrokerWords) -> Vec<String> {
         let gaps = [
             (self.hidden_bodies, "the body", "set replayPolicy.allowBody"),
             (self.hidden_headers, "the hidden headers", "list them in replayPolicy.visibleHeaders"),
-            (self.unclaimed_bodies, "the body", "work queue unknown"),
+            (self.unclaimed_bodies, "the body", &format!("{} unknown", words.work_queue)),
             (self.cut_bodies, "the end of the large body", "use redrive export --search"),
             (self.undecodable_bodies, "the encoded body", "damaged, over 1 MiB, or an unknown compression"),
             (self.schema_failures, "the body", "not decoded with its schema; redrive inspect reports why"),
@@ -312,8 +313,13 @@ impl SearchGaps {
             (self.missing_keys, "the key", "missing or unreadable; search for the value alone"),
         ];
         let describe = |(count, part, why): (u32, &str, &str)| {
-            (count > 0)
-                .then(|| format!("{part} of {count} message{} ({why})", if count == 1 { "" } else { "s" }))
+            (count > 0).then(|| {
+                format!(
+                    "{part} of {count} {message}{} ({why})",
+                    if count == 1 { "" } else { "s" },
+                    message = words.message
+                )
+            })
         };
         gaps.into_iter().filter_map(describe).collect()
     }

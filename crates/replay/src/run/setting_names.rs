@@ -4,7 +4,8 @@
 
 use redrive_topology::validate::Problem;
 
-use crate::capabilities::BrokerWords;
+use crate::message::broker::BrokerKind;
+use crate::words::{BrokerWords, capitalized};
 
 /// A setting that texts name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,12 +15,29 @@ pub struct NamedSetting {
     /// The flag of `redrive replay`, or a description if the setting has several flags.
     pub flag: &'static str,
     /// `None` if the console's form lacks the setting.
-    form_label: Option<&'static str>,
+    form_label: Option<FormLabel>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum FormLabel {
+    Fixed(&'static str),
+    TargetQueue,
+    Rate,
+}
+
+impl FormLabel {
+    fn describe(self, words: BrokerWords) -> String {
+        match self {
+            Self::Fixed(label) => label.to_owned(),
+            Self::TargetQueue => format!("the field \"Target {}\"", words.queue),
+            Self::Rate => format!("\"{} per second\"", capitalized(words.messages)),
+        }
+    }
 }
 
 impl NamedSetting {
     pub const FROM: Self = Self::new("from", "--queue");
-    pub const TO: Self = Self::new("to", "--to").in_form("the field \"Target queue\"");
+    pub const TO: Self = Self { form_label: Some(FormLabel::TargetQueue), ..Self::new("to", "--to") };
     const TO_QUEUE: Self = Self { field: "to.queue.name", ..Self::TO };
     const EDIT: Self = Self::new("to.edited", "the edit").in_form("the edit");
     const PATCH: Self = Self::new("to.edited.patch", "--patch").in_form("the patch");
@@ -37,7 +55,8 @@ impl NamedSetting {
     pub(crate) const OLDER_THAN: Self = Self::new("select.olderThan", "--older-than");
     pub const SCAN_LIMIT: Self = Self::new("select.scanLimit", "--scan-limit");
 
-    pub const RATE: Self = Self::new("pace.messagesPerSecond", "--rate").in_form("\"Messages per second\"");
+    pub const RATE: Self =
+        Self { form_label: Some(FormLabel::Rate), ..Self::new("pace.messagesPerSecond", "--rate") };
     const RAMP_EVERY: Self = Self::new("pace.ramp.every", "--ramp-every");
     const RAMP_FROM: Self = Self::new("pace.ramp.from", "--ramp-from");
 
@@ -99,7 +118,7 @@ impl NamedSetting {
     }
 
     const fn in_form(self, label: &'static str) -> Self {
-        Self { form_label: Some(label), ..self }
+        Self { form_label: Some(FormLabel::Fixed(label)), ..self }
     }
 
     fn key(self) -> &'static str {
@@ -116,7 +135,7 @@ pub enum SettingNames {
     /// The flags of the command.
     Flags,
     /// The labels of the console's form, and the flags for the settings that it lacks.
-    Form,
+    Form(BrokerKind),
 }
 
 impl SettingNames {
@@ -137,7 +156,7 @@ impl SettingNames {
 
     /// The remedy for messages beyond the scan limit of a command or of the console.
     pub fn scan_limit_remedy(self) -> &'static str {
-        if self == Self::Form { "use redrive replay --scan-limit" } else { "raise --scan-limit" }
+        if matches!(self, Self::Form(_)) { "use redrive replay --scan-limit" } else { "raise --scan-limit" }
     }
 
     /// The setting that lets messages move to a target without consumers.
@@ -153,7 +172,7 @@ impl SettingNames {
         match self {
             Self::Fields => format!("{flag} ({}: [{field_value}])", setting.field),
             Self::Flags => flag,
-            Self::Form => describe_flag_outside_form(&flag),
+            Self::Form(_) => describe_flag_outside_form(&flag),
         }
     }
 
@@ -179,21 +198,10 @@ impl SettingNames {
         match (self, setting.form_label) {
             (Self::Fields, _) => field.to_owned(),
             (Self::Flags, _) => setting.flag.to_owned(),
-            (Self::Form, Some(label)) => label.to_owned(),
-            (Self::Form, None) => describe_flag_outside_form(setting.flag),
+            (Self::Form(broker), Some(label)) => label.describe(broker.capabilities().words),
+            (Self::Form(_), None) => describe_flag_outside_form(setting.flag),
         }
     }
-}
-
-/// Rewords the labels of the console's form in a text. They are quoted, so [`BrokerWords::translate`] keeps them.
-pub fn translate_form_labels(mut text: String, words: BrokerWords) -> String {
-    for label in NamedSetting::ALL.iter().filter_map(|setting| setting.form_label) {
-        if text.contains(label) {
-            let parts = Vec::from_iter(label.split('"').map(|part| words.translate(part)));
-            text = text.replace(label, &parts.join("\""));
-        }
-    }
-    text
 }
 
 fn describe_flag_outside_form(flag: &str) -> String {
@@ -221,8 +229,11 @@ mod tests {
     #[case(SettingNames::Fields, "spec.to, select.limit, newerThan")]
     #[case(SettingNames::Flags, "--to, --limit, --newer-than")]
     #[case(
-        SettingNames::Form,
+        SettingNames::Form(BrokerKind::RabbitMq),
         r#"the field "Target queue", --limit (a flag of redrive replay), --newer-than (a flag of redrive replay)"#
+    )]
+    #[case(SettingNames::Form(BrokerKind::Kafka),
+        r#"the field "Target topic", --limit (a flag of redrive replay), --newer-than (a flag of redrive replay)"#
     )]
     fn setting_has_the_name_that_its_reader_knows(#[case] names: SettingNames, #[case] wanted: &str) {
         let named = [
@@ -240,7 +251,11 @@ mod tests {
         "--accept-loss expiry (acceptLoss: [Expiry])"
     )]
     #[case(SettingNames::Flags, "--without-consumers", "--accept-loss expiry")]
-    #[case(SettingNames::Form, r#""Without consumers""#, "--accept-loss expiry (a flag of redrive replay)")]
+    #[case(
+        SettingNames::Form(BrokerKind::RabbitMq),
+        r#""Without consumers""#,
+        "--accept-loss expiry (a flag of redrive replay)"
+    )]
     fn remedy_adds_the_field_only_for_a_resource(
         #[case] names: SettingNames,
         #[case] without_consumers: &str,

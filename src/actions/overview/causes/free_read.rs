@@ -51,9 +51,8 @@ impl FreeCauseReader {
         let uncounted =
             list_names(rows.iter().filter(|row| row.queue.messages.is_none()).map(|row| &row.queue.name));
         if !uncounted.is_empty() && broker.capabilities().has_ledger {
-            overview.omissions.push(broker.capabilities().words.translate(&format!(
-                "Not counted: {uncounted}. A count needs Read on the queue and on its ledger. Without the ledger, causes include replayed messages."
-            )));
+            overview.omissions.push(format!(
+                "Not counted: {uncounted}. A count needs Read on the topic and on its ledger. Without the ledger, causes include replayed records."));
         }
         rows.sort_by_key(|row| Reverse(row.queue.messages));
         let mut reasons = OmissionReasons::default();

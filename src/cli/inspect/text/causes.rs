@@ -10,8 +10,8 @@ use redrive_topology::names::shell_word;
 
 use super::{count, fit};
 use crate::actions::inspect::{CauseReport, InspectReport, TraitReport, VariantReport};
+use crate::brokers::interface::Capabilities;
 use crate::cli::suggested_command::TERMINAL_COLUMNS;
-use crate::cli::wording::capabilities;
 
 /// The maximum number of cause rows, and of items in each list under a cause.
 const MAX_ROWS: usize = 10;
@@ -40,7 +40,7 @@ pub(super) fn describe(report: &InspectReport, max_lines: Option<usize>) -> Stri
     let gap = if is_short { "" } else { "\n" };
     let mut out = format!("\nCauses{}\n", if report.causes_at_least { " (at least)" } else { "" });
     for (row, blocks) in rows.iter().zip(blocks) {
-        out.extend([gap, &fit(&heading(row), is_short), "\n"]);
+        out.extend([gap, &fit(&heading(row, report.capabilities), is_short), "\n"]);
         out.extend(blocks.iter().flat_map(|(_, lines)| lines).map(|line| fit(line, is_short) + "\n"));
     }
     if rest > 0 {
@@ -60,21 +60,21 @@ fn remove_overflow(rows: &mut [Vec<(BlockPriority, Vec<String>)>], mut room: usi
     }
 }
 
-fn heading(cause: &CauseReport) -> String {
+fn heading(cause: &CauseReport, capabilities: Capabilities) -> String {
     let name = if cause.ids.len() > 1 { format!("{} causes", cause.ids.len()) } else { cause.id.clone() };
     let share = if cause.share < 0.005 { "<1".to_owned() } else { format!("{:.0}", cause.share * 100.0) };
     let variants = if cause.variants.is_empty() { "" } else { " in variants" };
     let title = match &cause.pattern {
         // The dead letter of a function has only a text.
-        Some(pattern) if cause.error_type.is_none() && capabilities().has_resource_names => pattern.clone(),
+        Some(pattern) if cause.error_type.is_none() && capabilities.has_resource_names => pattern.clone(),
         Some(pattern) => format!("{}: {pattern}", cause.summary),
         None => cause.summary.clone(),
     };
     let key = cause
         .routing_key
         .as_ref()
-        .filter(|_| capabilities().has_routing_keys)
-        .map(|key| format!(", {} \"{key}\"", capabilities().words.key));
+        .filter(|_| capabilities.has_routing_keys)
+        .map(|key| format!(", {} \"{key}\"", capabilities.words.key));
     let message_type = cause.message_type.as_ref().map(|name| format!(", type {name}"));
     let source = cause.source_queue.as_ref().map(|queue| format!(", from {queue}"));
     let details: String = [key, source, message_type].into_iter().flatten().collect();

@@ -2,7 +2,6 @@
 
 use crate::brokers::interface::LedgerState;
 use crate::cli::queue_access::ChosenQueue;
-use crate::cli::wording::worded;
 
 async fn read_ledger(chosen: &ChosenQueue) -> Option<LedgerState> {
     let client = chosen.broker.client();
@@ -14,7 +13,7 @@ pub(super) async fn announce(chosen: &ChosenQueue) -> bool {
     let Some(note) = read_ledger(chosen).await.as_ref().and_then(LedgerState::copy_note) else {
         return false;
     };
-    eprintln!("note: {}", worded(&note));
+    eprintln!("note: {}", note);
     true
 }
 

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use redrive_replay::message::broker::BrokerKind;
 use redrive_topology::names::shell_word;
 
 use crate::actions::direct_replay::ledger::{NO_HISTORY, ONLY_THIS_MACHINE, needs_start_time};
@@ -14,7 +15,6 @@ use crate::cli::replay::ReplayArguments;
 use crate::cli::replay::error::ReplayStartError;
 use crate::cli::replay::selection::failure_time;
 use crate::cli::replay::text::{clean, wrap};
-use crate::cli::wording::worded;
 
 pub(super) const NEEDS_UNKNOWN_FLAG: &str =
     "the plan has warnings about facts that are unknown: resolve them, or add --allow-unknown-settings";
@@ -79,7 +79,7 @@ async fn switch_to_file(
     let file = default_file(chosen);
     let shown = clean(&shell_word(&file));
     if !confirm(&format!("\n{ONLY_THIS_MACHINE}\nKeep the ledger in the file {shown}?"))? {
-        return Err(ReplayStartError::NotConfirmed(spec.operation()).into());
+        return Err(ReplayStartError::NotConfirmed(spec.operation(), BrokerKind::Kafka).into());
     }
     eprintln!("Add --ledger {shown} to later commands.\n");
     let mut access = arguments.broker.clone().or_environment();
@@ -89,15 +89,15 @@ async fn switch_to_file(
 }
 
 fn ask_start_time(arguments: &ReplayArguments, spec: &mut DlqReplaySpec) -> Result<(), CommandError> {
-    let reason = worded(NO_HISTORY);
+    let reason = NO_HISTORY;
     if !may_ask(arguments) {
         eprintln!("note: {reason} To set a start time, add --failed-after or --newer-than.");
         return Ok(());
     }
-    eprint!("{}", wrap(&reason));
+    eprint!("{}", wrap(reason));
     loop {
         let answer = read_answer("Start time, such as 6h or 2026-11-29T22:00:00Z [all]:")?;
-        let answer = answer.ok_or(ReplayStartError::NotConfirmed(spec.operation()))?;
+        let answer = answer.ok_or(ReplayStartError::NotConfirmed(spec.operation(), BrokerKind::Kafka))?;
         if let Some(select) = with_start_time(spec.select.clone().unwrap_or_default(), &answer) {
             spec.select = Some(select);
             return Ok(());
@@ -117,11 +117,14 @@ fn with_start_time(select: Selection, answer: &str) -> Option<Selection> {
     Some(Selection { newer_than: Some(answer.parse().ok()?), ..select })
 }
 
-pub(super) async fn confirm_unknown_facts(spec: &DlqReplaySpec) -> Result<(), CommandError> {
+pub(super) async fn confirm_unknown_facts(
+    spec: &DlqReplaySpec,
+    broker: BrokerKind,
+) -> Result<(), CommandError> {
     if ask("The plan has warnings about facts that are unknown. Continue anyway?".to_owned()).await? {
         return Ok(());
     }
-    Err(ReplayStartError::NotConfirmed(spec.operation()).into())
+    Err(ReplayStartError::NotConfirmed(spec.operation(), broker).into())
 }
 
 #[cfg(test)]

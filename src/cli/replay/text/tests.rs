@@ -8,6 +8,7 @@ use expect_test::expect_file;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::brokers::interface::Capabilities;
 
 /// Compares with a file below `tests/golden/replay`, or writes it.
 fn assert_golden(name: &str, found: &str) {
@@ -50,7 +51,7 @@ fn made() -> Value {
 }
 
 fn plan_of(replay: &DlqReplay) -> String {
-    plan_at(replay, replay.plan().unwrap(), "2026-11-30T01:12:30Z".parse().unwrap())
+    plan_at(replay, replay.plan().unwrap(), "2026-11-30T01:12:30Z".parse().unwrap(), Capabilities::RABBITMQ)
 }
 
 #[test]
@@ -102,7 +103,14 @@ fn summary_accounts_for_moved_and_remaining_messages() {
         },
     });
     let ended = replay(json!({}), status);
-    assert_golden("summary.txt", &summary(&ended, ended.status.as_ref().unwrap().summary.as_ref().unwrap()));
+    assert_golden(
+        "summary.txt",
+        &summary(
+            &ended,
+            ended.status.as_ref().unwrap().summary.as_ref().unwrap(),
+            Capabilities::RABBITMQ.words,
+        ),
+    );
 }
 
 #[test]
@@ -116,7 +124,11 @@ fn progress_is_one_line_with_rate_and_time_left() {
         },
     });
     let running = replay(json!({}), status);
-    let line = progress(&running, running.status.as_ref().unwrap().progress.as_ref().unwrap());
+    let line = progress(
+        &running,
+        running.status.as_ref().unwrap().progress.as_ref().unwrap(),
+        Capabilities::RABBITMQ.words,
+    );
     assert_eq!(line, "480 of 1,204 moved, 2,000 read, 1 failed, 19.8/s, 36s left");
 }
 
@@ -135,9 +147,12 @@ fn messages_beyond_the_fence_are_reported_in_progress_and_summary() {
     });
     let replay = replay(json!({}), status);
     let status = replay.status.as_ref().unwrap();
-    let line = progress(&replay, status.progress.as_ref().unwrap());
+    let line = progress(&replay, status.progress.as_ref().unwrap(), Capabilities::RABBITMQ.words);
     assert_eq!(line, "20 moved, 20 read, up to 1,010 that arrived after the start");
-    assert_golden("summary-past-fence.txt", &summary(&replay, status.summary.as_ref().unwrap()));
+    assert_golden(
+        "summary-past-fence.txt",
+        &summary(&replay, status.summary.as_ref().unwrap(), Capabilities::RABBITMQ.words),
+    );
 }
 
 #[test]
@@ -180,7 +195,11 @@ fn expression_error_marker_is_shown_only_in_the_summary() {
     });
     let ended = replay(json!({}), status);
     assert_eq!(phase(&ended), "InvalidSpec: the expression is not valid CEL (line 1, column 3)");
-    let text = summary(&ended, ended.status.as_ref().unwrap().summary.as_ref().unwrap());
+    let text = summary(
+        &ended,
+        ended.status.as_ref().unwrap().summary.as_ref().unwrap(),
+        Capabilities::RABBITMQ.words,
+    );
     assert!(text.starts_with(&format!("InvalidSpec: {why}\n")), "{text}");
 }
 
@@ -192,7 +211,7 @@ fn a_replay_that_was_refused_shows_its_reason_and_no_counts() {
     });
     let ended: ReplaySummary = serde_json::from_value(refused).unwrap();
     assert_eq!(
-        summary(&replay(json!({}), json!({})), &ended),
+        summary(&replay(json!({}), json!({})), &ended, Capabilities::RABBITMQ.words),
         "PreflightFailed: the target queue does not exist\n"
     );
 }
@@ -225,8 +244,8 @@ fn discard_and_set_aside_use_their_own_terms_from_plan_to_summary(
     let ended = replay(json!({"to": to, "select": select}), status);
     let parts = [
         plan_of(&ended),
-        progress(&ended, ended.progress().unwrap()),
-        summary(&ended, ended.summary().unwrap()),
+        progress(&ended, ended.progress().unwrap(), Capabilities::RABBITMQ.words),
+        summary(&ended, ended.summary().unwrap(), Capabilities::RABBITMQ.words),
     ];
     assert_golden(golden, &parts.join("\n"));
 }
@@ -260,7 +279,7 @@ fn plans_list_the_variants_of_a_cause_and_account_for_all_its_messages() {
     ]);
     plan["variants"] = json!([{"id": "bbbbbbbbbb-dddddd", "innerType": "KeyError", "count": 21}]);
     let replay = replay(json!({}), json!({"plan": plan}));
-    for text in [plan_of(&replay), short_plan(&replay, replay.plan().unwrap())] {
+    for text in [plan_of(&replay), short_plan(&replay, replay.plan().unwrap(), Capabilities::RABBITMQ)] {
         for part in
             ["21  bbbbbbbbbb-dddddd  KeyError", "9  other variants", "other variants", "See the error texts"]
         {

@@ -1,6 +1,7 @@
 //! Why the fields of a form make no edit.
 
 use redrive_replay::edit::by_example::ExampleError;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::run::setting_names::SettingNames;
 use redrive_topology::validate::Problem;
 
@@ -21,7 +22,7 @@ pub(in crate::console::pages) enum EditFormError {
     BodyAndPatch,
     #[error("the form changes nothing: change a value of the body, or name a header")]
     Unchanged,
-    #[error("{}", SettingNames::Form.describe_problems(.0))]
+    #[error("{}", SettingNames::Form(BrokerKind::default()).describe_problems(.0))]
     InvalidEdit(Vec<Problem>),
     #[error(
         "for a new field or a change in a list, the console checks each message first: select at most {} \

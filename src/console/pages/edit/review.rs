@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use redrive_replay::edit::by_example::ExamplePatch;
+use redrive_replay::words::BrokerWords;
 use sha2::{Digest, Sha256};
 
 use super::{EditFields, EditFormError, NEXT_EXAMPLE, PREVIEW, examples, statements};
@@ -48,15 +49,21 @@ impl EditFields {
         }
         let fields = self.clone();
         let selected = select.fingerprints.clone();
+        let words = source.capabilities().words;
         let review = tokio::task::spawn_blocking(move || {
             let _turn = turn;
-            fields.try_on(&selected, &bodies).unwrap_or_else(EditReview::Invalid)
+            fields.try_on(&selected, &bodies, words).unwrap_or_else(EditReview::Invalid)
         });
         review.await.map_err(PageError::invalid)
     }
 
     /// `selected` is empty for a selection that is too large to list.
-    fn try_on(&self, selected: &[String], bodies: &ScannedBodies) -> Result<EditReview, EditFormError> {
+    fn try_on(
+        &self,
+        selected: &[String],
+        bodies: &ScannedBodies,
+        words: BrokerWords,
+    ) -> Result<EditReview, EditFormError> {
         let example = self.example_patch()?;
         let edit = self.to_edit(example.to_text())?;
         if example.statements.is_empty() && self.step != PREVIEW {
@@ -86,38 +93,43 @@ impl EditFields {
             h2 { "Preview" }
             input type="hidden" name="previewed" value=(hash);
             @if self.step.is_empty() { p.notice.warn { "There is no plan yet. Check this preview, and then make the plan." } }
-            (results(&example, &trial, is_listed))
+            (results(&example, &trial, is_listed, words))
             details { summary { "The patch" } (statements(&edit)) }
         } }))
     }
 }
 
-fn results(example: &ExamplePatch, trial: &EditTrial, is_listed: bool) -> Markup {
+fn results(example: &ExamplePatch, trial: &EditTrial, is_listed: bool, words: BrokerWords) -> Markup {
     html! {
         @if !example.statements.is_empty() { ul { @for statement in &example.statements { li { (statement) } } } }
         p {
-            b { "The edit applies to " (number(trial.edited)) " of " @if !is_listed { "the first " } (counted(trial.total, "message")) "." }
+            b { "The edit applies to " (number(trial.edited)) " of " @if !is_listed { "the first " } (counted(trial.total, words.message)) "." }
             @if !is_listed { " The plan counts the others." }
         }
         @for (reason, group) in &trial.unedited { p.notice.warn {
-            (counted(group.count, "message")) " will stay in the queue, because " (reason) ": "
+            (counted(group.count, words.message)) " will stay in the queue, because " (reason) ": "
             (group.first_names.join(", ")) @if group.count > group.first_names.len() { ", …" }
         } }
         @if trial.untried > 0 { p.notice.warn {
-            "Not tried: " (counted(trial.untried, "message")) ". The last read lacks them, or their bodies are too large or not JSON. "
+            "Not tried: " (counted(trial.untried, words.message)) ". The last read lacks them, or their bodies are too large or not JSON. "
             @if example.conflicts.is_empty() { "The plan tries them." } @else { "They stay in the queue, because the edit could overwrite a value." }
         } }
-        @if !trial.examples.is_empty() { (examples(&trial.examples)) }
+        @if !trial.examples.is_empty() { (examples(&trial.examples, words)) }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::brokers::interface::Capabilities;
 
     fn review(body: &str, previewed: &str, selected: &[String]) -> Result<EditReview, EditFormError> {
         let form = format!(r#"set_headers=&original={{"a":1}}&body={body}&previewed={previewed}"#);
-        serde_urlencoded::from_str::<EditFields>(&form).unwrap().try_on(selected, &ScannedBodies::new(None))
+        serde_urlencoded::from_str::<EditFields>(&form).unwrap().try_on(
+            selected,
+            &ScannedBodies::new(None),
+            Capabilities::RABBITMQ.words,
+        )
     }
 
     fn is_accepted(previewed_body: &str, sent_body: &str) -> bool {

@@ -7,6 +7,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
+use redrive_replay::words::capitalized;
 use serde::Deserialize;
 
 use super::{TITLE, address};
@@ -14,14 +15,13 @@ use crate::actions::error::ActionError;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::pages::layout::{PageLayout, PageRefresh};
-use crate::console::pages::parts::{badge, capitalized, counted, facts, number};
+use crate::console::pages::parts::{badge, counted, facts, number};
 use crate::console::pages::{ConsoleState, PageResult};
 use crate::console::restores::{
     ConsoleRestore, RestorePhase, require_body_reader, require_confirmer, require_restorer,
 };
 use crate::console::state::{Console, ShownQueue};
 use crate::console::team::TeamUser;
-use crate::console::wording::worded;
 
 #[derive(Deserialize)]
 pub(in crate::console) struct RestorePagePath {
@@ -67,31 +67,32 @@ impl RestorePage {
     }
 
     async fn confirmation(&self) -> Markup {
+        let words = self.queue.source.capabilities().words;
         let refusal = require_confirmer(&self.queue.source, &self.restore).await.err();
         let has_recovery =
             self.queue.source.pipeline().is_some_and(|pipeline| pipeline.spec.recovery.is_some());
         let needs_approval = self.restore.requester.is_some();
         html! {
             @if self.restore.origins.foreign > 0 { p.notice.bad {
-                b { (worded("This may be the export of another queue. ")) }
-                (number(self.restore.origins.foreign)) " of " (counted(self.restore.messages, "message")) (worded(" failed in another work queue."))
+                b { "This may be the export of another " (words.queue) ". " }
+                (number(self.restore.origins.foreign)) " of " (counted(self.restore.messages, words.message)) " failed in another " (words.work_queue) "."
                 @if self.queue.source.pipeline().is_some() { " This pipeline will neither list nor replay them." }
             } }
             @if self.is_repeated {
-                p.notice.bad { b { (worded("This file was already restored to this queue, at least in part.")) } (worded(" Another restore can duplicate its messages.")) }
+                p.notice.bad { b { "This file was already restored to this " (words.queue) ", at least in part." } " Another restore can duplicate its " (words.messages) "." }
             } @else {
-                p.notice.plain { (worded("A restore does not compare the file with the queue. A message that is still there, or was replayed, is duplicated.")) }
+                p.notice.plain { "A restore does not compare the file with the " (words.queue) ". A " (words.message) " that is still there, or was replayed, is duplicated." }
             }
             @if has_recovery && self.filter.from.is_empty() {
-                p.notice.warn { (worded("Recovery can replay these messages automatically. To prevent that, restore them on the page of the parking lot.")) }
+                p.notice.warn { "Recovery can replay these " (words.messages) " automatically. To prevent that, restore them on the page of the parking lot." }
             }
             @if needs_approval { p.notice.plain {
-                (worded("An uploaded file can contain any message, so review it like an edit. "))
+                "An uploaded file can contain any " (words.message) ", so review it like an edit. "
                 a href=(self.address("/file")) { "Download the file" }
             } }
             form.actions method="post" action=(self.address("")) {
                 button.button.primary disabled[refusal.is_some()] {
-                    @if needs_approval { "Approve: restore " } @else { "Restore " } (counted(self.restore.messages, "message"))
+                    @if needs_approval { "Approve: restore " } @else { "Restore " } (counted(self.restore.messages, words.message))
                 }
                 button.button formaction=(self.address("/cancel")) { "Cancel" }
                 @if let Some(why) = refusal { span.muted { (capitalized(&why.to_string())) "." } }
@@ -101,11 +102,12 @@ impl RestorePage {
 }
 
 fn origins(restore: &ConsoleRestore) -> Markup {
+    let words = restore.source.capabilities().words;
     let origins = &restore.origins;
     html! {
-        @for (queue, count) in &origins.by_queue { div { code { (queue) } ": " (counted(count, "message")) } }
-        @if origins.in_further_queues > 0 { div { (worded("further queues: ")) (counted(origins.in_further_queues, "message")) } }
-        @if origins.unknown > 0 { div { (worded("an unknown queue: ")) (counted(origins.unknown, "message")) } }
+        @for (queue, count) in &origins.by_queue { div { code { (queue) } ": " (counted(count, words.message)) } }
+        @if origins.in_further_queues > 0 { div { "further " (words.queues) ": " (counted(origins.in_further_queues, words.message)) } }
+        @if origins.unknown > 0 { div { "an unknown " (words.queue) ": " (counted(origins.unknown, words.message)) } }
     }
 }
 
@@ -127,11 +129,15 @@ pub(in crate::console) async fn show(
     let page = RestorePage::open(&console, path, filter).await?;
     let RestorePage { queue, restore, .. } = &page;
     let state = restore.state().clone();
-    let count = format!("{} of {} restored", number(state.restored), counted(restore.messages, "message"));
+    let count = format!(
+        "{} of {} restored",
+        number(state.restored),
+        counted(restore.messages, queue.source.capabilities().words.message)
+    );
     let next_step = match &state.phase {
         RestorePhase::Checked(_) => page.confirmation().await,
         RestorePhase::Withdrawn => {
-            html! { p.notice.plain { (worded("No message was restored. This upload was cancelled, was replaced by the next one for this queue, or has expired after an hour.")) } }
+            html! { p.notice.plain { "No " (queue.source.capabilities().words.message) " was restored. This upload was cancelled, was replaced by the next one for this " (queue.source.capabilities().words.queue) ", or has expired after an hour." } }
         }
         RestorePhase::Running => html! { p.notice.busy { "So far: " (count) } },
         RestorePhase::Ended(Ok(())) => html! { p.notice.good { (count) } },
@@ -143,21 +149,21 @@ pub(in crate::console) async fn show(
             div.title { h1 { (TITLE) } (phase_badge(&state.phase)) }
             section.card {
                 (facts([
-                    ("File", Some(html! { b { (counted(restore.messages, "message")) } small { "SHA-256 " (restore.sha256) } })),
+                    ("File", Some(html! { b { (counted(restore.messages, queue.source.capabilities().words.message)) } small { "SHA-256 " (restore.sha256) } })),
                     ("Failed in", Some(origins(restore))),
                     ("To", Some(html! { "the end of " (restore.queue) })),
                     ("Requested by", restore.requester.as_ref().map(|user| html! { (user.name) })),
                     ("Approved by", state.approver.as_ref().map(|name| html! { (name) })),
                 ]))
-                @for warning in &state.warnings { p.notice.warn { (capitalized(&worded(warning))) "." } }
+                @for warning in &state.warnings { p.notice.warn { (capitalized(warning)) "." } }
                 (next_step)
                 @if !state.phase.is_open() { div.actions { a.button href=(back) { "Back to " (queue.name) } } }
             }
         }
         section.card {
-            h2 { @if (restore.samples.len() as u64) < restore.messages { "The first " (restore.samples.len()) (worded(" messages")) } @else { (worded("Messages")) } }
+            h2 { @if (restore.samples.len() as u64) < restore.messages { "The first " (restore.samples.len()) " " (queue.source.capabilities().words.messages) } @else { (capitalized(queue.source.capabilities().words.messages)) } }
             table {
-                thead { tr { th { (worded("Message")) } th { "Start of the body" } } }
+                thead { tr { th { (capitalized(queue.source.capabilities().words.message)) } th { "Start of the body" } } }
                 tbody { @for sample in &restore.samples { tr { td.id { (sample.name) } td { code { (sample.body_start) } } } } }
             }
         }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use redrive_replay::plan::preflight::{EDIT_CHECK, NO_SUCH_MESSAGE_CHECK, SCAN_LIMIT_CHECK, STAYING_CHECKS};
+use redrive_replay::words::BrokerWords;
 
 use super::super::approval::{self, Allowance, ApprovalState};
 use super::super::conditions::ReplayConditionUpdate;
@@ -28,19 +29,32 @@ fn wait<T>(reason: ReplayReason, text: impl Into<String>) -> Decision<T> {
     Break(ReplayStep::Wait(ReplayConditionUpdate::waiting(reason, text), Some(RECHECK)))
 }
 
-fn untouched(why: &str, replay: &DlqReplay) -> String {
-    format!("{why}; no messages were {}", replay.spec.operation().participle())
+fn untouched(why: &str, replay: &DlqReplay, words: BrokerWords) -> String {
+    format!(
+        "{why}; no {messages} were {}",
+        replay.spec.operation().participle(words),
+        messages = words.messages
+    )
 }
 
-pub(super) fn end_if_cancelled_or_copied(replay: &DlqReplay) -> Decision {
-    end_if(replay.spec.cancel.then(|| (ReplayReason::Cancelled, untouched(&replay.cancellation(), replay))))?;
+pub(super) fn end_if_cancelled_or_copied(replay: &DlqReplay, words: BrokerWords) -> Decision {
+    end_if(
+        replay
+            .spec
+            .cancel
+            .then(|| (ReplayReason::Cancelled, untouched(&replay.cancellation(), replay, words))),
+    )?;
     let text =
         "this is a copy of a replay that has run, such as from a backup: use another name for a new one";
     end_if(history::is_copy_of_run(replay).then_some((ReplayReason::AlreadyRun, text)))
 }
 
 pub(super) fn end_if_plan_has_expired(facts: &ReplayFacts) -> Decision {
-    let text = untouched("the plan has expired, because it was not started in time", &facts.replay);
+    let text = untouched(
+        "the plan has expired, because it was not started in time",
+        &facts.replay,
+        facts.capabilities().words,
+    );
     end_if((time_until_expiry(facts) == Some(Duration::ZERO)).then_some((ReplayReason::Cancelled, text)))
 }
 
@@ -147,6 +161,7 @@ pub(super) fn plan_again_unless_reviewed(facts: &ReplayFacts, plan: &ReplayPlan)
 
 /// Plans the replay, unless its status has a current plan.
 pub(super) fn await_plan<'a>(facts: &'a ReplayFacts, pipeline: &RetryPipeline) -> Decision<&'a ReplayPlan> {
+    let words = pipeline.spec.broker.capabilities().words;
     let replay = &facts.replay;
     let planning = &facts.planning;
     if let Some(plan) = current_plan(facts, pipeline) {
@@ -154,9 +169,10 @@ pub(super) fn await_plan<'a>(facts: &'a ReplayFacts, pipeline: &RetryPipeline) -
     }
     if let Some(plan) = replay.plan().filter(|_| replay.spec.approval.is_some()) {
         let why = match lacks_fingerprints(replay, plan) {
-            true => {
-                "an earlier version of Redrive made this plan, which does not name the messages to delete"
-            }
+            true => &format!(
+                "an earlier version of Redrive made this plan, which does not name the {} to delete",
+                words.messages
+            ),
             false => "the pace or the replay guard changed after the plan was made",
         };
         return end((
@@ -177,9 +193,13 @@ pub(super) fn await_plan<'a>(facts: &'a ReplayFacts, pipeline: &RetryPipeline) -
     }
     let reading = match &facts.turn {
         Turn::Taken { by, .. } if facts.plan_turn == Turn::Ours => {
-            &format!("the queue is read for the plan between two rounds of the replay {by}")
+            &format!("the {} is read for the plan between two rounds of the replay {by}", words.queue)
         }
-        _ => "the queue is being read for the plan; no messages are moved",
+        _ => &format!(
+            "the {queue} is being read for the plan; no {messages} are moved",
+            messages = words.messages,
+            queue = words.queue
+        ),
     };
     let text = planning.failed.as_ref().map_or(reading, |failed| &failed.failure.message);
     Break(ReplayStep::Plan(ReplayConditionUpdate::waiting(ReplayReason::Planning, text)))
@@ -201,6 +221,7 @@ pub(super) fn end_if_plan_decides(
     pipeline: &RetryPipeline,
     plan: &ReplayPlan,
 ) -> Decision {
+    let words = pipeline.spec.broker.capabilities().words;
     let replay = &facts.replay;
     end_if(refusal::dangers(plan))?;
     if !replay.spec.dry_run {
@@ -211,6 +232,7 @@ pub(super) fn end_if_plan_decides(
     let text = untouched(
         &format!("{} what the {} would do", FieldPhrase::PlanShows, replay.spec.operation().noun()),
         replay,
+        words,
     );
     end((ReplayReason::Completed, with_finding(&text, replay, SCAN_LIMIT_CHECK)))
 }
@@ -221,16 +243,23 @@ pub(super) fn end_if_nothing_is_selected(
     pipeline: &RetryPipeline,
     plan: &ReplayPlan,
 ) -> Decision {
+    let words = pipeline.spec.broker.capabilities().words;
     let replay = &facts.replay;
     if plan.matching > 0 || time_until_start(facts).is_some() {
         return Continue(());
     }
     if let Some(finding) = replay.finding(SCAN_LIMIT_CHECK) {
-        return end((ReplayReason::ScanLimitReached, format!("no message was selected, but {finding}")));
+        return end((
+            ReplayReason::ScanLimitReached,
+            format!("no {} was selected, but {finding}", words.message),
+        ));
     }
     // The selected messages may be those that another reader hides.
     if let Some(finding) = replay.finding(plan::INCOMPLETE_READ_CHECK).filter(|_| facts.has_leased_reads()) {
-        return end((ReplayReason::PreflightFailed, format!("no message was selected, but {finding}")));
+        return end((
+            ReplayReason::PreflightFailed,
+            format!("no {} was selected, but {finding}", words.message),
+        ));
     }
     let mistake = replay.finding(NO_SUCH_MESSAGE_CHECK).or_else(|| replay.finding(EDIT_CHECK));
     end_if(mistake.map(|finding| (ReplayReason::PreflightFailed, finding)))?;
@@ -240,8 +269,9 @@ pub(super) fn end_if_nothing_is_selected(
 }
 
 fn describe_empty_selection(replay: &DlqReplay, pipeline: &RetryPipeline, plan: &ReplayPlan) -> String {
+    let words = pipeline.spec.broker.capabilities().words;
     if plan.in_queue == 0 {
-        return "no message is selected, so nothing had to move".to_owned();
+        return format!("no {} is selected, so nothing had to move", words.message);
     }
     let name = pipeline.name_any();
     let command = format!("redrive inspect {name} -n {}", pipeline.namespace().unwrap_or_default());
@@ -253,8 +283,10 @@ fn describe_empty_selection(replay: &DlqReplay, pipeline: &RetryPipeline, plan: 
         _ => format!("run `{command}` with --from"),
     };
     format!(
-        "no message is selected, of {} in the queue, so nothing has moved: for the causes, {places}",
-        plan.in_queue
+        "no {message} is selected, of {} in the {queue}, so nothing has moved: for the causes, {places}",
+        plan.in_queue,
+        queue = words.queue,
+        message = words.message
     )
 }
 
@@ -302,15 +334,18 @@ pub(super) fn await_approval(
 
 /// Waits for `spec.notBefore`, the end of `spec.suspend`, and the turn.
 pub(super) fn await_start(facts: &ReplayFacts, allowance: Allowance) -> Decision {
+    let words = facts.capabilities().words;
     // The budget is not shown yet: another replay may use it first.
-    let shown =
-        |update| if allowance.by == AdmittedBy::Approval { allowance.shown_in(update) } else { update };
+    let shown = |update| {
+        if allowance.by == AdmittedBy::Approval { allowance.shown_in(update, words) } else { update }
+    };
     if let Some(left) = time_until_start(facts) {
         let update =
             ReplayConditionUpdate::waiting(ReplayReason::Scheduled, "the replay waits until spec.notBefore");
         return Break(ReplayStep::Wait(shown(update), Some(left)));
     }
-    let paused = ReplayConditionUpdate::paused(untouched(&FieldPhrase::Suspended.to_string(), &facts.replay));
+    let paused =
+        ReplayConditionUpdate::paused(untouched(&FieldPhrase::Suspended.to_string(), &facts.replay, words));
     step_if(facts.replay.spec.suspend, ReplayStep::Wait(shown(paused), time_until_expiry(facts)))?;
     await_turn(&facts.turn, shown)
 }

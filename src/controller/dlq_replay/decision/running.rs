@@ -69,13 +69,17 @@ pub(super) fn await_edit_after_kills(facts: &ReplayFacts) -> Decision {
     step_if(Some(killed) != replay.metadata.generation, ReplayStep::Resume)?;
     let is_overdue =
         replay.admission().is_some_and(|start| facts.since(&start.time) >= replay.spec.time_limit());
-    let text = "the deadline has passed: create a new replay for the remaining messages";
+    let text = format!(
+        "the deadline has passed: create a new replay for the remaining {}",
+        facts.capabilities().words.messages
+    );
     end_if(is_overdue.then_some((ReplayReason::DeadlineExceeded, text)))?;
     Break(ReplayStep::Idle(Some(PAUSED_RECHECK)))
 }
 
 /// Keeps a worker running, and shows its state in the conditions.
 pub(super) fn follow_worker(facts: &ReplayFacts) -> ReplayStep {
+    let words = facts.capabilities().words;
     let replay = &facts.replay;
     let ended = |reason, text: &str| ReplayStep::End(ReplayConditionUpdate::ended(reason, text));
     match &facts.worker {
@@ -99,12 +103,16 @@ pub(super) fn follow_worker(facts: &ReplayFacts) -> ReplayStep {
             ReplayStep::RunWorker(ReplayConditionUpdate::paused(format!("the worker can't start: {why}")))
         }
         WorkerState::KilledTwice(why) => ReplayStep::PauseUntilEdit(ReplayConditionUpdate::paused(format!(
-            "the replay worker was killed twice ({why}), and each restart can duplicate messages: remove the cause, \
-             then suspend and resume the replay"
+            "the replay worker was killed twice ({why}), and each restart can duplicate {}: remove the cause, \
+             then suspend and resume the replay",
+            words.messages
         ))),
         WorkerState::Overdue => ended(
             ReplayReason::DeadlineExceeded,
-            "the replay worker ran ten minutes longer than spec.deadline: create a new replay for the remaining messages",
+            &format!(
+                "the replay worker ran ten minutes longer than spec.deadline: create a new replay for the remaining {}",
+                words.messages
+            ),
         ),
         WorkerState::Failed(why) => ended(ReplayReason::Failed, why),
     }
@@ -112,17 +120,18 @@ pub(super) fn follow_worker(facts: &ReplayFacts) -> ReplayStep {
 
 /// The conditions that follow from the worker's last report.
 fn progress(facts: &ReplayFacts) -> ReplayConditionUpdate {
+    let words = facts.capabilities().words;
     let replay = &facts.replay;
     let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
     let message = progress.and_then(|progress| progress.message.as_deref());
     let moving = |reason, text| ReplayConditionUpdate::new(ReplayPhase::Moving, reason, text);
     let running = match replay.spec.operation() {
-        ReplayOperation::Replay => "messages move",
-        ReplayOperation::SetAside => "messages are being set aside",
+        ReplayOperation::Replay => format!("{} move", words.messages),
+        ReplayOperation::SetAside => format!("{} are being set aside", words.messages),
         ReplayOperation::Discard if facts.has_ledger() => {
-            "messages are being discarded, which erases nothing"
+            format!("{} are being discarded, which erases nothing", words.messages)
         }
-        ReplayOperation::Discard => "messages are being deleted",
+        ReplayOperation::Discard => format!("{} are being deleted", words.messages),
     };
     let next_test =
         progress.and_then(|progress| progress.next_test.as_ref()).filter(|_| !replay.spec.suspend);
@@ -130,10 +139,13 @@ fn progress(facts: &ReplayFacts) -> ReplayConditionUpdate {
         next_test.map(|time| format!("; the next test is at {}, or when you resume the replay", time.0));
     match progress.and_then(|progress| progress.state) {
         None => ReplayConditionUpdate::starting(),
-        Some(ProgressState::Running) => moving(ReplayReason::Running, message.unwrap_or(running)),
+        Some(ProgressState::Running) => moving(ReplayReason::Running, message.unwrap_or(&running)),
         Some(ProgressState::Canary) => moving(
             ReplayReason::Canary,
-            message.unwrap_or("a few test messages show whether messages still fail"),
+            message.unwrap_or(&format!(
+                "a few test {messages} show whether {messages} still fail",
+                messages = words.messages
+            )),
         ),
         Some(ProgressState::Paused) => ReplayConditionUpdate::paused(
             message.unwrap_or_default().to_owned() + &next_test.unwrap_or_default(),

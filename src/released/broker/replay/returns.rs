@@ -4,6 +4,7 @@ use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::results::returns::{EarlierMessages, ReturnCriteria};
 use redrive_replay::run::RunFence;
 use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::words::BrokerWords;
 use tokio_util::sync::CancellationToken;
 
 use super::scanner::Scanner;
@@ -43,6 +44,6 @@ impl ReturnSearch {
             may_drop_headers: false,
             earlier_records: None,
         };
-        ReturnTracker::new(criteria, self.scan_limit, SettingNames::Fields)
+        ReturnTracker::new(criteria, self.scan_limit, SettingNames::Fields, BrokerWords::COMMON)
     }
 }

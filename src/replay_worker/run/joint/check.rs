@@ -13,6 +13,7 @@ use redrive_replay::engine::{MAX_SILENT_WAIT, TargetObservation};
 use redrive_replay::exits::{RunDepth, TargetPermit};
 use redrive_replay::results::replay_guard::{GuardCheck, ReplayGuard};
 use redrive_replay::run::RunGuard;
+use redrive_replay::words::BrokerWords;
 
 use super::member::JointMember;
 use crate::brokers::interface::{BrokerError, TargetCheck, TargetReport, TransferSession};
@@ -27,6 +28,7 @@ pub(super) struct JointCheck {
     watched: Vec<WatchedPart>,
     guard: RunGuard,
     depth_at_start: OnceLock<u64>,
+    words: BrokerWords,
 }
 
 struct WatchedPart {
@@ -39,11 +41,12 @@ impl JointCheck {
         parts: Vec<CheckedPart>,
         left: impl Iterator<Item = &'a JointMember>,
         guard: RunGuard,
+        words: BrokerWords,
     ) -> Self {
         let watched = left
             .map(|member| WatchedPart { check: member.started.check.clone(), moved: member.moved() })
             .collect();
-        Self { parts, watched, guard, depth_at_start: OnceLock::new() }
+        Self { parts, watched, guard, words, depth_at_start: OnceLock::new() }
     }
 }
 
@@ -146,7 +149,7 @@ impl TargetCheck for JointCheck {
             let checks =
                 Vec::from_iter(self.parts.iter().map(|part| part.check(session, run, ready, &self.guard)));
             let permit = match try_join_all(checks).await?.into_iter().min().flatten() {
-                None => TargetPermit::End("the replay checks each work queue".to_owned()),
+                None => TargetPermit::End(format!("the replay checks each {}", self.words.work_queue)),
                 Some(allowance) => TargetPermit::Allows(allowance),
             };
             Ok(TargetReport { target: None, observation: Some(TargetObservation::new(permit)) })

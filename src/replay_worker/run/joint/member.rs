@@ -144,8 +144,9 @@ impl JointMember {
     }
 
     pub(super) fn wait_for_turn(&self) {
+        let words = self.worker.capabilities().words;
         if !self.is_at_end() {
-            self.worker.pause("the other work queues are replayed first");
+            self.worker.pause(&format!("the other {} are replayed first", words.work_queues));
         }
     }
 

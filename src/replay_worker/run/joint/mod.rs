@@ -16,6 +16,7 @@ use std::sync::Arc;
 
 use redrive_replay::engine::outcome::ReplayOutcome;
 use redrive_replay::plan::preflight::SCAN_LIMIT_CHECK;
+use redrive_replay::words::BrokerWords;
 use tokio::time::Instant;
 
 use self::member::JointMember;
@@ -31,6 +32,7 @@ pub(crate) struct JointRun {
     /// The parts without an outcome, by their position in the list of plans.
     members: BTreeMap<usize, JointMember>,
     audit_file: Arc<AuditFile>,
+    words: BrokerWords,
 }
 
 impl JointRun {
@@ -49,7 +51,9 @@ impl JointRun {
         if members.len() == 1 {
             members.clear();
         }
-        Self { members, audit_file }
+        let words =
+            members.values().next().map(|member| member.worker.capabilities().words).unwrap_or_default();
+        Self { members, audit_file, words }
     }
 
     /// The positions of the parts that have no outcome yet. After [`Self::run`], only those that have begun to move.
@@ -85,7 +89,7 @@ impl JointRun {
         self.conclude(JointMember::is_cancelled, ReplayOutcome::Cancelled).await;
         let Some(member) = self.members.remove(&index) else { return };
         let before = member.moved();
-        member.worker.pause("the replay reads the queue again");
+        member.worker.pause(&format!("the replay reads the {} again", self.words.queue));
         member.resume_clock();
         member.save_result(Box::pin(member.worker.drive(&member.started)).await).await;
         self.members.values().for_each(|other| other.on_moved_by_others(member.moved() - before));
@@ -110,7 +114,9 @@ impl JointRun {
         );
         let workers = Vec::from_iter(members.iter().map(|member| &member.worker));
         let Some(first) = workers.first() else { return };
-        workers.iter().for_each(|worker| worker.pause("the replay checks each work queue"));
+        workers
+            .iter()
+            .for_each(|worker| worker.pause(&format!("the replay checks each {}", self.words.work_queue)));
         let count =
             WorkerGroup(&workers).count_returns_in(&first.task.plan.run.from, &first.supervision.ended);
         let observed = Box::pin(count).await;

@@ -47,7 +47,7 @@ impl JointRun {
             members.iter().zip(&parts).map(|(member, part)| CheckedPart::new(member, part.tracking.clone()));
         let guard = members[0].worker.task.plan.run.guard.clone();
         let left = self.members.values().filter(|member| member.has_begun() && !member.is_joined());
-        let check = Arc::new(JointCheck::new(checked.collect(), left, guard));
+        let check = Arc::new(JointCheck::new(checked.collect(), left, guard, self.words));
         let journal = Arc::new(JointJournal::new(self.audit_file.clone(), &members));
         let moving = Vec::from_iter(members.iter().zip(&check.parts).map(|(member, checked)| MovingMember {
             member,

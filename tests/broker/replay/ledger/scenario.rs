@@ -68,8 +68,7 @@ impl Scenario {
         self.changes_setting_during_run()
             || self.has_behaviour(Behaviour::AutoAcknowledges)
             || self.setting.lacks_route() && self.has_behaviour(Behaviour::Rejects)
-            || self.has_setting(TargetSetting::Expiring)
-                && self.has_behaviour(Behaviour::Stalls)
+            || self.has_setting(TargetSetting::Expiring) && self.has_behaviour(Behaviour::Stalls)
     }
 
     /// Whether the target and its consumer give no reason to refuse, pause or stop the replay.

@@ -23,6 +23,7 @@ use redrive_replay::run::{
     KeptReason, Limits, MessageDecision, ReplayControls, ReplayTarget, RunCanary, RunFence, RunGuard, RunPace,
 };
 use redrive_replay::selection::classifier::MessageClassifier;
+use redrive_replay::words::BrokerWords;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -249,7 +250,8 @@ impl Start {
         };
         let checklist = self.planned.map(|planned| PlanChecklist::new(&planned, self.limits.messages, &[]));
         let extent = if checklist.is_some() { ReadExtent::WholeQueue } else { ReadExtent::AtStart };
-        let returns = ReturnTracker::new(criteria, self.limits.scan, SettingNames::Fields);
+        let returns =
+            ReturnTracker::new(criteria, self.limits.scan, SettingNames::Fields, BrokerWords::COMMON);
         TransferRun {
             parts: vec![TransferPart::new(
                 transfer.clone(),

@@ -10,6 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::asked::{numbered, put};
 use super::lab::{Pick, Start, nothing_held};
+use crate::brokers::interface::Capabilities;
 use crate::internal_tests::rabbitmq::client::{open, run_settings};
 use crate::internal_tests::rabbitmq::replay_queues::{DLQ, WORK, empty, fill, queues};
 use crate::internal_tests::rabbitmq::support::Version::{self, V40, V43};
@@ -45,7 +46,9 @@ async fn exact_plan_leaves_messages_that_arrived_after_it(#[values(V43, V40)] ve
         fill(&vhost, DLQ, 20).await;
         let settings = run_settings(&vhost, DLQ, ReplayTarget::Queue(WORK.to_owned()));
         let queue = open(&vhost, &settings).await;
-        let plan = make_plan(&*queue, &settings, &CancellationToken::new()).await.unwrap();
+        let plan = make_plan(&*queue, &settings, &CancellationToken::new(), Capabilities::RABBITMQ.words)
+            .await
+            .unwrap();
         queue.close().await;
         assert_eq!(plan.shown.exact.map(|exact| exact.messages), Some(20));
         for number in 20..30 {

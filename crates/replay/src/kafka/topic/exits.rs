@@ -1,11 +1,12 @@
 //! The ways in which a topic refuses or loses the records of a replay or a restore.
 
 use super::facts::{TopicFacts, TopicLookup, TopicSettings};
+use crate::capabilities::Capabilities;
 use crate::exits::{ExitBuilder, ExitKind, ExitQuery, MIN_RETENTION, TargetExit, TargetUse};
 use crate::plan::preflight::SETTINGS_UNKNOWN_CHECK;
 
 pub fn list_topic_exits(name: &str, topic: &TopicLookup, query: &ExitQuery) -> Vec<TargetExit> {
-    let builder = ExitBuilder::new("topic", name, query);
+    let builder = ExitBuilder::new("topic", name, query, Capabilities::KAFKA.words);
     let grant_write = "grant the ACL Write on that topic";
     let exit = match topic {
         TopicLookup::Missing => {
@@ -58,7 +59,7 @@ fn check_settings(builder: &ExitBuilder<'_>, settings: TopicSettings) -> Vec<Tar
         ));
     }
     if let Some(retention) = settings.retention {
-        exits.extend(builder.check_retention(retention, None, "records", "retention.ms"));
+        exits.extend(builder.check_retention(retention, None, "retention.ms"));
     }
     if let Some(bytes) = settings.retention_bytes {
         let cause =

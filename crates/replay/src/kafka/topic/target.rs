@@ -135,7 +135,7 @@ impl TopicTarget {
         }
         let select = match self.request.names {
             SettingNames::Fields => "select one with the pipeline's broker.kafka.consumerGroup",
-            SettingNames::Flags | SettingNames::Form => "select one with --consumer-group",
+            SettingNames::Flags | SettingNames::Form(_) => "select one with --consumer-group",
         };
         let mixed = format!(
             "the selected records have failed in several consumer groups ({}), so a group would get the failures of another",

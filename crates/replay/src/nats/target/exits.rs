@@ -6,6 +6,7 @@ use redrive_topology::routes::notes::list_names;
 use serde_json::Value;
 
 use super::{ConsumerTarget, StreamContextError, to_limit};
+use crate::capabilities::Capabilities;
 use crate::exits::{ExitBuilder, ExitKind, ExitQuery, OutgoingSubjects, TargetExit, describe_time};
 use crate::nats::format::desired::{lossy_settings, republished_subject, republishes_to_redrive};
 use crate::nats::format::{ConsumerAckPolicy, ConsumerName, StreamConfig, StreamRetention, StreamStorage};
@@ -45,7 +46,7 @@ impl ConsumerTarget {
             self.check_fanout(query, subjects).filter(|_| !allows_fanout),
             self.check_collection(&stream),
             self.check_termination(&stream),
-            max_age.and_then(|age| stream.check_retention(age, self.failure_time(), "messages", "max_age")),
+            max_age.and_then(|age| stream.check_retention(age, self.failure_time(), "max_age")),
             self.limit_exit(query),
             self.subject_exit(query),
             check_durability(config, &stream),
@@ -55,7 +56,7 @@ impl ConsumerTarget {
 
     /// The exits that have opened since the `first` read of a run, by which it selects its messages.
     pub fn list_changes(&self, first: &Self, query: &ExitQuery) -> Vec<TargetExit> {
-        let builder = ExitBuilder::new("consumer", self.name.consumer(), query);
+        let builder = ExitBuilder::new("consumer", self.name.consumer(), query, Capabilities::NATS.words);
         let mut exits = Vec::new();
         if !self.keeps_subjects_of(first) {
             exits.push(builder.refuse(
@@ -84,7 +85,7 @@ impl ConsumerTarget {
     }
 
     fn check_consumer(&self, query: &ExitQuery) -> Option<TargetExit> {
-        let builder = ExitBuilder::new("consumer", self.name.consumer(), query);
+        let builder = ExitBuilder::new("consumer", self.name.consumer(), query, Capabilities::NATS.words);
         let config = &self.consumer.config;
         if config.ack_policy != ConsumerAckPolicy::Explicit {
             let cause = "does not acknowledge single messages, so one that fails again is lost";
@@ -109,7 +110,11 @@ impl ConsumerTarget {
             false => format!("add it to the subjects of the stream {:?}", self.name.stream()),
         };
         let cause = format!("does not reach the consumer {:?}", self.name.consumer());
-        Some(ExitBuilder::new("replaySubject", subject, query).refuse("TargetUnroutable", &cause, &repair))
+        Some(ExitBuilder::new("replaySubject", subject, query, Capabilities::NATS.words).refuse(
+            "TargetUnroutable",
+            &cause,
+            &repair,
+        ))
     }
 
     pub(super) fn keeps_terminated(&self) -> bool {

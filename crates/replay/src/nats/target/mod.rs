@@ -18,6 +18,7 @@ use std::time::Duration;
 pub use self::exits::collection_problem;
 pub use self::findings::ConsumerRequest;
 pub use self::receivers::{OtherReceiver, list_other_receivers};
+use crate::capabilities::Capabilities;
 use crate::exits::{ExitBuilder, ExitQuery};
 use crate::nats::format::{ConsumerInfo, ConsumerName, StreamInfo};
 
@@ -103,7 +104,7 @@ impl ConsumerTarget {
     }
 
     fn stream_exits<'a>(&'a self, query: &'a ExitQuery) -> ExitBuilder<'a> {
-        ExitBuilder::new("stream", self.name.stream(), query)
+        ExitBuilder::new("stream", self.name.stream(), query, Capabilities::NATS.words)
     }
 }
 

@@ -4,14 +4,15 @@ use super::super::counts::SelectionCounts;
 use super::super::writers::UNMOVABLE_CHECK;
 use super::{
     COLLIDING_IDS_CHECK, EDIT_CHECK, INCOMPATIBLE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK,
-    OTHER_QUEUES_CHECK, PlannedRead, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, SUPERSEDED_ADVICE,
-    SUPERSEDED_CHECK, UNKNOWN_QUEUE_CHECK,
+    OTHER_QUEUES_CHECK, PlannedRead, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, SUPERSEDED_CHECK,
+    UNKNOWN_QUEUE_CHECK, describe_superseded,
 };
 use crate::message::broker::BrokerKind;
 use crate::run::KeptReason;
 use crate::run::setting_names::{NamedSetting, SettingNames};
 use crate::selection::UNRECORDED_TIME_ADVICE;
 use crate::selection::classifier::UnjudgedMessages;
+use crate::words::BrokerWords;
 
 /// Bytes that a replay may add to the headers, names included: ids and counts, and the origin
 /// with up to three names of 255 bytes.
@@ -24,28 +25,33 @@ pub(super) fn check(
     names: SettingNames,
     found: &mut PreflightFindings,
 ) {
+    let words = read.broker.capabilities().words;
     let unmovable = counts.left.get(&KeptReason::Unmovable).copied().unwrap_or_default();
     // An earlier finding has the exact reason, if that is known.
     if found.0.iter().all(|finding| finding.check != UNMOVABLE_CHECK) {
-        warn(found, UNMOVABLE_CHECK, unmovable, explain_unmovable(read));
+        warn(found, UNMOVABLE_CHECK, unmovable, explain_unmovable(read), words);
     }
-    check_selected(asked, counts, names, found);
+    check_selected(asked, counts, names, found, words);
     found.0.extend(counts.failure_route.clone());
-    check_compatibility(counts, names, found);
-    check_edit(counts, found);
+    check_compatibility(counts, names, found, words);
+    check_edit(counts, found, words);
     check_unselected(read, counts, names, found);
     check_room(read, counts, found);
     let ready = read.ready.unwrap_or_default();
     if counts.examined >= asked.scan_limit && ready > counts.examined {
         let message = format!(
-            "only the first {} of {ready} messages were read, and all numbers of the plan refer to these: raise {} to read more",
+            "only the first {} of {ready} {messages} were read, and all numbers of the plan refer to these: raise {} to read more",
             counts.examined,
-            names.name(NamedSetting::SCAN_LIMIT)
+            names.name(NamedSetting::SCAN_LIMIT),
+            messages = words.messages
         );
         found.warning(SCAN_LIMIT_CHECK, message);
     }
     if !read.is_discard && counts.stale_replies > 0 {
-        let message = "some messages expect a reply on a closed channel: they are moved, but the reply reaches no client";
+        let message = format!(
+            "some {} expect a reply on a closed channel: they are moved, but the reply reaches no client",
+            words.messages
+        );
         found.info("StaleReplyTo", message);
     }
     let types = &counts.histogram.error_types;
@@ -55,7 +61,9 @@ pub(super) fn check(
             BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Sqs => "docs/guides/frameworks.md",
         };
         let message = format!(
-            "no message has an error type, so messages can't be selected by it: {page} shows how a consumer reports one"
+            "no {message} has an error type, so {messages} can't be selected by it: {page} shows how a consumer reports one",
+            messages = words.messages,
+            message = words.message
         );
         found.info("NoErrorTypes", message);
     }
@@ -83,20 +91,27 @@ fn check_selected(
     counts: &SelectionCounts,
     names: SettingNames,
     found: &mut PreflightFindings,
+    words: BrokerWords,
 ) {
     let left = |left: KeptReason| counts.left.get(&left).copied().unwrap_or_default();
-    let mut count = |check, count, message: &str| warn(found, check, count, message);
+    let mut count = |check, count, message: &str| warn(found, check, count, message, words);
     count(
         "UnknownOrigin",
         left(KeptReason::UnknownOrigin),
-        "have no known origin, or one that is not an exchange of the pipeline: they stay in the queue, so use to.workQueue for them",
+        &format!(
+            "have no known origin, or one that is not an exchange of the pipeline: they stay in the {}, so use to.workQueue for them",
+            words.queue
+        ),
     );
     let max_replays = names.name(NamedSetting::MAX_REPLAYS);
     let or_quarantine = names.pipeline_advice(", or set a quarantine in the pipeline");
     count(
         "TooManyReplays",
         left(KeptReason::TooManyReplays),
-        &format!("have reached {max_replays} and stay in the queue: raise that limit{or_quarantine}"),
+        &format!(
+            "have reached {max_replays} and stay in the {}: raise that limit{or_quarantine}",
+            words.queue
+        ),
     );
     count(
         "ReplayLimit",
@@ -106,18 +121,24 @@ fn check_selected(
     count(
         COLLIDING_IDS_CHECK,
         counts.colliding,
-        "have the same replay id as another message, as they are identical: consumers that drop known ids drop them",
+        &format!(
+            "have the same replay id as another {}, as they are identical: consumers that drop known ids drop them",
+            words.message
+        ),
     );
     count(
         "QueueAssumed",
         counts.assumed_own,
-        "name no queue in which they have failed, and count as this pipeline's: if other applications publish to this dead-letter queue too, select yours by routingKeys or causes",
+        &format!(
+            "name no {queue} in which they have failed, and count as this pipeline's: if other applications publish to this dead-letter {queue} too, select yours by routingKeys or causes",
+            queue = words.queue
+        ),
     );
     let kept = if asked.keep_expiration { counts.expiring } else { 0 };
     let expiration = names.name(NamedSetting::EXPIRATION);
     let drop_expiration = match names {
         SettingNames::Fields => format!("use {expiration} Drop"),
-        SettingNames::Flags | SettingNames::Form => format!("leave out {expiration}"),
+        SettingNames::Flags | SettingNames::Form(_) => format!("leave out {expiration}"),
     };
     count(
         "ExpirationKept",
@@ -128,35 +149,50 @@ fn check_selected(
     );
 }
 
-fn check_compatibility(counts: &SelectionCounts, names: SettingNames, found: &mut PreflightFindings) {
+fn check_compatibility(
+    counts: &SelectionCounts,
+    names: SettingNames,
+    found: &mut PreflightFindings,
+    words: BrokerWords,
+) {
     let setting = names.name(NamedSetting::ALLOW_INCOMPATIBLE);
     let allow = match names {
         SettingNames::Fields => format!("set {setting} ({})", NamedSetting::ALLOW_INCOMPATIBLE.flag),
-        SettingNames::Flags | SettingNames::Form => format!("add {setting}"),
+        SettingNames::Flags | SettingNames::Form(_) => format!("add {setting}"),
     };
     let (check, result) = match counts.left.contains_key(&KeptReason::Incompatible) {
-        true => (INCOMPATIBLE_CHECK, format!("they stay in the queue; to move them anyway, {allow}")),
+        true => {
+            (INCOMPATIBLE_CHECK, format!("they stay in the {}; to move them anyway, {allow}", words.queue))
+        }
         false => ("IncompatibleAllowed", format!("they move, as {setting} permits")),
     };
     for ((name, why), count) in &counts.incompatible {
-        warn(found, check, *count, &format!("({name}) {}: {result}", why.explanation()));
+        warn(found, check, *count, &format!("({name}) {}: {result}", why.explanation()), words);
     }
     warn(
         found,
         "Amqp10Messages",
         counts.amqp10,
         "come from AMQP 1.0 clients, and lose fields that Redrive can't see, such as the subject: compare the list in docs/reference/replays.md with what your consumers read",
+        words,
     );
 }
 
-fn check_edit(counts: &SelectionCounts, found: &mut PreflightFindings) {
+fn check_edit(counts: &SelectionCounts, found: &mut PreflightFindings, words: BrokerWords) {
     let reasons = counts.left.iter().filter_map(|(why, count)| match why {
         KeptReason::EditNotApplicable(why) => Some(format!("{why} ({count} in all)")),
         _ => None,
     });
     let reasons = Vec::from_iter(reasons).join("; ");
     if !reasons.is_empty() {
-        found.warning(EDIT_CHECK, format!("some messages can't be edited, and stay in the queue: {reasons}"));
+        found.warning(
+            EDIT_CHECK,
+            format!(
+                "some {messages} can't be edited, and stay in the {queue}: {reasons}",
+                queue = words.queue,
+                messages = words.messages
+            ),
+        );
     }
 }
 
@@ -167,30 +203,41 @@ fn check_unselected(
     names: SettingNames,
     found: &mut PreflightFindings,
 ) {
-    let mut count = |check, count, message: &str| warn(found, check, count, message);
+    let words = read.broker.capabilities().words;
+    let mut count = |check, count, message: &str| warn(found, check, count, message, words);
     count(
         OTHER_QUEUES_CHECK,
         counts.left.get(&KeptReason::OtherQueue).copied().unwrap_or_default(),
         &format!(
-            "have failed in a queue other than the pipeline's work queue, and stay: replay them with their own pipeline, or name their queue in {}",
-            names.name(NamedSetting::FIRST_DEATH_QUEUES)
+            "have failed in a {queue} other than the pipeline's {work_queue}, and stay: replay them with their own pipeline, or name their {queue} in {}",
+            names.name(NamedSetting::FIRST_DEATH_QUEUES),
+            queue = words.queue,
+            work_queue = words.work_queue
         ),
     );
     count(
         SUPERSEDED_CHECK,
         counts.left.get(&KeptReason::Superseded).copied().unwrap_or_default(),
-        SUPERSEDED_ADVICE,
+        &describe_superseded(words),
     );
     count("UnknownAge", counts.unjudged.without_time, &describe_unknown_age(read, names));
     count(
         "UnknownReason",
         counts.unjudged.without_death,
-        "were published to this queue, and have no dead-letter reason or queue, so they are not selected: select them by their error type",
+        &format!(
+            "were published to this {queue}, and have no dead-letter reason or {queue}, so they are not selected: select them by their error type",
+            queue = words.queue
+        ),
     );
     count(
         UNKNOWN_QUEUE_CHECK,
         counts.unjudged.without_queue,
-        "have an unknown work queue, and stay because other queues share this dead-letter queue: select yours by routingKeys or messageIds",
+        &format!(
+            "have an unknown {work_queue}, and stay because other {queues} share this dead-letter {queue}: select yours by routingKeys or messageIds",
+            queue = words.queue,
+            queues = words.queues,
+            work_queue = words.work_queue
+        ),
     );
     // Without a cluster, the plan lists the fingerprints of its parts.
     let list = if names == SettingNames::Fields { "select.fingerprints" } else { "the plan" };
@@ -198,7 +245,9 @@ fn check_unselected(
         NO_SUCH_MESSAGE_CHECK,
         counts.missing_fingerprints,
         &format!(
-            "of {list} were not found in the queue: a message gets a new fingerprint when it moves or fails again"
+            "of {list} were not found in the {queue}: a {message} gets a new fingerprint when it moves or fails again",
+            message = words.message,
+            queue = words.queue
         ),
     );
     let expression = names.name(NamedSetting::EXPRESSION);
@@ -208,12 +257,16 @@ fn check_unselected(
         counts.unjudged.failed,
         &format!("make {expression} fail and are not selected; the first error: {error}"),
     );
+    check_causes(counts, found, words);
+}
+
+fn check_causes(counts: &SelectionCounts, found: &mut PreflightFindings, words: BrokerWords) {
     let is_unexplained = counts.unjudged == UnjudgedMessages::default()
         && !counts.left.keys().any(|why| {
             matches!(why, KeptReason::OtherQueue | KeptReason::Superseded | KeptReason::EditNotApplicable(_))
         });
     if counts.selects_causes && counts.matching == 0 && counts.examined > 0 && is_unexplained {
-        let message = "no message matches select.causes and the other selectors";
+        let message = format!("no {} matches select.causes and the other selectors", words.message);
         found.warning(NO_SUCH_CAUSE_CHECK, message);
     }
 }
@@ -231,21 +284,23 @@ fn describe_unknown_age(read: PlannedRead, names: SettingNames) -> String {
     )
 }
 
-fn warn(found: &mut PreflightFindings, check: &'static str, count: u64, message: &str) {
+fn warn(found: &mut PreflightFindings, check: &'static str, count: u64, message: &str, words: BrokerWords) {
     if count > 0 {
-        found.warning(check, format!("some messages {message} ({count} in all)"));
+        found.warning(check, format!("some {} {message} ({count} in all)", words.messages));
     }
 }
 
 /// Warns if the headers that a replay adds may not fit into the header frame.
 fn check_room(read: PlannedRead, counts: &SelectionCounts, found: &mut PreflightFindings) {
+    let words = read.broker.capabilities().words;
     let most = read.max_header_size as usize;
     if most == 0 || read.is_discard || counts.largest_headers + ADDED <= most {
         return;
     }
     let message = format!(
-        "the largest headers take {} of the {most} bytes of a frame: messages without room for the origin headers move without them",
-        counts.largest_headers
+        "the largest headers take {} of the {most} bytes of a frame: {messages} without room for the origin headers move without them",
+        counts.largest_headers,
+        messages = words.messages
     );
     found.warning("HeadersRoom", message);
 }

@@ -21,6 +21,7 @@ use super::groups::BLOCKED_CHECK;
 use crate::message::broker::BrokerKind;
 use crate::run::RunGuard;
 use crate::run::setting_names::SettingNames;
+use crate::words::BrokerWords;
 
 /// The finding of a plan that has read only a part of the queue.
 pub const SCAN_LIMIT_CHECK: &str = "ScanLimit";
@@ -64,7 +65,12 @@ pub const EDIT_CHECK: &str = "EditNotApplicable";
 const SUPERSEDED_CHECK: &str = "Superseded";
 
 /// Follows the words "some messages".
-pub const SUPERSEDED_ADVICE: &str = "are the originals of edited or replayed messages, and stay: to replay them, select them with --header x-redrive-superseded=true";
+pub fn describe_superseded(words: BrokerWords) -> String {
+    format!(
+        "are the originals of edited or replayed {}, and stay: to replay them, select them with --header x-redrive-superseded=true",
+        words.messages
+    )
+}
 
 /// The settings of a run that affect the findings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

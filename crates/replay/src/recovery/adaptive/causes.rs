@@ -4,6 +4,8 @@
 
 use std::collections::HashMap;
 
+use crate::words::BrokerWords;
+
 /// The maximum number of causes, of waiting messages and of moved messages in memory.
 pub(super) const MAX_REMEMBERED: usize = 100_000;
 
@@ -81,7 +83,7 @@ impl CauseRecords {
 impl RemainingCauses {
     /// Why the messages stay, and the next step. `has_returns` is whether a moved message is known to have failed
     /// again.
-    pub fn describe(self, has_returns: bool, is_recovery: bool) -> String {
+    pub fn describe(self, has_returns: bool, is_recovery: bool, words: BrokerWords) -> String {
         let Self { tested, untested, has_results } = self;
         let is_failing = has_returns && has_results;
         let not_tested = match untested {
@@ -89,9 +91,12 @@ impl RemainingCauses {
             _ => format!("{untested} causes were not tested"),
         };
         let why = match (tested, untested, is_failing) {
-            (_, 0, true) => "the remaining messages have causes that still fail".to_owned(),
+            (_, 0, true) => format!("the remaining {} have causes that still fail", words.messages),
             (_, 0, false) => {
-                "the remaining messages have causes whose test messages have shown no success".to_owned()
+                format!(
+                    "the remaining {messages} have causes whose test {messages} have shown no success",
+                    messages = words.messages
+                )
             }
             (0, _, _) => format!("{not_tested}, because the tests of other causes have shown no success"),
             (1, _, true) => format!("1 cause still fails, and {not_tested}"),

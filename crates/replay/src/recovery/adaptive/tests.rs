@@ -181,6 +181,6 @@ fn result_reports_only_tested_causes_as_failing(
     #[case] has_results: bool,
     #[case] beginning: &str,
 ) {
-    let text = RemainingCauses { tested, untested, has_results }.describe(true, false);
+    let text = RemainingCauses { tested, untested, has_results }.describe(true, false, Default::default());
     assert!(text.starts_with(beginning), "{text}");
 }

@@ -37,6 +37,7 @@ pub mod retired_queues;
 pub mod rights;
 pub mod routes;
 pub mod spec;
+pub mod statistics;
 pub mod temporary_queues;
 pub mod topic;
 pub mod unlisted_bindings;

@@ -23,6 +23,7 @@ const SAMPLES_PER_DELAY: u32 = 12;
 const PAUSE_PER_READ_TIME: u32 = 4;
 
 /// The queues in which a moved message can be until its result is known.
+#[derive(Clone)]
 pub(super) struct FollowedQueues {
     pub(super) broker: Arc<dyn Broker>,
     pub(super) vhost: String,
@@ -85,6 +86,12 @@ impl ConsumerWatch {
         let began = Instant::now();
         let state = SampledProgress { progress, report: ConsumerReport::default(), next_sample: began };
         Self { queues, began, state: Mutex::new(state) }
+    }
+
+    /// Another watch of the target alone, for the first attempts of the messages that move from now on.
+    pub(super) async fn start_without_retries(&self) -> Self {
+        let queues = FollowedQueues { retry_queues: BTreeSet::new(), ..self.queues.clone() };
+        Self::start(queues, FailureTime::default(), false).await
     }
 
     pub(super) fn has_retry_queues(&self) -> bool {

@@ -11,12 +11,12 @@ use redrive_replay::exits::{ExitEffect, ExitKind, RunDepth};
 use redrive_replay::plan::duration::leaves_no_time_to_wait;
 use redrive_replay::results::returns::EarlierMessages;
 use redrive_replay::run::RunFence;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OnceCell};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::Worker;
-use super::consumer_watch::{ConsumerWatch, FollowedQueues, MIN_SAMPLE_INTERVAL};
+use super::consumer_watch::{ConsumerReport, ConsumerWatch, FollowedQueues, MIN_SAMPLE_INTERVAL};
 use super::supervise::ReplaySupervision;
 use super::task::LOCK_WAIT;
 use crate::brokers::interface::{
@@ -30,6 +30,8 @@ pub(super) struct EvidenceCheck {
     pub(super) consumers: ConsumerWatch,
     /// The moved messages at the time when the deadline left no more time for evidence.
     pub(super) out_of_time: OnceLock<u64>,
+    /// Follows the confirmed messages in a target with a TTL, which may not count as moved yet.
+    first_attempts: OnceCell<ConsumerWatch>,
     transfer: Arc<dyn Transfer>,
     progress: Arc<Progress>,
     supervision: Arc<ReplaySupervision>,
@@ -71,6 +73,7 @@ impl EvidenceCheck {
         Self {
             consumers: ConsumerWatch::start(queues, run.failure_time, has_moved).await,
             out_of_time: OnceLock::new(),
+            first_attempts: OnceCell::new(),
             transfer,
             progress: worker.progress.clone(),
             supervision: worker.supervision.clone(),
@@ -120,15 +123,13 @@ impl EvidenceCheck {
         }))
     }
 
-    /// The pace for a TTL needs this number even if the replay guard waits for no evidence.
-    async fn count_tried(&self, run: RunDepth) -> u64 {
+    /// A TTL needs this report even if the replay guard waits for no evidence.
+    async fn read_first_attempts(&self, run: RunDepth) -> ConsumerReport {
         if !self.transfer.exits().is_some_and(|exits| exits.current().paces_expiry()) {
-            return run.tried;
+            return ConsumerReport::default();
         }
-        // No consumer gets the messages that were replayed too often.
-        let quarantined = self.progress.update(|progress| progress.quarantined).unsigned_abs();
-        let replayed = self.progress.update(|progress| progress.replayed).unsigned_abs();
-        self.consumers.observe(replayed).await.tried + quarantined
+        let watch = self.first_attempts.get_or_init(|| self.consumers.start_without_retries()).await;
+        watch.observe(run.confirmed).await
     }
 
     fn keeps_failures(&self) -> bool {
@@ -149,10 +150,15 @@ impl TargetCheck for EvidenceCheck {
         Box::pin(async move {
             // The permit comes last, because it must be current.
             let evidence = self.read_evidence(session).await?;
-            let run = RunDepth { tried: self.count_tried(run).await, ..run };
+            let attempts = self.read_first_attempts(run).await;
+            let untried = run.confirmed.saturating_sub(attempts.tried);
+            let run = RunDepth { tried: run.moved.saturating_sub(untried), ..run };
             let mut report = self.transfer.check_target(session, run).await?;
             if let Some(observation) = &mut report.observation {
                 observation.consumers = evidence;
+                if let Some(expiry) = &mut observation.expiry {
+                    expiry.has_finished_all = attempts.finished.presumed >= run.confirmed;
+                }
             }
             Ok(report)
         })

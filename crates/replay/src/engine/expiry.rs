@@ -1,16 +1,15 @@
-//! How the engine waits for [messages that can expire](super::untaken), and when it leaves their originals in the queue.
+//! How the engine waits for [copies that can expire](super::kept_originals), and when it gives up.
 
 use std::time::Duration;
 
+use redrive_topology::statistics::MAX_STATISTICS_DELAY;
+
 use super::phase::{AfterPass, EnginePhase};
-use super::{CONFIRM_TIMEOUT, Engine, Tag, TargetObservation, TargetQueueState};
-use crate::exits::TargetPermit;
+use super::{CONFIRM_TIMEOUT, Engine, TargetObservation, TargetQueueState};
+use crate::exits::{TargetExpiry, TargetPermit};
 
 /// How long a run that must end still waits for consumers. A pod has 30 seconds to terminate.
-const MAX_WAIT_AT_END: Duration = Duration::from_secs(15);
-
-const HELD_TOO_LONG: &str =
-    "consumers have not taken the moved messages within the broker's consumer timeout: check the consumers";
+const MAX_WAIT_AT_END: Duration = Duration::from_secs(22);
 
 impl Engine {
     pub(super) fn check_expiry(
@@ -20,19 +19,20 @@ impl Engine {
         requested: Duration,
         now: Duration,
     ) {
-        if let Some(overdue) = self.flow.untaken.remove_overdue(now) {
-            self.keep_originals(overdue.tags, overdue.why);
-        }
-        let is_complete = matches!(observation.permit, TargetPermit::Allows(_))
+        // A target that is deleted or can't be read has not lost its TTL.
+        let is_seen = matches!(observation.permit, TargetPermit::Allows(_))
             && target != Some(TargetQueueState::MISSING);
-        self.flow.untaken.observe(&observation.expiring, is_complete, requested);
-        self.flow.release_taken();
+        let earlier = self.flow.kept.expiry.take().filter(|_| !is_seen).map(TargetExpiry::without_evidence);
+        self.checks.has_short_ttl =
+            observation.expiry.as_ref().is_some_and(|expiry| expiry.ttl < MAX_STATISTICS_DELAY * 2);
+        self.flow.kept.observe(observation.expiry.clone().or(earlier), requested, now);
+        self.settle_kept_originals();
     }
 
-    /// Prolongs the settling of a pass while messages wait in the target.
-    pub(super) fn wait_for_untaken(&mut self, now: Duration) {
+    /// Prolongs the settling of a pass while copies can expire.
+    pub(super) fn wait_for_copies(&mut self, now: Duration) {
         let EnginePhase::Settling(next, until) = &mut self.phase else { return };
-        if self.flow.untaken.is_empty() {
+        if self.flow.kept.is_empty() {
             return;
         }
         *until = now + CONFIRM_TIMEOUT;
@@ -41,15 +41,17 @@ impl Engine {
         let at_timeout =
             self.progress.limits.consumer_timeout.map(|timeout| self.pass.began + timeout / 10 * 9);
         if at_end.into_iter().chain(at_timeout).any(|limit| self.outbox.is_due(limit, now)) {
-            let tags = self.flow.untaken.remove_all();
-            self.keep_originals(tags, HELD_TOO_LONG.to_owned());
+            self.flow.kept.stop_waiting();
+            self.settle_kept_originals();
         }
     }
 
-    /// Ends the run, because another pass would publish the same messages again.
-    fn keep_originals(&mut self, tags: Vec<Tag>, why: String) {
-        self.progress.counts.duplicates_possible += tags.len() as u64;
-        self.flow.hold_untaken(tags, &mut self.pass, &mut self.outbox);
-        self.flags.target_end.get_or_insert(why);
+    /// An original that stays ends the run, because another pass would publish it again.
+    fn settle_kept_originals(&mut self) {
+        let staying = self.flow.settle_kept_originals(&mut self.pass, &mut self.outbox);
+        self.progress.counts.duplicates_possible += staying;
+        if let Some(expiry) = self.flow.kept.expiry.as_ref().filter(|_| staying > 0) {
+            self.flags.target_end.get_or_insert_with(|| expiry.stop_reason.clone());
+        }
     }
 }

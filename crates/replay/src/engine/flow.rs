@@ -4,12 +4,13 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::event::{CommandNumber, EngineCommand, Tag};
+use super::kept_originals::{KeptOriginal, KeptOriginals};
 use super::ledger::{AcknowledgedMessages, MAX_SINGLE_ACKS, MessageState};
 use super::options::EngineOptions;
 use super::outbox::Outbox;
 use super::pass::{ConsumerState, Pass};
+use super::progress::RunProgress;
 use super::retry::RetryBackoff;
-use super::untaken::{UntakenMessage, UntakenMessages};
 
 /// The time limit for a confirm, and for a pass to settle.
 pub const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -32,7 +33,7 @@ pub(super) struct Flow {
     unblocked_at: Duration,
     /// Unconfirmed publishes, with their times.
     in_flight: VecDeque<(Duration, Tag)>,
-    pub(super) untaken: UntakenMessages,
+    pub(super) kept: KeptOriginals,
     confirmed: Vec<Tag>,
     last_record: Duration,
     recording: Option<(CommandNumber, Vec<Tag>)>,
@@ -74,30 +75,36 @@ impl Flow {
         self.waiting.drain(..).for_each(|tag| pass.hold(tag, outbox));
     }
 
-    pub(super) fn on_confirmed(&mut self, tag: Tag, pass: &mut Pass, now: Duration) {
+    pub(super) fn on_confirmed(
+        &mut self,
+        tag: Tag,
+        pass: &mut Pass,
+        progress: &mut RunProgress,
+        now: Duration,
+    ) {
         if !end_flight(tag, MessageState::Confirmed, pass) {
             return;
         }
         self.publish_backoff.reset();
-        if self.untaken.can_expire()
-            && pass.ledger.slot(tag).is_some_and(|slot| !slot.over_limit)
+        let is_in_target = pass.ledger.slot(tag).is_some_and(|slot| !slot.over_limit);
+        progress.confirmed += u64::from(is_in_target);
+        if is_in_target
+            && self.kept.expiry.is_some()
             && let Some((published, _)) = self.in_flight.iter().find(|(_, sent)| *sent == tag)
         {
-            self.untaken.push(UntakenMessage { tag, published: *published, confirmed: now });
+            self.kept.push(KeptOriginal::new(tag, progress.confirmed, *published, now));
         } else {
             self.confirmed.push(tag);
         }
     }
 
-    pub(super) fn release_taken(&mut self) {
-        self.confirmed.extend(self.untaken.remove_taken());
-    }
-
-    pub(super) fn hold_untaken(&mut self, tags: Vec<Tag>, pass: &mut Pass, outbox: &mut Outbox) {
-        for tag in tags {
-            self.unsettled -= 1;
-            pass.hold(tag, outbox);
-        }
+    /// Returns the number of originals that stay in the queue.
+    pub(super) fn settle_kept_originals(&mut self, pass: &mut Pass, outbox: &mut Outbox) -> u64 {
+        self.confirmed.extend(self.kept.remove_safe());
+        let staying = self.kept.remove_doubtful();
+        staying.iter().for_each(|tag| pass.hold(*tag, outbox));
+        self.unsettled -= staying.len() as u64;
+        staying.len() as u64
     }
 
     pub(super) fn on_unroutable(&mut self, tag: Tag, pass: &mut Pass, outbox: &mut Outbox) {

@@ -8,7 +8,7 @@
 //!
 //! Guarantees for every sequence of events:
 //! - A message is acknowledged only after its confirm and its audit record. If the target reports that it would
-//!   drop the message by age, a consumer must also have taken it.
+//!   drop the message by age, a consumer must also have finished it.
 //! - At most `window` messages are published and not settled. A crash duplicates at most these, and
 //!   `duplicates_possible` counts them.
 //! - Unacknowledged messages are requeued in their order, channel by channel, after the consumer is cancelled.
@@ -21,6 +21,7 @@ mod expiry;
 mod fence_estimate;
 mod flow;
 mod guard;
+mod kept_originals;
 mod leased;
 mod ledger;
 mod options;
@@ -33,7 +34,6 @@ mod progress;
 mod queue_checks;
 pub mod rate;
 mod retry;
-mod untaken;
 
 use std::time::Duration;
 
@@ -96,7 +96,7 @@ struct EngineFlags {
     observation: Option<TargetObservation>,
     /// Why the target has ended the run.
     target_end: Option<String>,
-    /// Since when only untaken messages delay the end.
+    /// Since when only kept originals delay the end.
     ending_since: Option<Duration>,
 }
 
@@ -158,8 +158,18 @@ impl Engine {
     #[doc(hidden)]
     pub fn run_depth(&self) -> RunDepth {
         let DepthCheck { held, expected, moved, .. } = self.depth_state(Duration::ZERO);
+        let moved = match self.flow.kept.expiry {
+            Some(_) => self.progress.confirmed + self.progress.counts.quarantined,
+            None => moved,
+        };
         // Without the lock, another replay may have moved messages.
-        RunDepth { moved, tried: 0, held, at_least: if self.flags.has_lock { expected } else { 0 } }
+        RunDepth {
+            moved,
+            confirmed: self.progress.confirmed,
+            tried: 0,
+            held,
+            at_least: if self.flags.has_lock { expected } else { 0 },
+        }
     }
 
     /// When the next test begins, if the replay guard has paused the run.
@@ -281,7 +291,7 @@ impl Engine {
                 }
             }
             EngineEvent::Cancelled => pass.on_cancelled(),
-            EngineEvent::Confirmed(tag) => flow.on_confirmed(tag, pass, now),
+            EngineEvent::Confirmed(tag) => flow.on_confirmed(tag, pass, progress, now),
             EngineEvent::Unroutable(tag) => {
                 flow.on_unroutable(tag, pass, outbox);
                 progress.counts.unroutable = progress.counts.unroutable.max(pass.counts.unroutable);
@@ -394,6 +404,7 @@ impl Engine {
     ) {
         let observation = self.flags.observation.take();
         let Some(check) = self.checks.on_answer(number, ready) else { return };
+        let in_target = check.moved + self.flow.kept.count_confirmed_before(check.time);
         if let Some(observation) = &observation {
             self.guard.observe_target(observation);
             self.check_expiry(observation, target, check.time, now);
@@ -402,7 +413,7 @@ impl Engine {
         if let TargetPermit::End(why) = &permit {
             self.flags.target_end = Some(why.clone());
         }
-        self.checks.check_target(target, &self.controls.guard, permit, &self.options, check.moved, now);
+        self.checks.check_target(target, &self.controls.guard, permit, &self.options, in_target, now);
         // No consumer gets the messages that were replayed too often.
         let check =
             DepthCheck { moved: check.moved.saturating_sub(self.progress.counts.quarantined), ..check };
@@ -600,7 +611,7 @@ impl Engine {
     fn check_queues(&mut self, now: Duration) {
         let awaits_permit =
             self.phase == EnginePhase::Moving && !self.flow.waiting.is_empty() && !self.has_permit();
-        let is_urgent = awaits_permit || !self.flow.untaken.is_empty();
+        let is_urgent = awaits_permit || self.flow.kept.has_ready_copies();
         let state = self.depth_state(now);
         self.checks.check_periodically(state, self.rate.between_batches(), is_urgent, &mut self.outbox);
     }
@@ -642,6 +653,7 @@ impl Engine {
             && self.checks.target_problem.is_none()
             && self.has_permit()
             && self.has_evidence()
+            && !self.flow.kept.is_batch_complete(now)
             && !self.flow.waiting.is_empty()
             && self.flow.unsettled < self.checkpoints.window(&self.controls.pace)
             && !self.progress.is_limit_reached(self.flow.unsettled)
@@ -710,11 +722,11 @@ impl Engine {
     /// instead, which can duplicate the messages in flight.
     fn settle(&mut self, now: Duration) {
         self.flow.hold_waiting(&mut self.pass, &mut self.outbox);
-        self.wait_for_untaken(now);
+        self.wait_for_copies(now);
         self.advance_flow(now);
         let window = self.controls.pace.window;
         self.pass.advance_consumer(self.flow.is_settled(), &self.progress, window, &mut self.outbox);
-        if self.pass.consumer.state == ConsumerState::Active || !self.flow.untaken.is_empty() {
+        if self.pass.consumer.state == ConsumerState::Active || !self.flow.kept.is_empty() {
             self.check_queues(now);
         }
         let EnginePhase::Settling(next, until) = self.phase.clone() else { return };

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use crate::exits::{ExpiringTarget, TargetPermit};
+use crate::exits::{TargetExpiry, TargetPermit};
 use crate::run::setting_names::{NamedSetting, SettingNames};
 use crate::words::BrokerWords;
 
@@ -54,7 +54,7 @@ impl EngineOptions {
 #[derive(Clone, Debug)]
 pub struct TargetObservation {
     pub permit: TargetPermit,
-    pub expiring: Vec<ExpiringTarget>,
+    pub expiry: Option<TargetExpiry>,
     /// The messages that have failed for good, and that no read of a queue finds. Only the growth matters.
     pub uncollected: Option<u64>,
     /// `None` if the run waits for no evidence.
@@ -63,7 +63,7 @@ pub struct TargetObservation {
 
 impl TargetObservation {
     pub fn new(permit: TargetPermit) -> Self {
-        Self { permit, expiring: Vec::new(), uncollected: None, consumers: None }
+        Self { permit, expiry: None, uncollected: None, consumers: None }
     }
 }
 

@@ -20,6 +20,8 @@ pub(super) struct RunProgress {
     pub(super) may_be_purged: bool,
     /// Messages that earlier passes have requeued. The broker delivers them first.
     pub(super) requeued: u64,
+    /// The messages that the target has confirmed, including duplicates.
+    pub(super) confirmed: u64,
     worker_started: Duration,
 }
 
@@ -34,6 +36,7 @@ impl RunProgress {
             started: None,
             may_be_purged: false,
             requeued: 0,
+            confirmed: 0,
             worker_started: now,
         };
         if let Some(checkpoint) = checkpoint {
@@ -41,6 +44,7 @@ impl RunProgress {
             progress.counts = checkpoint.counts;
             progress.counts.duplicates_possible += checkpoint.in_flight;
             progress.requeued = progress.counts.examined.saturating_sub(progress.moved());
+            progress.confirmed = progress.counts.replayed + progress.counts.duplicates_possible;
             progress.started = checkpoint.started;
             progress.may_be_purged = true;
             progress.estimate = FenceEstimate::after_crash(checkpoint.under_way);

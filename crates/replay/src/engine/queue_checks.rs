@@ -14,6 +14,9 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum interval, however short the batches are.
 const MIN_INTERVAL: Duration = Duration::from_millis(20);
 
+/// While the run waits for a target with a short TTL, only decreases of its depth show how fast consumers are.
+const EXPIRY_INTERVAL: Duration = Duration::from_millis(100);
+
 /// How long the run waits for consumers to make room before it reports a pause, and checks less often.
 const SHORT_WAIT: Duration = Duration::from_secs(2);
 
@@ -41,6 +44,7 @@ pub(super) struct QueueChecks {
     pub(super) permitted: u64,
     /// Since when the target has no room.
     waiting_since: Option<Duration>,
+    pub(super) has_short_ttl: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -61,7 +65,13 @@ impl QueueChecks {
         is_urgent: bool,
         outbox: &mut Outbox,
     ) {
-        let interval = if is_urgent && self.target_problem.is_none() { MIN_INTERVAL } else { INTERVAL };
+        let interval = if is_urgent && self.target_problem.is_none() {
+            MIN_INTERVAL
+        } else if self.has_short_ttl && self.waiting_since.is_some() {
+            EXPIRY_INTERVAL
+        } else {
+            INTERVAL
+        };
         let next = self.last_request.map_or(state.time, |last| last + interval);
         if self.pending.is_none() && outbox.is_due(next, state.time) {
             self.request(state, is_between_batches, outbox);

@@ -5,15 +5,14 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use redrive_topology::statistics::{MAX_STATISTICS_DELAY, STATISTICS_DELAY};
+
 /// The checks of this time make one entry.
 const RESOLUTION: Duration = Duration::from_millis(250);
 const MEMORY: Duration = Duration::from_secs(600);
 
 /// How far back a pace is measured at least, and the most for which a shorter observation stands in.
 const PACE_TIME: Duration = Duration::from_secs(30);
-
-/// A change of the broker's counter can include messages from this long before.
-const COUNTER_DELAY: Duration = Duration::from_secs(10);
 
 /// RabbitMQ's default consumer timeout. No job takes longer.
 const LONGEST_JOB: Duration = Duration::from_mins(30);
@@ -57,7 +56,7 @@ impl SeenDepartures {
         let observed = self.during_last(time.max(PACE_TIME));
         // Each job that was in work may have begun long before the observation.
         let whole_jobs = observed.taken.max(observed.handled).saturating_sub(in_work);
-        let period = (observed.time + COUNTER_DELAY).max(time.min(PACE_TIME));
+        let period = (observed.time + MAX_STATISTICS_DELAY).max(time.min(PACE_TIME));
         let by_pace = whole_jobs as f64 * time.div_duration_f64(period);
         let by_timeout = time.div_duration_f64(LONGEST_JOB);
         self.during_last(time).taken.max(by_pace.max(by_timeout) as u64).max(1)
@@ -70,7 +69,7 @@ impl SeenDepartures {
             return Some(Duration::ZERO);
         }
         let has_left = |then: &&DepartureTotals| {
-            let handled = self.during_last(now.time.saturating_sub(then.time + COUNTER_DELAY)).handled;
+            let handled = self.during_last(now.time.saturating_sub(then.time + STATISTICS_DELAY)).handled;
             then.ready <= (now.taken - then.taken).max(handled.saturating_sub(in_work))
         };
         self.earlier.iter().rev().find(has_left).map(|then| now.time.saturating_sub(then.previous_time))
@@ -79,7 +78,13 @@ impl SeenDepartures {
     /// Whether [`Self::longest_wait`] would show in time that a message behind the ready ones was taken. The broker's
     /// counter is too late for a short TTL.
     pub(super) fn can_follow_message(&self, ttl: Duration) -> bool {
-        ttl / 2 >= COUNTER_DELAY * 2 || self.current.ready <= self.during_last(ttl / 2).taken
+        let by_counter =
+            ttl.checked_sub(STATISTICS_DELAY * 2).map_or(0, |time| self.expected_within(time, 0));
+        self.current.ready <= self.during_last(ttl / 2).taken.max(by_counter)
+    }
+
+    pub(super) fn has_recent_acks(&self) -> bool {
+        self.during_last(STATISTICS_DELAY).handled > 0
     }
 
     pub(super) fn handled(&self) -> u64 {

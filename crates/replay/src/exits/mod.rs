@@ -8,6 +8,7 @@ mod builder;
 mod dead_letters;
 mod departures;
 mod duplicates;
+mod expiry;
 mod job_time;
 mod missing_route;
 mod monitor;
@@ -29,7 +30,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub use self::builder::ExitBuilder;
-pub use self::monitor::{ExpiringTarget, TargetMonitor, TargetPermit, UnverifiedExits};
+pub use self::expiry::TargetExpiry;
+pub use self::monitor::{TargetMonitor, TargetPermit, UnverifiedExits};
 pub(crate) use self::outgoing::dead_lettering_queues;
 pub use self::outgoing::{MessageSize, OutgoingMessages};
 pub(crate) use self::outgoing_records::OutgoingRecords;
@@ -183,7 +185,10 @@ impl ExitQuery {
 /// The run's counts at the time when its queues are counted.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RunDepth {
+    /// Includes the copies whose originals the run still keeps.
     pub moved: u64,
+    /// The messages that the target has confirmed, including duplicates. It never decreases.
+    pub confirmed: u64,
     /// The moved messages whose first attempt is over. The engine leaves it to the check of the target.
     pub tried: u64,
     /// The messages of the replayed queue that the run has not acknowledged.

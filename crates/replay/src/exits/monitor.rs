@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use redrive_topology::statistics::{MAX_STATISTICS_DELAY, STATISTICS_DELAY};
+
 use super::departures::SeenDepartures;
+use super::expiry::{DeliveryCounters, TargetExpiry};
 use super::job_time::{JobTimes, LateCount};
 use super::outgoing::OutgoingMessages;
 use super::pace::{PaceHold, PaceMeasurements, PaceRule, QueueDepths, describe_time};
@@ -12,9 +15,6 @@ use super::stall::StallDetector;
 use super::vhost::{QueueStatistics, VhostState};
 use super::{ExitEffect, ExitQuery, RunDepth, TargetExit, TargetExits, list_exits};
 use crate::message::Outgoing;
-
-/// A queue's statistics can omit the messages that arrived within this time before the read.
-const STATISTICS_DELAY: Duration = Duration::from_secs(10);
 
 /// The maximum number of exits that a result names.
 const MAX_UNVERIFIED: usize = 4;
@@ -42,16 +42,6 @@ impl TargetPermit {
             (_, hold @ Self::End(_)) | (Self::Allows(_), hold) | (hold, _) => hold,
         }
     }
-}
-
-/// A queue that gets moved messages, and drops those that no consumer takes in time.
-#[derive(Clone, Debug, Default)]
-pub struct ExpiringTarget {
-    pub queue: String,
-    pub ttl: Duration,
-    /// No ready message has been in the queue for longer. `None` if that is unknown.
-    pub longest_wait: Option<Duration>,
-    pub stop_reason: String,
 }
 
 /// The exits through which moved messages may have left unnoticed.
@@ -100,6 +90,7 @@ pub struct TargetMonitor {
     /// For each queue in which messages expire.
     stalls: BTreeMap<String, StallDetector>,
     jobs: BTreeMap<String, JobTimes>,
+    counters: BTreeMap<String, DeliveryCounters>,
     unverified: UnverifiedExits,
 }
 
@@ -118,6 +109,7 @@ impl TargetMonitor {
             departures: BTreeMap::new(),
             stalls: BTreeMap::new(),
             jobs: BTreeMap::new(),
+            counters: BTreeMap::new(),
             unverified: UnverifiedExits::default(),
         }
     }
@@ -222,7 +214,7 @@ impl TargetMonitor {
                     self.unverified.add(exit.cause.clone())
                 }
                 ExitEffect::Drops => drop(self.unverified.dropped.get_or_insert_with(|| exit.cause.clone())),
-                // A consumer that stops requeues its messages, which can then expire.
+                // Counts show which messages consumers have finished only if none overtakes another.
                 ExitEffect::NeedsPace(PaceRule::Expiring { .. } | PaceRule::Temporary(_))
                 | ExitEffect::Unverified
                 | ExitEffect::Accepted => self.unverified.add(exit.cause.clone()),
@@ -269,8 +261,10 @@ impl TargetMonitor {
                 let detector = self.stalls.entry(queue.clone());
                 let detector = detector.or_insert_with(|| StallDetector::new(depth.ready, run.moved, now));
                 detector.record_handled(self.departures[queue].handled(), run, now);
-                if detector.is_stalled(depth.ready, run.moved, *ttl, now) {
-                    return TargetPermit::End(describe_expiry(exit, *ttl, rule.keeps_originals(depths)));
+                let is_harmless =
+                    rule.keeps_originals(depths) && depth.ready <= self.jobs[queue].outstanding();
+                if detector.is_stalled(depth.ready, run.moved, *ttl, now) && !is_harmless {
+                    return TargetPermit::End(describe_expiry(exit, *ttl));
                 }
             }
             match allowed {
@@ -291,24 +285,45 @@ impl TargetMonitor {
         hold.unwrap_or(TargetPermit::Allows(allowance))
     }
 
-    /// The queues for whose messages the run keeps the originals. `depths` are those of the last [`Self::permit`].
-    pub fn expiring(&self, depths: &QueueDepths) -> Vec<ExpiringTarget> {
-        let mut targets = Vec::new();
-        for (exit, rule) in self.exits.rules() {
+    /// Set if the run must keep the originals of its messages. The arguments are those of the last [`Self::permit`].
+    pub fn check_expiry(
+        &mut self,
+        depths: &QueueDepths,
+        run: RunDepth,
+        now: Duration,
+    ) -> Option<TargetExpiry> {
+        let read_age = now.saturating_sub(self.read_at);
+        let mut queues = Vec::new();
+        for (exit, rule) in self.exits.rules().filter(|(_, rule)| rule.keeps_originals(depths)) {
             let PaceRule::Expiring { queue, ttl } = rule else { continue };
-            if !rule.keeps_originals(depths) {
-                continue;
-            }
-            let held = self.vhost.statistics.get(queue).and_then(|statistics| statistics.unacknowledged);
-            let departures = self.departures.get(queue).filter(|_| depths.contains_key(queue));
-            targets.push(ExpiringTarget {
-                queue: queue.clone(),
+            let unknown = TargetExpiry {
                 ttl: *ttl,
-                longest_wait: departures.and_then(|seen| seen.longest_wait(held.unwrap_or_default())),
-                stop_reason: describe_expiry(exit, *ttl, true),
+                stop_reason: describe_kept_originals(exit, *ttl),
+                ..TargetExpiry::default()
+            };
+            let Some((depth, statistics)) = depths.get(queue).zip(self.vhost.statistics.get(queue)) else {
+                queues.push(unknown);
+                continue;
+            };
+            let counters =
+                self.counters.entry(queue.clone()).or_insert_with(|| DeliveryCounters::new(statistics, run));
+            let may_hang = statistics.unacknowledged > Some(0)
+                && counters.has_deliveries(statistics)
+                && !self.departures[queue].has_recent_acks();
+            let is_empty = statistics.ready == Some(0) && statistics.unacknowledged == Some(0);
+            let delay = if self.vhost.is_quorum_queue(queue) { STATISTICS_DELAY } else { Duration::ZERO };
+            queues.push(TargetExpiry {
+                longest_wait: self.departures[queue]
+                    .longest_wait(statistics.unacknowledged.unwrap_or_default()),
+                since_empty: is_empty.then_some(read_age + delay),
+                counter_age: (!may_hang).then_some(read_age + STATISTICS_DELAY),
+                has_requeues: counters.detect_requeues(statistics, *depth),
+                has_finished_all: true,
+                acknowledged: counters.acknowledged(statistics, run),
+                ..unknown
             });
         }
-        targets
+        queues.into_iter().reduce(TargetExpiry::and)
     }
 
     fn record_jobs(&mut self, depths: &QueueDepths, run: RunDepth, now: Duration) {
@@ -318,7 +333,7 @@ impl TargetMonitor {
             };
             let Some(depth) = depths.get(queue) else { continue };
             let held = self.vhost.statistics.get(queue).and_then(|statistics| statistics.unacknowledged);
-            let delay = if self.vhost.is_quorum_queue(queue) { STATISTICS_DELAY } else { Duration::ZERO };
+            let delay = if self.vhost.is_quorum_queue(queue) { MAX_STATISTICS_DELAY } else { Duration::ZERO };
             let count = LateCount {
                 is_zero: held == Some(0) && depth.ready == 0,
                 counted_until: self.read_at.saturating_sub(delay),
@@ -337,7 +352,7 @@ impl TargetMonitor {
             self.moves.push_back((now, moved));
         }
         self.has_moved |= moved > 0;
-        while self.moves.get(1).is_some_and(|(time, _)| *time + STATISTICS_DELAY <= self.read_at) {
+        while self.moves.get(1).is_some_and(|(time, _)| *time + MAX_STATISTICS_DELAY <= self.read_at) {
             self.moves.pop_front();
         }
         self.moves.front().map_or(0, |(_, before)| moved.saturating_sub(*before))
@@ -356,10 +371,18 @@ fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> String {
     format!("{why}: wait for the consumers, or {}", exit.remedies())
 }
 
-fn describe_expiry(exit: &TargetExit, ttl: Duration, keeps_originals: bool) -> String {
-    let kept = if keeps_originals { "; those of this replay also remain dead letters" } else { "" };
+fn describe_expiry(exit: &TargetExit, ttl: Duration) -> String {
     format!(
-        "messages wait in {:?} without being taken, and may expire after {}{kept}: check its consumers, or {}",
+        "messages wait in {:?} without being taken, and may expire after {}: check its consumers, or {}",
+        exit.queue,
+        describe_time(ttl),
+        exit.remedies()
+    )
+}
+
+fn describe_kept_originals(exit: &TargetExit, ttl: Duration) -> String {
+    format!(
+        "messages in {:?} may expire after {} without being handled, so their originals remain dead letters: check its consumers, or {}",
         exit.queue,
         describe_time(ttl),
         exit.remedies()

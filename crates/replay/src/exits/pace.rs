@@ -15,7 +15,7 @@ use crate::count::Count;
 /// A temporary queue holds only as many ready messages as its consumers finish in this time.
 const TEMPORARY_BACKLOG: Duration = Duration::from_secs(1);
 
-/// The originals that a run keeps are work for at most this time, so that it can pause or end soon.
+/// The ready copies of a run that keeps its originals are work for at most this time, so that it can pause or end soon.
 const KEPT_BACKLOG: Duration = Duration::from_secs(8);
 
 const NOT_TAKEN: &str = "its consumers have not taken the waiting messages";
@@ -115,7 +115,7 @@ impl PaceRule {
         }
     }
 
-    /// Whether the run keeps each original until a consumer has taken its copy. A long TTL outlasts the time for which the
+    /// Whether the run keeps each original until a consumer has finished its copy. A long TTL outlasts the time for which the
     /// broker lets it hold a message, and late counts can't tell a delivery from an expiry.
     pub(super) fn keeps_originals(&self, depths: &QueueDepths) -> bool {
         let Self::Expiring { queue, ttl } = self else { return false };
@@ -332,7 +332,9 @@ impl PaceMeasurements<'_> {
         if !departures.can_follow_message(ttl) {
             return Err(PaceHold::Passing(NOT_TAKEN.to_owned()));
         }
-        Ok(departures.expected_within(KEPT_BACKLOG, 0))
+        let waiting = self.jobs[queue].outstanding().min(self.depth(queue)?.ready);
+        let room = departures.expected_within(KEPT_BACKLOG, 0).saturating_sub(waiting);
+        at_least_one(room, || NOT_TAKEN.to_owned())
     }
 
     /// Permits as many ready messages as the consumers have been seen to take in `time`.

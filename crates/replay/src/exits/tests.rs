@@ -381,7 +381,8 @@ fn run_ends_before_an_expiry_looks_like_a_delivery(#[case] taken_after: u64, #[c
     monitor.permit(&depths(&[("work", 0)]), RunDepth::default(), Duration::ZERO);
     let run = RunDepth { moved: 1, ..RunDepth::default() };
     let mut permits = (0..=4).map(|second| {
-        let ready = u64::from(second < taken_after.min(4));
+        // A live message waits behind the moved one.
+        let ready = 2 * u64::from(second < taken_after.min(4));
         monitor.permit(&depths(&[("work", ready)]), run, Duration::from_secs(second))
     });
     assert_eq!(permits.any(|permit| matches!(permit, TargetPermit::End(_))), must_end);

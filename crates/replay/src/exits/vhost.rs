@@ -25,6 +25,9 @@ pub struct QueueStatistics {
     pub has_auto_acknowledgement: bool,
     /// The messages that consumers have finished since the broker started.
     pub handled: Option<u64>,
+    /// The counters of all deliveries, and of the repeated ones. They stay at 0 without statistics.
+    pub delivered: u64,
+    pub redelivered: u64,
     /// The messages that consumers finish per second.
     pub handled_per_second: f64,
     /// The messages that they receive per second.

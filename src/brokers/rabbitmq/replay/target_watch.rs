@@ -195,8 +195,9 @@ impl TargetWatch {
     /// As [`Self::permit`], for a running replay.
     pub(super) fn observe(&self, depths: &QueueDepths, run: RunDepth) -> TargetObservation {
         let mut monitor = self.monitor();
-        let permit = monitor.permit(depths, run, self.0.began.elapsed());
-        TargetObservation { expiring: monitor.expiring(depths), ..TargetObservation::new(permit) }
+        let now = self.0.began.elapsed();
+        let permit = monitor.permit(depths, run, now);
+        TargetObservation { expiry: monitor.check_expiry(depths, run, now), ..TargetObservation::new(permit) }
     }
 }
 
@@ -259,6 +260,8 @@ fn to_statistics(columns: &Value) -> QueueStatistics {
             .into_iter()
             .filter_map(|counter| columns["message_stats"][counter].as_u64())
             .reduce(u64::saturating_add),
+        delivered: columns["message_stats"]["deliver_get"].as_u64().unwrap_or_default(),
+        redelivered: columns["message_stats"]["redeliver"].as_u64().unwrap_or_default(),
         handled_per_second: rate("ack_details") + without_acknowledgement,
         delivered_per_second: rate("deliver_get_details"),
         is_polled: rate("get_empty_details") > 0.0,

@@ -96,7 +96,7 @@ impl CheckedPart {
         guard: &RunGuard,
     ) -> Result<Option<u64>, BrokerError> {
         let moved = self.checklist.lock().count_moved();
-        let report = self.check.check_target(session, RunDepth { moved, ..run }).await?;
+        let report = self.check.check_target(session, RunDepth { moved, confirmed: moved, ..run }).await?;
         if moved >= self.total {
             return Ok(Some(u64::MAX));
         }
@@ -144,7 +144,7 @@ impl TargetCheck for JointCheck {
             let at_start = *self.depth_at_start.get_or_init(|| run.at_least + run.moved);
             let run = RunDepth { at_least: run.at_least.min(at_start.saturating_sub(run.moved)), ..run };
             for WatchedPart { check, moved } in &self.watched {
-                check.check_target(session, RunDepth { moved: *moved, ..run }).await?;
+                check.check_target(session, RunDepth { moved: *moved, confirmed: *moved, ..run }).await?;
             }
             let checks =
                 Vec::from_iter(self.parts.iter().map(|part| part.check(session, run, ready, &self.guard)));

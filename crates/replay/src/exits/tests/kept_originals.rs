@@ -7,11 +7,12 @@ use crate::engine::outcome::{ReplayOutcome, RunEnd};
 use crate::engine::{
     Engine, EngineCommand, EngineEvent, EngineOptions, MessageAction, Setup, Tag, TargetObservation,
 };
+use crate::results::progress::{ConsumerProgress, FailureTime, ProgressSample, QueueOrder, QueuePosition};
 use crate::run::{Limits, ReplayControls, RunCanary, RunGuard, RunPace};
 
 const DEAD_LETTERS: u64 = 200;
 const STEP: Duration = Duration::from_millis(50);
-const QUICK_JOB: Duration = Duration::from_millis(200);
+const QUICK_JOB: Duration = Duration::from_millis(150);
 
 #[derive(Clone, Copy, Debug)]
 struct Workload {
@@ -22,8 +23,18 @@ struct Workload {
     live_backlog: usize,
     /// Whether the worker is stopped when the second half begins.
     hands_over: bool,
+    later_end: JobEnd,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum JobEnd {
+    Acknowledge,
+    Requeue,
+    /// The consumer exits, so that the broker requeues its message.
+    Exit,
+}
+
+#[derive(Clone, Copy)]
 struct WaitingMessage {
     since: Duration,
     /// `None` for a live message.
@@ -38,11 +49,20 @@ struct ExpiringRun {
     dead_letters: BTreeSet<u64>,
     /// The ids of the current pass, by delivery tag.
     delivered: Vec<u64>,
+    ready_dead_letters: u64,
     target: VecDeque<WaitingMessage>,
     busy_until: Duration,
-    deliveries: u64,
+    job: Option<WaitingMessage>,
+    consumers: u64,
+    counters: QueueStatistics,
+    progress: ConsumerProgress,
     taken: BTreeSet<u64>,
+    handled: BTreeSet<u64>,
     end: Option<RunEnd>,
+}
+
+fn sample(target: QueuePosition) -> ProgressSample {
+    ProgressSample { target, retry_queues: Vec::new() }
 }
 
 fn start_engine() -> Engine {
@@ -86,9 +106,14 @@ impl Workload {
             now: Duration::ZERO,
             dead_letters: (0..DEAD_LETTERS).collect(),
             delivered: Vec::new(),
+            ready_dead_letters: DEAD_LETTERS,
             target: VecDeque::new(),
             busy_until: Duration::ZERO,
-            deliveries: 0,
+            job: None,
+            consumers: 1,
+            counters: QueueStatistics { handled: Some(0), ..QueueStatistics::default() },
+            progress: ConsumerProgress::new(sample(QueuePosition::empty()), FailureTime::default()),
+            handled: BTreeSet::new(),
             taken: BTreeSet::new(),
             end: None,
         };
@@ -111,41 +136,57 @@ impl ExpiringRun {
         if self.target.iter().filter(|message| message.id.is_none()).count() < self.load.live_backlog {
             self.target.push_back(WaitingMessage { since: self.now, id: None });
         }
+        self.end_job();
         self.target.retain(|message| self.now < message.since + Duration::from_secs(self.load.ttl));
-        if let Some(message) = self.target.pop_front_if(|_| self.busy_until <= self.now) {
+        if let Some(message) = self.target.pop_front_if(|_| self.job.is_none() && self.consumers > 0) {
             let is_later = message.id >= Some(DEAD_LETTERS / 2);
             self.busy_until = self.now + if is_later { self.load.later_job } else { QUICK_JOB };
-            self.deliveries += 1;
-            assert!(message.id.is_none_or(|id| self.taken.insert(id)), "a message is delivered twice");
+            self.job = Some(message);
+            self.counters.delivered += 1;
+            self.counters.redelivered += u64::from(message.id.is_some_and(|id| !self.taken.insert(id)));
         }
-        if self.now.as_millis().is_multiple_of(5_000) {
-            let statistics = QueueStatistics {
-                handled: Some(self.deliveries - self.in_work()),
-                unacknowledged: Some(self.in_work()),
-                ..QueueStatistics::default()
-            };
+        if self.now.as_millis().is_multiple_of(2_000) {
+            let ready = self.target.len() as u64;
+            let held = u64::from(self.job.is_some());
+            let order = QueueOrder::Deliveries(Some(self.counters.delivered));
+            let position = QueuePosition { ready, held, order, ..QueuePosition::empty() };
+            self.progress.record(self.engine.run_depth().confirmed, &sample(position), self.now);
+            let statistics =
+                QueueStatistics { ready: Some(ready), unacknowledged: Some(held), ..self.counters.clone() };
             self.monitor.replace_vhost(self.load.to_replay().reporting("work", statistics).vhost(), self.now);
         }
     }
 
-    fn in_work(&self) -> u64 {
-        u64::from(self.now < self.busy_until)
+    fn end_job(&mut self) {
+        let Some(message) = self.job.take_if(|_| self.busy_until <= self.now) else { return };
+        if message.id < Some(DEAD_LETTERS / 2) || self.load.later_end == JobEnd::Acknowledge {
+            *self.counters.handled.get_or_insert(0) += 1;
+            assert!(message.id.is_none_or(|id| self.handled.insert(id)), "a message is handled twice");
+        } else {
+            self.target.push_front(message);
+            self.consumers = u64::from(self.load.later_end != JobEnd::Exit);
+        }
     }
 
     fn check_target(&mut self) -> TargetObservation {
-        let depth = QueueDepth { ready: self.target.len() as u64, consumers: 1, is_delayed: false };
+        let depth =
+            QueueDepth { ready: self.target.len() as u64, consumers: self.consumers, is_delayed: false };
         let depths = [("work".to_owned(), depth)].into();
-        let is_own_job = self.taken.contains(&(DEAD_LETTERS / 2)) && self.busy_until > self.now + QUICK_JOB;
-        let run =
-            RunDepth { tried: self.taken.len() as u64 - u64::from(is_own_job), ..self.engine.run_depth() };
+        let run = RunDepth { tried: self.progress.tried(), ..self.engine.run_depth() };
         let permit = self.monitor.permit(&depths, run, self.now);
-        TargetObservation { expiring: self.monitor.expiring(&depths), ..TargetObservation::new(permit) }
+        let has_finished_all = self.progress.finished().presumed >= run.confirmed;
+        let expiry = self
+            .monitor
+            .check_expiry(&depths, run, self.now)
+            .map(|expiry| TargetExpiry { has_finished_all, ..expiry });
+        TargetObservation { expiry, ..TargetObservation::new(permit) }
     }
 
     fn execute(&mut self, command: EngineCommand) -> Vec<EngineEvent> {
         let answer = match command {
             EngineCommand::Open { .. } => EngineEvent::Opened { ready: self.dead_letters.len() as u64 },
             EngineCommand::Consume { pass, channel, .. } => {
+                self.ready_dead_letters = 0;
                 self.delivered = self.dead_letters.iter().copied().collect();
                 let read = |number| EngineEvent::Read {
                     tag: Tag { pass, channel, number },
@@ -167,7 +208,7 @@ impl ExpiringRun {
             EngineCommand::CheckQueues(number) => {
                 let observation = self.check_target();
                 self.engine.observe_target(observation);
-                let ready = (self.dead_letters.len() as u64).saturating_sub(self.engine.run_depth().held);
+                let ready = self.ready_dead_letters;
                 EngineEvent::QueuesChecked { number, ready, target: None }
             }
             EngineCommand::Cancel => EngineEvent::Cancelled,
@@ -178,7 +219,11 @@ impl ExpiringRun {
                 self.end = Some(end);
                 return Vec::new();
             }
-            EngineCommand::Forget(_) | EngineCommand::Requeue { .. } | EngineCommand::Unlock => {
+            EngineCommand::Requeue { messages, .. } => {
+                self.ready_dead_letters = messages;
+                return Vec::new();
+            }
+            EngineCommand::Forget(_) | EngineCommand::Unlock => {
                 return Vec::new();
             }
             EngineCommand::CountReturns { .. } | EngineCommand::Close => panic!("unexpected: {command:?}"),
@@ -188,19 +233,20 @@ impl ExpiringRun {
 }
 
 #[rstest]
-fn message_behind_slower_jobs_is_taken_or_remains_a_dead_letter(
+fn message_is_handled_or_remains_a_dead_letter(
     #[values(5, 20, 120)] ttl: u64,
     #[values(0, 4)] live_backlog: usize,
     #[values(false, true)] hands_over: bool,
+    #[values(JobEnd::Acknowledge, JobEnd::Requeue, JobEnd::Exit)] later_end: JobEnd,
 ) {
-    for later_job in [3, 15, 100_000].map(Duration::from_secs) {
-        let mut run = Workload { ttl, later_job, live_backlog, hands_over }.run();
+    for later_job in [1, 15, 100_000].map(Duration::from_secs) {
+        let mut run = Workload { ttl, later_job, live_backlog, hands_over, later_end }.run();
         for _ in 0..ttl * 20 {
             run.now += STEP;
             run.consume();
         }
-        assert_eq!(run.taken.union(&run.dead_letters).count() as u64, DEAD_LETTERS, "{:?}", run.load);
-        let duplicates = run.taken.intersection(&run.dead_letters).count() as u64;
+        assert_eq!(run.handled.union(&run.dead_letters).count() as u64, DEAD_LETTERS, "{:?}", run.load);
+        let duplicates = run.handled.intersection(&run.dead_letters).count() as u64;
         assert!(duplicates <= run.engine.counts().duplicates_possible, "{:?}", run.load);
     }
 }
@@ -210,12 +256,19 @@ fn steady_consumer_gets_each_message_once(
     #[values(5, 20, 120)] ttl: u64,
     #[values(0, 4)] live_backlog: usize,
 ) {
-    let run = Workload { ttl, later_job: QUICK_JOB, live_backlog, hands_over: false }.run();
-    assert_eq!(run.end, Some(RunEnd::Finished(ReplayOutcome::Completed)));
-    assert_eq!(run.taken.len() as u64, DEAD_LETTERS);
+    let run = Workload {
+        ttl,
+        later_job: QUICK_JOB,
+        live_backlog,
+        hands_over: false,
+        later_end: JobEnd::Acknowledge,
+    }
+    .run();
+    assert_eq!(run.end, Some(RunEnd::Finished(ReplayOutcome::Completed)), "{} handled", run.handled.len());
+    assert_eq!(run.handled.len() as u64, DEAD_LETTERS);
     assert_eq!(run.engine.counts().duplicates_possible, 0);
     assert!(
-        run.now < QUICK_JOB * run.deliveries as u32 * 2,
+        run.now < QUICK_JOB * run.counters.delivered as u32 * 2,
         "the consumer was idle for half of {:?}",
         run.now
     );
@@ -223,7 +276,14 @@ fn steady_consumer_gets_each_message_once(
 
 #[test]
 fn handover_waits_for_a_steady_consumer_and_duplicates_nothing() {
-    let run = Workload { ttl: 600, later_job: QUICK_JOB, live_backlog: 0, hands_over: true }.run();
+    let run = Workload {
+        ttl: 600,
+        later_job: QUICK_JOB,
+        live_backlog: 0,
+        hands_over: true,
+        later_end: JobEnd::Acknowledge,
+    }
+    .run();
     assert_eq!(run.end, Some(RunEnd::Interrupted));
     assert_eq!(run.engine.counts().duplicates_possible, 0);
 }

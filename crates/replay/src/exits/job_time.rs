@@ -13,6 +13,9 @@ pub(super) const BACKLOG_DIVISOR: u32 = 4;
 /// A job is short if it ends within the TTL divided by this number. A wait for a longer one could look like a stall.
 const SHORT_JOB_DIVISOR: u32 = 3;
 
+/// Consumers that keep this share of their usual rate are not slowed by the run's messages.
+const MIN_RATE_SHARE: f64 = 0.7;
+
 /// The broker's count of the ready and unacknowledged messages of a queue.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct LateCount {
@@ -37,13 +40,17 @@ pub(super) struct JobTimes {
     /// The move that can still prove a short job.
     timed: Option<TimedMove>,
     has_timed_short_job: bool,
+    /// The first rate at which consumers were seen to finish messages.
+    usual_rate: Option<f64>,
+    /// The moved messages when consumers were last idle, or slower than usual.
+    moved_at_slowdown: u64,
     /// The moves since the broker's count last included all of them.
     pub(super) uncounted: u64,
 }
 
 impl JobTimes {
     pub(super) fn new(run: RunDepth) -> Self {
-        Self { earlier: run.moved, run, ..Self::default() }
+        Self { earlier: run.moved, moved_at_slowdown: run.moved, run, ..Self::default() }
     }
 
     pub(super) fn record(&mut self, run: RunDepth, count: LateCount, ttl: Duration, now: Duration) {
@@ -59,6 +66,20 @@ impl JobTimes {
         }
         self.timed.take_if(|timed| !count.is_zero && now >= timed.time + ttl / SHORT_JOB_DIVISOR);
         self.has_timed_short_job |= self.timed.is_some_and(|timed| run.tried >= timed.moved);
+    }
+
+    pub(super) fn record_rate(&mut self, handled_per_second: f64, has_backlog: bool) {
+        self.usual_rate = self.usual_rate.or((handled_per_second > 0.0).then_some(handled_per_second));
+        if !has_backlog || self.usual_rate.is_none_or(|usual| handled_per_second < usual * MIN_RATE_SHARE) {
+            self.moved_at_slowdown = self.run.moved;
+        }
+    }
+
+    /// A backlog hides how long a job takes, but busy consumers would be slowed by a long one. Each message that has not
+    /// slowed them permits two more.
+    pub(super) fn room_behind_backlog(&self) -> u64 {
+        let harmless = self.run.tried.saturating_sub(self.moved_at_slowdown);
+        (2 * harmless).saturating_sub(self.outstanding())
     }
 
     pub(super) fn outstanding(&self) -> u64 {

@@ -338,10 +338,11 @@ impl TargetMonitor {
                 is_zero: held == Some(0) && depth.ready == 0,
                 counted_until: self.read_at.saturating_sub(delay),
             };
-            self.jobs
-                .entry(queue.clone())
-                .or_insert_with(|| JobTimes::new(run))
-                .record(run, count, *ttl, now);
+            let rate =
+                self.vhost.statistics.get(queue).map_or(0.0, |statistics| statistics.handled_per_second);
+            let jobs = self.jobs.entry(queue.clone()).or_insert_with(|| JobTimes::new(run));
+            jobs.record(run, count, *ttl, now);
+            jobs.record_rate(rate, depth.ready > 0);
         }
     }
 

@@ -324,6 +324,7 @@ impl PaceMeasurements<'_> {
             let without_one_for_live_messages = prefetch.saturating_sub(1).max(1);
             room = room.min(without_one_for_live_messages.saturating_sub(occupied.min(jobs.outstanding())));
         }
+        room = room.max(jobs.room_behind_backlog());
         at_least_one(room, || "its consumers may still be busy with earlier messages".to_owned())
     }
 

@@ -55,6 +55,7 @@ struct ExpiringRun {
     job: Option<WaitingMessage>,
     consumers: u64,
     counters: QueueStatistics,
+    reported_handled: u64,
     progress: ConsumerProgress,
     taken: BTreeSet<u64>,
     handled: BTreeSet<u64>,
@@ -110,6 +111,7 @@ impl Workload {
             target: VecDeque::new(),
             busy_until: Duration::ZERO,
             job: None,
+            reported_handled: 0,
             consumers: 1,
             counters: QueueStatistics { handled: Some(0), ..QueueStatistics::default() },
             progress: ConsumerProgress::new(sample(QueuePosition::empty()), FailureTime::default()),
@@ -151,6 +153,9 @@ impl ExpiringRun {
             let order = QueueOrder::Deliveries(Some(self.counters.delivered));
             let position = QueuePosition { ready, held, order, ..QueuePosition::empty() };
             self.progress.record(self.engine.run_depth().confirmed, &sample(position), self.now);
+            let handled = self.counters.handled.unwrap_or_default();
+            self.counters.handled_per_second =
+                (handled - std::mem::replace(&mut self.reported_handled, handled)) as f64 / 2.0;
             let statistics =
                 QueueStatistics { ready: Some(ready), unacknowledged: Some(held), ..self.counters.clone() };
             self.monitor.replace_vhost(self.load.to_replay().reporting("work", statistics).vhost(), self.now);
@@ -286,4 +291,18 @@ fn handover_waits_for_a_steady_consumer_and_duplicates_nothing() {
     .run();
     assert_eq!(run.end, Some(RunEnd::Interrupted));
     assert_eq!(run.engine.counts().duplicates_possible, 0);
+}
+
+#[test]
+fn lasting_live_backlog_leaves_the_run_a_share_of_the_consumer() {
+    let load = Workload {
+        ttl: 30,
+        later_job: QUICK_JOB,
+        live_backlog: 40,
+        hands_over: false,
+        later_end: JobEnd::Acknowledge,
+    };
+    let run = load.run();
+    assert_eq!(run.end, Some(RunEnd::Finished(ReplayOutcome::Completed)));
+    assert!(run.counters.delivered < 10 * DEAD_LETTERS, "{} deliveries", run.counters.delivered);
 }

@@ -199,7 +199,7 @@ enum CommandError {
     #[error(transparent)]
     Delete(#[from] plan::delete::DeleteError),
     #[error(transparent)]
-    LocalStreams(#[from] plan::local_streams::LocalStreamError),
+    LocalStreams(#[from] plan::local_nats::LocalStreamError),
     #[error(transparent)]
     Import(#[from] import::ImportError),
     #[error(transparent)]

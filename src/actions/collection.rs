@@ -61,7 +61,7 @@ impl CollectionNote {
 impl CollectionReport {
     /// Collects first, which shows whether failures must wait. `None` on a broker without a collector.
     pub(crate) async fn read(broker: &dyn Broker, queue: &str) -> Option<Self> {
-        let collector = broker.collector()?;
+        let collector = broker.storage().collector()?;
         let obstacle = collector.collect(queue).await;
         let (counts, findings, retries) = tokio::join!(
             collector.counts(queue),

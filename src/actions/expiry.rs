@@ -6,7 +6,7 @@
 
 use jiff::Timestamp;
 use redrive_replay::message::Message;
-use redrive_replay::sqs::format::SqsView;
+use redrive_replay::view::BrokerView;
 use serde::Serialize;
 
 /// The earliest start of a retention period among the messages of a read, in milliseconds since 1970.
@@ -15,7 +15,7 @@ pub(crate) struct OldestSend(Option<u64>);
 
 impl OldestSend {
     pub(crate) fn add(&mut self, message: &Message) {
-        let sent = SqsView::of(&message.properties).and_then(|view| view.sent_at);
+        let sent = BrokerView::of(&message.properties).sent_at();
         self.0 = self.0.into_iter().chain(sent).min();
     }
 

@@ -16,7 +16,7 @@ use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::run::RunFence;
 use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
-use redrive_replay::sqs::format::is_sqs_message;
+use redrive_replay::view::BrokerView;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
@@ -199,7 +199,9 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
             SelectionAnswer::No => {}
             SelectionAnswer::OtherQueue => summary.of_other_queues += 1,
             SelectionAnswer::Unjudged(UnjudgedBy::Queue) => summary.work_queue_unknown += 1,
-            SelectionAnswer::Unjudged(UnjudgedBy::Age) if is_sqs_message(&selected.properties) => {
+            SelectionAnswer::Unjudged(UnjudgedBy::Age)
+                if BrokerView::of(&selected.properties).sent_at().is_some() =>
+            {
                 summary.without_failure_time += 1;
             }
             SelectionAnswer::Unjudged(_) => summary.unjudged += 1,

@@ -8,17 +8,17 @@ mod sample;
 
 use redrive_replay::cause::message_statistics::MessageStatistics;
 use redrive_replay::cause::{Cause, CauseVariant, cause_of_id};
+use redrive_replay::dead_letter::broker_rules::{MissingTarget, missing_target};
 use redrive_replay::dead_letter::failure::Failure;
+use redrive_replay::dead_letter::trace_link::TraceUrl;
 use redrive_replay::framework;
 use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::inspection::export::ExportRules;
 use redrive_replay::inspection::search::{SearchGaps, SearchMatch, TextSearch};
 use redrive_replay::message::body::schema;
 use redrive_replay::message::fingerprint::Fingerprint;
-use redrive_replay::message::trace_link::TraceUrl;
 use redrive_replay::message::{Message, death};
 use redrive_replay::run::setting_names::SettingNames;
-use redrive_replay::sqs::format::{MissingTarget, is_sqs_message, missing_target};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::causes::{CauseReport, TraitReport, VariantReport};
@@ -231,7 +231,7 @@ impl InspectionCounter {
             let failed = values.time().filter(|_| values.cause().source_queue().is_none());
             self.details.add(id, failed, message, with_body);
             let counts = match missing_target(message, context.frameworks) {
-                why if why != MissingTarget::Unrecorded && is_sqs_message(&message.properties) => {
+                Some(why) if why != MissingTarget::Unrecorded => {
                     self.report.without_target.entry(why).or_default()
                 }
                 _ => &mut self.report.without_return_queue,

@@ -7,12 +7,12 @@ use kube::ResourceExt;
 use kube::api::ListParams;
 use redrive_replay::dead_letter::failure::{Failure, FailureContext};
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
+use redrive_replay::dead_letter::trace_link::TraceUrl;
 use redrive_replay::framework::FrameworkTable;
 use redrive_replay::inspection::export::ExportRules;
 use redrive_replay::inspection::key::{KeyLocation, WantedKey};
 use redrive_replay::inspection::search::{SearchGaps, SearchMatch, SearchableText, TextSearch};
 use redrive_replay::message::Message;
-use redrive_replay::message::trace_link::TraceUrl;
 use redrive_topology::read_safety::ReaderOptions;
 use tokio_util::sync::CancellationToken;
 

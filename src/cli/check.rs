@@ -3,12 +3,12 @@
 mod console;
 mod consumers;
 mod installation;
+mod kafka;
+mod nats;
 mod on_call;
 mod part;
 mod pipeline_report;
-mod queues;
-mod streams;
-mod topics;
+mod sqs;
 mod worker;
 
 use std::io::{IsTerminal as _, stdout};
@@ -19,7 +19,7 @@ use super::cluster::{Cluster, answered, get_pipeline};
 use super::output::OutputFormat;
 use super::plan::text::paragraph;
 use super::{CommandError, CommandOutcome, fail};
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, BrokerStorage};
 
 const AFTER_HELP: &str = "\
 With a pipeline the command checks that it is Ready, that its dead letters can
@@ -105,10 +105,10 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandErro
         }
         let access = arguments.broker.clone().or_environment();
         if access.capabilities().has_collector {
-            let (parts, text) = streams::check_broker(&access, only_queue).await?;
+            let (parts, text) = nats::check_broker(&access, only_queue).await?;
             return Ok(part::outcome(&parts).max(arguments.output.print(&parts, &text)));
         }
-        let parts = queues::check_broker(&arguments.broker, only_queue).await?;
+        let parts = sqs::check_broker(&arguments.broker, only_queue).await?;
         return Ok(part::outcome(&parts).max(arguments.output.print(&parts, &part::text(&parts))));
     }
     let cluster = arguments.cluster.connect().await?;
@@ -127,23 +127,23 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandErro
         connection_note: arguments.broker.connection_note(&pipeline.spec.broker_for_replays()),
     };
     let client = broker.client();
-    if client.capabilities().has_leased_reads {
-        let report =
-            queues::check_pipeline(&*client, &pipeline, &arguments.cluster).await.map_err(explain)?;
-        return Ok(report.outcome().max(arguments.output.print(&report, &report.text())));
-    }
-    if client.capabilities().has_collector {
-        client.id().await.map_err(explain)?;
-        let parts = streams::check_queue(&*client, &pipeline.spec.dead_letter_name()).await;
-        let report = PipelineCheckReport::new(&pipeline, parts, &arguments.cluster);
-        return Ok(report.outcome().max(arguments.output.print(&report, &report.text())));
-    }
-    if let Some(topic_check) = client.topic_check() {
-        let report =
-            topics::check(&*client, topic_check, &pipeline, &arguments.cluster).await.map_err(explain)?;
-        return Ok(report.outcome().max(arguments.output.print(&report, &report.text())));
-    }
-    let report = consumers::check(&broker, &pipeline, &arguments.cluster).await.map_err(explain)?;
+    let report = match client.storage() {
+        BrokerStorage::Queues => {
+            let report = consumers::check(&broker, &pipeline, &arguments.cluster).await.map_err(explain)?;
+            return Ok(report.outcome().max(arguments.output.print(&report, &report.text())));
+        }
+        BrokerStorage::Topics(topics) => {
+            kafka::check(&*client, topics, &pipeline, &arguments.cluster).await.map_err(explain)?
+        }
+        BrokerStorage::LeasedQueues(queues) => {
+            sqs::check_pipeline(queues, &pipeline, &arguments.cluster).await.map_err(explain)?
+        }
+        BrokerStorage::Streams(_) => {
+            client.id().await.map_err(explain)?;
+            let parts = nats::check_queue(&*client, &pipeline.spec.dead_letter_name()).await;
+            PipelineCheckReport::new(&pipeline, parts, &arguments.cluster)
+        }
+    };
     Ok(report.outcome().max(arguments.output.print(&report, &report.text())))
 }
 

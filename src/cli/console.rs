@@ -7,8 +7,8 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use kube::config::Kubeconfig;
+use redrive_replay::dead_letter::trace_link::TraceUrl;
 use redrive_replay::inspection::key::KeyLocation;
-use redrive_replay::message::trace_link::TraceUrl;
 use redrive_topology::names::shell_word;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;

@@ -9,9 +9,8 @@ mod text;
 use std::io::IsTerminal as _;
 
 use redrive_replay::cause::cause_of_id;
+use redrive_replay::dead_letter::trace_link::TraceUrl;
 use redrive_replay::inspection::search::{TextSearch, TextSearchError};
-use redrive_replay::message::trace_link::TraceUrl;
-use redrive_replay::sqs::format::is_fifo;
 
 use self::commands::InspectCommands;
 use super::broker_access::{BrokerAccess, check_message_ids};
@@ -287,7 +286,8 @@ impl InspectArguments {
         let recovery_note = chosen.pipeline.as_ref().and_then(|pipeline| {
             recovery::recovery_note(pipeline, &chosen.queue.name, jiff::Timestamp::now())
         });
-        let knows_groups = is_fifo(&report.queue) && report.oldest.len() as u64 == report.shown();
+        let knows_groups = report.capabilities.kind.has_ordered_groups(&report.queue)
+            && report.oldest.len() as u64 == report.shown();
         let samples = report.oldest.iter().filter(|_| knows_groups);
         InspectCommands {
             recovery_note,

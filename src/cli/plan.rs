@@ -10,12 +10,12 @@ mod definitions;
 pub(super) mod delete;
 mod kafka;
 mod local;
-pub(super) mod local_streams;
+pub(super) mod local_nats;
+mod nats;
 mod notes;
 mod ownership;
 mod report;
 mod sqs;
-mod streams;
 mod summary;
 pub(super) mod text;
 
@@ -265,8 +265,7 @@ fn plan(settings: &PlanSettings, manifests: Manifests) -> PlanReport {
     }
     if !with_collector.is_empty() {
         let access = if let PlanTarget::Streams(access) = &settings.target { Some(&**access) } else { None };
-        let planned =
-            streams::plan(with_collector, access, settings.cluster_id.as_deref(), &mut report.errors);
+        let planned = nats::plan(with_collector, access, settings.cluster_id.as_deref(), &mut report.errors);
         match super::block_on(planned) {
             Ok(planned) => report.nats_pipelines = planned,
             Err(error) => report.errors.push(ManifestProblem::of_no_file(error.to_string())),

@@ -256,7 +256,7 @@ impl ChosenQueue {
         if let Some(file) = access.kafka.ledger.as_ref().filter(|file| !file.exists()) {
             eprintln!("warning: --ledger: {file:?} does not exist, so it hides nothing");
         }
-        let Ok(Some(ledger)) = self.broker.client().ledger(&self.queue.name).await else { return };
+        let Ok(Some(ledger)) = self.broker.client().storage().ledger(&self.queue.name).await else { return };
         if let Some(group) = access.kafka.consumer_group.as_ref().filter(|_| ledger.of_other_groups > 0) {
             eprintln!("note: left out: {} of other consumer groups than {group:?}", ledger.of_other_groups);
         }

@@ -96,7 +96,7 @@ impl ConsoleReplay {
 
     async fn ledger_warnings(&self, broker: &dyn Broker, queue: &str) -> Result<Vec<String>, BrokerError> {
         let mut warnings = Vec::new();
-        let Some(ledger) = broker.ledger(queue).await? else { return Ok(warnings) };
+        let Some(ledger) = broker.storage().ledger(queue).await? else { return Ok(warnings) };
         if ledger.admin_commands.is_some() {
             warnings.push(match &ledger.file {
                 Some(file) => format!("{ONLY_THIS_MACHINE} The ledger is the file {file:?}"),

@@ -12,15 +12,15 @@ use std::sync::Arc;
 
 use redrive_replay::cause::message_statistics::MessageStatistics;
 use redrive_replay::cause::{Cause, CauseSummary, CauseVariant, cause_of_id};
+use redrive_replay::dead_letter::broker_rules::{MissingTarget, missing_target};
 use redrive_replay::dead_letter::origin;
 use redrive_replay::framework::redelivery_warning;
 use redrive_replay::inspection::body_traits::{BodyStatistics, TraitCount};
 use redrive_replay::inspection::search::{SearchGaps, SearchableText};
-use redrive_replay::kafka::record::is_record;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{Message, body, truncate};
 use redrive_replay::selection::earliest_failure;
-use redrive_replay::sqs::format::{MissingTarget, SqsView, is_sqs_message, missing_target};
+use redrive_replay::view::BrokerView;
 use redrive_topology::routes::roles::QueueRoutes;
 
 use self::arrivals::RowArrivals;
@@ -33,6 +33,7 @@ use crate::actions::expiry::OldestSend;
 use crate::actions::header_names::HeaderNameSample;
 use crate::actions::plan_listing::ListedMessage;
 use crate::actions::readable_queue::ReadableQueue;
+use crate::brokers::interface::Capabilities;
 
 const MAX_ROWS: usize = 100_000;
 /// The memory limit for the rows of an index, including their causes and variants.
@@ -213,12 +214,11 @@ impl MessageIndex {
             self.header_names.add(message, &self.queue.frameworks);
         }
         if self.queue.pipeline.is_none()
-            && is_sqs_message(&message.properties)
-            && self.queue.failure_context().return_queue(message).is_none()
+            && let Some(why) = missing_target(message, &self.queue.frameworks)
         {
-            *self.without_target.entry(missing_target(message, &self.queue.frameworks)).or_default() += 1;
+            *self.without_target.entry(why).or_default() += 1;
         }
-        if self.queue.pipeline.is_none() && is_record(&message.properties) {
+        if self.queue.pipeline.is_none() && BrokerView::of(&message.properties).is_record() {
             self.without_topic += u64::from(self.queue.failure_context().return_queue(message).is_none());
         }
     }
@@ -268,9 +268,9 @@ impl MessageIndex {
             .flatten();
         let error =
             text.map_or_else(|| cause.summary().to_owned(), |text| format!("{}: {text}", cause.summary()));
-        let key = match SqsView::of(&message.properties) {
-            Some(view) => Some(view.group.unwrap_or_default().to_owned()),
-            None => origin::origin(message).map(|origin| origin.routing_key),
+        let key = match Capabilities::of_message(&message.properties).has_message_groups {
+            true => Some(BrokerView::of(&message.properties).group().unwrap_or_default().to_owned()),
+            false => origin::origin(message).map(|origin| origin.routing_key),
         };
         MessageRow {
             fingerprint,

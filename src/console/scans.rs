@@ -18,6 +18,7 @@ use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::inspection::fill_level::FillLevel;
 use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::message::Message;
+use redrive_topology::statistics::STATISTICS_DELAY;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -58,8 +59,6 @@ const RETRY_DELAY: SignedDuration = SignedDuration::from_secs(30);
 const CHECK_INTERVAL: SignedDuration = SignedDuration::from_secs(3);
 /// How long a page waits for that check.
 const CHECK_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(1);
-/// For how long after a scan the management API may still report an earlier depth.
-const STATISTICS_DELAY: SignedDuration = SignedDuration::from_secs(6);
 
 /// Why a scan may no longer show what is in its queue.
 #[derive(Debug, PartialEq, Eq)]
@@ -405,8 +404,7 @@ impl QueueScan {
             progress.depths = depths.unwrap_or_default();
             progress.application_retries = retries;
             progress.checked = Some(Timestamp::now());
-            let by_depth =
-                progress.depth_change().filter(|_| now.duration_since(scan.started) >= STATISTICS_DELAY);
+            let by_depth = progress.depth_change().filter(|_| now >= scan.started + STATISTICS_DELAY);
             progress.change = QueueChange::by_replays(&replays, scan.started).or(by_depth);
             progress.confirm_unchanged(scan.started, now);
         });
@@ -470,7 +468,7 @@ impl QueueScan {
             open.close().await;
             return Err(QueueScanError::SideEffect(why));
         }
-        let ledger = broker.client().ledger(&queue.name).await.unwrap_or_default();
+        let ledger = broker.client().storage().ledger(&queue.name).await.unwrap_or_default();
         let began = std::time::Instant::now();
         let pipeline =
             self.source.pipeline().filter(|pipeline| CauseReader::can_share(pipeline, &queue.name, &*open));

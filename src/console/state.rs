@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use redrive_replay::dead_letter::trace_link::TraceUrl;
 use redrive_replay::framework::FrameworkTable;
 use redrive_replay::inspection::key::KeyLocation;
-use redrive_replay::message::trace_link::TraceUrl;
 use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 

@@ -81,7 +81,7 @@ impl CollectorTasks {
         let term = self.term.clone();
         let shutdown = self.shutdown.clone();
         let handle = tokio::spawn(async move {
-            if let Some(collector) = client.collector() {
+            if let Some(collector) = client.storage().collector() {
                 shutdown.run_until_cancelled(collector.run(&queue, &term, &report)).await;
             }
         });

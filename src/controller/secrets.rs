@@ -54,15 +54,10 @@ impl SecretError {
     /// The error with advice for the pipeline's product.
     pub(crate) fn for_pipeline(self, spec: &RetryPipelineSpec) -> Self {
         match self {
-            Self::NotFound { name, .. } if spec.broker.kafka().is_some() => {
-                Self::NotFound { name, keys: "the key bootstrapServers" }
-            }
-            Self::NotFound { name, .. } if spec.broker.sqs().is_some() => {
-                Self::NotFound { name, keys: "the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" }
-            }
-            Self::NotFound { name, .. } if spec.broker.nats().is_some() => {
-                Self::NotFound { name, keys: "the key url" }
-            }
+            Self::NotFound { name, keys } => Self::NotFound {
+                name,
+                keys: spec.broker.capabilities().kind.sentences().secret_keys.unwrap_or(keys),
+            },
             Self::Invalid { name, source } => Self::Invalid { name, source: source.for_pipeline(spec) },
             other => other,
         }

@@ -4,9 +4,7 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, MutexGuard};
-
-/// For how long the management API may still show the counts of a survey that has ended.
-const STATISTICS_DELAY: Duration = Duration::from_secs(10);
+use redrive_topology::statistics::MAX_STATISTICS_DELAY;
 
 #[derive(Clone, Copy, Debug)]
 struct SurveyTime {
@@ -44,7 +42,7 @@ impl SurveyTimes {
     pub(super) fn affects_counts(&self, uid: &str) -> bool {
         self.lock()
             .get(uid)
-            .is_some_and(|time| time.ended.is_none_or(|ended| ended.elapsed() < STATISTICS_DELAY))
+            .is_some_and(|time| time.ended.is_none_or(|ended| ended.elapsed() < MAX_STATISTICS_DELAY))
     }
 
     pub(super) fn forget(&self, uid: &str) {

@@ -1,8 +1,12 @@
 //! What differs between brokers for their users: what a broker can do, and the words of its manual.
 
+use crate::kafka::words as kafka;
 use crate::message::Properties;
 use crate::message::broker::BrokerKind;
-use crate::words::BrokerWords;
+use crate::nats::words as nats;
+use crate::rabbitmq::words as rabbitmq;
+use crate::sqs::words as sqs;
+use crate::words::{BrokerSentences, BrokerWords};
 
 /// Code above the interface of the brokers asks for these, or matches on `kind`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,7 +39,7 @@ pub struct Capabilities {
 impl Capabilities {
     pub const RABBITMQ: Self = Self {
         kind: BrokerKind::RabbitMq,
-        words: BrokerWords { product: "RabbitMQ", ..BrokerWords::COMMON },
+        words: rabbitmq::WORDS,
         has_vhosts: true,
         has_exchanges: true,
         has_routing_keys: true,
@@ -50,19 +54,7 @@ impl Capabilities {
 
     pub const KAFKA: Self = Self {
         kind: BrokerKind::Kafka,
-        words: BrokerWords {
-            product: "Kafka",
-            queue: "topic",
-            queues: "topics",
-            work_queue: "work topic",
-            work_queues: "work topics",
-            message: "record",
-            messages: "records",
-            key: "key",
-            delete: "discard",
-            deleted: "discarded",
-            in_queue: "among the dead letters",
-        },
+        words: kafka::WORDS,
         has_vhosts: false,
         has_exchanges: false,
         has_routing_keys: false,
@@ -77,7 +69,7 @@ impl Capabilities {
 
     pub const SQS: Self = Self {
         kind: BrokerKind::Sqs,
-        words: BrokerWords { product: "SQS", key: "message group", ..BrokerWords::COMMON },
+        words: sqs::WORDS,
         has_vhosts: false,
         has_exchanges: false,
         has_routing_keys: false,
@@ -92,13 +84,7 @@ impl Capabilities {
 
     pub const NATS: Self = Self {
         kind: BrokerKind::Nats,
-        words: BrokerWords {
-            product: "NATS",
-            work_queue: "consumer",
-            work_queues: "consumers",
-            key: "subject",
-            ..BrokerWords::COMMON
-        },
+        words: nats::WORDS,
         has_vhosts: false,
         has_exchanges: false,
         has_routing_keys: true,
@@ -124,6 +110,15 @@ impl Default for Capabilities {
 }
 
 impl BrokerKind {
+    pub fn sentences(self) -> &'static BrokerSentences {
+        match self {
+            Self::RabbitMq => &rabbitmq::SENTENCES,
+            Self::Kafka => &kafka::SENTENCES,
+            Self::Sqs => &sqs::SENTENCES,
+            Self::Nats => &nats::SENTENCES,
+        }
+    }
+
     pub fn capabilities(self) -> Capabilities {
         match self {
             Self::RabbitMq => Capabilities::RABBITMQ,

@@ -40,7 +40,36 @@ impl Default for BrokerWords {
     }
 }
 
+/// The sentences that differ between brokers in more than their nouns. Each broker's folder has them in `words.rs`.
+pub struct BrokerSentences {
+    /// Follows "some messages".
+    pub unmovable: &'static str,
+    /// The page that shows how a consumer reports an error.
+    pub error_guide: &'static str,
+    /// Why a message can lack a time of failure, if the broker is the cause.
+    pub unrecorded_time: Option<&'static str>,
+    /// How a consumer reports an error. `None` if `redrive client` prints the code for that.
+    pub error_reporting: Option<&'static str>,
+    pub searched_parts: &'static str,
+    /// The effects of `allowFanout`, `acceptLoss: [Rejection]` and both values of `requireConsumers`, in a plan.
+    pub fanout: &'static str,
+    pub rejection: &'static str,
+    pub with_consumers: &'static str,
+    pub without_consumers: &'static str,
+    pub no_consumer: &'static str,
+    /// `None` if a target turns down only the messages that it can't route.
+    pub rejected_by_target: Option<&'static str>,
+    /// What a connection Secret needs, if not `uri` and a login.
+    pub secret_keys: Option<&'static str>,
+    /// Why a pipeline waits whose connection leads elsewhere now.
+    pub describe_other_broker: fn(recorded: &str, found: &str) -> String,
+}
+
 pub fn capitalized(text: &str) -> String {
     let mut characters = text.chars();
     characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
 }
+
+/// Why a selection by time leaves out a message that has only its time of sending. Continues "because".
+pub const UNRECORDED_TIME_ADVICE: &str = "a redrive policy records no time of failure: select by the time of \
+    sending instead, with the expression 'properties.timestamp < SECONDS_SINCE_1970' or its opposite";

@@ -52,7 +52,7 @@ pub(crate) fn check(pipeline: &Pipeline, problems: &mut Vec<Problem>) {
 fn queue(pipeline: &Pipeline) -> SizeShare {
     let names = pipeline.names();
     let source = &pipeline.spec.source;
-    let mut bytes = counted(&source.queue) + promised(&source.queue) + in_json(&pipeline.dlq);
+    let mut bytes = queue_bytes(&source.queue) + promised(&source.queue) + in_json(&pipeline.dlq);
     bytes += names.replays().map_or(0, |name| listed(&name));
     bytes += source.exchange.as_ref().map_or(0, |exchange| listed(&exchange.name));
     if pipeline.has_routing() {
@@ -71,7 +71,7 @@ fn retry(pipeline: &Pipeline) -> SizeShare {
     for tier in &pipeline.tiers {
         for name in tier.shards.iter().map(|shard| tier.queue(1, shard)) {
             count += 1;
-            bytes += counted(&name);
+            bytes += queue_bytes(&name);
             if application {
                 // The queue is never renamed, and the client contract names its target.
                 bytes += promised(&name) + in_json(&pipeline.spec.source.queue);
@@ -87,15 +87,17 @@ fn retry(pipeline: &Pipeline) -> SizeShare {
 
 fn dead_letter(pipeline: &Pipeline) -> SizeShare {
     let parking_lot = pipeline.spec.dead_letter.parking_lot.then(|| pipeline.names().parking_lot());
-    let bytes =
-        counted(&pipeline.dlq) + promised(&pipeline.dlq) + parking_lot.map_or(0, |name| counted(&name));
+    let bytes = queue_bytes(&pipeline.dlq)
+        + promised(&pipeline.dlq)
+        + parking_lot.map_or(0, |name| queue_bytes(&name));
     SizeShare { field: "deadLetter.name", what: "the dead-letter queue".to_owned(), bytes }
 }
 
 fn quarantine(pipeline: &Pipeline) -> SizeShare {
     let names = pipeline.names();
     let categories: Vec<&str> = pipeline.quarantine_categories().collect();
-    let of_one = |category: &&str| counted(&names.quarantine(category)) + listed(&names.category(category));
+    let of_one =
+        |category: &&str| queue_bytes(&names.quarantine(category)) + listed(&names.category(category));
     let bytes = categories.iter().map(of_one).sum();
     SizeShare {
         field: "deadLetter.quarantine",
@@ -122,7 +124,7 @@ fn listed(name: &str) -> usize {
 }
 
 /// The bytes of a queue in the inventory and in the list of queues.
-fn counted(name: &str) -> usize {
+fn queue_bytes(name: &str) -> usize {
     listed(name) + in_json(name) + GENERATION + COUNTED
 }
 

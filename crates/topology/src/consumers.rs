@@ -6,8 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The minimum time between observations. The broker updates its statistics every 5 s.
-const STATISTICS_INTERVAL: Duration = Duration::from_secs(6);
+use crate::statistics::STATISTICS_DELAY;
 
 /// The initial limit on how long consumers may hold several messages each without settling any.
 const MAX_HOLDING_TIME: Duration = Duration::from_secs(45);
@@ -223,7 +222,7 @@ impl ConsumerHistory {
                 continue;
             }
             match self.queues.get_mut(name) {
-                Some(history) if now.saturating_sub(history.at) < STATISTICS_INTERVAL => {}
+                Some(history) if now.saturating_sub(history.at) < STATISTICS_DELAY => {}
                 Some(history) => history.observe(now, queue, consumers),
                 None => {
                     let recalled = self.recalled.remove(name);
@@ -257,7 +256,7 @@ fn is_automatic(consumers: &[Consumer]) -> bool {
 fn possible_retries(delays: &[Duration], within: Duration) -> i64 {
     let mut delays = delays.to_vec();
     delays.sort_unstable();
-    let most = within + 2 * STATISTICS_INTERVAL;
+    let most = within + 2 * STATISTICS_DELAY;
     let sums = delays.iter().scan(Duration::ZERO, |sum, delay| {
         *sum += *delay;
         Some(*sum)

@@ -191,6 +191,12 @@ pub fn shell_word(text: &str) -> String {
 /// application may have a parking lot of its own.
 pub(crate) const EXTERNAL_PARKING_SUFFIX: &str = ".redrive.parking";
 
+/// `1 queue`, `2 queues`, for a noun with a regular plural.
+pub fn counted(count: impl ToString, noun: &str) -> String {
+    let count = count.to_string();
+    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -5,6 +5,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrive_replay::cause::{Cause, CauseStatistics, CauseSummary, CauseValues};
+use redrive_replay::dead_letter::broker_rules::missing_target;
 use redrive_replay::dead_letter::failure::Failure;
 use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
 use redrive_replay::message::Message;
@@ -13,11 +14,10 @@ use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::groups::{GroupMember, MemberVerdict, SeenGroups};
 use redrive_replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES};
-use redrive_replay::plan::writers::is_target_unverified;
 use redrive_replay::run::RunFence;
 use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
-use redrive_replay::sqs::format::{is_sqs_message, missing_target};
+use redrive_replay::view::BrokerView;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::routes::notes::list_names;
 use redrive_topology::routes::unroutable::CurrentRoute;
@@ -321,12 +321,10 @@ impl TargetAssignment {
         let staying = match (&self.to, failed_in, collected) {
             (ReplayTo::WorkQueue {}, Some(queue), _) => return Some(queue),
             (ReplayTo::WorkQueue {}, None, Some(_)) => &mut self.unplanned.collected,
-            (ReplayTo::WorkQueue {}, None, None) if is_sqs_message(&message.properties) => self
-                .unplanned
-                .without_target
-                .entry(missing_target(message, &self.queue.frameworks))
-                .or_default(),
-            (ReplayTo::WorkQueue {}, None, None) => &mut self.unplanned.without_queue,
+            (ReplayTo::WorkQueue {}, None, None) => match missing_target(message, &self.queue.frameworks) {
+                Some(why) => self.unplanned.without_target.entry(why).or_default(),
+                None => &mut self.unplanned.without_queue,
+            },
             (ReplayTo::Origin {}, _, Some(CurrentRoute::Reaches { queue, .. })) => {
                 return Some(queue.clone());
             }
@@ -347,7 +345,8 @@ impl TargetAssignment {
         fingerprint: Fingerprint,
         failed_in: Option<String>,
     ) {
-        let is_unverified = self.to == (ReplayTo::WorkQueue {}) && is_target_unverified(&message, &target);
+        let is_unverified = self.to == (ReplayTo::WorkQueue {})
+            && BrokerView::of(&message.properties).is_target_unverified(&target);
         let messages = match self.targets.entry(target) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => match (self.new_counter)(new.key()) {
@@ -390,7 +389,9 @@ impl MessageVisitor for TargetAssignment {
         let fingerprint = Fingerprint::of(&message);
         match self.selection.select_next(&message, fingerprint, self.fence) {
             SelectionAnswer::Yes => return self.assign(message, fingerprint),
-            SelectionAnswer::Unjudged(UnjudgedBy::Age) if is_sqs_message(&message.properties) => {
+            SelectionAnswer::Unjudged(UnjudgedBy::Age)
+                if BrokerView::of(&message.properties).sent_at().is_some() =>
+            {
                 self.unplanned.without_failure_time += 1;
             }
             SelectionAnswer::Unjudged(_) => {

@@ -19,10 +19,11 @@ pub(crate) async fn needs_start_time(
     queue: &str,
     spec: &DlqReplaySpec,
 ) -> Result<bool, BrokerError> {
+    let Some(topics) = broker.storage().topics() else { return Ok(false) };
     let is_bounded = spec.select.as_ref().is_some_and(|select| {
         select.failed_after.is_some() || select.newer_than.is_some() || !select.message_ids.is_empty()
     });
-    Ok(!is_bounded && spec.operation() == ReplayOperation::Replay && broker.predates_ledger(queue).await?)
+    Ok(!is_bounded && spec.operation() == ReplayOperation::Replay && topics.predates_ledger(queue).await?)
 }
 
 impl DirectReplay {

@@ -8,9 +8,8 @@ use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::dead_letter::rewrite::header;
 use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::plan::messages::MAX_LOCAL_TOPIC_PLAN;
-use redrive_replay::plan::preflight::NO_CONSUMER_CHECK;
+use redrive_replay::plan::preflight::{NO_CONSUMER_CHECK, PreflightFinding};
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::plan::writers::unverified_target_finding;
 use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::run::{ReplayTarget, RunFence};
 use redrive_replay::selection::{CompiledSelection, Criteria};
@@ -336,4 +335,12 @@ impl PartPlanner {
         let counted = (!check.facts().is_refused).then_some(counted);
         complete_plan(open, run, &*check, counted, self.made, words).await
     }
+}
+
+fn unverified_target_finding(target: &str, count: u64) -> Option<PreflightFinding> {
+    let message = format!(
+        "some messages name {target:?} in their own body or attributes ({count} in all). Anyone who may send to this \
+         queue can forge that: check that you expect this target"
+    );
+    (count > 0).then(|| PreflightFinding::warning("TargetFromMessage", message))
 }

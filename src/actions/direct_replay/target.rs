@@ -1,7 +1,7 @@
 //! Checks a replay against the capabilities of its broker, and resolves the URL or ARN of its target.
 
-use redrive_replay::plan::named_target::{NamedTarget, TargetNameError};
 use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::sqs::named_target::{NamedTarget, TargetNameError};
 use redrive_topology::validate::Problem;
 
 use super::DirectReplayError;

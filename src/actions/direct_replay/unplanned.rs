@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use redrive_replay::dead_letter::broker_rules::MissingTarget;
 use redrive_replay::edit::EditFailure;
 use redrive_replay::inspection::coverage::CoverageGap;
 use redrive_replay::message::body::schema::SchemaFailure;
 use redrive_replay::plan::groups::{BLOCKED_ADVICE, LATE_ADVICE};
 use redrive_replay::plan::preflight::describe_superseded;
 use redrive_replay::run::setting_names::SettingNames;
-use redrive_replay::selection::UNRECORDED_TIME_ADVICE;
-use redrive_replay::sqs::format::MissingTarget;
-use redrive_replay::words::BrokerWords;
+use redrive_replay::words::{BrokerWords, UNRECORDED_TIME_ADVICE};
 
 /// Messages that the user may expect to move, and that no plan covers.
 #[derive(Clone, Debug, Default)]

@@ -3,9 +3,9 @@
 use std::collections::{BTreeSet, HashMap};
 
 use redrive_replay::cause::header_spread::HeaderStatistics;
+use redrive_replay::dead_letter::trace_link::{TraceUrl, trace_id};
 use redrive_replay::framework::{FrameworkTable, counted_headers};
 use redrive_replay::inspection::body_traits::BodyStatistics;
-use redrive_replay::message::trace_link::{TraceUrl, trace_id};
 use redrive_replay::message::{HeaderValue, Message};
 
 use super::causes::{CauseReport, TraitReport};

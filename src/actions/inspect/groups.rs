@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use redrive_replay::message::Message;
-use redrive_replay::sqs::format::SqsView;
+use redrive_replay::view::BrokerView;
 
 use super::report::CountsBy;
 use crate::api::Bucket;
@@ -20,7 +20,7 @@ pub(super) struct GroupCounts {
 
 impl GroupCounts {
     pub(super) fn add(&mut self, message: &Message) {
-        let Some(group) = SqsView::of(&message.properties).and_then(|view| view.group) else { return };
+        let Some(group) = BrokerView::of(&message.properties).group() else { return };
         self.total += 1;
         if self.by_group.len() < MAX_COUNTED_GROUPS || self.by_group.contains_key(group) {
             *self.by_group.entry(group.to_owned()).or_default() += 1;

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, HashMap};
 use jiff::Timestamp;
 use redrive_replay::cause::message_statistics::MessageStatistics;
 use redrive_replay::cause::sketch::TopValues;
+use redrive_replay::dead_letter::broker_rules::MissingTarget;
 use redrive_replay::framework::CustomFrameworkRow;
 use redrive_replay::inspection::coverage::ReadCoverage;
-use redrive_replay::sqs::format::MissingTarget;
 use redrive_topology::routes::roles::QueueRoutes;
 use serde::{Serialize, Serializer};
 

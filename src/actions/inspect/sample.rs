@@ -3,12 +3,10 @@
 use k8s_openapi::jiff::Timestamp;
 use redrive_replay::dead_letter::failure::{Failure, FailureContext};
 use redrive_replay::dead_letter::origin;
-use redrive_replay::kafka::record::RecordView;
 use redrive_replay::message::body::DecodedBody;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{HeaderValue, Message};
-use redrive_replay::nats::format::NatsView;
-use redrive_replay::sqs::format::SqsView;
+use redrive_replay::view::BrokerView;
 use serde::Serialize;
 
 use crate::api::timestamp;
@@ -100,11 +98,10 @@ impl MessageSample {
             let value = message.properties.header(name).and_then(HeaderValue::printed)?;
             Some((name.clone(), short(&value)))
         };
-        let nats = NatsView::of(&message.properties);
-        let sqs = SqsView::of(&message.properties);
-        let data_type = |name: &String| Some((name.clone(), short(sqs?.listed_type(name)?)));
+        let view = BrokerView::of(&message.properties);
+        let data_type = |name: &String| Some((name.clone(), short(view.header_type(name)?)));
         let shows_body = with_body && !failure.is_ambiguous(queues);
-        let record = RecordView::of(&message.properties).filter(|_| shows_body);
+
         Self {
             id: message.properties.message_id.as_deref().map(short),
             fingerprint: fingerprint.to_string(),
@@ -121,12 +118,12 @@ impl MessageSample {
             error_type: frameworks.error_type(message).map(|error| short(&error)),
             headers: headers.iter().filter_map(value).collect(),
             key: None,
-            subject: nats.as_ref().map(|view| short(view.subject)),
-            stream_sequence: nats.and_then(|view| view.stream_sequence),
-            message_group: sqs.and_then(|view| view.group).map(short),
-            sent: sqs.and_then(|view| timestamp(view.sent_at? / 1_000)),
+            subject: view.subject().map(short),
+            stream_sequence: view.stream_sequence(),
+            message_group: view.group().map(short),
+            sent: view.sent_at().and_then(|millis| timestamp(millis / 1_000)),
             attribute_types: headers.iter().filter_map(data_type).collect(),
-            record_key: record.and_then(|record| record.key).map(body),
+            record_key: view.record_key().filter(|_| shows_body).map(body),
             trace_url: None,
             matched: None,
             body: shows_body.then(|| decoded_body(message)),
@@ -189,7 +186,7 @@ fn body(bytes: &[u8]) -> String {
 }
 
 fn decoded_body(message: &Message) -> String {
-    if RecordView::of(&message.properties).is_some_and(|record| record.has_null_value) {
+    if BrokerView::of(&message.properties).is_tombstone() {
         return "null (a tombstone)".to_owned();
     }
     match DecodedBody::of(message) {

@@ -32,7 +32,7 @@ impl CollectionReader {
         queue: &str,
         attempt: &OverviewAttempt,
     ) -> Option<CollectionReport> {
-        broker.collector()?;
+        broker.storage().collector()?;
         let name = queue.to_owned();
         let request =
             in_turn(self.turns.clone(), async move { CollectionReport::read(&*broker, &name).await });

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use redrive_replay::framework::FrameworkTable;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_topology::routes::notes::list_names;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -157,11 +158,11 @@ impl OverviewMonitor {
             access: (query.access)(pipeline),
             connection: None,
             live: None,
-            retrying: Err(match pipeline.spec.broker.kafka() {
-                Some(_) => RetryCountError::InRetryTopics,
-                None if pipeline.spec.broker.capabilities().has_leased_reads => RetryCountError::InWorkQueue,
-                None if pipeline.spec.broker.capabilities().has_collector => RetryCountError::InStream,
-                None => RetryCountError::NotCounted,
+            retrying: Err(match pipeline.spec.broker.capabilities().kind {
+                BrokerKind::RabbitMq => RetryCountError::NotCounted,
+                BrokerKind::Kafka => RetryCountError::InRetryTopics,
+                BrokerKind::Sqs => RetryCountError::InWorkQueue,
+                BrokerKind::Nats => RetryCountError::InStream,
             }),
             has_replay: replayed.contains(&queue_of(pipeline)),
         }));

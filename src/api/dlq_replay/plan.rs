@@ -3,11 +3,11 @@
 use k8s_openapi::jiff::Timestamp;
 use redrive_replay::cause::sketch::TopValues;
 use redrive_replay::cause::{CauseSummary, VariantSummary, cause_of_id};
-use redrive_replay::kafka::end_offsets::EndOffsets;
 use redrive_replay::plan::counts::SelectionCounts;
 use redrive_replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES, PlannedMessages};
 use redrive_replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use redrive_replay::plan::{PlannedReplay, hash};
+use redrive_replay::selection::end_offsets::EndOffsets;
 use redrive_replay::words::BrokerWords;
 
 use super::{

@@ -7,14 +7,11 @@ use std::sync::Arc;
 
 /// The placeholder user name for a token. It contains a colon, which the name of a user with a password can't.
 pub(in crate::brokers) const TOKEN_USER: &str = "oauth2:token";
-/// The same for credentials of AWS.
-pub(in crate::brokers) const AWS_USER: &str = "aws:credentials";
-/// The same for the logins of NATS that have no password.
-pub(in crate::brokers) const NATS_KEY_USER: &str = "nats:key";
-pub(in crate::brokers) const NATS_TOKEN_USER: &str = "nats:token";
-pub(in crate::brokers) const NATS_NO_USER: &str = "nats:none";
 
-/// The status of a [`BrokerError::Refused`] that has no code from the broker.
+/// Marks the description of a login that has no user name. The type is released, and has no other field for it.
+const LOGIN_PREFIX: char = ':';
+
+/// The status of an error that has no code from the broker.
 pub(in crate::brokers) const NO_STATUS: u16 = 0;
 
 /// The cause of a [`BrokerError`], for logs only. Its text may come from an unknown server, so it must not appear in a
@@ -72,7 +69,7 @@ pub enum BrokerError {
     /// not help.
     #[error("{} {action}: {reason}", forbidden_user(username))]
     Forbidden {
-        /// The user.
+        /// The user; empty if the login has no name.
         username: String,
         /// What was tried, such as `declare queue "orders" in vhost "/"`.
         action: String,
@@ -169,7 +166,7 @@ pub enum BrokerError {
     },
     /// The broker or a proxy failed (429, 5xx, and 400 if the call crashed inside the broker). An empty 500 on a write
     /// can also mean an invalid body, which no retry fixes (API-17).
-    #[error("can't {action}: the server answers {status}")]
+    #[error("can't {action}: {}", describe_failure(*status))]
     ServerError {
         /// What was tried.
         action: String,
@@ -219,27 +216,27 @@ fn answered_status(status: u16) -> String {
     if status == NO_STATUS { String::new() } else { format!("the broker answers {status}: ") }
 }
 
+fn describe_failure(status: u16) -> String {
+    if status == NO_STATUS {
+        "the server is not ready for that".to_owned()
+    } else {
+        format!("the server answers {status}")
+    }
+}
+
 fn refused_credentials(username: &str) -> String {
     match username {
         TOKEN_USER => "the token: check its expiry, its audience and its scopes".to_owned(),
-        AWS_USER => {
-            "the credentials: check the keys, their expiry, the clock, and that the region is enabled"
-                .to_owned()
-        }
-        NATS_KEY_USER => {
-            "the credentials: check their expiry, and that it knows the user or account".to_owned()
-        }
-        NATS_TOKEN_USER => "the token: check it. A user name without a password counts as a token".to_owned(),
-        NATS_NO_USER => {
-            "clients without a login: give credentials, an nkey, a token or a password".to_owned()
-        }
-        _ => format!("the user {username:?}: check username and password"),
+        _ => match username.strip_prefix(LOGIN_PREFIX) {
+            Some(login) => login.to_owned(),
+            None => format!("the user {username:?}: check username and password"),
+        },
     }
 }
 
 fn forbidden_user(username: &str) -> String {
     match username {
-        AWS_USER => "can't".to_owned(),
+        "" => "can't".to_owned(),
         _ => format!("the user {username:?} has no permission to"),
     }
 }
@@ -249,6 +246,12 @@ fn late_request(action: &str) -> String {
 }
 
 impl BrokerError {
+    /// `login` continues "refuses", and names the remedy.
+    #[cfg(any(feature = "nats", feature = "sqs"))]
+    pub(in crate::brokers) fn login_refused(address: String, login: &str) -> Self {
+        Self::Unauthorized { address, username: format!("{LOGIN_PREFIX}{login}") }
+    }
+
     /// Whether a queue exists, but the only node that has it is down.
     pub(crate) fn is_node_down(&self) -> bool {
         matches!(self, Self::Refused { status: 404, .. })

@@ -13,6 +13,7 @@ mod append;
 #[cfg_attr(not(feature = "nats"), allow(dead_code))]
 mod collector;
 mod error;
+mod leased_queues;
 mod ledger;
 mod plan_check;
 mod queue;
@@ -20,20 +21,18 @@ mod record_stream;
 mod scan;
 mod scan_error;
 mod session;
+mod storage;
 mod topics;
 mod transfer;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 pub(crate) use redrive_replay::capabilities::Capabilities;
-use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::results::progress::QueuePosition;
-use redrive_replay::sqs::format::queue_settings::QueueSettings;
 use redrive_topology::routes::roles::QueueRoutes;
 use serde::{Deserialize, Serialize};
 
@@ -46,12 +45,11 @@ pub(crate) use self::collector::{
     CollectorCounts, CollectorReport, CollectorSpec, DeadLetterCollector, StreamAction, StreamChange,
     StreamComparison, StreamDeletion, StreamDeletionMode,
 };
-#[cfg(feature = "sqs")]
-pub(in crate::brokers) use self::error::AWS_USER;
+#[cfg(any(feature = "nats", feature = "sqs"))]
+pub(in crate::brokers) use self::error::NO_STATUS;
 pub(in crate::brokers) use self::error::TOKEN_USER;
 pub use self::error::{BrokerError, ErrorSource};
-#[cfg(feature = "nats")]
-pub(in crate::brokers) use self::error::{NATS_KEY_USER, NATS_NO_USER, NATS_TOKEN_USER, NO_STATUS};
+pub(crate) use self::leased_queues::LeasedQueues;
 pub(crate) use self::ledger::LedgerState;
 pub(crate) use self::plan_check::{PlanCheck, PlanFacts, PlanFindings};
 pub use self::queue::LockPolicy;
@@ -66,7 +64,8 @@ pub(crate) use self::session::{
     CountedQueue, Delivered, PendingPublish, Published, ReadCommand, Requeue, SessionEnded, SessionOutput,
     SessionSignal, TransferSession,
 };
-pub(crate) use self::topics::TopicCheck;
+pub(crate) use self::storage::BrokerStorage;
+pub(crate) use self::topics::DeadLetterTopics;
 pub(crate) use self::transfer::{ExitWatch, TargetCheck, TargetReport, Transfer, TransferFacts};
 
 /// One broker, as one user reaches it. It connects when a method needs that.
@@ -75,66 +74,16 @@ pub(crate) use self::transfer::{ExitWatch, TargetCheck, TargetReport, Transfer, 
 pub(crate) trait Broker: QueueObserver {
     fn capabilities(&self) -> Capabilities;
 
-    /// Reads the state of a queue's ledger, and writes nothing. `None` on a broker without ledgers.
-    fn ledger<'a>(&'a self, _queue: &'a str) -> BoxFuture<'a, Result<Option<LedgerState>, BrokerError>> {
-        Box::pin(async { Ok(None) })
-    }
+    fn storage(&self) -> BrokerStorage<'_>;
 
     /// An id that another broker behind the same address would not have; `None` if the user may not read it.
     fn id(&self) -> BoxFuture<'_, Result<Option<String>, BrokerError>>;
-
-    /// Whether the queue has messages from before the start of its ledger, which another tool may have replayed.
-    fn predates_ledger<'a>(&'a self, _queue: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
-        Box::pin(async { Ok(false) })
-    }
-
-    /// As [`Self::ledger`], but first creates the ledger and records its start, if the user may.
-    fn prepare_ledger<'a>(
-        &'a self,
-        queue: &'a str,
-    ) -> BoxFuture<'a, Result<Option<LedgerState>, BrokerError>> {
-        self.ledger(queue)
-    }
-
-    /// `None` if the broker or the application fills the dead-letter queues.
-    fn collector(&self) -> Option<&dyn DeadLetterCollector> {
-        None
-    }
-
-    /// `None` if the broker has queues instead of topics.
-    fn topic_check(&self) -> Option<&dyn TopicCheck> {
-        None
-    }
-
-    /// The mistakes in the settings with which the broker dead-letters from or to these queues, each with its queue.
-    /// Without names, it checks all queues.
-    fn check_queues<'a>(
-        &'a self,
-        _names: &'a [String],
-    ) -> BoxFuture<'a, Result<Vec<(String, PreflightFinding)>, BrokerError>> {
-        Box::pin(async { Ok(Vec::new()) })
-    }
-
-    /// The settings and counts of a queue with leased reads. `None` if there is no such queue.
-    fn queue_settings<'a>(
-        &'a self,
-        _queue: &'a str,
-    ) -> BoxFuture<'a, Result<Option<QueueSettings>, BrokerError>> {
-        Box::pin(async { Ok(None) })
-    }
-
-    /// The queues whose redrive policy names this queue.
-    fn dead_letter_sources<'a>(&'a self, _queue: &'a str) -> BoxFuture<'a, Result<Vec<String>, BrokerError>> {
-        Box::pin(async { Ok(Vec::new()) })
-    }
 
     /// The name by which the broker knows the user.
     fn user(&self) -> BoxFuture<'_, Result<String, BrokerError>>;
 
     /// The vhosts in which the user has a permission.
-    fn vhosts(&self) -> BoxFuture<'_, Result<Vec<String>, BrokerError>> {
-        Box::pin(async move { self.id().await.map(|_| vec![String::new()]) })
-    }
+    fn vhosts(&self) -> BoxFuture<'_, Result<Vec<String>, BrokerError>>;
 
     /// The queues of all those vhosts, without their routes.
     fn list_queues(&self) -> BoxFuture<'_, Result<Vec<ListedQueue>, BrokerError>> {
@@ -225,14 +174,6 @@ pub(crate) trait Broker: QueueObserver {
         queue: &'a str,
         options: OpenOptions<'a>,
     ) -> BoxFuture<'a, Result<Box<dyn DeadLetterQueue>, BrokerError>>;
-
-    /// Announces that a transfer from the same queue follows the next read without a wait. A broker with leased reads
-    /// may then keep the messages hidden, with copies in `directory`, until [`Self::release_kept_read`].
-    fn keep_next_read(&self, _directory: &Path) {}
-
-    fn release_kept_read(&self) -> BoxFuture<'_, ()> {
-        Box::pin(async {})
-    }
 
     /// Repeats the checks of the plan, right before a worker moves its first message.
     fn prepare_transfer<'a>(

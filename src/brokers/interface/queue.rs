@@ -6,8 +6,8 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::inspection::fill_level::FillLevel;
-use redrive_replay::kafka::end_offsets::EndOffsets;
 use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::selection::end_offsets::EndOffsets;
 use redrive_topology::read_safety::ReaderOptions;
 use tokio_util::sync::CancellationToken;
 
@@ -43,19 +43,13 @@ pub(crate) trait DeadLetterQueue: Send + Sync {
     fn on_wait(&mut self, _report: Box<dyn Fn(Duration) + Send + Sync>) {}
 
     /// False only with [`LockPolicy::IfPermitted`].
-    fn has_lock(&self) -> bool {
-        true
-    }
+    fn has_lock(&self) -> bool;
 
     /// The maximum size of a message's properties and headers, in bytes; 0 for no limit.
-    fn max_header_size(&self) -> u32 {
-        0
-    }
+    fn max_header_size(&self) -> u32;
 
     /// The highest delivery count that its reads have seen, or 0.
-    fn delivery_count(&self) -> i64 {
-        0
-    }
+    fn delivery_count(&self) -> i64;
 
     /// The size of all bodies, if the broker reports it.
     fn size(&self) -> BoxFuture<'_, Result<Option<i64>, BrokerError>>;

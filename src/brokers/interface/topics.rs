@@ -4,9 +4,18 @@ use futures::future::BoxFuture;
 use redrive_replay::plan::preflight::PreflightFinding;
 
 use super::error::BrokerError;
+use super::ledger::LedgerState;
 
-/// What a pipeline's conditions and `redrive check` read.
-pub(crate) trait TopicCheck: Send + Sync {
+pub(crate) trait DeadLetterTopics: Send + Sync {
+    /// Reads the state of a queue's ledger, and writes nothing.
+    fn ledger<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<LedgerState, BrokerError>>;
+
+    /// Whether the queue has messages from before the start of its ledger, which another tool may have replayed.
+    fn predates_ledger<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>>;
+
+    /// As [`Self::ledger`], but first creates the ledger and records its start, if the user may.
+    fn prepare_ledger<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<LedgerState, BrokerError>>;
+
     /// The settings of a dead-letter topic that can lose records.
     fn check_dead_letters<'a>(
         &'a self,

@@ -28,9 +28,9 @@ use super::transfer::KafkaTransfer;
 use super::writer::{TopicWriter, open_room};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::{
-    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, LedgerState,
-    ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, TopicCheck, Transfer,
-    unless_missing,
+    Broker, BrokerError, BrokerStorage, Capabilities, ClientActivity, DeadLetterQueue, DeadLetterTopics,
+    DiscoveredQueue, LedgerState, ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError,
+    Transfer, unless_missing,
 };
 use crate::brokers::unneeded_lock::without_lock;
 
@@ -103,37 +103,16 @@ impl Kafka {
 }
 
 impl Broker for Kafka {
+    fn storage(&self) -> BrokerStorage<'_> {
+        BrokerStorage::Topics(self)
+    }
+
+    fn vhosts(&self) -> BoxFuture<'_, Result<Vec<String>, BrokerError>> {
+        Box::pin(async move { self.id().await.map(|_| vec![String::new()]) })
+    }
+
     fn capabilities(&self) -> Capabilities {
         Capabilities::KAFKA
-    }
-
-    fn ledger<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<Option<LedgerState>, BrokerError>> {
-        Box::pin(async move {
-            let status = self.dead_letter_topic(topic).ledger_status().await?;
-            Ok(Some(to_ledger_state(status, self.cluster.client.endpoint())))
-        })
-    }
-
-    fn predates_ledger<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
-        Box::pin(async move {
-            let topic = self.dead_letter_topic(topic);
-            let Some(start) = topic.ledger_status().await?.start else { return Ok(true) };
-            Ok(topic.oldest_time().await?.is_some_and(|oldest| oldest < start))
-        })
-    }
-
-    fn prepare_ledger<'a>(
-        &'a self,
-        topic: &'a str,
-    ) -> BoxFuture<'a, Result<Option<LedgerState>, BrokerError>> {
-        Box::pin(async move {
-            let status = self.dead_letter_topic(topic).create_ledger().await?;
-            Ok(Some(to_ledger_state(status, self.cluster.client.endpoint())))
-        })
-    }
-
-    fn topic_check(&self) -> Option<&dyn TopicCheck> {
-        Some(self)
     }
 
     fn id(&self) -> BoxFuture<'_, Result<Option<String>, BrokerError>> {
@@ -250,7 +229,29 @@ impl Broker for Kafka {
     }
 }
 
-impl TopicCheck for Kafka {
+impl DeadLetterTopics for Kafka {
+    fn ledger<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<LedgerState, BrokerError>> {
+        Box::pin(async move {
+            let status = self.dead_letter_topic(topic).ledger_status().await?;
+            Ok(to_ledger_state(status, self.cluster.client.endpoint()))
+        })
+    }
+
+    fn predates_ledger<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<bool, BrokerError>> {
+        Box::pin(async move {
+            let topic = self.dead_letter_topic(topic);
+            let Some(start) = topic.ledger_status().await?.start else { return Ok(true) };
+            Ok(topic.oldest_time().await?.is_some_and(|oldest| oldest < start))
+        })
+    }
+
+    fn prepare_ledger<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<LedgerState, BrokerError>> {
+        Box::pin(async move {
+            let status = self.dead_letter_topic(topic).create_ledger().await?;
+            Ok(to_ledger_state(status, self.cluster.client.endpoint()))
+        })
+    }
+
     fn check_dead_letters<'a>(
         &'a self,
         topic: &'a str,

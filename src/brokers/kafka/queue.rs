@@ -7,8 +7,8 @@ use jiff::Timestamp;
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::inspection::coverage::{CoverageGap, ReadCounts, ReadCoverage};
 use redrive_replay::inspection::fill_level::FillLevel;
-use redrive_replay::kafka::end_offsets::EndOffsets;
 use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::selection::end_offsets::EndOffsets;
 use tokio_util::sync::CancellationToken;
 
 use super::ledger::{DeadLetterTopic, LedgerError, TopicSnapshot};
@@ -184,5 +184,17 @@ impl DeadLetterQueue for OpenTopic {
             }
             Ok(result)
         })
+    }
+
+    fn has_lock(&self) -> bool {
+        true
+    }
+
+    fn max_header_size(&self) -> u32 {
+        0
+    }
+
+    fn delivery_count(&self) -> i64 {
+        0
     }
 }

@@ -6,10 +6,10 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use redrive_replay::engine::{TargetObservation, TargetQueueState};
 use redrive_replay::exits::RunDepth;
-use redrive_replay::kafka::end_offsets::EndOffsets;
 use redrive_replay::kafka::record::record_size;
 use redrive_replay::message::Outgoing;
 use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::selection::end_offsets::EndOffsets;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 

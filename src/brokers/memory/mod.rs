@@ -29,6 +29,7 @@ use super::interface::{
     Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, OpenOptions,
     QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
 };
+use crate::brokers::interface::BrokerStorage;
 
 const USER: &str = "tester";
 
@@ -51,6 +52,14 @@ impl MemoryBroker {
 }
 
 impl Broker for MemoryBroker {
+    fn storage(&self) -> BrokerStorage<'_> {
+        BrokerStorage::Queues
+    }
+
+    fn vhosts(&self) -> BoxFuture<'_, Result<Vec<String>, BrokerError>> {
+        Box::pin(async move { self.id().await.map(|_| vec![String::new()]) })
+    }
+
     fn capabilities(&self) -> Capabilities {
         let state = self.state.0.borrow();
         let has_consumer_groups = state.queues.values().any(|queue| queue.offsets_per_message.is_some());

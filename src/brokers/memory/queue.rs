@@ -140,6 +140,14 @@ impl DeadLetterQueue for OpenQueue {
             self.connection.close();
         })
     }
+
+    fn has_lock(&self) -> bool {
+        true
+    }
+
+    fn delivery_count(&self) -> i64 {
+        0
+    }
 }
 
 /// Only a missing target forbids a run.

@@ -18,7 +18,7 @@ use super::transfer::NatsTransfer;
 use super::writer::NatsWriter;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::{
-    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterCollector, DeadLetterQueue, DiscoveredQueue,
+    Broker, BrokerError, BrokerStorage, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue,
     OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer, unless_missing,
 };
 use crate::brokers::unneeded_lock::without_lock;
@@ -36,12 +36,16 @@ impl Nats {
 }
 
 impl Broker for Nats {
-    fn capabilities(&self) -> Capabilities {
-        Capabilities::NATS
+    fn storage(&self) -> BrokerStorage<'_> {
+        BrokerStorage::Streams(&self.collector)
     }
 
-    fn collector(&self) -> Option<&dyn DeadLetterCollector> {
-        Some(&self.collector)
+    fn vhosts(&self) -> BoxFuture<'_, Result<Vec<String>, BrokerError>> {
+        Box::pin(async move { self.id().await.map(|_| vec![String::new()]) })
+    }
+
+    fn capabilities(&self) -> Capabilities {
+        Capabilities::NATS
     }
 
     /// NATS has no id that outlasts a restart. Callers use this method to test the login, so it connects.

@@ -124,4 +124,16 @@ impl DeadLetterQueue for NatsQueue {
             stop.run_until_cancelled(self.read_messages(limit, sink)).await.ok_or(ScanError::Cancelled)?
         })
     }
+
+    fn has_lock(&self) -> bool {
+        true
+    }
+
+    fn max_header_size(&self) -> u32 {
+        0
+    }
+
+    fn delivery_count(&self) -> i64 {
+        0
+    }
 }

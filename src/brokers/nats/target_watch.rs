@@ -4,10 +4,11 @@ use std::sync::{Arc, OnceLock};
 
 use futures::future::BoxFuture;
 use parking_lot::{Mutex, MutexGuard};
-use redrive_replay::exits::{ExitBuilder, ExitQuery, OutgoingSubjects, TargetExit, subject_and_size};
+use redrive_replay::exits::{ExitBuilder, ExitQuery, TargetExit};
 use redrive_replay::message::Outgoing;
 use redrive_replay::nats::format::desired::{REPLAY_SUBJECT_KEY, captures_republished};
 use redrive_replay::nats::format::{ConsumerName, StreamInfo};
+use redrive_replay::nats::outgoing::{OutgoingSubjects, subject_and_size};
 use redrive_replay::nats::target::{
     ConsumerTarget, OtherReceiver, StreamContext, StreamContextError, collection_problem,
     list_other_receivers,

@@ -14,8 +14,8 @@ use super::replay::{self, AmqpTransfer, ReplayedQueue, WriterLock};
 use super::{Endpoint, Management, amqp};
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::{
-    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, EarlierDepth,
-    ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
+    Broker, BrokerError, BrokerStorage, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue,
+    EarlierDepth, ListedQueue, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer,
 };
 
 pub(crate) struct RabbitMq {
@@ -50,6 +50,10 @@ impl RabbitMq {
 }
 
 impl Broker for RabbitMq {
+    fn storage(&self) -> BrokerStorage<'_> {
+        BrokerStorage::Queues
+    }
+
     fn capabilities(&self) -> Capabilities {
         Capabilities::RABBITMQ
     }

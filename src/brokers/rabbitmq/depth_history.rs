@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use redrive_topology::statistics::STATISTICS_INTERVAL;
 use serde_json::Value;
 
 use super::management::Management;
@@ -9,8 +10,6 @@ use crate::brokers::interface::{BrokerError, EarlierDepth};
 
 /// By default the broker keeps a sample of every five seconds for ten minutes.
 const SAMPLES: &str = "?columns=messages_details.samples,reductions_details.samples&lengths_age=600&lengths_incr=5&data_rates_age=600&data_rates_incr=5";
-/// The typical age of the newest sample.
-const STATISTICS_DELAY: Duration = Duration::from_secs(5);
 
 impl Management {
     pub(super) async fn depth_history(
@@ -39,7 +38,7 @@ fn to_history(queue: &Value) -> Vec<EarlierDepth> {
     depths.sort_unstable();
     let newest = depths.last().map_or(0, |(time, _)| *time);
     let to_depth = |(time, depth): (u64, u64)| EarlierDepth {
-        age: Duration::from_millis(newest - time) + STATISTICS_DELAY,
+        age: Duration::from_millis(newest - time) + STATISTICS_INTERVAL,
         depth,
     };
     depths.into_iter().map(to_depth).collect()

@@ -19,8 +19,9 @@ use super::queue::SqsQueue;
 use super::transfer::SqsTransfer;
 use super::writer::{SqsWriter, open_room};
 use crate::brokers::interface::{
-    Broker, BrokerError, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue, ListedQueue,
-    OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError, Transfer, unless_missing,
+    Broker, BrokerError, BrokerStorage, Capabilities, ClientActivity, DeadLetterQueue, DiscoveredQueue,
+    LeasedQueues, ListedQueue, NO_STATUS, OpenOptions, QueueLock, QueueObserver, QueueWriter, ScanError,
+    Transfer, unless_missing,
 };
 use crate::brokers::unneeded_lock::without_lock;
 
@@ -45,37 +46,23 @@ impl Sqs {
     async fn require_counts(&self, queue: &str) -> Result<QueueCounts, BrokerError> {
         self.read_counts(queue).await?.ok_or_else(|| BrokerError::Refused {
             action: format!("count the messages of {queue:?}"),
-            status: 501,
+            status: NO_STATUS,
             reason: "it reports no counts".to_owned(),
         })
     }
 }
 
 impl Broker for Sqs {
+    fn storage(&self) -> BrokerStorage<'_> {
+        BrokerStorage::LeasedQueues(self)
+    }
+
     fn capabilities(&self) -> Capabilities {
         Capabilities::SQS
     }
 
     fn id(&self) -> BoxFuture<'_, Result<Option<String>, BrokerError>> {
         self.client.identify()
-    }
-
-    fn check_queues<'a>(
-        &'a self,
-        names: &'a [String],
-    ) -> BoxFuture<'a, Result<Vec<(String, PreflightFinding)>, BrokerError>> {
-        Box::pin(check_queues(&self.client, names))
-    }
-
-    fn queue_settings<'a>(
-        &'a self,
-        queue: &'a str,
-    ) -> BoxFuture<'a, Result<Option<QueueSettings>, BrokerError>> {
-        self.client.find_queue(queue)
-    }
-
-    fn dead_letter_sources<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<Vec<String>, BrokerError>> {
-        self.client.list_sources(queue)
     }
 
     fn user(&self) -> BoxFuture<'_, Result<String, BrokerError>> {
@@ -168,14 +155,6 @@ impl Broker for Sqs {
         })
     }
 
-    fn keep_next_read(&self, directory: &Path) {
-        self.kept.request(directory);
-    }
-
-    fn release_kept_read(&self) -> BoxFuture<'_, ()> {
-        Box::pin(self.kept.release())
-    }
-
     fn prepare_transfer<'a>(
         &'a self,
         settings: &'a RunSettings,
@@ -226,5 +205,33 @@ impl QueueObserver for Sqs {
             let counts = self.require_counts(queue).await?;
             Ok(ClientActivity { ready: counts.visible, held: counts.hidden, ..ClientActivity::default() })
         })
+    }
+}
+
+impl LeasedQueues for Sqs {
+    fn check_queues<'a>(
+        &'a self,
+        names: &'a [String],
+    ) -> BoxFuture<'a, Result<Vec<(String, PreflightFinding)>, BrokerError>> {
+        Box::pin(check_queues(&self.client, names))
+    }
+
+    fn queue_settings<'a>(
+        &'a self,
+        queue: &'a str,
+    ) -> BoxFuture<'a, Result<Option<QueueSettings>, BrokerError>> {
+        self.client.find_queue(queue)
+    }
+
+    fn dead_letter_sources<'a>(&'a self, queue: &'a str) -> BoxFuture<'a, Result<Vec<String>, BrokerError>> {
+        self.client.list_sources(queue)
+    }
+
+    fn keep_next_read(&self, directory: &Path) {
+        self.kept.request(directory);
+    }
+
+    fn release_kept_read(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.kept.release())
     }
 }

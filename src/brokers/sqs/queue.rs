@@ -193,6 +193,18 @@ impl DeadLetterQueue for SqsQueue {
             Ok(result)
         })
     }
+
+    fn has_lock(&self) -> bool {
+        true
+    }
+
+    fn max_header_size(&self) -> u32 {
+        0
+    }
+
+    fn delivery_count(&self) -> i64 {
+        0
+    }
 }
 
 #[cfg(test)]

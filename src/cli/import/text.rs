@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use redrive_topology::import::{AdoptionEffect, ImportResult, ImportedPipeline, UnfitQueue};
+use redrive_topology::names::counted;
 
 use super::manifest::ImportedManifest;
 use crate::cli::replay::text::{clean, number};
@@ -94,16 +95,15 @@ pub(super) fn report(written: &[ImportedManifest], found: &ImportResult, queues:
     let changing = written.iter().filter(|manifest| manifest.effect != AdoptionEffect::Nothing).count();
     let additions =
         if written.iter().all(|manifest| manifest.is_external) { "exchanges for replays" } else { ADDITIONS };
-    let mut out = format!("{} in the vhost.\n", counted(queues, "queue", "queues"));
+    let mut out = format!("{} in the vhost.\n", counted(commas(queues), "queue"));
     out.push_str(&match (written.len(), changing) {
         (0, _) => "No RetryPipeline describes any of them.\n".to_owned(),
-        (all, 0) => format!(
-            "{} written; applying only adds {additions}.\n",
-            counted(all, "RetryPipeline", "RetryPipelines")
-        ),
+        (all, 0) => {
+            format!("{} written; applying only adds {additions}.\n", counted(commas(all), "RetryPipeline"))
+        }
         (all, some) => format!(
             "{} written; {some} of them would change something: see the comments above each.\n",
-            counted(all, "RetryPipeline", "RetryPipelines")
+            counted(commas(all), "RetryPipeline")
         ),
     });
     let warnings: BTreeSet<_> = written.iter().flat_map(|manifest| &manifest.warnings).collect();
@@ -111,7 +111,7 @@ pub(super) fn report(written: &[ImportedManifest], found: &ImportResult, queues:
     if !found.unfit.is_empty() {
         out.push_str(&format!(
             "Not described, though part of dead-lettering: {}:\n",
-            counted(found.unfit.len(), "queue", "queues")
+            counted(commas(found.unfit.len()), "queue")
         ));
         found.unfit.iter().take(LISTED).for_each(|unfit| out.push_str(&entry(unfit)));
         if found.unfit.len() > LISTED {
@@ -125,7 +125,7 @@ pub(super) fn report(written: &[ImportedManifest], found: &ImportResult, queues:
         out.push_str(&format!(
             "{} without a part in dead-lettering: nothing to describe.\n  \
              If consumers publish failed messages to such a queue, add --dead-letter-queue WORK_QUEUE=DLQ.\n",
-            counted(found.plain, "queue", "queues")
+            counted(commas(found.plain), "queue")
         ));
     }
     out
@@ -148,11 +148,6 @@ fn sentence(text: &str) -> String {
     let mut characters = text.chars();
     let first = characters.next().map(char::to_uppercase);
     first.into_iter().flatten().chain(characters).chain(['.']).collect()
-}
-
-/// `1 queue`, `3,000 queues`.
-fn counted(count: usize, one: &str, many: &str) -> String {
-    format!("{} {}", commas(count), if count == 1 { one } else { many })
 }
 
 fn commas(count: usize) -> String {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use redrive_replay::sqs::format::MissingTarget;
+use redrive_replay::dead_letter::broker_rules::MissingTarget;
 use redrive_topology::routes::roles::RouteRole;
 
 use crate::actions::inspect::{CauseReport, InspectReport};

@@ -5,7 +5,6 @@ mod causes;
 use std::fmt::Write as _;
 
 use redrive_replay::framework::{CustomFrameworkRow, FrameworkColumn};
-use redrive_replay::message::broker::BrokerKind;
 
 use super::commands::InspectCommands;
 use crate::actions::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
@@ -153,21 +152,12 @@ fn advice(report: &InspectReport, commands: &InspectCommands, is_short: bool) ->
     if out.is_empty() { out } else { format!("\n{out}") }
 }
 
-/// `redrive client` has code only for consumers of RabbitMQ.
 fn reporting_advice(commands: &InspectCommands, capabilities: Capabilities) -> String {
-    match capabilities.kind {
-        BrokerKind::RabbitMq => {
+    match capabilities.kind.sentences().error_reporting {
+        Some(advice) => advice.to_owned(),
+        None => {
             let command = commands.client.to_block();
             format!("Consumers can report why a message has failed. To print the code:\n{command}")
-        }
-        BrokerKind::Kafka => {
-            "Consumers can report why a record has failed, in the headers x-error-type and x-error-message.\n".to_owned()
-        }
-        BrokerKind::Sqs => {
-            "A redrive policy records no error. A consumer can send a failed message to this queue itself,\nwith the attributes x-error-type and x-error-message.\n".to_owned()
-        }
-        BrokerKind::Nats => {
-            "NATS records no error for a message that has used up its deliveries. To report one, a consumer\nterminates the message with a reason, or publishes its own copy: see docs/reference/nats.md.\n".to_owned()
         }
     }
 }

@@ -9,7 +9,7 @@ use redrive_topology::observed::Observed;
 use super::compare::{self, DeclaredNames, PlanBroker, UnreadVhostError};
 use super::local::LocalPipelines;
 use super::report::PlannedPipeline;
-use super::{broker, local, local_streams};
+use super::{broker, local, local_nats};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::cli::manifest::Manifest;
@@ -81,7 +81,7 @@ pub(in crate::cli) fn run(arguments: ApplyArguments) -> CommandOutcome {
     let (endpoint, manifests) = match arguments.input.read() {
         Ok(LocalPipelines::Topology(endpoint, manifests)) => (endpoint, manifests),
         Ok(LocalPipelines::Streams(access, pipelines)) => {
-            return crate::cli::block_on(local_streams::apply(&access, &pipelines)).unwrap_or_else(fail);
+            return crate::cli::block_on(local_nats::apply(&access, &pipelines)).unwrap_or_else(fail);
         }
         Err(problems) => return problems.into_iter().map(fail).max().unwrap_or(CommandOutcome::Failed),
     };

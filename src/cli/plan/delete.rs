@@ -12,7 +12,7 @@ use redrive_topology::spec::Identity;
 
 use super::compare::{PlanBroker, UnreadVhostError};
 use super::local::LocalPipelines;
-use super::{broker, local, local_streams, ownership};
+use super::{broker, local, local_nats, ownership};
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::Endpoint;
 use crate::cli::manifest::Manifest;
@@ -82,7 +82,7 @@ pub(in crate::cli) fn run(arguments: DeleteArguments) -> CommandOutcome {
     let (endpoint, manifests) = match arguments.input.read() {
         Ok(LocalPipelines::Topology(endpoint, manifests)) => (endpoint, manifests),
         Ok(LocalPipelines::Streams(access, pipelines)) => {
-            return crate::cli::block_on(local_streams::delete(&access, &pipelines, arguments.with_messages))
+            return crate::cli::block_on(local_nats::delete(&access, &pipelines, arguments.with_messages))
                 .unwrap_or_else(fail);
         }
         Err(problems) => return problems.into_iter().map(fail).max().unwrap_or(CommandOutcome::Failed),

@@ -9,8 +9,8 @@ use redrive_topology::observed::Observed;
 use redrive_topology::pipeline::PipelineNames;
 
 use super::compare::PlanBroker;
-use super::local_streams::LocalStreamError;
-use super::streams::StreamPipeline;
+use super::local_nats::LocalStreamError;
+use super::nats::StreamPipeline;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::rabbitmq::{Endpoint, amqp};

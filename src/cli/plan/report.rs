@@ -33,9 +33,9 @@ use serde::ser::{SerializeStruct, Serializer};
 
 use super::cost::Cost;
 use super::kafka::PlannedTopics;
+use super::nats::PlannedStreams;
 use super::notes::Note;
 use super::sqs::PlannedAccess;
-use super::streams::PlannedStreams;
 use crate::cli::CommandOutcome;
 use crate::cli::capacity::Capacity;
 use crate::cli::manifest::{ManifestProblem, Skipped};

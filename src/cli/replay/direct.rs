@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::plan::named_target::TargetNameError;
 use redrive_replay::run::setting_names::SettingNames;
+use redrive_replay::sqs::named_target::TargetNameError;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::names::shell_word;
 use tokio_util::sync::CancellationToken;
@@ -215,10 +215,12 @@ pub(super) async fn run(
     let archive_directory = arguments.direct.archive_directory().filter(|_| !spec.dry_run);
     let broker = chosen.broker.client();
     if let Some(directory) = archive_directory.filter(|_| arguments.yes) {
-        broker.keep_next_read(directory);
+        broker.storage().leased_queues().inspect(|queues| queues.keep_next_read(directory));
     }
     let ending = Box::pin(plan_and_run(arguments, &spec, &chosen, broker.clone(), archive_directory)).await;
-    broker.release_kept_read().await;
+    if let Some(queues) = broker.storage().leased_queues() {
+        queues.release_kept_read().await;
+    }
     ending
 }
 

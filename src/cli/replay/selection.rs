@@ -7,8 +7,7 @@ use redrive_replay::cause;
 use redrive_replay::inspection::search::TextSearch;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::run::setting_names::SettingNames;
-use redrive_replay::selection::UNRECORDED_TIME_ADVICE;
-use redrive_replay::words::BrokerWords;
+use redrive_replay::words::{BrokerWords, UNRECORDED_TIME_ADVICE};
 
 use super::fingerprints::{FingerprintListError, read_list};
 use super::flags::{Header, Reason, moment};

@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::run::{RunGuard, RunPace};
 use redrive_replay::words::{BrokerWords, capitalized};
 
@@ -119,13 +118,8 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec, capabilities: Capabilities) -> 
     } = guard;
     let is_leased = capabilities.has_leased_reads;
     let consumers = match require_consumers {
-        true if is_leased => &format!("waits for test {} to leave the target", words.messages),
-        true if capabilities.has_collector => "waits for a client of the consumer",
-        false if capabilities.has_collector => {
-            &format!("moves {} even if the consumer has no client", words.messages)
-        }
-        true => "waits for a consumer",
-        false => &format!("moves {} even without a consumer", words.messages),
+        true => capabilities.kind.sentences().with_consumers,
+        false => capabilities.kind.sentences().without_consumers,
     };
     let unroutable =
         capabilities.has_exchanges.then(|| format!(", and stops after {max_unroutable} unroutable"));
@@ -171,17 +165,11 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec, capabilities: Capabilities) -> 
 
 /// The settings for moved messages that differ from the defaults.
 fn messages(spec: &DlqReplaySpec, capabilities: Capabilities) -> Vec<String> {
-    let fanout = match capabilities.kind {
-        BrokerKind::Nats => "may reach other consumers",
-        BrokerKind::Kafka => "may reach several consumer groups",
-        BrokerKind::RabbitMq | BrokerKind::Sqs => {
-            &format!("may be copied to several {}", capabilities.words.queues)
-        }
-    };
+    let sentences = capabilities.kind.sentences();
     let flags = [
         (spec.on_failure == Some(OnFailure::Retry), "are retried if they fail again"),
         (spec.expiration == Some(Expiration::Keep), "keep their time to live"),
-        (spec.allow_fanout, fanout),
+        (spec.allow_fanout, sentences.fanout),
         (spec.allow_incompatible, "move even if their consumer may refuse or lose them"),
         (spec.string_headers, "get Redrive's headers as strings"),
     ];
@@ -189,8 +177,7 @@ fn messages(spec: &DlqReplaySpec, capabilities: Capabilities) -> Vec<String> {
         flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, text)| text.to_owned()).collect();
     parts.extend(spec.accept_loss.iter().map(|loss| {
         let exit = match loss {
-            AcceptedLoss::Rejection if capabilities.has_collector => "they are terminated",
-            AcceptedLoss::Rejection => "they are rejected",
+            AcceptedLoss::Rejection => sentences.rejection,
             AcceptedLoss::Expiry => "they expire",
             AcceptedLoss::Overflow => "the target overflows",
             AcceptedLoss::QueueDeletion => "the target is deleted",

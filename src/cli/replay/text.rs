@@ -9,7 +9,6 @@ use std::sync::LazyLock;
 use jiff::Timestamp;
 use redrive_replay::cause::UNTYPED_ERROR;
 use redrive_replay::plan::counts::MAX_PLANNED_VARIANTS;
-use redrive_replay::sqs::format::function_name;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::remedy_command::RemedyCommand;
 use regex::Regex;
@@ -76,9 +75,7 @@ fn target(to: &ReplayTo, capabilities: Capabilities) -> String {
         ReplayTo::Origin {} => "their original exchanges".to_owned(),
         ReplayTo::Quarantine(one) => format!("quarantine {}", one.category),
         ReplayTo::ParkingLot {} => "the parking lot".to_owned(),
-        ReplayTo::Queue(queue) if function_name(&queue.name).is_some() && capabilities.has_resource_names => {
-            clean(&queue.name)
-        }
+        ReplayTo::Queue(queue) if capabilities.kind.is_function(&queue.name) => clean(&queue.name),
         ReplayTo::Queue(queue) => format!("{} {}", words.queue, clean(&queue.name)),
         ReplayTo::Exchange(exchange) => {
             format!("exchange {} with key {:?}", clean(&exchange.name), exchange.routing_key)

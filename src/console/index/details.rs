@@ -1,12 +1,12 @@
 //! The parts of a message that only its own page shows.
 
 use redrive_replay::cause::CauseVariant;
+use redrive_replay::dead_letter::trace_link::trace_id;
 use redrive_replay::dead_letter::{failure, origin, rewrite};
 use redrive_replay::inspection::export::{ExportRules, ExportedMessage, text_to_json};
 use redrive_replay::inspection::search::{SearchableText, body_start};
 use redrive_replay::kafka::record::{RecordSource, is_record};
 use redrive_replay::message::body::{BodyFormat, DecodedBody};
-use redrive_replay::message::trace_link::trace_id;
 use redrive_replay::message::{HeaderValue, Message, death};
 use redrive_replay::nats::format::{AdvisoryKind, NatsTime, NatsView};
 use redrive_replay::sqs::format::SqsView;

@@ -1,7 +1,7 @@
 //! Advice for messages whose headers Redrive doesn't know.
 
 use maud::{Markup, html};
-use redrive_replay::sqs::format::MissingTarget;
+use redrive_replay::dead_letter::broker_rules::MissingTarget;
 use redrive_replay::words::BrokerWords;
 
 use super::parts::{command, counted};

@@ -7,7 +7,6 @@ use axum::response::{IntoResponse, Redirect};
 use jiff::Timestamp;
 use kube::ResourceExt;
 use maud::{Markup, html};
-use redrive_replay::sqs::format::is_fifo;
 use redrive_replay::words::{BrokerWords, capitalized};
 use serde::Deserialize;
 use serde_json::json;
@@ -271,7 +270,7 @@ fn moves_groups(queue: &ShownQueue, filter: &MessageFilter) -> bool {
         .source
         .pipeline()
         .map_or_else(|| queue.name.clone(), |pipeline| pipeline.spec.dead_letter_name());
-    queue.source.capabilities().has_message_groups && is_fifo(&name) && filter.to.is_empty()
+    queue.source.capabilities().kind.has_ordered_groups(&name) && filter.to.is_empty()
 }
 
 fn target(console: &Console, filter: &MessageFilter, queue: &str) -> Result<Option<ReplayTo>, PageError> {

@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use maud::{Markup, html};
+use redrive_topology::names;
 
 use crate::actions::plan_listing::ListedMessage;
 use crate::api::conditions::{PipelineCondition, ReplayReason};
@@ -30,8 +31,7 @@ pub(super) fn number(count: impl ToString) -> String {
 }
 
 pub(super) fn counted(count: impl ToString, noun: &str) -> String {
-    let count = number(count);
-    format!("{count} {}{}", noun, if count == "1" { "" } else { "s" })
+    names::counted(number(count), noun)
 }
 
 /// Formats seconds since 1970 as date and time in UTC.

@@ -8,7 +8,6 @@ use maud::{Markup, html};
 use redrive_replay::inspection::body_traits::TraitCount;
 use redrive_replay::inspection::fill_level::FillLevel;
 use redrive_replay::inspection::search::SearchGaps;
-use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::words::capitalized;
 use redrive_topology::names::shell_word;
@@ -295,12 +294,7 @@ impl QueueSearch {
         };
         match key {
             Some(key) => format!("{} or any text", key.label("…")),
-            None => match self.capabilities().kind {
-                BrokerKind::Sqs => "in body, attributes or error".to_owned(),
-                BrokerKind::Nats => "in subject, body, headers or error".to_owned(),
-                BrokerKind::Kafka => "in key, body, headers or error".to_owned(),
-                BrokerKind::RabbitMq => "in body, properties, headers or error".to_owned(),
-            },
+            None => self.capabilities().kind.sentences().searched_parts.to_owned(),
         }
     }
 

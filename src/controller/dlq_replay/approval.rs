@@ -6,6 +6,7 @@ use redrive_replay::plan::preflight::{
     GROUPS_UNKNOWN_CHECK, PARTITION_UNKNOWN_CHECK, SETTINGS_UNKNOWN_CHECK,
 };
 use redrive_replay::words::BrokerWords;
+use redrive_topology::names::counted;
 
 use super::conditions::ReplayConditionUpdate;
 use super::facts::ReplayFacts;
@@ -103,7 +104,7 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
     let needed = replay.message_limit().unwrap_or(i64::MAX).min(plan.max_messages());
     let missing = |why: &str| ApprovalState::Missing(format!("{why}: {}", how_to_approve(replay, plan)));
     if replay.spec.always_needs_approval(pipeline.spec.replay_policy.as_ref()) {
-        let messages = counted(needed, words);
+        let messages = counted(needed, words.message);
         return missing(&match replay.spec.edit() {
             Some(_) => format!(
                 "this replay would edit {messages}, which requires an approval with the preset OnCall"
@@ -158,16 +159,12 @@ pub(super) fn approved_since(replay: &DlqReplay) -> Option<&Time> {
     approved.map(|approved| &approved.last_transition_time)
 }
 
-fn counted(messages: i64, words: BrokerWords) -> String {
-    format!("{messages} {}", if messages == 1 { words.message } else { words.messages })
-}
-
 fn over_budget(replay: &DlqReplay, needed: i64, left: i64, budget: i64, words: BrokerWords) -> String {
     let noun = replay.spec.operation().noun();
     let verb = if replay.plan().is_some_and(ReplayPlan::has_unseen_messages) { "could" } else { "would" };
     let why = format!(
         "the {noun} {verb} move {}, and the limit without approval is {left}",
-        counted(needed, words)
+        counted(needed, words.message)
     );
     match left < budget {
         true => format!("{why} ({budget} in 24 hours, less those of earlier replays)"),

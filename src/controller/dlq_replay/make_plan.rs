@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use redrive_replay::framework::is_sqs_error_text;
 use redrive_replay::plan::preflight::PARTITION_UNKNOWN_CHECK;
 use redrive_replay::run::ReplayTarget;
 use redrive_replay::words::BrokerWords;
@@ -176,10 +175,9 @@ async fn check_audit(context: &Context, words: BrokerWords) -> Option<Finding> {
 fn check_headers(pipeline: &RetryPipeline) -> Option<Finding> {
     let listed = &pipeline.spec.replay_policy.as_ref()?.audit_headers;
     let frameworks = pipeline.spec.frameworks();
-    let is_sqs = pipeline.spec.broker.sqs().is_some();
-    let header = listed
-        .iter()
-        .find(|name| frameworks.may_have_error_text(name) || is_sqs && is_sqs_error_text(name))?;
+    let broker = pipeline.spec.broker.capabilities().kind;
+    let header =
+        listed.iter().find(|name| frameworks.may_have_error_text(name) || broker.has_error_text_in(name))?;
     let message = format!(
         "replayPolicy.auditHeaders lists {header}, but plans and audit records contain no error texts: read them with redrive inspect"
     );

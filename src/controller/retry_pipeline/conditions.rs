@@ -331,29 +331,10 @@ pub(super) fn explain(object: &RetryPipeline, obstacle: &Obstacle) -> (PipelineR
         ),
         Obstacle::Vhost(error) => (PipelineReason::Progressing, error.to_string()),
         Obstacle::Unrecorded(error) => (PipelineReason::Progressing, error.clone()),
-        Obstacle::BrokerChanged { recorded, found } if object.spec.broker.kafka().is_some() => (
-            PipelineReason::BrokerChanged,
-            format!(
-                "spec.broker leads to the cluster {found}, but the pipeline's ledger is on {recorded}: correct the \
-                 Secret, or set the annotation redrive.dev/accept-broker: \"{found}\" to use the new cluster, where \
-                 copies of replayed records count as dead letters again"
-            ),
-        ),
-        Obstacle::BrokerChanged { recorded, found } if object.spec.broker.sqs().is_some() => (
-            PipelineReason::BrokerChanged,
-            format!(
-                "spec.broker leads to the account {found}, but the pipeline's queues are in {recorded}: correct the \
-                 role or the Secret, or set the annotation redrive.dev/accept-broker: \"{found}\" to use the new account"
-            ),
-        ),
-        Obstacle::BrokerChanged { recorded, found } => (
-            PipelineReason::BrokerChanged,
-            format!(
-                "spec.broker leads to the broker {found}, but the pipeline was declared on {recorded}: correct the \
-                 Secret or the RabbitmqCluster, or set the annotation redrive.dev/accept-broker: \"{found}\" to \
-                 declare the pipeline on the new broker"
-            ),
-        ),
+        Obstacle::BrokerChanged { recorded, found } => {
+            let describe = object.spec.broker.capabilities().kind.sentences().describe_other_broker;
+            (PipelineReason::BrokerChanged, describe(recorded, found))
+        }
     }
 }
 

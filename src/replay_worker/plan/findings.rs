@@ -3,10 +3,8 @@
 use redrive_replay::exits::ORIGINALS_CHECK;
 use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
 use redrive_replay::plan::counts::SelectionCounter;
-use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
-use redrive_replay::sqs::format::function_name;
 use redrive_replay::words::BrokerWords;
 
 use crate::api::conditions::cut;
@@ -47,15 +45,6 @@ pub(super) fn check_adaptive_reach(run: &RunSettings, in_queue: u64, words: Brok
             "an adaptive replay must read the whole {queue} to see the {messages} that fail again: raise {} above {in_queue}", run.names.name(NamedSetting::SCAN_LIMIT)
         , messages = words.messages, queue = words.queue),
     })
-}
-
-/// A function gets only a payload, so a change of headers would have no effect.
-pub(super) fn check_function_headers(run: &RunSettings) -> Option<PreflightFinding> {
-    function_name(&run.target.only_queue(&[])?)?;
-    let edits_headers = run.edit.as_ref().is_some_and(|edit| !edit.headers.is_empty());
-    let message = "a function receives no headers: leave out the edited headers and the idempotency header";
-    (edits_headers || run.rewriting.idempotency.is_some())
-        .then(|| PreflightFinding::error("TargetWithoutHeaders", message.to_owned()))
 }
 
 /// Adds the notes about the routes of the replayed queue, each before the other findings of its severity.

@@ -11,7 +11,6 @@ use jiff::Timestamp;
 use redrive_replay::dead_letter::rewrite::Wire;
 use redrive_replay::inspection::coverage::ReadCoverage;
 use redrive_replay::message::Message;
-use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::plan::counts::SelectionCounter;
 use redrive_replay::plan::duration::guard_waits;
@@ -20,20 +19,18 @@ use redrive_replay::plan::preflight::{
     COLLIDING_IDS_CHECK, NO_CONSUMER_CHECK, PlannedRead, PreflightFinding, with_message_findings,
 };
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::plan::writers::header_name_finding;
 use redrive_replay::plan::{self, PlannedReplay};
 use redrive_replay::run::{ReplayTarget, RunFence};
 use redrive_replay::selection::classifier::ReplayClassifier;
+use redrive_replay::selection::message_groups::GroupScope;
 use redrive_replay::selection::{CompiledSelection, ExpressionError};
-use redrive_replay::sqs::message_groups::GroupScope;
 use redrive_replay::words::BrokerWords;
 use tokio_util::sync::CancellationToken;
 
 use self::failing_causes::check_failing_causes;
 pub(crate) use self::findings::INCOMPLETE_READ_CHECK;
 use self::findings::{
-    add_route_findings, check_adaptive_reach, check_coverage, check_function_headers, check_originals,
-    routing_key_finding,
+    add_route_findings, check_adaptive_reach, check_coverage, check_originals, routing_key_finding,
 };
 pub(crate) use self::worker_plan::WorkerPlan;
 use super::clock;
@@ -214,10 +211,7 @@ fn check_selection(
     ready: Option<u64>,
 ) -> Vec<PreflightFinding> {
     let mut findings = counter.findings(ready, run.names);
-    if counter.broker == BrokerKind::Sqs {
-        findings.extend(check_function_headers(run));
-        findings.extend(run.edit.as_ref().and_then(header_name_finding));
-    }
+    findings.extend(counter.check_settings(run));
     findings.extend(counter.partial_discard_finding(run.limits.messages));
     findings
 }

@@ -1,7 +1,6 @@
 //! How a run ended, as the status reports it.
 
 use redrive_replay::engine::outcome::ReplayOutcome;
-use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::plan::preflight::{COLLIDING_IDS_CHECK, STAYING_CHECKS};
 use redrive_replay::run::ReplayTarget;
 use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
@@ -73,26 +72,16 @@ pub(in crate::replay_worker) fn outcome_of(
 
 fn refused_by_target(plan: &WorkerPlan) -> ProgressOutcome {
     let words = plan.broker.capabilities().words;
-    match plan.broker.capabilities().kind {
-        BrokerKind::Sqs | BrokerKind::Nats => outcome(
-            ReplayReason::Stopped,
-            &format!(
-                "the target has rejected a {message} as too large or invalid, so it stayed: check the target's settings, or leave that {message} out of a new replay",
-                message = words.message
-            ),
-        ),
-        BrokerKind::Kafka => outcome(
-            ReplayReason::Stopped,
-            "the target has rejected a record as too large or invalid: raise its max.message.bytes, or grant DescribeConfigs on it, so that a new replay can skip large records",
-        ),
-        BrokerKind::RabbitMq if matches!(plan.run.target, ReplayTarget::Queue(_)) => outcome(
+    match plan.broker.capabilities().kind.sentences().rejected_by_target {
+        Some(why) => outcome(ReplayReason::Stopped, why),
+        None if matches!(plan.run.target, ReplayTarget::Queue(_)) => outcome(
             ReplayReason::Unroutable,
             &format!(
                 "a target {} or its binding was deleted: declare it again, then create a new replay",
                 words.queue
             ),
         ),
-        BrokerKind::RabbitMq => outcome(
+        None => outcome(
             ReplayReason::Unroutable,
             &format!(
                 "the target routed {messages} to no {queue}, so they stayed: bind a {queue} for them, or choose another target in a new replay",

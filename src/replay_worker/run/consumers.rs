@@ -42,7 +42,7 @@ impl Worker {
             }
         };
         check.unfinished = moved.saturating_sub(report.finished.certain);
-        check.counts_commits = self.task.plan.broker.topic_check().is_some();
+        check.counts_commits = self.task.plan.broker.storage().topics().is_some();
         check.has_retry_queues = consumers.has_retry_queues();
         if let Some(why) = report.problem.filter(|_| check.unfinished > 0) {
             check.add_gap(why);

@@ -290,7 +290,6 @@ impl ReplayTask {
                 planned: Some(RunFence::at(shown.in_queue.unsigned_abs(), shown.made.0)),
             },
             options: EngineOptions {
-                words: self.plan.broker.capabilities().words,
                 wakes_consumers: run.criteria.recovery.is_some(),
                 is_round: round.is_some(),
                 extent,
@@ -298,7 +297,7 @@ impl ReplayTask {
                 requeued: if keeps_order { requeued } else { 0 },
                 pending_test,
                 originals_queue: run.originals_queue().cloned(),
-                targets_consumer: self.plan.broker.capabilities().has_collector,
+                broker: self.plan.broker.capabilities().kind,
                 names: run.names,
                 ..EngineOptions::default()
             },

@@ -11,12 +11,12 @@ use redrive_replay::edit::{AppliedEdit, EditRecord};
 use redrive_replay::engine::{DrainedRead, MessageAction, Tag};
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{HeaderValue, Message, Outgoing, Properties, size};
-use redrive_replay::nats::format::NatsView;
 use redrive_replay::plan::messages::PlanPosition;
 use redrive_replay::results::returns::ReturnKey;
 use redrive_replay::run::{KeptReason, MessageDecision, RunFence};
 use redrive_replay::selection::classifier::arrived_later;
-use redrive_replay::sqs::message_groups::GroupKey;
+use redrive_replay::selection::message_groups::GroupKey;
+use redrive_replay::view::BrokerView;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::task::spawn_blocking;
 
@@ -303,7 +303,8 @@ fn audited_part(message: &Message, listed: &[String]) -> Message {
 
 /// Unlike the position of a message, this is the same in each pass.
 fn stable_name(properties: &Properties) -> Option<String> {
-    let sequence = || NatsView::of(properties).map(|view| format!("DLQ sequence {}", view.sequence));
+    let sequence =
+        || BrokerView::of(properties).dlq_sequence().map(|sequence| format!("DLQ sequence {sequence}"));
     properties.message_id.clone().or_else(sequence)
 }
 

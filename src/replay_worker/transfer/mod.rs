@@ -69,7 +69,7 @@ impl TransferRun {
     /// A broker error that lasts until an administrator acts, and [`BrokerError::InUse`] if another reader has the lock
     /// before the run has begun.
     pub(crate) async fn run(self, steering: TransferSteering) -> Result<RunEnd, BrokerError> {
-        let words = self.options.words;
+        let words = self.options.words();
         let Self { parts, check, queue, setup, options, audit_headers, journal } = self;
         let tracked = Vec::from_iter(parts.iter().map(|part| part.tracking.clone()));
         let transfer = tracked[0].transfer.clone();

@@ -58,7 +58,8 @@ impl NatsFixture {
             owner: "test/shop/orders".to_owned(),
             ..CollectorSpec::default()
         };
-        let declared = self.broker.collector().unwrap().declare(&spec, &Term::unlimited()).await.unwrap();
+        let declared =
+            self.broker.storage().collector().unwrap().declare(&spec, &Term::unlimited()).await.unwrap();
         assert_eq!(declared.blockers, []);
     }
 
@@ -78,7 +79,7 @@ impl NatsFixture {
     }
 
     async fn collect(&self) {
-        assert_eq!(self.broker.collector().unwrap().collect(self.dlq_name()).await.unwrap(), None);
+        assert_eq!(self.broker.storage().collector().unwrap().collect(self.dlq_name()).await.unwrap(), None);
     }
 }
 

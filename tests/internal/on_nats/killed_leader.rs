@@ -47,7 +47,7 @@ impl Outage {
     fn start_collector(&self, broker: Arc<dyn Broker>) -> AbortOnDropHandle<()> {
         let queue = self.fixture.dlq_name();
         AbortOnDropHandle::new(tokio::spawn(async move {
-            broker.collector().unwrap().run(queue, &Term::unlimited(), &|_| ()).await;
+            broker.storage().collector().unwrap().run(queue, &Term::unlimited(), &|_| ()).await;
         }))
     }
 
@@ -77,7 +77,7 @@ impl Outage {
     async fn wait_for_every_message(&self) -> CollectorCounts {
         let broker = self.fixture.client();
         let counts = eventually("each failure is collected or counted as missed", async || {
-            let counts = broker.collector().unwrap().counts(self.fixture.dlq_name()).await;
+            let counts = broker.storage().collector().unwrap().counts(self.fixture.dlq_name()).await;
             let counts = counts.map_err(|error| error.to_string())?;
             let stored = counts.dead_letters;
             assert!(stored <= MESSAGES, "{stored} dead letters");

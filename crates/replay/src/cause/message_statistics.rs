@@ -4,14 +4,12 @@ use crate::cause::sketch::{TopValues, ValueSketch};
 use crate::cause::{
     Cause, CauseGroup, CauseStatistics, CauseSummary, CauseValues, CauseVariant, VariantSummary,
 };
+use crate::dead_letter::broker_rules::describe_source;
 use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::origin;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::framework::{FrameworkTable, work_queue};
-use crate::kafka::record::consumer_group;
-use crate::message::broker::BrokerKind;
+use crate::framework::FrameworkTable;
 use crate::message::{HeaderValue, Message};
-use crate::sqs::format::failed_in;
 
 /// The maximum number of values in each part of the histogram.
 const MAX_SHOWN: usize = 20;
@@ -168,7 +166,7 @@ impl MessageStatistics {
     /// As [`Self::values`], for a caller that has read the cause.
     pub(crate) fn values_with_cause(&self, message: &Message, cause: CauseValues) -> MessageValues {
         let header = |name: &str| message.properties.header(name).and_then(HeaderValue::printed);
-        let origin = self.record_origin(message).or_else(|| self.published_origin(message));
+        let origin = describe_source(message, &self.frameworks).or_else(|| self.published_origin(message));
         let origin = Some(origin.unwrap_or_else(|| "unknown origin".to_owned()));
         let error_type = match &cause.cause {
             Cause::Error { error_type: Some(known), .. } => Some(known.clone()),
@@ -194,19 +192,6 @@ impl MessageStatistics {
         origin::origin(message).or_else(collected).map(|origin| match origin.exchange.as_str() {
             "" => origin.routing_key,
             exchange => format!("{exchange}: {}", origin.routing_key),
-        })
-    }
-
-    /// The work topic of a record, with the group of its failed consumer, or the source of an SQS message.
-    fn record_origin(&self, message: &Message) -> Option<String> {
-        let topic = match BrokerKind::of(&message.properties) {
-            BrokerKind::Kafka => work_queue(message, &self.frameworks)?,
-            BrokerKind::Sqs => return failed_in(message, &self.frameworks),
-            BrokerKind::RabbitMq | BrokerKind::Nats => return None,
-        };
-        Some(match consumer_group(&message.properties) {
-            Some(group) => format!("{topic}, group {group}"),
-            None => topic,
         })
     }
 

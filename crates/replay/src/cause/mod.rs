@@ -28,12 +28,11 @@ pub use self::statistics::{
 };
 pub use self::variant::CauseVariant;
 use crate::dead_letter::failure::{Failure, FailureContext};
-use crate::dead_letter::{envelope, origin};
+use crate::dead_letter::{broker_rules, envelope, origin};
 use crate::framework;
 use crate::message::broker::has_reserved_header;
 use crate::message::{Message, truncate};
-use crate::nats::format::{AdvisoryKind, is_collected};
-use crate::sqs::format as sqs;
+use crate::view::BrokerView;
 
 /// The letters of ids. They form no words, and YAML never reads them as a number or a boolean.
 const ID_LETTERS: &[u8; 20] = b"bcdfghjklmnpqrstvwxz";
@@ -91,12 +90,13 @@ impl Cause {
         let message_type = message_type.or_else(|| message.properties.kind.clone());
         // Otherwise the id would be the earlier id of all errors in such envelopes, and select those too.
         let message_type = message_type.or_else(|| Some(envelope::format_of(message)?.name.to_owned()));
-        let message_type =
-            message_type.or_else(|| Some(format!("SNS topic {}", sqs::sns_topic(&message.properties)?)));
+        let message_type = message_type.or_else(|| broker_rules::describe_sender(&message.properties));
         let failure = Failure::read(message, context);
         let key = origin::origin(message)
             .map_or_else(|| origin::arrival(message).1.to_owned(), |origin| origin.routing_key);
-        let routing_key = if has_reserved_header(&message.properties) && !is_collected(&message.properties) {
+        let routing_key = if has_reserved_header(&message.properties)
+            && !BrokerView::of(&message.properties).is_collected()
+        {
             // The source is all that a redrive policy records.
             let source = failure.queue.filter(|_| failure.reason.is_some());
             source.and_then(shorten).unwrap_or_else(|| NO_ROUTING_KEY.to_owned())
@@ -138,7 +138,9 @@ impl Cause {
     #[doc(hidden)]
     pub fn source_queue(&self) -> Option<&str> {
         match self {
-            Self::Unreported { reason: Some(reason), routing_key, .. } if reason == sqs::RECEIVE_LIMIT => {
+            Self::Unreported { reason: Some(reason), routing_key, .. }
+                if broker_rules::is_keyed_by_source(reason) =>
+            {
                 Some(routing_key)
             }
             _ => None,
@@ -153,7 +155,7 @@ impl Cause {
         }
         match self {
             Self::Unreported { routing_key, .. } if routing_key != NO_ROUTING_KEY => {
-                let is_subject = AdvisoryKind::from_reason(self.summary()).is_some();
+                let is_subject = broker_rules::is_keyed_by_subject(self.summary());
                 let noun = if is_subject { "subject" } else { "routing key" };
                 format!("{}, {noun} \"{routing_key}\"", self.summary())
             }

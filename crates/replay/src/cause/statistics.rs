@@ -10,7 +10,7 @@ use crate::cause::sketch::ValueSketch;
 use crate::dead_letter::failure::{FailureContext, publish_time};
 use crate::framework::FrameworkTable;
 use crate::message::{Message, truncate};
-use crate::sqs::format::{DeadLetterWriter, SqsView};
+use crate::view::BrokerView;
 
 /// The longest attribute value that is kept, in characters.
 const MAX_VALUE: usize = 255;
@@ -138,7 +138,10 @@ impl CauseValues {
             id: cause.id(),
             cause,
             variant: None,
-            time: recorded.or_else(|| publish_time(message).filter(|_| !was_sent_after_failure(message))),
+            time: recorded.or_else(|| {
+                publish_time(message)
+                    .filter(|_| !BrokerView::of(&message.properties).was_sent_after_failure())
+            }),
             has_failure_time: recorded.is_some(),
             attempts: context.attempts(message),
             example: CauseExample { message_id, error_message },
@@ -154,12 +157,6 @@ impl CauseValues {
             ..self
         }
     }
-}
-
-/// A dead letter of a redrive policy loses the source that SQS has recorded when it is restored or set aside.
-fn was_sent_after_failure(message: &Message) -> bool {
-    SqsView::of(&message.properties)
-        .is_some_and(|view| view.writer == DeadLetterWriter::RedrivePolicy && view.source_arn.is_none())
 }
 
 /// Finds the value that a majority has, in constant memory (Boyer and Moore).

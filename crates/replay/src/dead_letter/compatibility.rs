@@ -1,16 +1,14 @@
 //! Prepares a dead letter for its consumer: it must reach its handler with fresh retries, and be kept if it fails again.
 
+use crate::dead_letter::broker_rules::prepare_replay;
 use crate::dead_letter::envelope;
 use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::pipeline_queues::{DeadLetterQueueUse, OWN_HEADERS};
 use crate::framework::{
     self, FieldLocation, FrameworkColumn, FrameworkFormat, FrameworkHazard, SNEAKERS_INFO, json,
 };
-use crate::kafka::record::record_custom_partition;
-use crate::message::broker::{BrokerKind, has_reserved_header};
+use crate::message::broker::has_reserved_header;
 use crate::message::{HeaderValue, Message, Properties};
-use crate::nats::format::{self as nats};
-use crate::sqs::format::{self as sqs};
 
 /// The maximum depth of nested envelopes. An envelope that is replayed unopened fails again, and gets wrapped in
 /// another.
@@ -124,12 +122,7 @@ impl ConsumerPreparation<'_> {
             let problems = [self.handle_hazard(format, message), self.reset(format, message)];
             found = found.or(problems.into_iter().flatten().next().map(|problem| (format.name, problem)));
         }
-        match BrokerKind::of(&message.properties) {
-            BrokerKind::RabbitMq => {}
-            BrokerKind::Kafka => record_custom_partition(&mut message.properties, self.context.frameworks),
-            BrokerKind::Sqs => sqs::prepare_replay(message),
-            BrokerKind::Nats => nats::prepare_replay(&mut message.properties),
-        }
+        prepare_replay(message, self.context.frameworks);
         if let Some(counter) = self.context.frameworks.custom_header(FrameworkColumn::RetryCount)
             && let Some(headers) = &mut message.properties.headers
         {

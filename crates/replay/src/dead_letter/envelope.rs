@@ -4,11 +4,11 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
+use crate::dead_letter::broker_rules::wrapped_body;
 use crate::dead_letter::pipeline_queues::OWN_HEADERS;
 use crate::dead_letter::rewrite::STRIPPED;
 use crate::framework::{self, EnvelopeFormat, FrameworkFormat, SNEAKERS_INFO, json};
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
-use crate::sqs::format as sqs;
 
 /// The message in an envelope.
 pub(crate) struct EnvelopeContent {
@@ -25,8 +25,7 @@ pub(crate) fn format_of(message: &Message) -> Option<&'static FrameworkFormat> {
 
 /// `None` if the message is not an envelope, or the envelope is incomplete.
 pub(crate) fn open(message: &Message) -> Option<EnvelopeContent> {
-    let wrapped =
-        sqs::request_payload(message).map(Vec::from).or_else(|| sqs::sns_message(message).map(Vec::from));
+    let wrapped = wrapped_body(message);
     if wrapped.is_some() {
         return Some(EnvelopeContent {
             properties: message.properties.clone(),

@@ -1,13 +1,14 @@
 //! The error message and stack trace of a failed message. They can contain personal data, so only a user who reads the
 //! queue sees them (`docs/security.md`).
 
+use crate::dead_letter::broker_rules;
 use crate::dead_letter::error_type::is_single_word;
 use crate::dead_letter::stack_trace::{reported_exception, without_frames};
 use crate::framework::{self, FRAMEWORKS, FieldLocation, FrameworkColumn, FrameworkTable};
+use crate::message::broker::BrokerKind;
 use crate::message::header_types::read_list;
-use crate::message::sqs_view::is_sqs_message;
 use crate::message::{HeaderValue, Message, truncate};
-use crate::nats::format::{TERM_REASON, is_nats_message};
+use crate::view::BrokerView;
 
 /// The longest error message that is read, in characters.
 const MAX_CHARACTERS: usize = 1_000;
@@ -15,7 +16,7 @@ const MAX_CHARACTERS: usize = 1_000;
 impl FrameworkTable {
     /// Whether a header is known to contain an error message or a stack trace.
     pub fn is_error_text(&self, header: &str) -> bool {
-        self.is_amqp_error_text(header) || framework::is_record_error_text(header) || header == TERM_REASON
+        self.is_amqp_error_text(header) || broker_rules::is_error_text(header)
     }
 
     /// As [`Self::is_error_text`], without the rows for records.
@@ -64,14 +65,13 @@ impl FrameworkTable {
             framework::values(message, |row| if row.frames.is_empty() { row.exception } else { row.frames });
         let trace =
             self.custom_value(message, FrameworkColumn::StackTrace).cloned().or_else(|| built_in.next())?;
-        // Lambda's runtimes write a list of frames.
-        if matches!(trace, HeaderValue::Array(_)) && is_sqs_message(&message.properties) {
+        if matches!(trace, HeaderValue::Array(_)) && BrokerKind::of(&message.properties).has_frame_lists() {
             let frames = read_list(&trace)?;
             let lines: Vec<&str> = frames.iter().map(|frame| frame.trim_end()).collect();
             return Some(lines.join("\n").as_str().into());
         }
         // A header of NATS has one line, so a consumer writes its trace as a JSON string.
-        if is_nats_message(&message.properties)
+        if BrokerView::of(&message.properties).has_text_headers()
             && let Some(Ok(lines)) = trace.as_text().map(serde_json::from_str::<String>)
         {
             return Some(lines.as_str().into());

@@ -1,5 +1,6 @@
 //! What a dead letter records about its origin and its failure, and how a move rewrites that.
 
+pub mod broker_rules;
 pub mod compatibility;
 pub(crate) mod envelope;
 pub mod error_text;
@@ -10,4 +11,5 @@ pub mod pipeline_queues;
 pub mod relocate;
 pub mod rewrite;
 pub(crate) mod stack_trace;
+pub mod trace_link;
 pub mod vhost_routes;

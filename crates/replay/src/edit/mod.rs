@@ -15,17 +15,17 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 pub use self::patch::JsonPatch;
+use crate::dead_letter::broker_rules::remove_earlier_values;
 use crate::dead_letter::compatibility::{ConsumerPreparation, is_signature_header};
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::framework::FRAMEWORKS;
-use crate::message::broker::{RESERVED_HEADER, has_reserved_header};
+use crate::message::broker::{BrokerKind, RESERVED_HEADER, has_reserved_header};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::HeaderTypes;
-use crate::message::record_view::remove_earlier_values;
 use crate::message::{HeaderValue, Message, Outgoing, body};
-use crate::nats::format::{is_nats_message, is_settable_header};
 pub use crate::run::edit_failure::EditFailure;
+use crate::view::BrokerView;
 
 /// The headers of Redrive and of the broker, as a regular expression for both Rust and CEL.
 pub const PROTECTED_HEADERS: &str = "^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$";
@@ -153,14 +153,14 @@ impl MessageEdit {
             }
         }
         remove_earlier_values(&mut message.properties, |name| self.headers.contains_key(name));
-        let is_from_nats = is_nats_message(&message.properties);
+        let broker = BrokerKind::of(&message.properties);
+        let has_types = !BrokerView::of(&message.properties).has_text_headers();
         for (name, text) in &self.headers {
-            if is_from_nats && text.as_ref().is_some_and(|text| !is_settable_header(name, text)) {
+            if text.as_ref().is_some_and(|text| !broker.can_set_header(name, text)) {
                 return Err(EditFailure::HeaderType);
             }
             let headers = message.properties.headers.get_or_insert_default();
-            // NATS has no types: its lists are repeated headers.
-            let old = headers.remove(name).filter(|_| !is_from_nats);
+            let old = headers.remove(name).filter(|_| has_types);
             if let Some(text) = text {
                 headers.insert(name.clone(), parse_like(old.as_ref(), text).ok_or(EditFailure::HeaderType)?);
             }

@@ -10,7 +10,7 @@ use super::event::Tag;
 use super::options::DrainedRead;
 use super::phase::{AfterPass, EnginePhase};
 use crate::results::replay_guard::{DepthCheck, are_too_many};
-use crate::sqs::message_groups::GroupKey;
+use crate::selection::message_groups::GroupKey;
 
 impl Engine {
     pub(super) fn is_leased(&self) -> bool {

@@ -104,7 +104,7 @@ impl Engine {
     /// An engine that begins with its first event. Times count from 1970.
     #[doc(hidden)]
     pub fn start(setup: Setup, options: EngineOptions, now: Duration) -> Self {
-        let mut guard = GuardStateMachine::new(options.words);
+        let mut guard = GuardStateMachine::new(options.words());
         if let Some((planned, checkpoint)) = setup.planned.zip(setup.checkpoint.as_ref()) {
             guard.set_usual_arrivals(planned, checkpoint.fence);
         }

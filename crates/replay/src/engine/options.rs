@@ -5,6 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use crate::exits::{TargetExpiry, TargetPermit};
+use crate::message::broker::BrokerKind;
 use crate::run::setting_names::{NamedSetting, SettingNames};
 use crate::words::BrokerWords;
 
@@ -24,25 +25,27 @@ pub struct EngineOptions {
     pub pending_test: Option<PendingTest>,
     /// The queue that must confirm a copy of each message before it is published.
     pub originals_queue: Option<String>,
-    /// Whether the broker calls the target a consumer, and its consumers clients.
-    pub targets_consumer: bool,
+    pub broker: BrokerKind,
     /// How the reason for a pause names a setting.
     pub names: SettingNames,
-    pub words: BrokerWords,
 }
 
 impl EngineOptions {
+    pub fn words(&self) -> BrokerWords {
+        self.broker.capabilities().words
+    }
+
     pub(super) fn describe_wait_for_consumers(&self) -> String {
         format!(
             "the results of the moved {messages} are not known yet: wait for the consumers, or set {} to 0s to move without their results",
             self.names.name(NamedSetting::WAIT_FOR_RETURNS),
-            messages = self.words.messages
+            messages = self.words().messages
         )
     }
 
     /// Why the run waits after a refused publish.
     pub(super) fn describe_refusal(&self) -> String {
-        let by_target = format!("the target refuses {}; they are published again", self.words.messages);
+        let by_target = format!("the target refuses {}; they are published again", self.words().messages);
         match &self.originals_queue {
             Some(queue) => format!("{queue:?} is missing or refuses the originals, or {by_target}"),
             None => by_target,

@@ -14,7 +14,7 @@ use super::prefetch::{self, MessageMemory};
 use super::progress::RunProgress;
 use crate::engine::outcome::ReplayOutcome;
 use crate::run::KeptReason;
-use crate::sqs::message_groups::GroupKey;
+use crate::selection::message_groups::GroupKey;
 
 /// The maximum number of unmovable messages that the status names.
 const MAX_NAMED: usize = 10;

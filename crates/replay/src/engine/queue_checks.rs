@@ -174,7 +174,7 @@ fn target_problem(
     unconsumed: Option<u64>,
     options: &EngineOptions,
 ) -> Option<String> {
-    let words = options.words;
+    let words = options.words();
     if target == TargetQueueState::MISSING {
         return Some(format!(
             "the target {} was deleted: declare it again, or cancel the replay",
@@ -189,10 +189,7 @@ fn target_problem(
         return (target.ready >= limit).then(|| why.to_owned());
     }
     if guard.require_consumers && target.consumers == 0 {
-        let problem = match options.targets_consumer {
-            true => "no client of the consumer asks for messages",
-            false => "the target has no consumer (one that polls is not counted)",
-        };
+        let problem = options.broker.sentences().no_consumer;
         return Some(format!("{problem}: start one, or use {}", options.names.without_consumers()));
     }
     let limit = guard.pause_above_target_depth.filter(|limit| target.ready > *limit)?;

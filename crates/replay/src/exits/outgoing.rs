@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::outgoing_records::OutgoingRecords;
-use super::outgoing_subjects::{OutgoingSubjects, subject_and_size};
-use crate::message::{Message, Outgoing, death, size};
-use crate::sqs::format::{NewMessage, SendRefusal, SendTarget, is_sqs_message, redrive_source};
+use crate::kafka::outgoing::OutgoingRecords;
+use crate::message::{Outgoing, size};
+use crate::nats::outgoing::{OutgoingSubjects, subject_and_size};
+use crate::sqs::format::{NewMessage, SendRefusal, SendTarget, is_sqs_message};
 
 /// The maximum number of routing keys whose routes are followed.
 pub(super) const MAX_KEYS: usize = 1_000;
@@ -38,14 +38,6 @@ pub struct OutgoingMessages {
     pub largest_sqs_message: usize,
     /// Only a plan knows them, because the rewrite removes the broker's record.
     dead_lettering_queues: BTreeSet<String>,
-}
-
-/// The queues that have dead-lettered the message, by the broker's record.
-pub(crate) fn dead_lettering_queues(message: &Message) -> Vec<String> {
-    match is_sqs_message(&message.properties) {
-        true => Vec::from_iter(redrive_source(&message.properties)),
-        false => death::queues(message).collect(),
-    }
 }
 
 fn sqs_size(Outgoing { properties, body, .. }: &Outgoing) -> Option<usize> {

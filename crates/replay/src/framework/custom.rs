@@ -6,9 +6,8 @@ use std::sync::Arc;
 use serde::{Serialize, Serializer};
 use sha2::{Digest, Sha256};
 
-use crate::message::sqs_view::DeadLetterWriter;
 use crate::message::{HeaderValue, Message};
-use crate::nats::format::is_collected;
+use crate::view::BrokerView;
 
 /// A column of the table for which users can name a header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -95,5 +94,5 @@ impl FrameworkTable {
 
 /// A redrive policy and the collector move a message as it was published, so any error in it is from an earlier failure.
 pub(super) fn has_only_producer_headers(message: &Message) -> bool {
-    DeadLetterWriter::of(message) == DeadLetterWriter::RedrivePolicy || is_collected(&message.properties)
+    BrokerView::of(&message.properties).lacks_consumer_headers()
 }

@@ -5,8 +5,8 @@ use std::ops::Bound;
 use serde_json::value::RawValue;
 
 use super::{json, php};
-use crate::message::record_view::is_record;
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
+use crate::view::BrokerView;
 
 /// Symfony's JSON serializer writes each class of stamps to a header with this prefix.
 const STAMP_HEADER: &str = r"X-Message-Stamp-Symfony\Component\Messenger\Stamp\";
@@ -74,7 +74,7 @@ impl FieldLocation {
         let in_json = |bytes: &[u8], path: &str| json::read(bytes, path).as_ref().map(json::to_header);
         match self {
             Self::Header(name) => header(name).cloned(),
-            Self::Address(_) if is_record(&message.properties) => {
+            Self::Address(_) if BrokerView::of(&message.properties).is_record() => {
                 self.read_topic(&message.properties).map(HeaderValue::from)
             }
             Self::Address(name) => queue_of_address(header(name)?.as_text()?).map(HeaderValue::from),

@@ -3,18 +3,18 @@
 
 mod custom;
 pub mod json;
+mod kafka_table;
 mod location;
 mod nats_table;
 pub mod php;
-mod record_table;
 mod sqs_table;
 mod suggestion;
 mod table;
 
 pub use self::custom::{CustomFrameworkRow, FrameworkColumn, FrameworkTable};
+use self::kafka_table::RECORD_FRAMEWORKS;
+pub(crate) use self::kafka_table::{RecordColumns, binary_number_bytes, is_record_error_text};
 pub use self::location::{FieldLocation, FrameworkMarker};
-use self::record_table::RECORD_FRAMEWORKS;
-pub(crate) use self::record_table::{RecordColumns, binary_number_bytes, is_record_error_text};
 pub use self::sqs_table::is_sqs_error_text;
 pub(crate) use self::sqs_table::sqs_row;
 pub use self::suggestion::RowSuggestion;
@@ -24,7 +24,7 @@ pub(crate) use self::table::{
 };
 use crate::message::broker::{BrokerKind, has_reserved_header};
 use crate::message::header_types::HeaderTypes;
-use crate::message::record_view::RecordView;
+use crate::message::kafka_view::RecordView;
 use crate::message::{HeaderValue, Message, Properties};
 
 /// The locations of one value, in order of preference.

@@ -7,7 +7,7 @@ use super::FieldLocation::{Body, Header};
 use super::FrameworkFormat;
 use super::table::{CONSUMER, EMPTY, OTHERS};
 use crate::message::Properties;
-use crate::message::sqs_view::{DeadLetterWriter, SqsView};
+use crate::sqs::view::{DeadLetterWriter, SqsView};
 
 pub(crate) fn sqs_row(writer: DeadLetterWriter) -> &'static FrameworkFormat {
     match writer {

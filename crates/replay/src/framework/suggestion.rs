@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::custom::has_only_producer_headers;
 use super::{CustomFrameworkRow, FieldLocation, FrameworkColumn, FrameworkFormat, FrameworkTable, formats};
 use crate::message::Message;
-use crate::message::record_view::is_record;
+use crate::view::BrokerView;
 
 /// The maximum length of a name in `frameworkHeaders`.
 const MAX_NAME_BYTES: usize = 127;
@@ -34,7 +34,8 @@ impl RowSuggestion {
         if has_only_producer_headers(message) {
             return;
         }
-        let of_record = || guess_record_column(header).filter(|_| is_record(&message.properties));
+        let of_record =
+            || guess_record_column(header).filter(|_| BrokerView::of(&message.properties).is_record());
         let Some(column) = guess_column(header).or_else(of_record) else { return };
         if self.confirmed.contains(&column) || self.row.contains_key(&column) {
             return;

@@ -2,9 +2,9 @@
 
 mod header_types;
 mod integrity;
+mod kafka;
 mod nats;
 mod read;
-mod record;
 mod sqs;
 #[cfg(test)]
 mod tests;
@@ -23,7 +23,7 @@ use crate::framework::{
     FRAMEWORKS, FrameworkTable, SNEAKERS_INFO, is_record_error_text, record_rows, writer_row,
 };
 use crate::message::fingerprint::Fingerprint;
-use crate::message::record_view::{is_record, remove_earlier_values};
+use crate::message::kafka_view::{is_record, remove_earlier_values};
 use crate::message::{Message, Properties};
 
 /// The prefixes of the headers in which RabbitMQ and Redrive record a failure.

@@ -8,15 +8,14 @@ use std::ops::{AddAssign, Range};
 
 use regex::{Regex, RegexBuilder};
 
+use crate::dead_letter::broker_rules::notification_text;
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::origin;
 use crate::framework::FrameworkTable;
 use crate::inspection::export::ExportRules;
-use crate::kafka::record::RecordView;
 use crate::message::body::{BodyError, BodyFormat, Compression, DecodedBody};
 use crate::message::{HeaderValue, Message, truncate};
-use crate::nats::format::is_nats_message;
-use crate::sqs::format::{SqsView, sns_message};
+use crate::view::BrokerView;
 use crate::words::BrokerWords;
 
 const MAX_SEARCH_CHARACTERS: usize = 200;
@@ -178,7 +177,8 @@ impl SearchableText {
         let mut text = Self::default();
         let properties = &message.properties;
         let key = origin::origin(message).map(|origin| origin.routing_key);
-        let key_name = if is_nats_message(properties) { "subject" } else { "routingKey" };
+        let view = BrokerView::of(properties);
+        let key_name = if view.subject().is_some() { "subject" } else { "routingKey" };
         let strings = [
             ("messageId", &properties.message_id),
             ("correlationId", &properties.correlation_id),
@@ -195,10 +195,8 @@ impl SearchableText {
         for (name, value) in strings {
             value.iter().for_each(|value| text.add_field(name, value));
         }
-        if let Some(view) = SqsView::of(properties) {
-            for (name, value) in [("message group", view.group), ("trace header", view.trace)] {
-                value.iter().for_each(|value| text.add_field(name, value));
-            }
+        for (name, value) in [("message group", view.group()), ("trace header", view.trace_header())] {
+            value.iter().for_each(|value| text.add_field(name, value));
         }
         for (name, value) in properties.shown_headers() {
             let is_failure = context.frameworks.is_failure_header_in(properties, name);
@@ -213,12 +211,12 @@ impl SearchableText {
         } else if context.has_unknown_queue(message) {
             text.gaps.unclaimed_bodies = 1;
         } else {
-            if let Some(key) = RecordView::of(properties).and_then(|record| record.key) {
+            if let Some(key) = view.record_key() {
                 text.add_field("record key", &to_text(key));
             }
             text.add_body(message, max_body_bytes);
             // JSON in a notification is escaped twice, and a search of the body resolves one level.
-            if let Some(inner) = sns_message(message).filter(|inner| inner.contains('\\')) {
+            if let Some(inner) = notification_text(message).filter(|inner| inner.contains('\\')) {
                 text.add_field(
                     "SNS message",
                     &unescape_json(&inner[..inner.floor_char_boundary(max_body_bytes)]),

@@ -1,5 +1,6 @@
 //! Kafka's records, and the settings with which a topic loses them.
 
-pub mod end_offsets;
+pub mod outgoing;
 pub mod record;
 pub mod topic;
+pub(crate) mod words;

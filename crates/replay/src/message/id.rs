@@ -3,7 +3,7 @@
 use sha2::{Digest, Sha256};
 
 use crate::message::broker::identifying_items;
-use crate::message::record_view::RecordView;
+use crate::message::kafka_view::RecordView;
 use crate::message::{HeaderValue, Message, Properties, death};
 
 /// Headers that the broker changes with every delivery, even if a message is only inspected or read again after a

@@ -7,10 +7,8 @@ pub mod death;
 pub mod fingerprint;
 pub mod header_types;
 pub mod id;
-pub(crate) mod record_view;
+pub(crate) mod kafka_view;
 pub mod size;
-pub(crate) mod sqs_view;
-pub mod trace_link;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

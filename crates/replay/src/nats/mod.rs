@@ -2,4 +2,6 @@
 
 pub mod format;
 pub mod losses;
+pub mod outgoing;
 pub mod target;
+pub(crate) mod words;

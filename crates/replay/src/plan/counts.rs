@@ -9,21 +9,23 @@ use super::failure_route::FailureRoute;
 use super::finding::PreflightFinding;
 use super::groups::{GroupMember, MemberVerdict, SeenGroups};
 use super::messages::{MAX_EXACT_PLAN, PlannedMessages};
-use super::writers;
+use super::settings::RunSettings;
+use super::sqs_writers;
 use crate::cause::message_statistics::{MessageHistogram, MessageStatistics, MessageValues};
 use crate::cause::{CauseValues, VariantSummary};
+use crate::dead_letter::broker_rules::dead_lettering_queues;
 use crate::dead_letter::compatibility::{IncompatibleFormat, is_amqp10};
-use crate::exits::{OutgoingMessages, dead_lettering_queues};
+use crate::exits::OutgoingMessages;
 use crate::framework;
-use crate::kafka::record::is_record;
 use crate::message::broker::BrokerKind;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{Message, size};
 use crate::run::setting_names::SettingNames;
 use crate::run::{KeptReason, MessageDecision, RunFence};
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
+use crate::selection::message_groups::GroupKey;
 use crate::sqs::format::DeadLetterWriter;
-use crate::sqs::message_groups::GroupKey;
+use crate::view::BrokerView;
 
 /// The maximum number of fingerprints that are remembered to count duplicates; 8 bytes each.
 const MAX_IDS: usize = 1_000_000;
@@ -156,11 +158,12 @@ impl SelectionCounter {
         let headers_before = count_headers(&message);
         self.classifier.prepare(&mut message);
         // The cause of a record depends only on its headers. That of another message depends on the queues too.
-        let values = if is_record(&message.properties) && count_headers(&message) == headers_before {
-            self.statistics.values_with_cause(&message, cause.clone())
-        } else {
-            self.statistics.values(&message)
-        };
+        let values =
+            if BrokerView::of(&message.properties).is_record() && count_headers(&message) == headers_before {
+                self.statistics.values_with_cause(&message, cause.clone())
+            } else {
+                self.statistics.values(&message)
+            };
         self.count(message, values, fingerprint, true);
     }
 
@@ -185,14 +188,16 @@ impl SelectionCounter {
         let expires = properties.expiration.is_some()
             || framework::values(&message, |row| row.deadline).any(|time| time.as_time().is_some());
         self.broker = BrokerKind::of(properties);
-        let has_attributes = self.broker == BrokerKind::Sqs;
+
+        // The fingerprint of a record covers its offset.
+        let can_collide = BrokerView::of(properties).log_position().is_none();
         let is_amqp10 = is_amqp10(properties);
         let is_stale =
             properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));
         let is_assumed_own = self.classifier.failure_context().is_assumed_own(&message);
-        let writer = has_attributes.then(|| DeadLetterWriter::of(&message));
-        let is_overfull = has_attributes
-            && self.classifier.changing_edit().is_some_and(|edit| writers::is_overfull(&message, edit));
+        let writer = (self.broker == BrokerKind::Sqs).then(|| DeadLetterWriter::of(&message));
+        let is_overfull = writer.is_some()
+            && self.classifier.changing_edit().is_some_and(|edit| sqs_writers::is_overfull(&message, edit));
         let dead_lettered_by = dead_lettering_queues(&message);
         let decision = self.decide(message, (!is_listed).then_some(id));
         let counts = &mut self.counts;
@@ -200,7 +205,8 @@ impl SelectionCounter {
         let mut list = &mut self.movable;
         match decision {
             MessageDecision::Publish { over_limit, message } => {
-                if let Some(warning) = writer.and_then(|writer| writers::replay_warning(writer, &message)) {
+                if let Some(warning) = writer.and_then(|writer| sqs_writers::replay_warning(writer, &message))
+                {
                     *self.input_warnings.entry(warning).or_default() += 1;
                 }
                 counts.amqp10 += u64::from(is_amqp10);
@@ -234,15 +240,28 @@ impl SelectionCounter {
         counts.expiring += u64::from(expires);
         counts.stale_replies += u64::from(is_stale);
         counts.largest_headers = counts.largest_headers.max(headers);
-        self.count_collision(id);
+        if can_collide {
+            self.count_collision(id);
+        }
         self.statistics.add(values);
     }
 
+    /// The settings that the broker of the counted messages can't apply.
+    #[doc(hidden)]
+    pub fn check_settings(&self, run: &RunSettings) -> Vec<PreflightFinding> {
+        match self.broker {
+            BrokerKind::Sqs => {
+                let names = run.edit.as_ref().and_then(sqs_writers::header_name_finding);
+                sqs_writers::check_function_headers(run).into_iter().chain(names).collect()
+            }
+            BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => Vec::new(),
+        }
+    }
+
     fn count_collision(&mut self, id: Fingerprint) {
-        // Records never collide: their fingerprints cover their offsets.
         if self.ids.contains(&id) {
             self.counts.colliding += 1;
-        } else if self.broker != BrokerKind::Kafka && self.ids.len() < MAX_IDS {
+        } else if self.ids.len() < MAX_IDS {
             self.ids.insert(id);
         }
     }
@@ -269,9 +288,9 @@ impl SelectionCounter {
             self.groups.findings(ready.unwrap_or_default().saturating_sub(self.counts.examined));
         let split = self.groups.describe_split(selection, names);
         findings.extend(split.map(|why| PreflightFinding::error("GroupSplit", why)));
-        findings.extend(writers::input_findings(&self.input_warnings));
+        findings.extend(sqs_writers::input_findings(&self.input_warnings));
         if self.counts.left.get(&KeptReason::Unmovable) == Some(&self.overfull) {
-            findings.push(writers::overfull_finding(self.overfull));
+            findings.push(sqs_writers::overfull_finding(self.overfull));
         }
         findings
     }

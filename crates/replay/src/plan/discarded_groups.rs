@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::finding::PreflightFinding;
 use super::groups::VISIBLE_MESSAGES;
-use crate::sqs::message_groups::GroupKey;
+use crate::selection::message_groups::GroupKey;
 
 #[derive(Default)]
 struct GroupCounts {

@@ -1,5 +1,7 @@
 //! A finding of the preflight checks.
 
+pub(super) const UNMOVABLE_CHECK: &str = "Unmovable";
+
 /// The severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PreflightSeverity {

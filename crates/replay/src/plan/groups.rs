@@ -13,7 +13,7 @@ use crate::message::Message;
 use crate::run::setting_names::{NamedSetting, SettingNames};
 use crate::run::{KeptReason, MessageDecision, RunFence};
 use crate::selection::CompiledSelection;
-use crate::sqs::message_groups::{GroupKey, has_arrived_by, ordered_group};
+use crate::selection::message_groups::{GroupKey, has_arrived_by, ordered_group};
 
 /// The most that one read sees of a group.
 pub(super) const VISIBLE_MESSAGES: u64 = 10;

@@ -11,7 +11,7 @@ use flate2::write::DeflateEncoder;
 use sha2::{Digest, Sha256};
 
 use crate::message::fingerprint::Fingerprint;
-use crate::sqs::message_groups::GroupKey;
+use crate::selection::message_groups::GroupKey;
 
 /// The largest exact plan. Its 800,000 bytes fit into one Kubernetes object.
 pub const MAX_EXACT_PLAN: usize = 100_000;

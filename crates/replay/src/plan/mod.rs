@@ -14,12 +14,11 @@ pub mod full_queue;
 pub mod groups;
 pub mod hash;
 pub mod messages;
-pub mod named_target;
 pub mod preflight;
 pub mod settings;
+mod sqs_writers;
 #[cfg(test)]
 mod tests;
-pub mod writers;
 
 use std::time::Duration;
 

@@ -11,7 +11,6 @@ use crate::edit::MessageEdit;
 use crate::exits::planned::PlannedRoutes;
 use crate::exits::{ExitKind, ExitQuery, TargetUse};
 use crate::framework::{FrameworkColumn, FrameworkTable};
-use crate::kafka::end_offsets::EndOffsets;
 use crate::message::fingerprint::Fingerprint;
 use crate::plan::messages::PlannedMessages;
 use crate::plan::preflight::RequestedRun;
@@ -19,6 +18,7 @@ use crate::results::progress::FailureTime;
 use crate::run::setting_names::SettingNames;
 use crate::run::{IdempotencyHeader, Limits, ReplayControls, ReplayTarget, Rewriting, RunGuard, RunPace};
 use crate::selection::Criteria;
+use crate::selection::end_offsets::EndOffsets;
 use crate::selection::schedule::RecoveryContext;
 
 /// Plans, workers and brokers all take this type. `api` makes it from a spec, which flags and forms produce too.

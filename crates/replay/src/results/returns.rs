@@ -2,7 +2,7 @@
 
 mod causes;
 mod released_queue;
-mod sent;
+mod sqs;
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -10,23 +10,22 @@ use std::sync::Arc;
 
 pub use self::causes::ReturnCauses;
 pub use self::released_queue::ReleasedQueue;
-pub use self::sent::SentMessage;
-use self::sent::SentMessages;
+pub use self::sqs::SentMessage;
+use self::sqs::SentMessages;
 use crate::cause::Cause;
 use crate::count::Count;
+use crate::dead_letter::broker_rules::is_faithful_copy;
 use crate::dead_letter::envelope;
 use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::rewrite::header;
 use crate::framework::{self, FrameworkTable, php};
-use crate::kafka::end_offsets::EndOffsets;
-use crate::kafka::record::{RecordView, is_faithful_copy};
 use crate::message::header_types::read_integer;
 use crate::message::{HeaderValue, Message, death};
-use crate::nats::format::{NatsView, is_collected, is_nats_message};
 use crate::run::RunFence;
 use crate::selection::classifier::was_moved_by;
-use crate::sqs::format::is_sqs_message;
+use crate::selection::end_offsets::EndOffsets;
+use crate::view::BrokerView;
 
 /// The maximum number of moved messages that a worker remembers, with 16 bytes each.
 const MAX_REMEMBERED: usize = 250_000;
@@ -49,17 +48,15 @@ impl ReturnKey {
         let properties = content.as_ref().map_or(&message.properties, |content| &content.properties);
         let body = content.as_ref().and_then(|content| content.body.as_ref()).unwrap_or(&message.body);
         let by_framework = framework::values(message, |row| row.id).next();
-        // The id of a record is its position, which changes. On NATS, a replay replaces the id.
-        let record = RecordView::of(properties);
-        let own_id =
-            properties.message_id.as_deref().filter(|_| record.is_none() && !is_nats_message(properties));
+        let view = BrokerView::of(properties);
+        let own_id = properties.message_id.as_deref().filter(|_| view.id_survives_replay());
         let id = by_framework.as_ref().and_then(HeaderValue::as_text).or(own_id);
         let id = id.filter(|id| !id.is_empty());
         let hash = match id {
             Some(id) => hasher.hash_one(id),
             None => hasher.hash_one((
                 &properties.correlation_id,
-                record.and_then(|record| record.key),
+                view.record_key(),
                 php::application_message(body).as_ref().unwrap_or(body),
             )),
         };
@@ -281,18 +278,18 @@ impl ReturnCounter {
         } else if was_moved_by(message, request, self.fence) {
             self.returned += 1;
         } else if !has_replay_headers
-            && !sent::is_earlier(message, self.fence)
+            && !sqs::is_earlier(message, self.fence)
             && !Failure::read(message, FailureContext { queues, frameworks }).is_foreign(queues)
         {
             self.unidentified += 1;
-            self.with_other_id += u64::from(sent::keeps_sent_id(message));
+            self.with_other_id += u64::from(sqs::keeps_sent_id(message));
         } else if was_replayed_since(message, self.fence) && self.sent.has_body_of(message) {
             self.unidentified += 1;
         }
     }
 
     fn count(&mut self, letter: IdentifiedMessage<'_>) {
-        if is_sqs_message(&letter.message.properties) {
+        if BrokerView::of(&letter.message.properties).is_identified_by_send() {
             return self.count_by_sent_id(letter);
         }
         let IdentifiedMessage { message, key, has_id, has_replay_headers } = letter;
@@ -303,8 +300,8 @@ impl ReturnCounter {
         let is_earlier_record = earlier_records.as_ref().and_then(|end| end.includes(message));
         // NATS marks no message either, but records when it arrived.
         let is_earlier_record = is_earlier_record.or_else(|| {
-            let stored_at = NatsView::of(&message.properties)?.stored_at;
-            Some(self.earlier.count > 0 && stored_at.millis() < self.fence.time)
+            let stored_at = BrokerView::of(&message.properties).stored_at()?;
+            Some(self.earlier.count > 0 && stored_at < self.fence.time)
         });
         let is_new = match is_earlier_record {
             Some(is_earlier) => !is_earlier,
@@ -315,7 +312,7 @@ impl ReturnCounter {
         let missing = self.missing.get_mut(&key).filter(|count| **count > 0);
         let is_other = || {
             has_replay_headers
-                || is_collected(&message.properties)
+                || BrokerView::of(&message.properties).is_collected()
                 || is_earlier_record == Some(true)
                 || (!is_new && death::last_time(message).is_some_and(|time| time < self.fence.time / 1_000))
                 || Failure::read(message, context).is_foreign(queues)

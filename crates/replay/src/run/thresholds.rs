@@ -4,8 +4,10 @@
 
 use std::time::Duration;
 
+use redrive_topology::statistics;
+
 /// The broker updates its counters this often. Sampling more often shows nothing new.
-pub const STATISTICS_INTERVAL: Duration = Duration::from_secs(5);
+pub const STATISTICS_INTERVAL: Duration = statistics::STATISTICS_INTERVAL;
 /// The interval of checks while every second counts, as in an outage.
 pub const TICK: Duration = Duration::from_secs(1);
 /// The interval between tests. It bounds the time until the end of a partial outage is found, and the number of Jobs.
@@ -43,6 +45,6 @@ pub(crate) const PAUSE_PER_READ: u32 = 50;
 pub const HOLD_TIME: Duration = Duration::from_secs(300);
 
 /// After this time the counters include an event.
-pub const STATISTICS_DELAY: Duration = STATISTICS_INTERVAL.saturating_add(TICK);
+pub const STATISTICS_DELAY: Duration = statistics::STATISTICS_DELAY;
 /// It covers two updates of each counter.
 pub const WINDOW: Duration = STATISTICS_INTERVAL.saturating_mul(2);

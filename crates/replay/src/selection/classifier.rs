@@ -16,15 +16,15 @@ use crate::dead_letter::rewrite::{
 };
 use crate::dead_letter::{envelope, failure, origin};
 use crate::edit::{AppliedChanges, AppliedEdit, EditFailure, MessageEdit};
-use crate::kafka::end_offsets::EndOffsets;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::{HeaderTypes, read_integer};
 use crate::message::{HeaderValue, Message, Outgoing, death};
-use crate::nats::format::NatsView;
 use crate::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
+use crate::selection::end_offsets::EndOffsets;
+use crate::selection::message_groups::{GroupKey, GroupScope, has_arrived_by};
 use crate::selection::schedule::{MessageSchedule, MessageScheduler, RecoveryContext, recoveries};
 use crate::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
-use crate::sqs::message_groups::{GroupKey, GroupScope, has_arrived_by};
+use crate::view::BrokerView;
 
 /// Decides what happens to each message: applies the selection and the per-message limits, and rewrites it.
 pub trait MessageClassifier: Send + 'static {
@@ -67,7 +67,7 @@ fn arrived_between(
     start: Timestamp,
 ) -> bool {
     let set_aside = message.properties.header(header::SET_ASIDE_AT).and_then(HeaderValue::as_time);
-    let stored = NatsView::of(&message.properties).map(|view| view.stored_at.seconds());
+    let stored = BrokerView::of(&message.properties).stored_at().map(|millis| millis / 1_000);
     let mut times = [death::last_time(message), context.frameworks.failure_time(message), set_aside, stored]
         .into_iter()
         .flatten();

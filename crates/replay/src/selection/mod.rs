@@ -6,7 +6,9 @@
 
 pub mod attempts;
 pub mod classifier;
+pub mod end_offsets;
 pub mod expression;
+pub mod message_groups;
 pub mod schedule;
 mod unrecorded;
 
@@ -18,19 +20,17 @@ use jiff::Timestamp;
 use redrive_topology::topic;
 
 use self::schedule::{RecoverySchedule, RecoveryScope};
-pub use self::unrecorded::{UNRECORDED_TIME_ADVICE, earliest_failure};
+pub use self::unrecorded::earliest_failure;
 use crate::cause::{Cause, CauseVariant, earlier_id};
+use crate::dead_letter::broker_rules::matches_key;
 use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::rewrite::header::SUPERSEDED;
 use crate::dead_letter::{error_type, origin};
 use crate::framework::FrameworkTable;
-use crate::message::broker::BrokerKind;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{HeaderValue, Message};
-use crate::nats::format::{NatsView, subject_matches};
 use crate::run::RunFence;
-use crate::sqs::format::SqsView;
 
 /// The criteria of a selection. Empty fields and `None` match every message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -304,21 +304,11 @@ impl CompiledSelection {
         if self.patterns.is_empty() {
             return true;
         }
-        let mut keys = self.criteria.routing_keys.iter();
-        match BrokerKind::of(&message.properties) {
-            BrokerKind::Sqs => {
-                // The name of a group can have the wildcards of a pattern.
-                SqsView::of(&message.properties)
-                    .is_some_and(|view| keys.any(|group| view.group == Some(group.as_str())))
-            }
-            BrokerKind::Nats => NatsView::of(&message.properties)
-                .is_some_and(|view| keys.any(|filter| subject_matches(filter, view.subject))),
-            BrokerKind::RabbitMq | BrokerKind::Kafka => {
-                let origin = origin::origin(message).map(|origin| origin.routing_key);
-                let key = origin.as_deref().unwrap_or(origin::arrival(message).1);
-                self.patterns.iter().any(|pattern| pattern.matches(key))
-            }
-        }
+        matches_key(&message.properties, &self.criteria.routing_keys).unwrap_or_else(|| {
+            let origin = origin::origin(message).map(|origin| origin.routing_key);
+            let key = origin.as_deref().unwrap_or(origin::arrival(message).1);
+            self.patterns.iter().any(|pattern| pattern.matches(key))
+        })
     }
 
     /// `None` for a message without a time.

@@ -13,11 +13,11 @@ use crate::cause::Cause;
 use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::rewrite::header;
 use crate::framework::FrameworkTable;
-use crate::kafka::record::RecordView;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::read_integer;
 use crate::message::{HeaderValue, Message};
 pub use crate::run::thresholds::MAX_AGE;
+use crate::view::BrokerView;
 
 /// The rule of an automatic replay.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -117,8 +117,8 @@ impl MessageScheduler<'_> {
     }
 
     fn precedes_ledger(&self, message: &Message) -> bool {
-        let Some(record) = RecordView::of(&message.properties) else { return false };
-        self.context.ledger_start.is_none_or(|start| record.timestamp < start.as_millisecond())
+        let Some(timestamp) = BrokerView::of(&message.properties).log_timestamp() else { return false };
+        self.context.ledger_start.is_none_or(|start| timestamp < start.as_millisecond())
     }
 
     fn check_age(&self, message: &Message) -> Result<(), GiveUpReason> {

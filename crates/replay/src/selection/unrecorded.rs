@@ -3,19 +3,15 @@
 use jiff::Timestamp;
 
 use super::{CompiledSelection, Criteria};
+use crate::dead_letter::broker_rules::{MissingTarget, missing_target};
 use crate::message::Message;
+use crate::message::broker::BrokerKind;
 use crate::run::RunFence;
-use crate::sqs::format::{MissingTarget, SqsView, function_name, is_sqs_message, return_target};
-
-/// Why a selection by time leaves out a message of SQS. Continues "because".
-pub const UNRECORDED_TIME_ADVICE: &str = "a redrive policy records no time of failure: select by the time of \
-    sending instead, with the expression 'properties.timestamp < SECONDS_SINCE_1970' or its opposite";
+use crate::view::BrokerView;
 
 /// When a message was sent, in seconds since 1970, if a redrive policy has moved it at some later time.
 pub fn earliest_failure(message: &Message) -> Option<u64> {
-    // A restored message has no source, and was sent after its failure.
-    let view = SqsView::of(&message.properties).filter(|view| view.source_arn.is_some())?;
-    Some(view.sent_at? / 1_000)
+    BrokerView::of(&message.properties).earliest_failure()
 }
 
 impl Criteria {
@@ -39,21 +35,20 @@ impl Criteria {
 impl CompiledSelection {
     /// The dead letter of an unnamed function does not belong to a work queue.
     pub(super) fn is_of_other_function(&self, message: &Message) -> bool {
-        self.missing_target(message) == Some(MissingTarget::UnnamedFunction)
-            && self.queues().work_queue.as_deref().is_some_and(|own| function_name(own).is_none())
+        missing_target(message, &self.frameworks) == Some(MissingTarget::UnnamedFunction)
+            && self
+                .queues()
+                .work_queue
+                .as_deref()
+                .is_some_and(|own| !BrokerKind::of(&message.properties).is_function(own))
     }
 
     /// The only source of the queue, for a consumer's copy that names none.
     #[doc(hidden)]
     pub fn assumed_source(&self, message: &Message) -> Option<String> {
-        self.missing_target(message).filter(|why| *why == MissingTarget::Unrecorded)?;
+        missing_target(message, &self.frameworks).filter(|why| *why == MissingTarget::Unrecorded)?;
         let [source] = <[String; 1]>::try_from(self.queues().queue_routes().work_queues).ok()?;
         Some(source)
-    }
-
-    /// `None` for a message that has a target, or is not from SQS.
-    fn missing_target(&self, message: &Message) -> Option<MissingTarget> {
-        is_sqs_message(&message.properties).then(|| return_target(message, &self.frameworks))?.err()
     }
 }
 

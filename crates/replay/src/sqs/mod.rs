@@ -2,5 +2,7 @@
 
 pub mod checks;
 pub mod format;
-pub mod message_groups;
+pub mod named_target;
 pub mod routes;
+pub(crate) mod view;
+pub(crate) mod words;

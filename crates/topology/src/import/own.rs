@@ -25,6 +25,7 @@ use super::super::validate::binding_arguments_problem;
 use super::naming::{self, RetryQueueNaming};
 use super::numbers::{self, SettingsPlace};
 use super::{ImportInput, PipelineGuess};
+use crate::names::counted;
 
 /// The maximum number of bindings in a spec.
 const MAX_BINDINGS: usize = 64;
@@ -254,7 +255,7 @@ pub(super) fn read_bindings(input: &ImportInput<'_>, queue: &str, source: &mut S
     if !unlisted.is_empty() {
         remarks.push(format!(
             "A RetryPipeline can't list the arguments of {} of {queue}: they are kept unchanged.",
-            counted(unlisted.len(), "binding", "bindings")
+            counted(unlisted.len(), "binding")
         ));
     }
     if listed.len() > MAX_BINDINGS {
@@ -267,11 +268,6 @@ pub(super) fn read_bindings(input: &ImportInput<'_>, queue: &str, source: &mut S
     }
     source.bindings = listed;
     remarks
-}
-
-/// `1 binding`, `2 bindings`.
-pub(super) fn counted(count: usize, one: &str, many: &str) -> String {
-    format!("{count} {}", if count == 1 { one } else { many })
 }
 
 /// A `source` with defaults for everything but the name and type.

@@ -1,7 +1,6 @@
 //! What differs for the replay of a pipeline without exchanges: its target, and the fields that don't apply.
 
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
-use redrive_replay::framework::is_sqs_error_text;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::run::ReplayTarget;
 use redrive_topology::pipeline::Pipeline;
@@ -42,9 +41,8 @@ impl RetryPipelineSpec {
             return;
         }
         settings.replay_exchange = None;
-        if self.broker.sqs().is_some() {
-            settings.audit_headers.retain(|name| !is_sqs_error_text(name));
-        }
+        let broker = self.broker.capabilities().kind;
+        settings.audit_headers.retain(|name| !broker.has_error_text_in(name));
         settings.criteria.queues = self.to_queues(checked);
         if replay.to() == (ReplayTo::WorkQueue {}) {
             settings.target = ReplayTarget::Queue(self.replay_queue().clone());

@@ -78,12 +78,14 @@ impl KafkaCall<'_> {
         if matches!(self, Self::Topic(Operation::Describe, _)) {
             reason.push_str(", which Read and Write include");
         }
+        tracing::debug!(action = self.action(), reason, "an ACL is missing");
         BrokerError::Forbidden { username: endpoint.user(), action: self.action(), reason }
     }
 
     pub(super) fn refused(self, code: ErrorCode, reason: &str) -> BrokerError {
         let reason =
             reason.chars().filter(|character| !character.is_control()).take(MAX_REASON_LENGTH).collect();
+        tracing::debug!(action = self.action(), ?code, "Kafka has refused a request");
         BrokerError::Refused { action: self.action(), status: status(code), reason }
     }
 
@@ -118,6 +120,7 @@ impl KafkaCall<'_> {
                 "the name is invalid or collides with another: use up to 249 letters, digits, dots, hyphens and underscores",
             ),
             code if code.is_retriable() => {
+                tracing::debug!(action = self.action(), ?code, "Kafka can't serve a request now");
                 BrokerError::ServerError { action: format!("{} ({code:?})", self.action()), status: status(code) }
             }
             code => self.refused(code, format!("{code:?} {message}").trim_end()),
@@ -156,6 +159,7 @@ fn connection_error(endpoint: &KafkaEndpoint, error: KrafkaError) -> BrokerError
             "it does not offer this SASL mechanism: check sasl.mechanism and security.protocol"
         }
         KrafkaError::Auth { .. } => {
+            tracing::debug!(address, "Kafka has refused the login");
             let has_token = matches!(endpoint.sasl, Some(Sasl::OAuth(_)));
             let username = if has_token { TOKEN_USER.to_owned() } else { endpoint.user() };
             return BrokerError::Unauthorized { address, username };

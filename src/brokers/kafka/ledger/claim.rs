@@ -7,8 +7,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use redrive_replay::kafka::end_offsets::EndOffsets;
 use redrive_replay::kafka::record::NewRecord;
+use redrive_replay::selection::end_offsets::EndOffsets;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::time::{Instant, sleep, timeout};
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use redrive_replay::kafka::end_offsets::EndOffsets;
+use redrive_replay::selection::end_offsets::EndOffsets;
 
 use super::offset_set::OffsetSet;
 use super::reader::{MergedReader, ReadSource};

@@ -1,7 +1,7 @@
 //! Reads the records of one pass.
 
 use parking_lot::Mutex;
-use redrive_replay::kafka::end_offsets::EndOffsets;
+use redrive_replay::selection::end_offsets::EndOffsets;
 use tokio::time::sleep;
 
 use crate::brokers::kafka::ledger::{DeadLetter, LedgerClaim, LedgerError, MergedReader, OffsetSet};

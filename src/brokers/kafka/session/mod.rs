@@ -9,9 +9,9 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use redrive_replay::kafka::end_offsets::EndOffsets;
 use redrive_replay::kafka::record::NewRecord;
 use redrive_replay::message::Outgoing;
+use redrive_replay::selection::end_offsets::EndOffsets;
 use tokio::sync::Mutex as AsyncMutex;
 
 use self::consumer::{PassReader, PassRecords};

@@ -52,13 +52,12 @@ impl NatsErrorKind {
     fn with_status(self, action: &str, status: u16, reason: &str) -> NatsError {
         let action = action.to_owned();
         let reason = printable(reason);
+        tracing::debug!(action, kind = ?self, "a request to NATS has failed");
         self.with(match self {
             Self::NoResponders | Self::StreamNotFound | Self::ConsumerNotFound | Self::MessageNotFound => {
                 BrokerError::NotFound { action, reason }
             }
-            Self::Unavailable => {
-                BrokerError::ServerError { action: format!("{action} ({reason})"), status: 503 }
-            }
+            Self::Unavailable => BrokerError::ServerError { action: format!("{action} ({reason})"), status },
             Self::Full => BrokerError::QuotaExceeded { action, reason },
             _ => BrokerError::Refused { action, status, reason },
         })

@@ -22,7 +22,7 @@ use tokio::time::{sleep, timeout};
 use super::signals::NatsSignals;
 use crate::brokers::address_guard::AddressGuard;
 use crate::brokers::dial::{allowed_addresses, connect_error};
-use crate::brokers::interface::{BrokerError, NATS_KEY_USER, NATS_NO_USER, NATS_TOKEN_USER, NO_STATUS};
+use crate::brokers::interface::{BrokerError, NO_STATUS};
 use crate::brokers::nats::credentials::NatsCredentials;
 use crate::brokers::nats::endpoint::NatsEndpoint;
 use crate::brokers::rabbitmq::connection::BrokerAddress;
@@ -158,10 +158,7 @@ fn explain(endpoint: &NatsEndpoint, server: &BrokerAddress, error: &ConnectError
     }
     let why = match (error.kind(), tls::find::<io::Error>(error).map(io::Error::kind)) {
         (ConnectErrorKind::Authentication | ConnectErrorKind::AuthorizationViolation, _) => {
-            return BrokerError::Unauthorized {
-                address,
-                username: refused_user(&endpoint.credentials).to_owned(),
-            };
+            return login_error(address, &endpoint.credentials);
         }
         (ConnectErrorKind::Tls, Some(_)) => return BrokerError::Setup { address, source: None },
         (ConnectErrorKind::Tls, None) => {
@@ -181,13 +178,21 @@ fn explain(endpoint: &NatsEndpoint, server: &BrokerAddress, error: &ConnectError
     BrokerError::Unreachable { address, why, source: None }
 }
 
-fn refused_user(credentials: &NatsCredentials) -> &str {
-    match credentials {
-        NatsCredentials::Anonymous => NATS_NO_USER,
-        NatsCredentials::Password { user, .. } => user,
-        NatsCredentials::Token(_) => NATS_TOKEN_USER,
-        NatsCredentials::Key { .. } => NATS_KEY_USER,
-    }
+fn login_error(address: String, credentials: &NatsCredentials) -> BrokerError {
+    tracing::debug!(address, "NATS has refused the login");
+    let login = match credentials {
+        NatsCredentials::Password { user, .. } => {
+            return BrokerError::Unauthorized { address, username: user.clone() };
+        }
+        NatsCredentials::Anonymous => {
+            "clients without a login: give credentials, an nkey, a token or a password"
+        }
+        NatsCredentials::Token(_) => "the token: check it. A user name without a password counts as a token",
+        NatsCredentials::Key { .. } => {
+            "the credentials: check their expiry, and that it knows the user or account"
+        }
+    };
+    BrokerError::login_refused(address, login)
 }
 
 fn check_version(server: &BrokerAddress, version: &str) -> Result<(), BrokerError> {

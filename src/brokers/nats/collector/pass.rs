@@ -14,7 +14,7 @@ use super::copy::{BatchCopier, BatchInterruption};
 use super::history::FailureHistory;
 use super::missed::MissedSearch;
 use super::recent::RecentMessages;
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, NO_STATUS};
 use crate::brokers::nats::client::NatsErrorKind;
 use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 
@@ -99,7 +99,7 @@ impl CollectorPass {
         }
         Err(BrokerError::ServerError {
             action: format!("store the dead letters of {}", streams.name),
-            status: 503,
+            status: NO_STATUS,
         })
     }
 

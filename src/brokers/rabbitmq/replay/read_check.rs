@@ -23,7 +23,7 @@ const COLUMNS: &str = "?columns=type,messages,message_bytes,delivery_limit,effec
 
 /// How long a check waits for statistics that reflect a new queue or policy. Queues emit them every five seconds.
 const STATISTICS_TIMEOUT: Duration = Duration::from_secs(20);
-const STATISTICS_INTERVAL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The broker collects a queue's count and its size separately, each every five seconds.
 const SIZE_DELAY: Duration = Duration::from_secs(6);
@@ -80,7 +80,7 @@ impl Management {
                 return Ok(found);
             }
             was_counted = Some(is_counted);
-            let delay = if is_counted { SIZE_DELAY } else { STATISTICS_INTERVAL };
+            let delay = if is_counted { SIZE_DELAY } else { POLL_INTERVAL };
             tracing::info!(?delay, "waiting for the current size of the queue");
             sleep(delay).await;
         }
@@ -102,8 +102,8 @@ impl Management {
             if is_final || overview.statistics_disabled || Instant::now() >= until {
                 return Ok(found);
             }
-            tracing::info!(delay = ?STATISTICS_INTERVAL, "waiting for current statistics of the queue");
-            sleep(STATISTICS_INTERVAL).await;
+            tracing::info!(delay = ?POLL_INTERVAL, "waiting for current statistics of the queue");
+            sleep(POLL_INTERVAL).await;
         }
     }
 

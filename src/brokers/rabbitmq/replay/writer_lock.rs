@@ -3,10 +3,9 @@
 //! The lock has its own connection. An alarm blocks a connection that publishes, and the broker then does not notice
 //! that it closes. Its lock would block the replays that can end the alarm.
 
-use std::time::Duration;
-
 use futures::future::BoxFuture;
 use redrive_replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExits, TargetPermit};
+use redrive_topology::statistics::STATISTICS_DELAY;
 use tokio::time::sleep;
 
 use super::lock;
@@ -15,9 +14,6 @@ use super::replayed_queue::ReplayedQueue;
 use super::target_watch::TargetWatch;
 use crate::brokers::interface::{BrokerError, ExitWatch, OpenOptions, QueueLock, QueueRoom};
 use crate::brokers::rabbitmq::{Management, ReadingConnection, amqp};
-
-/// The broker collects the statistics of a queue every five seconds.
-const STATISTICS_INTERVAL: Duration = Duration::from_secs(6);
 
 pub(in crate::brokers::rabbitmq) struct WriterLock {
     target: ReplayedQueue,
@@ -70,8 +66,8 @@ impl QueueLock for WriterLock {
                 TargetWatch::open(management, &target.vhost, &overview.facts, query, messages).await?;
             let depths = reader.depths(watch.current().counted_queues()).await?;
             if depths.values().any(|depth| depth.consumers > 0) {
-                tracing::info!(delay = ?STATISTICS_INTERVAL, "waiting for statistics of the messages that consumers hold");
-                sleep(STATISTICS_INTERVAL).await;
+                tracing::info!(delay = ?STATISTICS_DELAY, "waiting for statistics of the messages that consumers hold");
+                sleep(STATISTICS_DELAY).await;
                 watch.refresh().await?;
             }
             Ok(Some(Box::new(WatchedRoom { reader, watch }) as Box<dyn QueueRoom>))

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use aws_sdk_sqs::error::{ProvideErrorMetadata, SdkError};
 
 use super::call::AwsCall;
-use crate::brokers::interface::{AWS_USER, BrokerError, ErrorSource};
+use crate::brokers::interface::{BrokerError, ErrorSource};
 use crate::brokers::rabbitmq::tls;
 
 const MAX_REASON_LENGTH: usize = 500;
@@ -100,6 +100,7 @@ impl AwsError {
     fn into_broker_error(self, call: AwsCall<'_>, address: String, username: String) -> BrokerError {
         let action = call.action();
         let status = self.status;
+        tracing::debug!(action, status, code = self.code, "AWS has refused a request");
         let answer = format!("{} {}", self.code, self.message).trim().to_owned();
         match self.kind() {
             AwsErrorKind::Throttled | AwsErrorKind::Internal if self.code.is_empty() => {
@@ -109,9 +110,10 @@ impl AwsError {
                 BrokerError::ServerError { action: format!("{action} ({})", self.code), status }
             }
             // The answer can quote the signed request, with its session token.
-            AwsErrorKind::InvalidCredentials => {
-                BrokerError::Unauthorized { address, username: AWS_USER.to_owned() }
-            }
+            AwsErrorKind::InvalidCredentials => BrokerError::login_refused(
+                address,
+                "the credentials: check the keys, their expiry, the clock, and that the region is enabled",
+            ),
             AwsErrorKind::Denied => BrokerError::Forbidden {
                 username,
                 action,

@@ -7,7 +7,7 @@ use aws_credential_types::Credentials;
 use super::call::AwsCall;
 use super::errors::CallFailure;
 use super::retry::call_with_retries;
-use crate::brokers::interface::{AWS_USER, BrokerError};
+use crate::brokers::interface::BrokerError;
 use crate::brokers::sqs::credentials::PipelineRole;
 
 const SESSION_NAME: &str = "redrive";
@@ -18,7 +18,7 @@ pub(super) async fn assume_role(
 ) -> Result<Credentials, BrokerError> {
     let id = &role.external_id;
     let refuse = |why: &str| BrokerError::Forbidden {
-        username: AWS_USER.to_owned(),
+        username: String::new(),
         action: format!("use role {:?}", role.arn),
         reason: format!(
             "{why}: its trust policy must have the condition StringEquals with sts:ExternalId {id:?}"
@@ -47,9 +47,8 @@ async fn try_assume(
     external_id: Option<&str>,
 ) -> Result<Option<Credentials>, BrokerError> {
     let region = sts.config().region().map(ToString::to_string).unwrap_or_default();
-    let explain = |failure: CallFailure| {
-        failure.into_broker_error(AwsCall::AssumeRole(arn), &region, AWS_USER.to_owned())
-    };
+    let explain =
+        |failure: CallFailure| failure.into_broker_error(AwsCall::AssumeRole(arn), &region, String::new());
     let request = sts
         .assume_role()
         .role_arn(arn)

@@ -32,7 +32,7 @@ use super::reader::read_refusal;
 use super::target_watch::TargetWatch;
 use crate::brokers::channel::EmulatedChannel;
 use crate::brokers::interface::{
-    BrokerError, CountedQueue, DeadLetterQueue, PendingPublish, ReadCommand, Requeue, ScanError,
+    BrokerError, CountedQueue, DeadLetterQueue, NO_STATUS, PendingPublish, ReadCommand, Requeue, ScanError,
     SessionEnded, SessionOutput, SessionSignal, TransferSession,
 };
 use crate::brokers::session_tasks::SessionTasks;
@@ -126,7 +126,7 @@ impl SqsSession {
 fn require_count(queue: &str, counts: Option<QueueCounts>) -> Result<u64, BrokerError> {
     counts.map(QueueCounts::total).ok_or_else(|| BrokerError::ServerError {
         action: format!("count the messages of queue {queue:?} (SQS reports no count)"),
-        status: 200,
+        status: NO_STATUS,
     })
 }
 

@@ -5,7 +5,7 @@ use crate::cli::queue_access::ChosenQueue;
 
 async fn read_ledger(chosen: &ChosenQueue) -> Option<LedgerState> {
     let client = chosen.broker.client();
-    chosen.stop.run_until_cancelled(client.ledger(&chosen.queue.name)).await?.ok()?
+    chosen.stop.run_until_cancelled(client.storage().ledger(&chosen.queue.name)).await?.ok()?
 }
 
 /// Returns whether a copy is due.

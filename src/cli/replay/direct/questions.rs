@@ -29,7 +29,9 @@ pub(super) async fn ask_before_plan(
     chosen: &mut ChosenQueue,
     spec: &mut DlqReplaySpec,
 ) -> Result<Option<String>, CommandError> {
-    let Some(mut ledger) = chosen.broker.client().ledger(&chosen.queue.name).await? else { return Ok(None) };
+    let Some(mut ledger) = chosen.broker.client().storage().ledger(&chosen.queue.name).await? else {
+        return Ok(None);
+    };
     if let Some(file) = ledger.file.as_ref().filter(|file| !file.exists()) {
         eprintln!("warning: --ledger: {file:?} is a new file, so it lists no earlier replay");
     }
@@ -85,7 +87,7 @@ async fn switch_to_file(
     let mut access = arguments.broker.clone().or_environment();
     access.kafka.ledger = Some(PathBuf::from(file));
     chosen.broker = access.connect().await?;
-    Ok(chosen.broker.client().ledger(&chosen.queue.name).await?.unwrap_or_default())
+    Ok(chosen.broker.client().storage().ledger(&chosen.queue.name).await?.unwrap_or_default())
 }
 
 fn ask_start_time(arguments: &ReplayArguments, spec: &mut DlqReplaySpec) -> Result<(), CommandError> {

@@ -60,7 +60,9 @@ async fn delete_if_empty(object: &RetryPipeline, context: &Context) -> Result<St
     if let Some(obstacle) = changed_broker(object, broker.id().await.map_err(VhostError::Broker)?.as_ref()) {
         return Err(obstacle);
     }
-    let Some(collector) = broker.collector() else { unreachable!("the Secret was resolved for this spec") };
+    let Some(collector) = broker.storage().collector() else {
+        unreachable!("the Secret was resolved for this spec")
+    };
     let tasks = &context.collector_tasks;
     let queue = object.spec.dead_letter_name();
     let owner = takeover::owner_name(object, context);

@@ -3,12 +3,12 @@
 //! The application owns its queues, and the broker publishes no events, so the pipeline is polled. Only a collector's
 //! streams are repaired and deleted.
 
-mod queues;
+mod kafka;
+mod nats;
+mod nats_status;
 mod result;
+mod sqs;
 mod status;
-mod stream_status;
-mod streams;
-mod topics;
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use super::obstacle::Obstacle;
 use super::{Reconciled, applied, changed_broker, report, resolve, uid, update_status};
 use crate::api::annotations::ACCEPT_BROKER;
 use crate::api::{self, RetryPipeline, RetryPipelineStatus};
-use crate::brokers::interface::BrokerError;
+use crate::brokers::interface::{BrokerError, BrokerStorage};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
 use crate::controller::backoff::jittered;
@@ -96,12 +96,15 @@ async fn observe(
     };
     record_broker(object, client.broker.id().await.map_err(to_obstacle)?, next)?;
     let _turn = client.reads.acquire().await;
-    let polled = match client.broker.collector() {
-        Some(collector) => streams::poll(&client.broker, collector, object, next, context).await,
-        None if client.broker.capabilities().has_ledger => {
-            topics::poll(&*client.broker, &object.spec, &mut next.ledger, clients).await
+    let polled = match client.broker.storage() {
+        BrokerStorage::Streams(collector) => {
+            nats::poll(&client.broker, collector, object, next, context).await
         }
-        None => queues::poll(&*client.broker, &object.spec).await,
+        BrokerStorage::Topics(topics) => {
+            kafka::poll(&*client.broker, topics, &object.spec, &mut next.ledger, clients).await
+        }
+        BrokerStorage::LeasedQueues(queues) => sqs::poll(queues, &object.spec).await,
+        BrokerStorage::Queues => unreachable!("a vhost worker reconciles the pipelines with a topology"),
     };
     let polled = polled.map_err(to_obstacle)?;
     clients.record_poll(&uid(object), true);

@@ -6,7 +6,7 @@ use redrive_replay::engine::{LeasedRun, MessageAction, Tag};
 use redrive_replay::message::Message;
 use redrive_replay::results::returns::ReturnKey;
 use redrive_replay::run::{KeptReason, RunFence};
-use redrive_replay::sqs::message_groups::{BlockedGroups, GroupKey};
+use redrive_replay::selection::message_groups::{BlockedGroups, GroupKey};
 
 use super::{Classification, ClassifiedMessage, PartMatch};
 

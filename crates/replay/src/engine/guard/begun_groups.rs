@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use super::{CountSubject, GuardState, GuardStateMachine};
 use crate::run::RunGuard;
-use crate::sqs::message_groups::GroupKey;
+use crate::selection::message_groups::GroupKey;
 
 #[derive(Debug, Default)]
 pub(super) struct BegunGroups {

@@ -5,8 +5,8 @@ use serde_json::value::RawValue;
 
 use super::header_types::{RawFields, read_bytes, read_table};
 use super::integrity::LineIntegrity;
+use super::kafka::ExportedRecord;
 use super::nats::ExportedNatsParts;
-use super::record::ExportedRecord;
 use super::sqs::ExportedSqsParts;
 use crate::message::{HeaderTable, Message, Properties};
 

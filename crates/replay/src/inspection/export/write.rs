@@ -5,8 +5,8 @@ use serde::{Serialize, Serializer};
 use serde_json::{Map, Value};
 
 use super::header_types;
+use super::kafka::ExportedRecord;
 use super::nats::ExportedNatsParts;
-use super::record::ExportedRecord;
 use super::sqs::ExportedSqsParts;
 use crate::cause::cause_of_id;
 use crate::kafka::record::RecordView;

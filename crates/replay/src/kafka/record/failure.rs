@@ -5,7 +5,7 @@ use super::rewrite::{ORIGIN_PARTITION, arrival_millis};
 use crate::framework::{RecordColumns, record_rows};
 use crate::message::Properties;
 use crate::message::header_types::read_integer;
-use crate::message::record_view::OrderedValue;
+use crate::message::kafka_view::OrderedValue;
 
 /// Where a record has failed. Each part is `None` if its writer does not record it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -17,8 +17,8 @@ pub(crate) use self::rewrite::{
 };
 use crate::framework::{binary_number_bytes, matching_record_rows};
 use crate::message::broker::RESERVED_HEADER;
-use crate::message::record_view::{HeaderOrder, OrderedHeader, OrderedValue};
-pub use crate::message::record_view::{RecordPosition, RecordView, is_record};
+use crate::message::kafka_view::{HeaderOrder, OrderedHeader, OrderedValue};
+pub use crate::message::kafka_view::{RecordPosition, RecordView, is_record};
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
 
 /// The header of a batch, and the longest encoding of a record's own lengths and deltas.

@@ -12,11 +12,11 @@ use crate::edit::MessageEdit;
 use crate::framework::{FrameworkColumn, FrameworkTable, RowSuggestion};
 use crate::inspection::export::{ExportReader, ExportRules, ExportedMessage};
 use crate::inspection::search::SearchableText;
-use crate::kafka::end_offsets::EndOffsets;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::id::replay_id;
 use crate::results::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnKey};
 use crate::run::{FailureHandling, Rewriting, RunFence};
+use crate::selection::end_offsets::EndOffsets;
 use crate::selection::expression::Expression;
 
 const FAILED_AT: i64 = 1_767_312_000_123;

@@ -5,7 +5,8 @@ use redrive_topology::routes::roles::RouteRole;
 use rstest::rstest;
 
 use super::*;
-use crate::exits::{ExitEffect, ExitKind, ExitQuery, OutgoingRecords, TargetUse};
+use crate::exits::{ExitEffect, ExitKind, ExitQuery, TargetUse};
+use crate::kafka::outgoing::OutgoingRecords;
 use crate::plan::preflight::PreflightFinding;
 
 const DAY: Duration = Duration::from_secs(86_400);

@@ -34,4 +34,4 @@ pub(crate) use self::subject::{subject_matches, subjects_overlap};
 pub use self::time::NatsTime;
 pub use self::version::NatsVersion;
 pub use self::view::NatsView;
-pub(crate) use self::view::{is_collected, is_nats_message};
+pub(crate) use self::view::is_nats_message;

@@ -79,6 +79,6 @@ pub(crate) fn is_nats_message(properties: &Properties) -> bool {
 }
 
 /// Whether the collector has copied a message. It then has all headers of its producer, and none of its consumer.
-pub(crate) fn is_collected(properties: &Properties) -> bool {
+pub(super) fn is_collected(properties: &Properties) -> bool {
     NatsView::of(properties).is_some_and(|view| view.kind.is_some())
 }

@@ -7,9 +7,10 @@ use serde_json::Value;
 
 use super::{ConsumerTarget, StreamContextError, to_limit};
 use crate::capabilities::Capabilities;
-use crate::exits::{ExitBuilder, ExitKind, ExitQuery, OutgoingSubjects, TargetExit, describe_time};
+use crate::exits::{ExitBuilder, ExitKind, ExitQuery, TargetExit, describe_time};
 use crate::nats::format::desired::{lossy_settings, republished_subject, republishes_to_redrive};
 use crate::nats::format::{ConsumerAckPolicy, ConsumerName, StreamConfig, StreamRetention, StreamStorage};
+use crate::nats::outgoing::OutgoingSubjects;
 
 /// Settings without a field in [`StreamConfig`] that permit a replay. Some act only on `Nats-*` headers, which a replay
 /// removes.

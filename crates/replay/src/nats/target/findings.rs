@@ -3,7 +3,8 @@
 use redrive_topology::routes::notes::list_names;
 
 use super::ConsumerTarget;
-use crate::exits::{ExitKind, ExitQuery, OutgoingSubjects, TargetExits, TargetPermit};
+use crate::exits::{ExitKind, ExitQuery, TargetExits, TargetPermit};
+use crate::nats::outgoing::OutgoingSubjects;
 use crate::plan::exit_findings::exit_findings;
 use crate::plan::preflight::{NO_CONSUMER_CHECK, PreflightFinding, TARGET_SUBJECT_CHECK};
 use crate::plan::settings::RunSettings;

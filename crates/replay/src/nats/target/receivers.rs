@@ -3,9 +3,10 @@
 use redrive_topology::routes::notes::list_names;
 
 use super::ConsumerTarget;
-use crate::exits::{ExitQuery, OutgoingSubjects, TargetExit};
+use crate::exits::{ExitQuery, TargetExit};
 use crate::nats::format::desired::republishes_to_redrive;
 use crate::nats::format::{ConsumerInfo, ConsumerName, StreamInfo, is_literal_subject, subjects_overlap};
+use crate::nats::outgoing::OutgoingSubjects;
 use crate::plan::preflight::FANOUT_CHECK;
 use crate::run::setting_names::NamedSetting;
 

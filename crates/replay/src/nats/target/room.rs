@@ -2,10 +2,11 @@
 
 use super::{ConsumerTarget, to_limit};
 use crate::exits::{
-    ExitEffect, ExitKind, ExitQuery, LengthLimits, OutgoingSubjects, PaceRule, REFUSING_LIMIT_CHECK,
-    TargetExit, TargetPermit, without_reserve,
+    ExitEffect, ExitKind, ExitQuery, LengthLimits, PaceRule, REFUSING_LIMIT_CHECK, TargetExit, TargetPermit,
+    without_reserve,
 };
 use crate::nats::format::{StreamDiscard, StreamRetention};
+use crate::nats::outgoing::OutgoingSubjects;
 use crate::plan::preflight::PreflightFinding;
 use crate::run::setting_names::NamedSetting;
 

@@ -3,7 +3,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::exits::{ExitKind, OutgoingSubjects, TargetPermit};
+use crate::exits::{ExitKind, TargetPermit};
+use crate::nats::outgoing::OutgoingSubjects;
 use crate::plan::preflight::PreflightSeverity;
 
 fn patched<T: DeserializeOwned>(mut config: Value, patch: Value) -> T {

@@ -10,8 +10,8 @@ use crate::plan::counts::SelectionCounter;
 use crate::run::{FailureHandling, ReplayTarget, Rewriting};
 use crate::selection::Criteria;
 use crate::selection::classifier::{MessageClassifier, PlanScope, ReplayClassifier};
+use crate::selection::message_groups::GroupScope;
 use crate::sqs::format::{Arn, ReceivedMessage};
-use crate::sqs::message_groups::GroupScope;
 
 const PLANNED: RunFence = RunFence { count: 0, time: 1_800_000_000_000 };
 const ORDERS: &str = "orders.fifo";

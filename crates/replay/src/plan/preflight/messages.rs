@@ -1,16 +1,14 @@
 //! Findings about the messages.
 
 use super::super::counts::SelectionCounts;
-use super::super::writers::UNMOVABLE_CHECK;
+use super::super::finding::UNMOVABLE_CHECK;
 use super::{
     COLLIDING_IDS_CHECK, EDIT_CHECK, INCOMPATIBLE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK,
     OTHER_QUEUES_CHECK, PlannedRead, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, SUPERSEDED_CHECK,
     UNKNOWN_QUEUE_CHECK, describe_superseded,
 };
-use crate::message::broker::BrokerKind;
 use crate::run::KeptReason;
 use crate::run::setting_names::{NamedSetting, SettingNames};
-use crate::selection::UNRECORDED_TIME_ADVICE;
 use crate::selection::classifier::UnjudgedMessages;
 use crate::words::BrokerWords;
 
@@ -29,7 +27,7 @@ pub(super) fn check(
     let unmovable = counts.left.get(&KeptReason::Unmovable).copied().unwrap_or_default();
     // An earlier finding has the exact reason, if that is known.
     if found.0.iter().all(|finding| finding.check != UNMOVABLE_CHECK) {
-        warn(found, UNMOVABLE_CHECK, unmovable, explain_unmovable(read), words);
+        warn(found, UNMOVABLE_CHECK, unmovable, read.broker.sentences().unmovable, words);
     }
     check_selected(asked, counts, names, found, words);
     found.0.extend(counts.failure_route.clone());
@@ -56,33 +54,13 @@ pub(super) fn check(
     }
     let types = &counts.histogram.error_types;
     if counts.matching > 0 && types.values.is_empty() {
-        let page = match read.broker {
-            BrokerKind::Nats => "docs/reference/nats.md#errors",
-            BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Sqs => "docs/guides/frameworks.md",
-        };
+        let page = read.broker.sentences().error_guide;
         let message = format!(
             "no {message} has an error type, so {messages} can't be selected by it: {page} shows how a consumer reports one",
             messages = words.messages,
             message = words.message
         );
         found.info("NoErrorTypes", message);
-    }
-}
-
-fn explain_unmovable(read: PlannedRead) -> &'static str {
-    match read.broker {
-        BrokerKind::RabbitMq => {
-            "can't be published again, as their headers or body are too large or they expect a reply on a closed channel: they stay in the queue"
-        }
-        BrokerKind::Kafka => {
-            "can't be published again, as they exceed the target's max.message.bytes, a share group has written them without key and value, or a header's name is not UTF-8: they stay in the topic"
-        }
-        BrokerKind::Sqs => {
-            "can't be sent to this target, as they only point to the records of a stream or a scheduled call, are too large, have more than ten attributes, lack the group that a FIFO queue needs, or are not the JSON of Lambda or EventBridge that a function needs: they stay in the queue"
-        }
-        BrokerKind::Nats => {
-            "can't be published again, as they exceed max_payload or max_msg_size with the headers of a replay, or their subject or headers are invalid: they stay in the queue"
-        }
     }
 }
 
@@ -272,8 +250,8 @@ fn check_causes(counts: &SelectionCounts, found: &mut PreflightFindings, words: 
 }
 
 fn describe_unknown_age(read: PlannedRead, names: SettingNames) -> String {
-    if read.broker == BrokerKind::Sqs {
-        return format!("stay, because {UNRECORDED_TIME_ADVICE}");
+    if let Some(advice) = read.broker.sentences().unrecorded_time {
+        return format!("stay, because {advice}");
     }
     let older_than = names.short_name(NamedSetting::OLDER_THAN);
     let newer_than = names.short_name(NamedSetting::NEWER_THAN);

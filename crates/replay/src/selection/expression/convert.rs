@@ -9,9 +9,9 @@ use cel::objects::{Key, Map};
 use serde_json::Value as Json;
 
 use super::check::BodyForm;
-use crate::kafka::record::RecordView;
 use crate::message::body::MAX_DECODED_BYTES;
 use crate::message::{HeaderValue, Message};
+use crate::view::BrokerView;
 
 /// Lists and tables that are nested deeper become null.
 const MAX_DEPTH: usize = 32;
@@ -22,7 +22,7 @@ pub(super) fn headers(message: &Message) -> Cel {
 
 /// A string, bytes if the key is not UTF-8, or null. `None` if the message is not a record.
 pub(super) fn record_key(message: &Message) -> Option<Cel> {
-    let key = RecordView::of(&message.properties)?.key;
+    let key = Some(BrokerView::of(&message.properties)).filter(|view| view.is_record())?.record_key();
     Some(key.map_or(Cel::Null, |key| value(&HeaderValue::Text(key.to_vec()), 0)))
 }
 

@@ -2,8 +2,9 @@
 
 use std::fmt;
 
+use crate::sqs::view::FIFO_SUFFIX;
+
 const FUNCTION_PREFIX: &str = "function:";
-const FIFO_SUFFIX: &str = ".fifo";
 /// The version that an invocation without a qualifier runs.
 const LATEST_SUFFIX: &str = ":$LATEST";
 const MAX_ARN_BYTES: usize = 2_048;
@@ -65,10 +66,6 @@ impl fmt::Display for Arn {
 pub fn is_queue_name(name: &str) -> bool {
     name.len() <= MAX_QUEUE_NAME_BYTES
         && is_name(name.strip_suffix(FIFO_SUFFIX).unwrap_or(name), MAX_QUEUE_NAME_BYTES)
-}
-
-pub fn is_fifo(queue: &str) -> bool {
-    queue.ends_with(FIFO_SUFFIX)
 }
 
 /// `NAME[:QUALIFIER]` of the target `function:NAME[:QUALIFIER]`. It is never an ARN, which could name another account.

@@ -6,7 +6,7 @@ use serde_json::value::RawValue;
 
 use super::arn::Arn;
 use crate::message::Message;
-use crate::message::sqs_view::{DeadLetterWriter, is_sqs_message};
+use crate::sqs::view::{DeadLetterWriter, is_sqs_message};
 
 pub(super) const REQUEST_PAYLOAD: &str = "requestPayload";
 

@@ -2,14 +2,14 @@
 //! `DeadLetterQueueSourceArn`.
 
 use super::address::SqsAddress;
-use super::arn::{Arn, is_fifo, is_queue_name};
+use super::arn::{Arn, is_queue_name};
 use super::body::JsonFields;
 use super::writer::has_consumer_error;
 use crate::framework::{FrameworkColumn, FrameworkTable};
 use crate::kafka::record::ARRIVAL_TIMESTAMP;
 use crate::message::header_types::read_integer;
-use crate::message::sqs_view::{DeadLetterWriter, SqsView};
 use crate::message::{Message, Properties};
+use crate::sqs::view::{DeadLetterWriter, SqsView, is_fifo};
 
 /// The broker's reason for a message that a redrive policy has moved.
 pub(crate) const RECEIVE_LIMIT: &str = "maxReceiveCount";
@@ -52,11 +52,6 @@ pub(crate) fn return_target(message: &Message, frameworks: &FrameworkTable) -> R
         (DeadLetterWriter::EventBridge, None) => Err(MissingTarget::Unsupported),
         (_, None) => Err(MissingTarget::Unrecorded),
     }
-}
-
-/// The reason for a message without a return target.
-pub fn missing_target(message: &Message, frameworks: &FrameworkTable) -> MissingTarget {
-    return_target(message, frameworks).err().unwrap_or(MissingTarget::Unrecorded)
 }
 
 /// Where a message has failed. What has no local name keeps its ARN, so that no pipeline takes it for its own.

@@ -17,10 +17,10 @@ mod rewrite;
 mod tests;
 mod writer;
 
-pub use self::arn::{Arn, function_name, is_fifo, is_queue_name};
+pub use self::arn::{Arn, function_name, is_queue_name};
 pub use self::attribute::{AttributeValue, MessageAttribute};
 pub(crate) use self::body::{request_payload, sns_message};
-pub use self::failure::{MissingTarget, failure_time, missing_target};
+pub use self::failure::{MissingTarget, failure_time};
 pub(crate) use self::failure::{
     RECEIVE_LIMIT, failed_in, has_only_send_time, invocation_id, redrive_source, return_target, sns_topic,
 };
@@ -28,5 +28,5 @@ pub use self::new_message::{MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarg
 pub use self::received::ReceivedMessage;
 pub(crate) use self::received::attach;
 pub(crate) use self::rewrite::{check_replay, keep_failure, prepare_replay};
-pub(crate) use crate::message::sqs_view::DeadLetterWriter;
-pub use crate::message::sqs_view::{SqsView, is_sqs_message};
+pub(crate) use crate::sqs::view::DeadLetterWriter;
+pub use crate::sqs::view::{SqsView, is_fifo, is_sqs_message};

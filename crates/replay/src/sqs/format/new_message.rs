@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 
 use sha2::{Digest, Sha256};
 
-use super::arn::is_fifo;
 use super::attribute::{
     AttributeValue, MessageAttribute, MessageAttributes, is_accepted_text, is_attribute_name, total_size,
 };
 use super::own_attribute::{OWN_ATTRIBUTE, key_of, pack};
 use crate::message::Properties;
-use crate::message::sqs_view::SqsView;
+use crate::sqs::view::{SqsView, is_fifo};
 
 /// The highest `MaximumMessageSize`, and the largest payload of an asynchronous invocation.
 pub const MAX_MESSAGE_BYTES: usize = 1 << 20;

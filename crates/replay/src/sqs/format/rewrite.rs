@@ -10,8 +10,8 @@ use super::own_attribute::SOURCE_ARN;
 use super::writer::ERROR_PREFIX;
 use crate::framework::sqs_row;
 use crate::kafka::record::ARRIVAL_TIMESTAMP;
-use crate::message::sqs_view::{DeadLetterWriter, SqsView, set_writer};
 use crate::message::{HeaderValue, Message, Properties};
+use crate::sqs::view::{DeadLetterWriter, SqsView, set_writer};
 
 /// Keeps the source or the time of the failure in a message that stays a dead letter. A send would lose both.
 pub(crate) fn keep_failure(properties: &mut Properties) {

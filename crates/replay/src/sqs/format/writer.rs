@@ -5,8 +5,8 @@ mod tests;
 
 use super::body::{JsonFields, REQUEST_PAYLOAD};
 use super::own_attribute::SOURCE_ARN;
-use crate::message::sqs_view::DeadLetterWriter;
 use crate::message::{Message, Properties};
+use crate::sqs::view::DeadLetterWriter;
 
 /// The prefix of the attributes in which a consumer reports its error.
 pub(super) const ERROR_PREFIX: &str = "x-error-";

@@ -10,7 +10,7 @@ use redrive_replay::engine::{
 };
 use redrive_replay::exits::TargetPermit;
 use redrive_replay::run::KeptReason;
-use redrive_replay::sqs::message_groups::GroupKey;
+use redrive_replay::selection::message_groups::GroupKey;
 
 pub(super) const FAILURE_TIME: Duration = Duration::from_secs(90);
 

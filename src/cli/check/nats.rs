@@ -50,7 +50,7 @@ fn to_dlq_name(listed: String) -> String {
 }
 
 async fn check_settings(broker: &dyn Broker, queue: &str) -> Vec<CheckedPart> {
-    let Some(collector) = broker.collector() else { return Vec::new() };
+    let Some(collector) = broker.storage().collector() else { return Vec::new() };
     match collector.findings(queue).await {
         Ok(findings) => findings.iter().map(|finding| CheckedPart::of_finding(queue, finding)).collect(),
         Err(error) => vec![CheckedPart::new(queue, PartState::NotChecked, error)],

@@ -24,7 +24,7 @@ pub struct OutgoingRecords {
 }
 
 impl OutgoingRecords {
-    pub(super) fn add(&mut self, message: &Outgoing) {
+    pub(crate) fn add(&mut self, message: &Outgoing) {
         let Some(record) = RecordView::of(&message.properties) else { return };
         let source = RecordSource::of(&message.properties);
         self.returns_to_work_topic |= source.topic.as_ref() == Some(&message.routing_key);

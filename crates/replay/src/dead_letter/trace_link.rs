@@ -2,8 +2,8 @@
 
 use std::str::FromStr;
 
-use crate::message::sqs_view::SqsView;
 use crate::message::{HeaderValue, Message};
+use crate::view::BrokerView;
 
 const PLACEHOLDER: &str = "{traceId}";
 /// SQS has its value in the system attribute `AWSTraceHeader`.
@@ -30,10 +30,11 @@ pub(crate) fn is_trace_header(name: &str) -> bool {
 /// The trace id of a message. It has only hexadecimal digits and dashes, so a publisher can't redirect a link.
 pub fn trace_id(message: &Message) -> Option<String> {
     let headers = message.properties.headers.as_ref()?;
-    let by_sqs = SqsView::of(&message.properties).and_then(|view| view.trace).map(HeaderValue::from);
+    let by_broker = BrokerView::of(&message.properties).trace_header().map(HeaderValue::from);
     TRACE_HEADERS.iter().find_map(|&(known, before, after)| {
         let header = headers.iter().find(|(name, _)| known.eq_ignore_ascii_case(name));
-        let value = header.map(|(_, value)| value).or(by_sqs.as_ref().filter(|_| known == X_RAY_HEADER))?;
+        let value =
+            header.map(|(_, value)| value).or(by_broker.as_ref().filter(|_| known == X_RAY_HEADER))?;
         let text = value.as_lossy_text().or_else(|| value.printed().map(Into::into))?;
         let id = text.split_once(before)?.1.split(after).next()?;
         let is_valid = (8..=35).contains(&id.len())

@@ -1,7 +1,7 @@
 //! The end marker of a topic. A timestamp can't serve as one, because each producer chooses its own.
 
-use crate::kafka::record::RecordView;
 use crate::message::Message;
+use crate::view::BrokerView;
 
 /// Where the partitions of a topic ended at one moment.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,8 +21,8 @@ impl EndOffsets {
 
     /// Whether the topic had this record by then; `None` if it is no record of this topic.
     pub fn includes(&self, message: &Message) -> Option<bool> {
-        let record = RecordView::of(&message.properties).filter(|record| record.topic_id == self.topic_id)?;
-        Some(record.position.offset < self.end_of(record.position.partition))
+        let (topic_id, position) = BrokerView::of(&message.properties).log_position()?;
+        (topic_id == self.topic_id).then(|| position.offset < self.end_of(position.partition))
     }
 }
 

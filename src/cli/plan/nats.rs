@@ -96,7 +96,7 @@ pub(super) async fn plan(
     let mut plans = Vec::new();
     for mut pipeline in StreamPipeline::from_manifests(manifests, cluster_id.unwrap_or("plan"), problems) {
         let mut planned = PlannedStreams::new(&pipeline);
-        if let Some(collector) = broker.as_deref().and_then(Broker::collector) {
+        if let Some(collector) = broker.as_deref().and_then(|broker| broker.storage().collector()) {
             if cluster_id.is_none() {
                 pipeline.adopt_cluster_id(collector).await?;
             }

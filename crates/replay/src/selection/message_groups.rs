@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 
 use crate::message::Message;
 use crate::message::fingerprint::Fingerprint;
-use crate::sqs::format::{SqsView, is_fifo};
+use crate::view::BrokerView;
 
 /// The hash of a group's name. A plan stores it in place of the fingerprints of its messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -28,14 +28,13 @@ impl GroupKey {
     }
 }
 
-/// The groups of a standard queue have no order, and hide no messages.
 pub(crate) fn ordered_group(message: &Message) -> Option<&str> {
-    SqsView::of(&message.properties).filter(|view| is_fifo(view.queue_arn))?.group
+    BrokerView::of(&message.properties).ordered_group()
 }
 
 /// Whether a message has reached its FIFO queue by the end of the cut-off's second. The broker sets that time.
 pub(crate) fn has_arrived_by(message: &Message, cut_off: Timestamp) -> bool {
-    let arrival = SqsView::of(&message.properties).and_then(|view| view.sent_at);
+    let arrival = BrokerView::of(&message.properties).sent_at();
     arrival.is_some_and(|millis| (millis / 1_000).cast_signed() <= cut_off.as_second())
 }
 

@@ -7,7 +7,7 @@ use redrive_replay::sqs::format::queue_settings::QueueSettings;
 use super::part::{CheckedPart, PartState};
 use super::pipeline_report::PipelineCheckReport;
 use crate::api::RetryPipeline;
-use crate::brokers::interface::{Broker, BrokerError};
+use crate::brokers::interface::{Broker, BrokerError, LeasedQueues};
 use crate::cli::CommandError;
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
@@ -31,7 +31,7 @@ pub(super) async fn check_broker(
 }
 
 pub(super) async fn check_pipeline(
-    broker: &dyn Broker,
+    broker: &dyn LeasedQueues,
     pipeline: &RetryPipeline,
     cluster: &Cluster,
 ) -> Result<PipelineCheckReport, BrokerError> {
@@ -41,7 +41,7 @@ pub(super) async fn check_pipeline(
     Ok(PipelineCheckReport::new(pipeline, check_pipeline_queues(source.as_ref(), &dlq), cluster))
 }
 
-async fn read_settings(broker: &dyn Broker, name: &str) -> Result<QueueSettings, BrokerError> {
+async fn read_settings(broker: &dyn LeasedQueues, name: &str) -> Result<QueueSettings, BrokerError> {
     broker.queue_settings(name).await?.ok_or_else(|| BrokerError::NotFound {
         action: format!("check queue {name:?}"),
         reason: "it is not found: check its name, your account, and sqs:GetQueueUrl on it".to_owned(),
@@ -68,7 +68,10 @@ fn check_pipeline_queues(source: Option<&QueueSettings>, dlq: &QueueSettings) ->
 
 /// Without names, it checks all queues.
 async fn check(broker: &dyn Broker, names: &[String]) -> Result<Vec<CheckedPart>, BrokerError> {
-    let findings = broker.check_queues(names).await?;
+    let Some(queues) = broker.storage().leased_queues() else {
+        return Ok(vec![CheckedPart::new("queues", PartState::NotChecked, "the broker is not SQS")]);
+    };
+    let findings = queues.check_queues(names).await?;
     if findings.is_empty() {
         let part = if names.is_empty() { "queues".to_owned() } else { names.join(", ") };
         return Ok(vec![CheckedPart::new(&part, PartState::Works, "no problem was found")]);

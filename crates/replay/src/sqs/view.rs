@@ -3,6 +3,7 @@
 use crate::message::broker::{BrokerKind, RESERVED_HEADER};
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
 
+pub(super) const FIFO_SUFFIX: &str = ".fifo";
 const ITEMS: usize = 10;
 
 /// What has put a message into its dead-letter queue.
@@ -135,4 +136,8 @@ pub(crate) fn set_writer(properties: &mut Properties, writer: DeadLetterWriter) 
         let changed = SqsView { writer, ..view }.to_header();
         properties.headers.get_or_insert_default().insert(RESERVED_HEADER.to_owned(), changed);
     }
+}
+
+pub fn is_fifo(queue: &str) -> bool {
+    queue.ends_with(FIFO_SUFFIX)
 }

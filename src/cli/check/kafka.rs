@@ -5,21 +5,21 @@ use redrive_replay::plan::preflight::PreflightSeverity;
 use super::part::{CheckedPart, PartState};
 use super::pipeline_report::PipelineCheckReport;
 use crate::api::{RetryPipeline, RetryPipelineSpec};
-use crate::brokers::interface::{Broker, BrokerError, LedgerState, TopicCheck};
+use crate::brokers::interface::{Broker, BrokerError, DeadLetterTopics, LedgerState};
 use crate::cli::cluster::Cluster;
 
 const DEAD_LETTER_TOPIC: &str = "dead-letter topic";
 
 pub(super) async fn check(
     broker: &dyn Broker,
-    topic_check: &dyn TopicCheck,
+    topics: &dyn DeadLetterTopics,
     pipeline: &RetryPipeline,
     cluster: &Cluster,
 ) -> Result<PipelineCheckReport, BrokerError> {
     let spec = &pipeline.spec;
     let topic = spec.dead_letter_name();
     let mut parts = Vec::new();
-    let findings = topic_check.check_dead_letters(&topic, &spec.source.queue.name).await?;
+    let findings = topics.check_dead_letters(&topic, &spec.source.queue.name).await?;
     if findings.iter().all(|finding| finding.severity == PreflightSeverity::Info) {
         parts.push(CheckedPart::new(
             DEAD_LETTER_TOPIC,
@@ -28,8 +28,8 @@ pub(super) async fn check(
         ));
     }
     parts.extend(findings.iter().map(|finding| CheckedPart::of_finding(DEAD_LETTER_TOPIC, finding)));
-    parts.extend(broker.ledger(&topic).await.transpose().map(describe_ledger));
-    parts.push(check_consumers(topic_check, spec).await);
+    parts.extend(broker.storage().ledger(&topic).await.transpose().map(describe_ledger));
+    parts.push(check_consumers(topics, spec).await);
     Ok(PipelineCheckReport::new(pipeline, parts, cluster))
 }
 
@@ -43,11 +43,11 @@ fn describe_ledger(ledger: Result<LedgerState, BrokerError>) -> CheckedPart {
     CheckedPart::of("ledger", result)
 }
 
-async fn check_consumers(topic_check: &dyn TopicCheck, spec: &RetryPipelineSpec) -> CheckedPart {
+async fn check_consumers(topics: &dyn DeadLetterTopics, spec: &RetryPipelineSpec) -> CheckedPart {
     let replay_topic = spec.broker.kafka().and_then(|kafka| kafka.replay_topic.as_ref());
     let topic = replay_topic.unwrap_or(&spec.source.queue.name);
     let part = format!("consumers of {topic}");
-    match topic_check.count_consumers(topic).await {
+    match topics.count_consumers(topic).await {
         Ok(Some(0)) => CheckedPart::new(&part, PartState::Note, "none, so replays wait for a consumer"),
         Ok(Some(count)) => CheckedPart::new(&part, PartState::Works, count),
         Ok(None) => CheckedPart::new(

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::streams::StreamPipeline;
+use super::nats::StreamPipeline;
 use super::text::paragraph;
 use crate::actions::collection::CollectionNote;
 use crate::brokers::interface::{DeadLetterCollector, StreamComparison, StreamDeletion, StreamDeletionMode};
@@ -33,7 +33,7 @@ pub(super) async fn apply(
     pipelines: &[StreamPipeline],
 ) -> Result<CommandOutcome, CommandError> {
     let broker = access.connect().await?.client();
-    let collector = broker.collector().ok_or(LocalStreamError::OtherBroker)?;
+    let collector = broker.storage().collector().ok_or(LocalStreamError::OtherBroker)?;
     // Compares all pipelines first, so that nothing is written if one of them is blocked.
     for pipeline in pipelines {
         refuse_blockers(pipeline, &collector.compare(&pipeline.spec).await?)?;
@@ -79,7 +79,7 @@ pub(super) async fn delete(
     with_messages: bool,
 ) -> Result<CommandOutcome, CommandError> {
     let broker = access.connect().await?.client();
-    let collector = broker.collector().ok_or(LocalStreamError::OtherBroker)?;
+    let collector = broker.storage().collector().ok_or(LocalStreamError::OtherBroker)?;
     for pipeline in pipelines {
         delete_streams(collector, pipeline, StreamDeletionMode { with_messages, dry_run: true }).await?;
     }

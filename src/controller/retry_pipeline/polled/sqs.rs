@@ -10,7 +10,7 @@ use super::super::conditions::{ConditionUpdate, update};
 use super::result::{PollBlocker, PollResult, to_health, to_numbers};
 use crate::api::RetryPipelineSpec;
 use crate::api::conditions::PipelineReason;
-use crate::brokers::interface::{Broker, BrokerError};
+use crate::brokers::interface::{BrokerError, LeasedQueues};
 use crate::controller::queue_metrics::QueueNumbers;
 
 const VERIFIED: &str = "the dead-letter queue exists, and is safe to read";
@@ -23,7 +23,10 @@ const QUEUE_PROBLEMS: [(&str, PipelineReason); 3] = [
 ];
 
 /// The plan of a replay checks functions, further targets and the queue for originals.
-pub(super) async fn poll(broker: &dyn Broker, spec: &RetryPipelineSpec) -> Result<PollResult, BrokerError> {
+pub(super) async fn poll(
+    broker: &dyn LeasedQueues,
+    spec: &RetryPipelineSpec,
+) -> Result<PollResult, BrokerError> {
     let dlq_name = spec.dead_letter_name();
     let source_name = &spec.source.queue.name;
     let Some(dlq) = broker.queue_settings(&dlq_name).await? else {

@@ -8,7 +8,7 @@ use redrive_topology::rights::UsedName;
 use super::result::{PollBlocker, PollResult, to_health, to_numbers};
 use crate::api::conditions::PipelineReason;
 use crate::api::{RecordedLedger, RetryPipelineSpec};
-use crate::brokers::interface::{Broker, BrokerError, TopicCheck};
+use crate::brokers::interface::{Broker, BrokerError, DeadLetterTopics};
 use crate::controller::pipeline_clients::PipelineClients;
 use crate::controller::queue_metrics::QueueNumbers;
 
@@ -28,27 +28,27 @@ const TOPIC_PROBLEMS: [(&str, PipelineReason); 6] = [
 /// `recorded` is the ledger of earlier polls, and receives that of this poll.
 pub(super) async fn poll(
     broker: &dyn Broker,
+    topics: &dyn DeadLetterTopics,
     spec: &RetryPipelineSpec,
     recorded: &mut Option<RecordedLedger>,
     clients: &PipelineClients,
 ) -> Result<PollResult, BrokerError> {
-    let Some(topic_check) = broker.topic_check() else { unreachable!("the Secret was resolved for Kafka") };
     let dead_letter_topic = spec.dead_letter_name();
-    let findings = topic_check.check_dead_letters(&dead_letter_topic, &spec.source.queue.name).await?;
+    let findings = topics.check_dead_letters(&dead_letter_topic, &spec.source.queue.name).await?;
     let unreadable = findings.iter().find(|finding| finding.check == "DeadLetterTopicForbidden");
     let blocker = if let Some(finding) = unreadable {
         Some(PollBlocker::UnreadableTopic(finding.message.clone()))
     } else if let Some(topic) = find_missing_topic(broker, spec).await? {
         Some(PollBlocker::MissingQueue(topic))
     } else {
-        declare_ledger(broker, spec, recorded, clients).await?
+        declare_ledger(topics, spec, recorded, clients).await?
     };
     let health = to_health(&spec.broker, &TOPIC_PROBLEMS, &findings);
     let checked = PollResult::new("the topics exist, and the ledger is writable", health, blocker);
     if checked.blocker.is_some() {
         return Ok(checked);
     }
-    let work_topic = count_work_topic(broker, topic_check, spec).await?;
+    let work_topic = count_work_topic(broker, topics, spec).await?;
     let count =
         tokio::time::timeout(COUNT_TIME, broker.count_messages(spec.vhost(), &dead_letter_topic)).await;
     let is_counting = count.is_err();
@@ -72,13 +72,13 @@ async fn find_missing_topic(
 }
 
 async fn declare_ledger(
-    broker: &dyn Broker,
+    topics: &dyn DeadLetterTopics,
     spec: &RetryPipelineSpec,
     recorded: &mut Option<RecordedLedger>,
     clients: &PipelineClients,
 ) -> Result<Option<PollBlocker>, BrokerError> {
     let dead_letter_topic = spec.dead_letter_name();
-    let Some(mut ledger) = broker.ledger(&dead_letter_topic).await? else { return Ok(None) };
+    let mut ledger = topics.ledger(&dead_letter_topic).await?;
     let topic = ledger.name.clone();
     if let Some(known) = recorded.as_ref().filter(|known| known.topic == topic) {
         let ids = known.topic_id.as_ref().zip(ledger.id.as_ref());
@@ -90,7 +90,7 @@ async fn declare_ledger(
         if !clients.may_write() {
             return Err(BrokerError::TermOver);
         }
-        ledger = broker.prepare_ledger(&dead_letter_topic).await?.unwrap_or(ledger);
+        ledger = topics.prepare_ledger(&dead_letter_topic).await?;
     }
     if ledger.refusal.is_none() {
         *recorded = Some(RecordedLedger { topic, topic_id: ledger.id });
@@ -100,7 +100,7 @@ async fn declare_ledger(
 
 async fn count_work_topic(
     broker: &dyn Broker,
-    topic_check: &dyn TopicCheck,
+    topics: &dyn DeadLetterTopics,
     spec: &RetryPipelineSpec,
 ) -> Result<QueueNumbers, BrokerError> {
     let topic = &spec.source.queue.name;
@@ -110,7 +110,7 @@ async fn count_work_topic(
         None => None,
     };
     Ok(QueueNumbers {
-        consumers: if_permitted(topic_check.count_consumers(topic).await)?.flatten(),
+        consumers: if_permitted(topics.count_consumers(topic).await)?.flatten(),
         deliveries: activity.and_then(|activity| i64::try_from(activity.delivered).ok()),
         ..to_numbers(QueuePurpose::Source, topic, lag)
     })

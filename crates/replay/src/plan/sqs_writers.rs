@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::finding::PreflightFinding;
+use super::finding::{PreflightFinding, UNMOVABLE_CHECK};
+use super::settings::RunSettings;
 use crate::edit::MessageEdit;
 use crate::message::{HeaderValue, Message, Outgoing, Properties};
 use crate::sqs::format::{
     DeadLetterWriter, MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarget, SqsView, function_name,
 };
-
-pub(super) const UNMOVABLE_CHECK: &str = "Unmovable";
 
 const LOSES_RECORD: &str = "the queue receives only the requestPayload of a Lambda destination's record, without its \
     error and its function: to copy whole records, export and restore them";
@@ -31,7 +30,7 @@ fn attribute_refusal(properties: &Properties) -> Option<SendRefusal> {
 }
 
 /// Refuses an edit that sets a header with a name that no attribute can have.
-pub fn header_name_finding(edit: &MessageEdit) -> Option<PreflightFinding> {
+pub(super) fn header_name_finding(edit: &MessageEdit) -> Option<PreflightFinding> {
     edit.headers.iter().find_map(|(name, value)| {
         let headers = BTreeMap::from([(name.clone(), HeaderValue::from(value.as_deref()?))]);
         attribute_refusal(&Properties { headers: Some(headers), ..Properties::default() })
@@ -64,16 +63,11 @@ pub(super) fn input_findings(
     })
 }
 
-/// Whether only its sender says that the message belongs to `target`. No sender can set the source that SQS records.
-pub fn is_target_unverified(message: &Message, target: &str) -> bool {
-    SqsView::of(&message.properties)
-        .is_some_and(|view| view.source_arn.and_then(|arn| arn.rsplit(':').next()) != Some(target))
-}
-
-pub fn unverified_target_finding(target: &str, count: u64) -> Option<PreflightFinding> {
-    let message = format!(
-        "some messages name {target:?} in their own body or attributes ({count} in all). Anyone who may send to this \
-         queue can forge that: check that you expect this target"
-    );
-    (count > 0).then(|| PreflightFinding::warning("TargetFromMessage", message))
+/// A function gets only a payload, so a change of headers would have no effect.
+pub(super) fn check_function_headers(run: &RunSettings) -> Option<PreflightFinding> {
+    function_name(&run.target.only_queue(&[])?)?;
+    let edits_headers = run.edit.as_ref().is_some_and(|edit| !edit.headers.is_empty());
+    let message = "a function receives no headers: leave out the edited headers and the idempotency header";
+    (edits_headers || run.rewriting.idempotency.is_some())
+        .then(|| PreflightFinding::error("TargetWithoutHeaders", message.to_owned()))
 }

@@ -1,0 +1,159 @@
+//! The rules for dead letters that each broker's format supplies. [`BrokerView`] has the plain facts.
+
+use crate::framework::{self, FrameworkTable};
+use crate::kafka::record as kafka;
+use crate::message::broker::BrokerKind;
+use crate::message::{Message, Properties, death, kafka_view};
+use crate::nats::format as nats;
+use crate::sqs::format as sqs;
+pub use crate::sqs::format::MissingTarget;
+use crate::view::BrokerView;
+
+/// Why a dead letter can't return. `None` if it can, or if its broker knows no reasons.
+pub fn missing_target(message: &Message, frameworks: &FrameworkTable) -> Option<MissingTarget> {
+    match BrokerKind::of(&message.properties) {
+        BrokerKind::Sqs => sqs::return_target(message, frameworks).err(),
+        BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => None,
+    }
+}
+
+/// Where a message has failed, on a broker without exchanges or subjects.
+pub(crate) fn describe_source(message: &Message, frameworks: &FrameworkTable) -> Option<String> {
+    match BrokerKind::of(&message.properties) {
+        BrokerKind::Kafka => {
+            let topic = framework::work_queue(message, frameworks)?;
+            Some(match kafka::consumer_group(&message.properties) {
+                Some(group) => format!("{topic}, group {group}"),
+                None => topic,
+            })
+        }
+        BrokerKind::Sqs => sqs::failed_in(message, frameworks),
+        BrokerKind::RabbitMq | BrokerKind::Nats => None,
+    }
+}
+
+/// The queues whose own settings have dead-lettered the message.
+pub(crate) fn dead_lettering_queues(message: &Message) -> Vec<String> {
+    match BrokerKind::of(&message.properties) {
+        BrokerKind::Sqs => Vec::from_iter(sqs::redrive_source(&message.properties)),
+        BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => death::queues(message).collect(),
+    }
+}
+
+/// The application's body, if one of the broker's services has wrapped it.
+pub(crate) fn wrapped_body(message: &Message) -> Option<Vec<u8>> {
+    match BrokerKind::of(&message.properties) {
+        BrokerKind::Sqs => {
+            sqs::request_payload(message).map(Vec::from).or_else(|| notification_text(message).map(Vec::from))
+        }
+        BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => None,
+    }
+}
+
+/// The application's body, if a notification has it as a JSON string.
+pub(crate) fn notification_text(message: &Message) -> Option<String> {
+    match BrokerKind::of(&message.properties) {
+        BrokerKind::Sqs => sqs::sns_message(message),
+        BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => None,
+    }
+}
+
+/// The service that has sent a message. It stands in for a missing message type.
+pub(crate) fn describe_sender(properties: &Properties) -> Option<String> {
+    match BrokerKind::of(properties) {
+        BrokerKind::Sqs => Some(format!("SNS topic {}", sqs::sns_topic(properties)?)),
+        BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => None,
+    }
+}
+
+/// Whether a cause with this reason is keyed by its source queue.
+pub(crate) fn is_keyed_by_source(reason: &str) -> bool {
+    reason == sqs::RECEIVE_LIMIT
+}
+
+/// Whether a cause with this reason is keyed by its subject.
+pub(crate) fn is_keyed_by_subject(reason: &str) -> bool {
+    nats::AdvisoryKind::from_reason(reason).is_some()
+}
+
+/// Whether a dead letter is known to have the headers, or else the key and the value, of the failed message.
+pub(crate) fn is_faithful_copy(properties: &Properties) -> bool {
+    match BrokerKind::of(properties) {
+        BrokerKind::Kafka => kafka::is_faithful_copy(properties),
+        BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => false,
+    }
+}
+
+/// `None` if keys are matched as the patterns of a topic exchange.
+pub(crate) fn matches_key(properties: &Properties, keys: &[String]) -> Option<bool> {
+    match BrokerView::of(properties) {
+        // The name of a group can have the wildcards of a pattern.
+        BrokerView::Sqs(view) => Some(keys.iter().any(|group| view.group == Some(group.as_str()))),
+        BrokerView::Nats(view) => Some(keys.iter().any(|filter| nats::subject_matches(filter, view.subject))),
+        BrokerView::RabbitMq | BrokerView::Kafka(_) => None,
+    }
+}
+
+/// Changes what the broker's format requires of a replayed message.
+pub(super) fn prepare_replay(message: &mut Message, frameworks: &FrameworkTable) {
+    match BrokerKind::of(&message.properties) {
+        BrokerKind::RabbitMq => {}
+        BrokerKind::Kafka => kafka::record_custom_partition(&mut message.properties, frameworks),
+        BrokerKind::Sqs => sqs::prepare_replay(message),
+        BrokerKind::Nats => nats::prepare_replay(&mut message.properties),
+    }
+}
+
+/// Whether any broker's writers put error texts into a header of this name.
+pub(super) fn is_error_text(header: &str) -> bool {
+    framework::is_record_error_text(header) || header == nats::TERM_REASON
+}
+
+/// Removes the values that a later header of the same name hides.
+pub(crate) fn remove_earlier_values(properties: &mut Properties, is_removed: impl Fn(&str) -> bool) {
+    match BrokerKind::of(properties) {
+        BrokerKind::Kafka => kafka_view::remove_earlier_values(properties, is_removed),
+        BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => {}
+    }
+}
+
+impl BrokerKind {
+    /// Whether this header has an error text on this broker, although its name is ordinary elsewhere.
+    pub fn has_error_text_in(self, header: &str) -> bool {
+        match self {
+            Self::Sqs => framework::is_sqs_error_text(header),
+            Self::RabbitMq | Self::Kafka | Self::Nats => false,
+        }
+    }
+
+    pub(crate) fn can_set_header(self, name: &str, text: &str) -> bool {
+        match self {
+            Self::Nats => nats::is_settable_header(name, text),
+            Self::RabbitMq | Self::Kafka | Self::Sqs => true,
+        }
+    }
+
+    /// Whether a list in the place of a stack trace has its frames, as Lambda's runtimes write them.
+    pub(super) fn has_frame_lists(self) -> bool {
+        match self {
+            Self::Sqs => true,
+            Self::RabbitMq | Self::Kafka | Self::Nats => false,
+        }
+    }
+
+    /// Whether a target of this name is a function.
+    pub fn is_function(self, target: &str) -> bool {
+        match self {
+            Self::Sqs => sqs::function_name(target).is_some(),
+            Self::RabbitMq | Self::Kafka | Self::Nats => false,
+        }
+    }
+
+    /// Whether a queue of this name delivers the messages of each group in order.
+    pub fn has_ordered_groups(self, queue: &str) -> bool {
+        match self {
+            Self::Sqs => sqs::is_fifo(queue),
+            Self::RabbitMq | Self::Kafka | Self::Nats => false,
+        }
+    }
+}

@@ -80,6 +80,10 @@ impl Account {
             &lost - &self.archived
         );
         ensure!(lost.is_empty() || scenario.may_need_the_archive(), "a check could have saved {lost:?}");
+        ensure!(
+            !scenario.always_drops_expired() || self.deliveries.held.is_subset(&self.stayed),
+            "messages that a consumer has requeued can expire, and their dead letters are gone"
+        );
         let pushed_out = self.displaced.iter().any(|(_, reason)| reason.as_deref() == Some("maxlen"));
         ensure!(!pushed_out, "the replay has pushed live messages out of the target");
         let moved = &BTreeSet::from_iter(0..DEAD_LETTERS) - &self.stayed;

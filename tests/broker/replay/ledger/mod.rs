@@ -15,7 +15,7 @@ use futures::{StreamExt, stream};
 use rstest::rstest;
 
 use self::account::Account;
-use self::consumer::Consumer;
+use self::consumer::{Behaviour, Consumer};
 use self::scenario::{Change, Moment, Scenario, TargetSetting};
 use self::terminal::TerminalReplay;
 use super::command::directory;
@@ -36,6 +36,8 @@ async fn changing_targets_lose_no_message_and_results_are_true(#[values(V43, V40
     let mut choices = Choices::new(seed);
     let mut scenarios = Vec::from_iter((0..rounds).map(|_| Scenario::draw(&mut choices)));
     scenarios.extend(TargetSetting::ALL.iter().copied().map(Scenario::healthy));
+    scenarios
+        .insert(0, Scenario { behaviour: Behaviour::Stalls, ..Scenario::healthy(TargetSetting::Expiring) });
     let faults = &Mutex::new(Vec::new());
     let play = |scenario| {
         in_vhost(version, "ledger", async move |v| {

@@ -68,7 +68,10 @@ impl Scenario {
         self.changes_setting_during_run()
             || self.has_behaviour(Behaviour::AutoAcknowledges)
             || self.setting.lacks_route() && self.has_behaviour(Behaviour::Rejects)
-            || self.has_setting(TargetSetting::Expiring) && self.has_behaviour(Behaviour::Stalls)
+    }
+
+    pub(super) fn always_drops_expired(&self) -> bool {
+        self.setting == TargetSetting::Expiring && self.moment == Moment::Never
     }
 
     /// Whether the target and its consumer give no reason to refuse, pause or stop the replay.

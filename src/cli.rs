@@ -67,7 +67,7 @@ use std::time::Duration;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
-pub use self::replay::text::plan as replay_plan_text;
+pub use self::replay::text::replay_plan_text;
 use crate::actions::control::ReplayAction;
 use crate::actions::error::ActionError;
 use crate::brokers::interface::BrokerError;

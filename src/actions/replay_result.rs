@@ -1,12 +1,12 @@
 //! The figures of a replay's result, which the command and the console show.
 
-use redrive_replay::words::BrokerWords;
+use redrive_replay::words::{BrokerWords, capitalized};
 
-use crate::api::{DlqReplay, ReplayOperation, ReplayPlan, ReplaySummary};
+use crate::api::{DlqReplay, ReplayPlan, ReplaySummary};
 
 /// A number of messages with its label.
 pub(crate) struct ResultFigure {
-    pub(crate) label: &'static str,
+    pub(crate) label: String,
     pub(crate) count: i64,
     pub(crate) details: Vec<String>,
 }
@@ -25,7 +25,7 @@ pub(crate) fn result_figures(
     if replay.spec.dry_run || selected == 0 && summary.replayed == 0 {
         return Vec::new();
     }
-    let figure = |label, count| ResultFigure { label, count, details: Vec::new() };
+    let figure = |label: &str, count| ResultFigure { label: label.to_owned(), count, details: Vec::new() };
     let stay_reasons = summary
         .stayed_because
         .iter()
@@ -33,14 +33,14 @@ pub(crate) fn result_figures(
     let others = [
         figure("Quarantined", summary.quarantined.unwrap_or_default()),
         ResultFigure {
-            label: "Stayed",
+            label: "Stayed".to_owned(),
             count: summary.stayed.unwrap_or_default(),
             details: stay_reasons.collect(),
         },
         figure("Failed", summary.failed),
         figure("Skipped", summary.skipped),
         ResultFigure {
-            label: "Disappeared",
+            label: "Disappeared".to_owned(),
             count: summary.disappeared.unwrap_or_default(),
             details: vec![format!("no longer {}", words.in_queue)],
         },
@@ -52,15 +52,7 @@ pub(crate) fn result_figures(
     // A run that has not read its groups to their ends knows only a part of the selection.
     let is_known = summary.selected.is_some() || !replay.plan().is_some_and(ReplayPlan::has_unseen_messages);
     let mut figures = Vec::from_iter(is_known.then(|| figure("Selected", selected)));
-    figures.push(figure(moved_label(replay.spec.operation()), summary.replayed));
+    figures.push(figure(&capitalized(replay.spec.operation().participle(words)), summary.replayed));
     figures.extend(others.into_iter().filter(|other| other.count > 0));
     figures
-}
-
-const fn moved_label(operation: ReplayOperation) -> &'static str {
-    match operation {
-        ReplayOperation::Replay => "Moved",
-        ReplayOperation::SetAside => "Set aside",
-        ReplayOperation::Discard => "Deleted",
-    }
 }

@@ -262,7 +262,7 @@ impl ChosenQueue {
         }
         access.kafka.warn_of_new_ledger(&ledger);
         if let Some(warning) = ledger.read_warning() {
-            eprintln!("warning: {}", warning);
+            eprintln!("warning: {warning}");
         }
         if let Some(note) = ledger.read_note() {
             eprintln!("note: {note}");

@@ -27,7 +27,6 @@ use serde_json::{Value, json};
 
 use super::plans::plan_of;
 use crate::api::{DlqReplay, ReplayPlan};
-use crate::brokers::interface::Capabilities;
 use crate::cli::replay_plan_text;
 
 const FENCE: RunFence = RunFence { count: 1_000, time: 1_764_460_800_000 };
@@ -43,7 +42,7 @@ fn golden(name: &str, to: &str, plan: PlannedReplay) {
         },
     });
     let replay: DlqReplay = serde_json::from_value(replay).expect("a replay");
-    let text = replay_plan_text(&replay, &ReplayPlan::from(plan), Capabilities::RABBITMQ);
+    let text = replay_plan_text(&replay, &ReplayPlan::from(plan));
     let path =
         PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden/replay").join(format!("{name}.txt"));
     expect_file![path].assert_eq(&text);

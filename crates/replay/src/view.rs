@@ -169,6 +169,13 @@ impl<'a> BrokerView<'a> {
         }
     }
 
+    pub fn deliveries(self) -> Option<u64> {
+        match self {
+            Self::Nats(view) => view.deliveries,
+            Self::RabbitMq | Self::Kafka(_) | Self::Sqs(_) => None,
+        }
+    }
+
     pub fn dlq_sequence(self) -> Option<u64> {
         match self {
             Self::Nats(view) => Some(view.sequence),

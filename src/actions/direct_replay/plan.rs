@@ -13,6 +13,7 @@ use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::run::{ReplayTarget, RunFence};
 use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_replay::words::BrokerWords;
 use redrive_topology::read_safety::ReaderOptions;
 use redrive_topology::validate::Problem;
 use tokio_util::sync::CancellationToken;
@@ -53,7 +54,7 @@ impl DirectReplay {
         let name = replay_name(&queue.name, clock::now());
         let reader = ReaderOptions { is_periodic: spec.is_adaptive(), ..queue.reader };
         let readable = ReadableQueue { lock_policy: LockPolicy::Required, reader, ..queue.clone() };
-        let whole = to_settings(spec, &name, "", &readable, "", names)?;
+        let whole = to_settings(spec, &name, "", &readable, "", names, broker.capabilities().words)?;
         if spec.to() == (ReplayTo::Origin {})
             && whole.edit.as_ref().is_some_and(|edit| !edit.headers.is_empty())
         {
@@ -90,9 +91,10 @@ fn to_settings(
     queue: &ReadableQueue,
     work_queue: &str,
     names: SettingNames,
+    words: BrokerWords,
 ) -> Result<RunSettings, InvalidRun> {
     let name = RunName { namespace: NAMESPACE, name, uid };
-    let settings = spec.to_direct_settings(name, &queue.name, work_queue, names)?;
+    let settings = spec.to_direct_settings(name, &queue.name, work_queue, names, words)?;
     let settings = settings
         .with_frameworks(queue.frameworks.clone())
         .map_err(|problems| InvalidRun::WithoutPipeline { problems, names })?;
@@ -238,7 +240,8 @@ impl PartPlanner {
         uid: &str,
         target: &str,
     ) -> Result<RunSettings, InvalidRun> {
-        let mut settings = to_settings(spec, name, uid, &self.readable, target, self.names)?;
+        let mut settings =
+            to_settings(spec, name, uid, &self.readable, target, self.names, self.broker.words)?;
         settings.replay_exchange = settings.replay_exchange.filter(|_| self.broker.has_exchanges);
         if let ReplayTarget::Origin { exchanges } = &mut settings.target {
             *exchanges = self.surroundings.attribution.queue_routes().unroutable_of;

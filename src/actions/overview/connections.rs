@@ -17,6 +17,7 @@ use crate::actions::cluster::Connected;
 use crate::actions::credentials::{self, BrokerEndpoint};
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
+use crate::actions::retries::RetryCountError;
 use crate::api::RetryPipeline;
 use crate::kubernetes::rabbitmq_cluster::{ClusterFacts, ClusterName, Clusters, check_names, resource_of};
 
@@ -272,4 +273,14 @@ async fn connect(
 ) -> Result<Arc<WatchedBroker>, ActionError> {
     let reached = connector.reach(&namespace, BrokerEndpoint::clone(&endpoint)).await?;
     Ok(Arc::new(WatchedBroker::new(Arc::new(reached), endpoint.base_url())))
+}
+
+/// The reason until a connection has counted them.
+pub(super) fn explain_uncounted_retries(pipeline: &RetryPipeline) -> RetryCountError {
+    match pipeline.spec.broker.capabilities().kind {
+        BrokerKind::RabbitMq => RetryCountError::NotCounted,
+        BrokerKind::Kafka => RetryCountError::InRetryTopics,
+        BrokerKind::Sqs => RetryCountError::InWorkQueue,
+        BrokerKind::Nats => RetryCountError::InStream,
+    }
 }

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use redrive_replay::framework::FrameworkTable;
-use redrive_replay::message::broker::BrokerKind;
 use redrive_topology::routes::notes::list_names;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -15,7 +14,7 @@ use super::cache::{OverviewAttempt, build_within};
 use super::causes::free_read::FreeCauseReader;
 use super::causes::{CauseReadError, CauseReader};
 use super::collections::CollectionReader;
-use super::connections::{BrokerConnections, BrokerConnector, LiveAccess};
+use super::connections::{BrokerConnections, BrokerConnector, LiveAccess, explain_uncounted_retries};
 use super::other_queues::add_other_queues;
 use super::pipelines::CountedPipeline;
 use super::rows::{DeadLetterOverview, OmissionReasons, PipelineRow};
@@ -24,7 +23,6 @@ use super::{full_name, retain_open};
 use crate::actions::collection::CollectionReport;
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
-use crate::actions::retries::RetryCountError;
 use crate::api::{DlqReplay, RetryPipeline};
 
 /// The maximum number of pipelines whose messages one overview reads.
@@ -158,12 +156,7 @@ impl OverviewMonitor {
             access: (query.access)(pipeline),
             connection: None,
             live: None,
-            retrying: Err(match pipeline.spec.broker.capabilities().kind {
-                BrokerKind::RabbitMq => RetryCountError::NotCounted,
-                BrokerKind::Kafka => RetryCountError::InRetryTopics,
-                BrokerKind::Sqs => RetryCountError::InWorkQueue,
-                BrokerKind::Nats => RetryCountError::InStream,
-            }),
+            retrying: Err(explain_uncounted_retries(pipeline)),
             has_replay: replayed.contains(&queue_of(pipeline)),
         }));
         // The number of brokers is limited, so the operator's counts decide which are asked.

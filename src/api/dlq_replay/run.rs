@@ -18,6 +18,7 @@ use redrive_replay::plan::settings::{RunSettings, without_error_texts};
 use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::selection::schedule::{RecoverySchedule, RecoveryScope};
 use redrive_replay::selection::{CompiledSelection, Criteria};
+use redrive_replay::words::BrokerWords;
 use redrive_replay::{cause, run as replay};
 use redrive_topology::pipeline::Pipeline;
 use redrive_topology::read_safety::ReaderOptions;
@@ -149,6 +150,7 @@ impl DlqReplaySpec {
         queue: &str,
         work_queue: &str,
         names: SettingNames,
+        words: BrokerWords,
     ) -> Result<RunSettings, InvalidRun> {
         // Only the broker user's permissions apply.
         let policy = ReplayPolicy {
@@ -157,7 +159,7 @@ impl DlqReplaySpec {
             allow_edit: true,
             ..ReplayPolicy::default()
         };
-        let places = ReplayPlaces::without_pipeline(&self.to(), queue, work_queue, names);
+        let places = ReplayPlaces::without_pipeline(&self.to(), queue, work_queue, names, words);
         self.to_settings(name, places, &policy, names)
             .map_err(|problems| InvalidRun::WithoutPipeline { problems, names })
     }

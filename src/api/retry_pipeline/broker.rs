@@ -2,8 +2,10 @@
 
 use redrive_replay::capabilities::Capabilities;
 use redrive_topology::rights::UsedName;
+use redrive_topology::validate::Problem;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::super::conditions::PipelineCondition;
 use super::super::schema;
@@ -32,6 +34,41 @@ pub enum Broker {
 }
 
 impl Broker {
+    /// As `status.effective` shows it, for a pipeline in `namespace`.
+    pub(crate) fn describe(&self, namespace: &str) -> String {
+        match self {
+            Self::ClusterRef(cluster) => {
+                format!("cluster {}/{}", cluster.namespace.as_deref().unwrap_or(namespace), cluster.name)
+            }
+            Self::Kafka(kafka) => format!("kafka secret {}", kafka.secret_ref.name),
+            Self::Sqs(sqs) => format!("sqs {}", sqs.region),
+            Self::Nats(nats) => format!("nats secret {}", nats.secret_ref.name),
+            Self::SecretRef(secret) => format!("secret {}", secret.name),
+        }
+    }
+
+    /// The namespace that a reference names. A Secret is always in the pipeline's own.
+    pub(crate) fn cluster_namespace(&self) -> Option<&str> {
+        match self {
+            Self::ClusterRef(cluster) => cluster.namespace.as_deref(),
+            Self::SecretRef(_) | Self::Kafka(_) | Self::Sqs(_) | Self::Nats(_) => None,
+        }
+    }
+
+    pub(crate) fn replay_topic(&self) -> Option<&String> {
+        self.kafka()?.replay_topic.as_ref()
+    }
+
+    /// `None` if a replay may reach queues that the pipeline does not list.
+    pub(crate) fn replay_targets(&self) -> Option<&[String]> {
+        Some(&self.sqs()?.replay_targets)
+    }
+
+    /// The application's stream, whose other consumers a replay can reach.
+    pub(crate) fn stream(&self) -> Option<&str> {
+        Some(&self.nats()?.stream)
+    }
+
     /// The source of the address and credentials, for error messages.
     pub fn connection_source(&self) -> String {
         match self {
@@ -123,6 +160,11 @@ impl Broker {
 }
 
 impl RetryPipelineSpec {
+    /// The violations of the rules for its broker. `written` is this spec as its file has it, without defaults.
+    pub(crate) fn broker_violations(&self, written: &Value) -> Vec<Problem> {
+        [self.kafka_violations(written), self.sqs_violations(written), self.nats_violations(written)].concat()
+    }
+
     /// Every queue or topic that the pipeline reads, writes or creates. Empty on a broker with a topology.
     pub(crate) fn used_queues(&self) -> Vec<UsedName> {
         if self.broker.has_topology() {

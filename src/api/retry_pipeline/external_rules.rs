@@ -200,11 +200,6 @@ pub(super) fn problem(field: &str, message: &str) -> Problem {
 }
 
 impl RetryPipelineSpec {
-    /// The violations of the rules for its broker. `written` is this spec as its file has it, without defaults.
-    pub(crate) fn broker_violations(&self, written: &Value) -> Vec<Problem> {
-        [self.kafka_violations(written), self.sqs_violations(written), self.nats_violations(written)].concat()
-    }
-
     /// Whether the pipeline's broker has this kind of target.
     pub(crate) fn broker_has_target(&self, target: TargetKind) -> bool {
         self.broker.has_topology() || targets(self.broker.capabilities()).contains(&target)

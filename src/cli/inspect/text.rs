@@ -67,7 +67,11 @@ pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_shor
         );
     }
     if !report.oldest.is_empty() {
-        let order = if capabilities.has_leased_reads { "that were read" } else { "in queue order" };
+        let order = if capabilities.has_leased_reads {
+            "that were read"
+        } else {
+            &format!("in {} order", capabilities.words.queue)
+        };
         out.push_str(&format!("\nThe first {} {order}\n", capabilities.words.messages));
     }
     for (position, message) in (1..).zip(&report.oldest) {

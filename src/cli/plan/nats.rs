@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::actions::collection::CollectionNote;
 use crate::brokers::interface::{
-    Broker, BrokerError, CollectorSpec, DeadLetterCollector, StreamDeletion, StreamDeletionMode,
+    BrokerError, CollectorSpec, DeadLetterCollector, StreamDeletion, StreamDeletionMode,
 };
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::escape::clean;

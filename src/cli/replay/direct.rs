@@ -11,7 +11,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use redrive_replay::inspection::key::KeyLocation;
-use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::sqs::named_target::TargetNameError;
 use redrive_replay::words::BrokerWords;
@@ -432,11 +431,7 @@ fn describe_unplanned(
             words.messages
         );
     }
-    let needs_target = match capabilities.kind {
-        BrokerKind::Kafka | BrokerKind::Sqs => unplanned.without_queue > 0,
-        BrokerKind::RabbitMq | BrokerKind::Nats => false,
-    };
-    if needs_target {
+    if unplanned.without_queue > 0 && capabilities.kind.suggests_named_target() {
         out += &format!(
             "To name the target of all selected {}, add --to {}:NAME\n",
             words.messages, words.queue

@@ -135,7 +135,7 @@ pub(super) fn nothing_done(operation: ReplayOperation, words: BrokerWords) -> St
 
 /// The plan of a replay, as `redrive replay` and `redrive approve` print it.
 #[must_use]
-pub fn plan(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
+pub(in crate::cli) fn plan(replay: &DlqReplay, plan: &ReplayPlan, capabilities: Capabilities) -> String {
     plan_at(replay, plan, Timestamp::now(), capabilities)
 }
 
@@ -464,7 +464,7 @@ pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary, words: 
         return out;
     }
     for figure in figures {
-        row(&mut out, figure.label, &number(figure.count));
+        row(&mut out, &figure.label, &number(figure.count));
         figure.details.iter().for_each(|detail| row(&mut out, "", &format!("- {}", detail)));
     }
     let progress = replay.progress();
@@ -490,3 +490,8 @@ pub(in crate::cli) fn number(count: i64) -> String {
 
 #[cfg(test)]
 mod tests;
+
+/// The plan of a replay on RabbitMQ, as the command prints it.
+pub fn replay_plan_text(replay: &DlqReplay, made: &ReplayPlan) -> String {
+    plan(replay, made, Capabilities::RABBITMQ)
+}

@@ -53,7 +53,7 @@ pub(in crate::console) async fn show(
     let stage = stage(console.own_replays()?, &replay, &state, capabilities);
     let queue_path = console.queue_path(&replay.vhost, queue);
     let (class, verb) = match operation {
-        ReplayOperation::Discard => ("destructive", "delete"),
+        ReplayOperation::Discard => ("destructive", words.delete),
         _ if spec.edit().is_some() => ("primary", "edit and replay"),
         _ => ("primary", "replay"),
     };

@@ -29,24 +29,22 @@ pub(in crate::console) async fn show(
     let all = filter.cleared();
     let search =
         QueueSearch::open(&console, scope, name, MessageFilter { fingerprint: id, ..all.clone() }).await?;
+    let words = search.capabilities().words;
     let progress = search.scan.progress();
     let found = progress.index.as_ref().and_then(|index| Some((index, index.position(fingerprint)?)));
     let row = found.map(|(index, position)| &index.rows[position]);
     let listed = found.map(|(index, position)| index.to_listed(&index.rows[position]));
     let name = listed.as_ref().and_then(ListedMessage::name);
-    let title = name.map_or_else(
-        || format!("{} {fingerprint}", capitalized(search.capabilities().words.message)),
-        str::to_owned,
-    );
+    let title = name.map_or_else(|| format!("{} {fingerprint}", capitalized(words.message)), str::to_owned);
     let queue = search.address("", &all);
     let content = html! {
         div #state .stack data-live {
             div.heading { h1 { (title) } (search.state(&progress)) }
             @if let Some((index, position)) = found { (summary(&search, &progress, index, position)) }
             @else if progress.result == Some(Ok(())) && !progress.is_pending() { section.card.empty {
-                h2 { "The last read did not find this " (search.capabilities().words.message) }
-                p { "It may have been replayed, set aside or " (search.capabilities().words.deleted) ". A " (search.capabilities().words.message) " that fails again gets a new fingerprint." }
-                a.button href=(queue) { "Search the " (search.capabilities().words.queue) }
+                h2 { "The last read did not find this " (words.message) }
+                p { "It may have been replayed, set aside or " (words.deleted) ". A " (words.message) " that fails again gets a new fingerprint." }
+                a.button href=(queue) { "Search the " (words.queue) }
             } }
         }
         // A separate element, because a live update resets the scroll position of the body.

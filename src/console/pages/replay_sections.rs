@@ -139,7 +139,7 @@ pub(super) fn figures(
 fn figures_of_result(replay: &DlqReplay, summary: &ReplaySummary, words: BrokerWords) -> Markup {
     html! { div.figures {
         @for shown in result_figures(replay, summary, number, words) {
-            (figure(shown.label, html! {
+            (figure(&shown.label, html! {
                 (number(shown.count))
                 @for detail in &shown.details { small { (detail) } }
             }))

@@ -263,7 +263,7 @@ impl QueueSearch {
             gaps.extend(index.queue.lacks_body_right.then(|| format!("the bodies ({ASK_FOR_BODIES})")));
             gaps.extend(SearchGaps { hidden_bodies, hidden_headers, ..index.gaps }.describe(words));
             gaps.extend(Some(index.rows_without_contents()).filter(|count| *count > 0).map(|count| {
-                format!("the body, properties and stack trace of the last {} in queue order (beyond the console's memory: use redrive export --search)", counted(count, words.message))
+                format!("the body, properties and stack trace of the last {} in {} order (beyond the console's memory: use redrive export --search)", counted(count, words.message), words.queue)
             }));
         }
         if self.filter.has_age() {

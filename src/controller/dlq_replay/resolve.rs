@@ -73,11 +73,8 @@ pub(super) async fn beyond_grants(
         | ReplayTo::ParkingLot {}
         | ReplayTo::Discard {} => Vec::new(),
     };
-    if let Some(nats) = pipeline.spec.broker.nats().filter(|_| object.spec.allow_fanout) {
-        uses.push(UsedName::queue(
-            "all consumers of the stream, for allowFanout",
-            &format!("{}/", nats.stream),
-        ));
+    if let Some(stream) = pipeline.spec.broker.stream().filter(|_| object.spec.allow_fanout) {
+        uses.push(UsedName::queue("all consumers of the stream, for allowFanout", &format!("{stream}/")));
     }
     if uses.is_empty() {
         return Ok(None);

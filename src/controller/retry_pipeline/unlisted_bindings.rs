@@ -21,7 +21,7 @@ use super::Reconciliation;
 use super::obstacle::Obstacle;
 use super::state::PipelineState;
 use crate::api::conditions::PipelineReason;
-use crate::api::{Broker, DriftPolicy, RetryPipeline, UnlistedBinding};
+use crate::api::{DriftPolicy, RetryPipeline, UnlistedBinding};
 use crate::controller::events::EventKind;
 use crate::controller::patch_status::{patch_status, set};
 use crate::controller::vhost::{VhostError, VhostState};
@@ -79,12 +79,8 @@ impl UnlistedBindings {
 /// Whether lost bindings are restored. They are not with `driftPolicy: Report`, or on a cluster of another namespace,
 /// whose user could bind more than the owner's grant allows.
 fn may_restore(object: &RetryPipeline) -> bool {
-    let is_own = match &object.spec.broker {
-        Broker::SecretRef(_) | Broker::Kafka(_) | Broker::Sqs(_) | Broker::Nats(_) => true,
-        Broker::ClusterRef(cluster) => {
-            cluster.namespace.as_ref().is_none_or(|namespace| Some(namespace) == object.namespace().as_ref())
-        }
-    };
+    let namespace = object.spec.broker.cluster_namespace();
+    let is_own = namespace.is_none() || namespace == object.namespace().as_deref();
     is_own && object.spec.drift_policy() == DriftPolicy::Correct
 }
 

@@ -18,9 +18,9 @@ use super::state::{DetectedDrift, PipelineState};
 use super::{applied, inventory, takeover};
 use crate::api::conditions::{PipelineCondition, now, shortened};
 use crate::api::{
-    Broker, ChosenQueueType, ContractQueue, DeadLetterOwnership, DetectionMode, Drift, DriftDetection,
-    DriftFinding, Duration, Effective, EffectiveDeadLetter, PendingPlan, PolicySettings, QueueDepth,
-    QueueRole, RetryMode, RetryPipeline, RetryPipelineStatus, Settings,
+    ChosenQueueType, ContractQueue, DeadLetterOwnership, DetectionMode, Drift, DriftDetection, DriftFinding,
+    Duration, Effective, EffectiveDeadLetter, PendingPlan, PolicySettings, QueueDepth, QueueRole, RetryMode,
+    RetryPipeline, RetryPipelineStatus, Settings,
 };
 use crate::controller::api_server::WriteError;
 use crate::controller::broker_events::Detection;
@@ -158,16 +158,7 @@ pub(super) fn effective(object: &RetryPipeline, pipeline: &Pipeline, shares_dlq:
         source_type == ChosenQueueType::Quorum && mode != RetryMode::Native && spec.declares_routing();
     let jitter = retry.and_then(|retry| retry.jitter.as_ref()).filter(|_| pipeline.spec.mode.has_tiers());
     Effective {
-        broker: match &spec.broker {
-            Broker::ClusterRef(cluster) => {
-                let namespace = cluster.namespace.clone().or_else(|| object.namespace()).unwrap_or_default();
-                format!("cluster {namespace}/{}", cluster.name)
-            }
-            Broker::Kafka(kafka) => format!("kafka secret {}", kafka.secret_ref.name),
-            Broker::Sqs(sqs) => format!("sqs {}", sqs.region),
-            Broker::Nats(nats) => format!("nats secret {}", nats.secret_ref.name),
-            Broker::SecretRef(secret) => format!("secret {}", secret.name),
-        },
+        broker: spec.broker.describe(&object.namespace().unwrap_or_default()),
         vhost: spec.vhost().to_owned(),
         ownership: spec.source.ownership(),
         source_type,

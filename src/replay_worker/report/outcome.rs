@@ -71,23 +71,15 @@ pub(in crate::replay_worker) fn outcome_of(
 }
 
 fn refused_by_target(plan: &WorkerPlan) -> ProgressOutcome {
-    let words = plan.broker.capabilities().words;
     match plan.broker.capabilities().kind.sentences().rejected_by_target {
         Some(why) => outcome(ReplayReason::Stopped, why),
         None if matches!(plan.run.target, ReplayTarget::Queue(_)) => outcome(
             ReplayReason::Unroutable,
-            &format!(
-                "a target {} or its binding was deleted: declare it again, then create a new replay",
-                words.queue
-            ),
+            "a target queue or its binding was deleted: declare it again, then create a new replay",
         ),
         None => outcome(
             ReplayReason::Unroutable,
-            &format!(
-                "the target routed {messages} to no {queue}, so they stayed: bind a {queue} for them, or choose another target in a new replay",
-                queue = words.queue,
-                messages = words.messages
-            ),
+            "the target routed messages to no queue, so they stayed: bind a queue for them, or choose another target in a new replay",
         ),
     }
 }
@@ -235,13 +227,10 @@ mod tests {
     use redrive_replay::run::setting_names::assert_names_no_field;
 
     use super::*;
-    use crate::brokers::interface::Capabilities;
 
     #[test]
     fn result_with_flags_names_no_field() {
-        assert_names_no_field(
-            &scan_limit_reached(10, SettingNames::Flags, Capabilities::RABBITMQ.words).message,
-        );
-        assert_names_no_field(&deadline_exceeded(SettingNames::Flags, Capabilities::RABBITMQ.words).message);
+        assert_names_no_field(&scan_limit_reached(10, SettingNames::Flags, BrokerWords::COMMON).message);
+        assert_names_no_field(&deadline_exceeded(SettingNames::Flags, BrokerWords::COMMON).message);
     }
 }

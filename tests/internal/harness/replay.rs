@@ -57,7 +57,13 @@ impl TestReplay {
         let uid = format!("{:016x}", getrandom::u64().unwrap());
         let name = RunName { namespace: "shop", name: &uid, uid: &uid };
         let mut settings = to_spec(&changes)
-            .to_direct_settings(name, fixture.dlq_name(), fixture.work_queue_name(), SettingNames::Fields)
+            .to_direct_settings(
+                name,
+                fixture.dlq_name(),
+                fixture.work_queue_name(),
+                SettingNames::Fields,
+                Default::default(),
+            )
             .unwrap();
         settings.replay_exchange.take_if(|_| !broker.capabilities().has_exchanges);
         Self::plan_run(broker, RunSettings { vhost: fixture.vhost().to_owned(), ..settings }).await

@@ -8,7 +8,7 @@ fn manual_lists_every_threshold_and_there_are_at_most_twenty() {
         Vec::from_iter(Regex::new(pattern).unwrap().captures_iter(text).map(|found| found[1].to_owned()))
     };
     let in_code = names(
-        r"const (\w+): \w+ = (?:Duration::|\d)",
+        r"const (\w+): \w+ = (?:Duration::|\d|statistics::STATISTICS_INTERVAL)",
         include_str!("../../../crates/replay/src/run/thresholds.rs"),
     );
     let in_manual =

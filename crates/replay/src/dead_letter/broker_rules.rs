@@ -9,6 +9,63 @@ use crate::sqs::format as sqs;
 pub use crate::sqs::format::MissingTarget;
 use crate::view::BrokerView;
 
+pub(super) struct RecordedFailure {
+    pub(super) queue: Option<String>,
+    pub(super) reason: Option<&'static str>,
+}
+
+/// `None` if the broker writes a history of failures into `x-death` instead.
+pub(super) fn recorded_failure(message: &Message, frameworks: &FrameworkTable) -> Option<RecordedFailure> {
+    Some(match BrokerView::of(&message.properties) {
+        BrokerView::RabbitMq => return None,
+        BrokerView::Kafka(_) => {
+            RecordedFailure { queue: framework::work_queue(message, frameworks), reason: None }
+        }
+        BrokerView::Sqs(view) => RecordedFailure {
+            queue: sqs::failed_in(message, frameworks),
+            reason: (view.writer == sqs::DeadLetterWriter::RedrivePolicy).then_some(sqs::RECEIVE_LIMIT),
+        },
+        BrokerView::Nats(view) => RecordedFailure {
+            queue: Some(view.work_queue.to_owned()),
+            reason: view.kind.map(|kind| kind.reason()),
+        },
+    })
+}
+
+/// Chooses between the time that a consumer has written and the broker's. All are in seconds since 1970.
+pub(super) fn failure_time(
+    message: &Message,
+    in_headers: Option<u64>,
+    last_replay: impl Fn() -> Option<u64>,
+) -> Option<u64> {
+    match BrokerView::of(&message.properties) {
+        BrokerView::RabbitMq => in_headers.max(death::last_time(message)),
+        // A time from before the last replay is that of an earlier failure.
+        BrokerView::Kafka(_) => in_headers
+            .filter(|time| Some(*time) >= last_replay())
+            .or_else(|| kafka::failure_time(&message.properties)),
+        BrokerView::Sqs(_) => in_headers.or_else(|| sqs::failure_time(&message.properties)),
+        BrokerView::Nats(view) => in_headers.or(Some(view.failed_at.seconds())),
+    }
+}
+
+/// Whether the timestamp of a message can be days before its failure.
+pub(super) fn has_only_send_time(properties: &Properties) -> bool {
+    match BrokerKind::of(properties) {
+        BrokerKind::Sqs => sqs::has_only_send_time(properties),
+        BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => false,
+    }
+}
+
+/// Records the time of a failure, which the broker would replace when the dead letter moves to another queue.
+pub(super) fn keep_failure_time(properties: &mut Properties) {
+    match BrokerKind::of(properties) {
+        BrokerKind::Kafka => kafka::record_arrival(properties),
+        BrokerKind::Sqs => sqs::keep_failure(properties),
+        BrokerKind::RabbitMq | BrokerKind::Nats => {}
+    }
+}
+
 /// Why a dead letter can't return. `None` if it can, or if its broker knows no reasons.
 pub fn missing_target(message: &Message, frameworks: &FrameworkTable) -> Option<MissingTarget> {
     match BrokerKind::of(&message.properties) {
@@ -118,6 +175,22 @@ pub(crate) fn remove_earlier_values(properties: &mut Properties, is_removed: imp
 }
 
 impl BrokerKind {
+    /// Whether the error of a dead letter can be from before its last replay.
+    pub(super) fn replays_error_headers(self) -> bool {
+        match self {
+            Self::RabbitMq | Self::Kafka | Self::Sqs => true,
+            Self::Nats => false,
+        }
+    }
+
+    /// Whether `--to` is the remedy for dead letters that name no work queue.
+    pub fn suggests_named_target(self) -> bool {
+        match self {
+            Self::Kafka | Self::Sqs => true,
+            Self::RabbitMq | Self::Nats => false,
+        }
+    }
+
     /// Whether this header has an error text on this broker, although its name is ordinary elsewhere.
     pub fn has_error_text_in(self, header: &str) -> bool {
         match self {

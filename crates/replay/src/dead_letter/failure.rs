@@ -3,16 +3,16 @@
 
 use std::cell::LazyCell;
 
+use super::broker_rules;
+use super::broker_rules::RecordedFailure;
 use crate::dead_letter::origin;
 use crate::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use crate::dead_letter::rewrite::header;
 use crate::framework::{self, FrameworkColumn, FrameworkTable};
-use crate::kafka::record::{self};
 use crate::message::broker::BrokerKind;
 use crate::message::death::{self, Death, Deaths};
 use crate::message::{HeaderValue, Message, to_seconds};
-use crate::nats::format::{NatsView, is_nats_message};
-use crate::sqs::format::{self as sqs, DeadLetterWriter};
+use crate::view::BrokerView;
 
 const EXPIRED: &str = "expired";
 
@@ -40,17 +40,10 @@ impl Failure {
     /// Reads the headers of a message.
     #[doc(hidden)]
     pub fn read(message: &Message, context: FailureContext<'_>) -> Self {
-        let (queue, reason) = match BrokerKind::of(&message.properties) {
-            BrokerKind::RabbitMq => return Self::from_deaths(message, context),
-            BrokerKind::Kafka => (framework::work_queue(message, context.frameworks), None),
-            BrokerKind::Sqs => {
-                let is_moved = DeadLetterWriter::of(message) == DeadLetterWriter::RedrivePolicy;
-                (sqs::failed_in(message, context.frameworks), is_moved.then_some(sqs::RECEIVE_LIMIT))
-            }
-            BrokerKind::Nats => {
-                let view = NatsView::of(&message.properties).unwrap_or_default();
-                (Some(view.work_queue.to_owned()), view.kind.map(|kind| kind.reason()))
-            }
+        let Some(RecordedFailure { queue, reason }) =
+            broker_rules::recorded_failure(message, context.frameworks)
+        else {
+            return Self::from_deaths(message, context);
         };
         Self { reason: reason.map(str::to_owned), first_queue: queue.clone(), queue, ..Self::default() }
     }
@@ -102,10 +95,10 @@ impl<'a> FailureContext<'a> {
     /// The queue to which a replay without a pipeline returns a message. That is [`Failure::queue`], unless the message
     /// has only expired there, on the dead-letter route of the queue in which it failed.
     pub fn return_queue(self, message: &Message) -> Option<String> {
-        match BrokerKind::of(&message.properties) {
-            BrokerKind::Kafka => return framework::work_queue(message, self.frameworks),
-            BrokerKind::Sqs => return sqs::return_target(message, self.frameworks).ok(),
-            BrokerKind::RabbitMq | BrokerKind::Nats => {}
+        if let Some(recorded) = broker_rules::recorded_failure(message, self.frameworks) {
+            return recorded
+                .queue
+                .filter(|_| broker_rules::missing_target(message, self.frameworks).is_none());
         }
         let last = Failure::read(message, self).queue;
         let entries = death::deaths(message).entries;
@@ -145,8 +138,7 @@ impl<'a> FailureContext<'a> {
     /// Whether the error in a message's headers is from before its last replay. No consumer reports an error if the message
     /// then expires or exceeds a limit.
     pub fn has_outdated_error(self, message: &Message) -> bool {
-        // The reason of `term` is never part of a replayed message.
-        if is_nats_message(&message.properties) {
+        if !BrokerKind::of(&message.properties).replays_error_headers() {
             return false;
         }
         let time = |name: &str| message.properties.header(name)?.as_time();
@@ -158,8 +150,9 @@ impl<'a> FailureContext<'a> {
 
     /// How often consumers have attempted a message, if the broker or a library has counted that.
     pub fn attempts(self, message: &Message) -> Option<u64> {
-        if let Some(view) = NatsView::of(&message.properties).filter(|view| view.kind.is_some()) {
-            return view.deliveries;
+        let view = BrokerView::of(&message.properties);
+        if view.is_collected() {
+            return view.deliveries();
         }
         let retries = self.frameworks.custom_text(message, FrameworkColumn::RetryCount);
         let custom = retries.and_then(|count| count.parse::<u64>().ok()).map(|count| count.saturating_add(1));
@@ -188,27 +181,16 @@ impl<'a> FailureContext<'a> {
 impl FrameworkTable {
     /// When a message failed, in seconds since 1970. Falls back to when it was published.
     pub fn failure_time(&self, message: &Message) -> Option<u64> {
-        let published = || publish_time(message).filter(|_| !sqs::has_only_send_time(&message.properties));
+        let published =
+            || publish_time(message).filter(|_| !broker_rules::has_only_send_time(&message.properties));
         self.recorded_time(message).or_else(published)
     }
 
     /// When a message failed, if the broker or its consumer has recorded that.
     pub fn recorded_time(&self, message: &Message) -> Option<u64> {
         let in_headers = self.failure_times(message).max();
-        match BrokerKind::of(&message.properties) {
-            BrokerKind::RabbitMq => in_headers.max(death::last_time(message)),
-            BrokerKind::Kafka => {
-                // A time from before the last replay is that of an earlier failure.
-                let replayed = message.properties.header(header::AT).and_then(HeaderValue::as_time);
-                in_headers
-                    .filter(|time| Some(*time) >= replayed)
-                    .or_else(|| record::failure_time(&message.properties))
-            }
-            BrokerKind::Sqs => in_headers.or_else(|| sqs::failure_time(&message.properties)),
-            BrokerKind::Nats => {
-                in_headers.or_else(|| Some(NatsView::of(&message.properties)?.failed_at.seconds()))
-            }
-        }
+        let replayed = || message.properties.header(header::AT).and_then(HeaderValue::as_time);
+        broker_rules::failure_time(message, in_headers, replayed)
     }
 
     fn failure_times(&self, message: &Message) -> impl Iterator<Item = u64> {

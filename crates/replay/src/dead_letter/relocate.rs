@@ -4,13 +4,13 @@
 //! The message is kept bit for bit, except for the headers and properties that the broker would apply again, refuse, or
 //! set itself.
 
+use super::broker_rules::keep_failure_time;
 use crate::dead_letter::origin::arrival;
 use crate::dead_letter::origin::header::{ARRIVAL_EXCHANGE, ARRIVAL_KEY, USER_ID};
 use crate::dead_letter::rewrite::{DELIVERY_HEADERS, DIRECT_REPLY};
-use crate::kafka::record::record_arrival;
-use crate::message::broker::BrokerKind;
+use crate::message::broker::has_reserved_header;
 use crate::message::{HeaderValue, Message, Properties};
-use crate::sqs::format::keep_failure;
+use crate::view::BrokerView;
 
 /// The properties with which the message is published again.
 #[must_use]
@@ -32,6 +32,9 @@ pub fn relocate(properties: Properties) -> Properties {
 /// The properties with which `user` publishes an exported message to `queue` through the default exchange.
 pub fn restore(message: &Message, queue: &str, user: &str) -> Properties {
     let mut properties = message.properties.clone();
+    if BrokerView::of(&properties).subject().is_some() {
+        return properties;
+    }
     let user_id = properties.user_id.take_if(|id| id == user);
     let (exchange, routing_key) = arrival(message);
     if (exchange, routing_key) != ("", queue) {
@@ -39,12 +42,10 @@ pub fn restore(message: &Message, queue: &str, user: &str) -> Properties {
         headers.insert(ARRIVAL_EXCHANGE.to_owned(), exchange.into());
         headers.insert(ARRIVAL_KEY.to_owned(), routing_key.into());
     }
-    match BrokerKind::of(&properties) {
-        BrokerKind::RabbitMq => return Properties { user_id, ..relocate(properties) },
-        BrokerKind::Kafka => record_arrival(&mut properties),
-        BrokerKind::Sqs => keep_failure(&mut properties),
-        BrokerKind::Nats => return message.properties.clone(),
+    if !has_reserved_header(&properties) {
+        return Properties { user_id, ..relocate(properties) };
     }
+    keep_failure_time(&mut properties);
     properties
 }
 

@@ -3,6 +3,7 @@
 use redrive_replay::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use redrive_replay::run::ReplayTarget;
 use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
+use redrive_replay::words::BrokerWords;
 use redrive_topology::names;
 use redrive_topology::pipeline::{Pipeline, PipelineNames, REPLAY_LIMIT_CATEGORY};
 use redrive_topology::spec::Mode;
@@ -56,14 +57,20 @@ impl ReplayPlaces {
     }
 
     /// `dlq` belongs to an application, and may have the dead letters of other work queues too.
-    pub(super) fn without_pipeline(to: &ReplayTo, dlq: &str, work_queue: &str, names: SettingNames) -> Self {
+    pub(super) fn without_pipeline(
+        to: &ReplayTo,
+        dlq: &str,
+        work_queue: &str,
+        names: SettingNames,
+        words: BrokerWords,
+    ) -> Self {
         let mut problems = Vec::new();
         let target = match to {
             ReplayTo::WorkQueue {} => {
-                Some(to_queue("to.workQueue", work_queue.to_owned(), Some(dlq), names, &mut problems))
+                Some(to_queue("to.workQueue", work_queue.to_owned(), Some(dlq), names, words, &mut problems))
             }
             ReplayTo::Queue(queue) => named("to.queue.name", "the queue", &queue.name, &mut problems)
-                .map(|queue| to_queue("to.queue.name", queue, Some(dlq), names, &mut problems)),
+                .map(|queue| to_queue("to.queue.name", queue, Some(dlq), names, words, &mut problems)),
             ReplayTo::Discard {} => Some(ReplayTarget::Discard),
             // The plan finds the exchanges in the routes of the vhost.
             ReplayTo::Origin {} => Some(ReplayTarget::Origin { exchanges: Vec::new() }),
@@ -162,7 +169,7 @@ fn target(
         ReplayTo::Discard {} => return Some(ReplayTarget::Discard),
         ReplayTo::Edited(edit) => return target(&edit.target(), from, pipeline, policy, problems),
     };
-    Some(to_queue(field, queue?, from, SettingNames::Fields, problems))
+    Some(to_queue(field, queue?, from, SettingNames::Fields, BrokerWords::COMMON, problems))
 }
 
 fn to_queue(
@@ -170,11 +177,13 @@ fn to_queue(
     queue: String,
     from: Option<&str>,
     names: SettingNames,
+    words: BrokerWords,
     problems: &mut Vec<Problem>,
 ) -> ReplayTarget {
     if from == Some(&queue) {
         let message = format!(
-            "{queue:?} is the queue that is read: choose another target, or another {}",
+            "{queue:?} is the {} that is read: choose another target, or another {}",
+            words.queue,
             names.full_name(NamedSetting::FROM)
         );
         add(problems, field, message);

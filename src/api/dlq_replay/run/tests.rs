@@ -420,7 +420,9 @@ deadline: 0s
 pace: {ramp: {from: 11, every: 0s, factor: 2}}
 guard: {sample: 5, minReturns: 6, waitForReturns: 1h}",
     );
-    let refusal = spec.to_direct_settings(NAME, "orders.dlq", "orders", SettingNames::Flags).unwrap_err();
+    let refusal = spec
+        .to_direct_settings(NAME, "orders.dlq", "orders", SettingNames::Flags, Default::default())
+        .unwrap_err();
     let refusal = refusal.to_string();
     let first =
         r#"--to: "orders.dlq" is the queue that is read: choose another target, or another --queue; "#;

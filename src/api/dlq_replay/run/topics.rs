@@ -13,22 +13,18 @@ impl RetryPipelineSpec {
     /// The queues in which this pipeline's messages can fail, including its replay topic.
     pub(crate) fn to_queues(&self, checked: &Pipeline) -> PipelineQueues {
         let mut queues = PipelineQueues::of(checked);
-        queues.retry_queues.extend(self.replay_topic().cloned());
+        queues.retry_queues.extend(self.broker.replay_topic().cloned());
         queues
     }
 
     /// Where a replay with `to.workQueue` publishes.
     pub(crate) fn replay_queue(&self) -> &String {
-        self.replay_topic().unwrap_or(&self.source.queue.name)
+        self.broker.replay_topic().unwrap_or(&self.source.queue.name)
     }
 
     /// A replay topic has no live records, whose partitions a replay would have to match.
     pub(crate) fn uses_replay_topic(&self, replay: &DlqReplaySpec) -> bool {
-        self.replay_topic().is_some() && replay.to() == (ReplayTo::WorkQueue {})
-    }
-
-    fn replay_topic(&self) -> Option<&String> {
-        self.broker.kafka()?.replay_topic.as_ref()
+        self.broker.replay_topic().is_some() && replay.to() == (ReplayTo::WorkQueue {})
     }
 
     pub(super) fn adapt_to_topics(

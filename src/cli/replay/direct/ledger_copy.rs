@@ -13,7 +13,7 @@ pub(super) async fn announce(chosen: &ChosenQueue) -> bool {
     let Some(note) = read_ledger(chosen).await.as_ref().and_then(LedgerState::copy_note) else {
         return false;
     };
-    eprintln!("note: {}", note);
+    eprintln!("note: {note}");
     true
 }
 

@@ -107,12 +107,12 @@ fn results(example: &ExamplePatch, trial: &EditTrial, is_listed: bool, words: Br
             @if !is_listed { " The plan counts the others." }
         }
         @for (reason, group) in &trial.unedited { p.notice.warn {
-            (counted(group.count, words.message)) " will stay in the queue, because " (reason) ": "
+            (counted(group.count, words.message)) " will stay in the " (words.queue) ", because " (reason) ": "
             (group.first_names.join(", ")) @if group.count > group.first_names.len() { ", …" }
         } }
         @if trial.untried > 0 { p.notice.warn {
             "Not tried: " (counted(trial.untried, words.message)) ". The last read lacks them, or their bodies are too large or not JSON. "
-            @if example.conflicts.is_empty() { "The plan tries them." } @else { "They stay in the queue, because the edit could overwrite a value." }
+            @if example.conflicts.is_empty() { "The plan tries them." } @else { "They stay in the " (words.queue) ", because the edit could overwrite a value." }
         } }
         @if !trial.examples.is_empty() { (examples(&trial.examples, words)) }
     }

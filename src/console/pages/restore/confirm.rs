@@ -128,16 +128,14 @@ pub(in crate::console) async fn show(
 ) -> PageResult {
     let page = RestorePage::open(&console, path, filter).await?;
     let RestorePage { queue, restore, .. } = &page;
+    let words = queue.source.capabilities().words;
     let state = restore.state().clone();
-    let count = format!(
-        "{} of {} restored",
-        number(state.restored),
-        counted(restore.messages, queue.source.capabilities().words.message)
-    );
+    let count =
+        format!("{} of {} restored", number(state.restored), counted(restore.messages, words.message));
     let next_step = match &state.phase {
         RestorePhase::Checked(_) => page.confirmation().await,
         RestorePhase::Withdrawn => {
-            html! { p.notice.plain { "No " (queue.source.capabilities().words.message) " was restored. This upload was cancelled, was replaced by the next one for this " (queue.source.capabilities().words.queue) ", or has expired after an hour." } }
+            html! { p.notice.plain { "No " (words.message) " was restored. This upload was cancelled, was replaced by the next one for this " (words.queue) ", or has expired after an hour." } }
         }
         RestorePhase::Running => html! { p.notice.busy { "So far: " (count) } },
         RestorePhase::Ended(Ok(())) => html! { p.notice.good { (count) } },
@@ -149,7 +147,7 @@ pub(in crate::console) async fn show(
             div.title { h1 { (TITLE) } (phase_badge(&state.phase)) }
             section.card {
                 (facts([
-                    ("File", Some(html! { b { (counted(restore.messages, queue.source.capabilities().words.message)) } small { "SHA-256 " (restore.sha256) } })),
+                    ("File", Some(html! { b { (counted(restore.messages, words.message)) } small { "SHA-256 " (restore.sha256) } })),
                     ("Failed in", Some(origins(restore))),
                     ("To", Some(html! { "the end of " (restore.queue) })),
                     ("Requested by", restore.requester.as_ref().map(|user| html! { (user.name) })),
@@ -161,9 +159,9 @@ pub(in crate::console) async fn show(
             }
         }
         section.card {
-            h2 { @if (restore.samples.len() as u64) < restore.messages { "The first " (restore.samples.len()) " " (queue.source.capabilities().words.messages) } @else { (capitalized(queue.source.capabilities().words.messages)) } }
+            h2 { @if (restore.samples.len() as u64) < restore.messages { "The first " (restore.samples.len()) " " (words.messages) } @else { (capitalized(words.messages)) } }
             table {
-                thead { tr { th { (capitalized(queue.source.capabilities().words.message)) } th { "Start of the body" } } }
+                thead { tr { th { (capitalized(words.message)) } th { "Start of the body" } } }
                 tbody { @for sample in &restore.samples { tr { td.id { (sample.name) } td { code { (sample.body_start) } } } } }
             }
         }

@@ -34,4 +34,3 @@ pub(crate) use self::subject::{subject_matches, subjects_overlap};
 pub use self::time::NatsTime;
 pub use self::version::NatsVersion;
 pub use self::view::NatsView;
-pub(crate) use self::view::is_nats_message;

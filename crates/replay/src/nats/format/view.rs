@@ -73,11 +73,6 @@ impl<'a> NatsView<'a> {
     }
 }
 
-#[inline]
-pub(crate) fn is_nats_message(properties: &Properties) -> bool {
-    BrokerKind::of(properties) == BrokerKind::Nats
-}
-
 /// Whether the collector has copied a message. It then has all headers of its producer, and none of its consumer.
 pub(super) fn is_collected(properties: &Properties) -> bool {
     NatsView::of(properties).is_some_and(|view| view.kind.is_some())

@@ -66,7 +66,8 @@ impl DeliveryCounters {
     pub(super) fn detect_requeues(&mut self, statistics: &QueueStatistics, depth: QueueDepth) -> bool {
         let has_requeues = statistics.redelivered > self.redelivered || depth.consumers < self.consumers;
         self.redelivered = statistics.redelivered;
-        self.consumers = depth.consumers;
+        // A quorum queue counts a client that polls as a consumer, but only while it holds a message.
+        self.consumers = if statistics.consumers == Some(0) { 0 } else { depth.consumers };
         has_requeues
     }
 
@@ -81,5 +82,23 @@ impl DeliveryCounters {
         // The counters are late, and lack the consumers of AMQP 1.0.
         let uncounted = run.tried.saturating_sub(self.run_at_start.moved + delivered);
         Some(self.run_at_start.confirmed + handled + uncounted)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+
+    #[rstest]
+    #[case::subscriber(Some(1), true)]
+    #[case::without_statistics(None, true)]
+    #[case::poller(Some(0), false)]
+    fn only_a_subscriber_that_leaves_requeues(#[case] listed: Option<u64>, #[case] has_requeues: bool) {
+        let statistics = QueueStatistics { consumers: listed, ..QueueStatistics::default() };
+        let mut counters = DeliveryCounters::new(&statistics, RunDepth::default());
+        assert!(!counters.detect_requeues(&statistics, QueueDepth { consumers: 1, ..QueueDepth::default() }));
+        assert_eq!(counters.detect_requeues(&statistics, QueueDepth::default()), has_requeues);
     }
 }

@@ -17,11 +17,10 @@ mod proxy;
 mod scale;
 mod shapes;
 mod table;
-#[path = "../../tests/support/test_cluster.rs"]
-mod test_cluster;
 
 use std::process::ExitCode;
 
+use redrive_testkit::test_cluster;
 use table::{Figure, Verdict};
 
 /// Any error ends the run with its message.

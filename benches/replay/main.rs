@@ -15,8 +15,6 @@ mod publish_proxy;
 #[path = "../operator/table.rs"]
 #[allow(dead_code)] // the other bench uses the rest
 mod table;
-#[path = "../../tests/support/test_cluster.rs"]
-mod test_cluster;
 mod worker;
 
 use std::process::ExitCode;
@@ -26,6 +24,7 @@ use command::{MeasuredCommand, run_command};
 use lab::{DLQ, Lab, Link, WORK_QUEUE};
 use publish_proxy::PublishProxy;
 use redrive::replay::run::ReadResources;
+use redrive_testkit::test_cluster;
 use reqwest::Url;
 use serde_json::{Value, json};
 use table::{Figure, Verdict};

@@ -4,13 +4,9 @@
 
 mod apply;
 mod cli;
-#[path = "../support/command.rs"]
-mod command;
 mod contract;
 mod definitions;
 mod import;
-#[path = "../support/interrupt.rs"]
-mod interrupt;
 mod logs;
 mod messages;
 mod read_safety;
@@ -26,3 +22,5 @@ mod seeded;
 mod support;
 #[path = "../support/trio.rs"]
 mod trio;
+
+use redrive_testkit::{command, interrupt};

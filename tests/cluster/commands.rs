@@ -6,10 +6,10 @@ use std::time::Duration;
 use kube::Api;
 use kube::api::ListParams;
 use redrive::api::DlqReplay;
+use redrive_testkit::test_cluster;
 use serde_json::{Value, json};
 
 use crate::kill::Process;
-use crate::support::command::test_cluster;
 use crate::support::replays::DLQ;
 use crate::support::world::World;
 use crate::support::{eventually, variable};

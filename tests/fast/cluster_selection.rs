@@ -4,10 +4,10 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
+use redrive_testkit::test_cluster::select_kubeconfig;
 use rstest::rstest;
 
 use crate::command::Ended;
-use crate::command::test_cluster::select_kubeconfig;
 
 #[rstest]
 #[case::exported(Some("dev"), Some("dev"), true)]

@@ -13,8 +13,6 @@ mod cli_polled_pipeline;
 mod cli_replay;
 #[cfg(feature = "service-tests")]
 mod cluster_selection;
-#[path = "../support/command.rs"]
-mod command;
 #[cfg(feature = "service-tests")]
 mod console_login;
 mod crds;
@@ -39,3 +37,5 @@ mod structure;
 mod topology_external;
 mod transport;
 mod unreachable;
+
+use redrive_testkit::command;

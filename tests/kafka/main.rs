@@ -3,14 +3,8 @@
 #![cfg(feature = "kafka")]
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
-#[path = "../support/command.rs"]
-mod command;
 mod frameworks;
 mod killed_leader;
-#[path = "../support/plain_console.rs"]
-mod plain_console;
-#[path = "../support/printed.rs"]
-mod printed;
 
 mod acls;
 mod commands;
@@ -23,3 +17,5 @@ mod released;
 mod returns;
 mod schemas;
 mod traps;
+
+use redrive_testkit::{command, plain_console, printed};

@@ -3,13 +3,6 @@
 #![cfg(feature = "nats")]
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
-#[path = "../support/command.rs"]
-mod command;
-#[path = "../support/plain_console.rs"]
-mod plain_console;
-#[path = "../support/printed.rs"]
-mod printed;
-
 mod commands;
 mod console;
 mod guard;
@@ -19,3 +12,5 @@ mod queue;
 mod released;
 mod running_replay;
 mod targets;
+
+use redrive_testkit::{command, plain_console, printed};

@@ -3,13 +3,6 @@
 #![cfg(feature = "sqs")]
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
-#[path = "../support/command.rs"]
-mod command;
-#[path = "../support/plain_console.rs"]
-mod plain_console;
-#[path = "../support/printed.rs"]
-mod printed;
-
 mod commands;
 mod console;
 mod credentials;
@@ -23,3 +16,5 @@ mod replays;
 mod restore;
 mod targets;
 mod writers;
+
+use redrive_testkit::{command, plain_console, printed};

@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::OnceLock;
 
+use redrive_testkit::test_cluster;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::command::{test_cluster, tool};
+use super::command::tool;
 
 /// The chart's path in the repository.
 pub const CHART: &str = "charts/redrive";

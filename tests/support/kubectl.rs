@@ -4,9 +4,10 @@
 
 use std::process::{Command, Output};
 
+use redrive_testkit::test_cluster;
 use serde_json::Value;
 
-use super::command::{feed, test_cluster};
+use super::command::feed;
 
 /// Runs kubectl with this standard input.
 pub fn run(arguments: &[&str], input: &str) -> Output {

@@ -16,11 +16,10 @@ use kube::core::Request;
 use kube::runtime::wait::{await_condition, conditions};
 use kube::{Api, Client, Config, Resource};
 use redrive::api::{DlqReplay, RetryPipeline, crds};
+use redrive_testkit::test_cluster;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::sync::OnceCell;
-
-use super::command::test_cluster;
 
 /// The client configuration for the cluster. Without one, the test fails instead of being skipped.
 pub async fn config() -> Config {

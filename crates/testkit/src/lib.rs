@@ -4,10 +4,16 @@
 
 #[cfg(feature = "io")]
 pub mod authority;
+#[cfg(feature = "io")]
+pub mod aws;
 pub mod bench;
+#[cfg(feature = "io")]
+pub mod command;
 #[cfg(feature = "io")]
 pub mod fake;
 pub mod full;
+#[cfg(feature = "io")]
+pub mod interrupt;
 #[cfg(feature = "io")]
 pub mod kafka;
 pub mod lab;
@@ -15,10 +21,16 @@ pub mod lab;
 pub mod nats;
 #[cfg(feature = "io")]
 pub mod patience;
+#[cfg(feature = "io")]
+pub mod plain_console;
+#[cfg(feature = "io")]
+pub mod printed;
 pub mod routing;
 pub mod specs;
 #[cfg(feature = "io")]
 pub mod sqs;
+#[cfg(feature = "io")]
+pub mod test_cluster;
 #[cfg(feature = "io")]
 pub mod tls_listener;
 pub mod ways;

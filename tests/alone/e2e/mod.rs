@@ -31,7 +31,7 @@ const MESSAGES: usize = 200;
 /// One release at a time, across processes: some of its objects are cluster-wide.
 fn turn() -> File {
     // Fails without the tests' own cluster: the shells of these tests inherit KUBECONFIG.
-    crate::support::command::test_cluster::kubeconfig();
+    redrive_testkit::test_cluster::kubeconfig();
     let lock = File::create(concat!(env!("CARGO_TARGET_TMPDIR"), "/e2e.lock")).unwrap();
     lock.lock().unwrap();
     lock

@@ -5,12 +5,8 @@ pub(crate) mod application;
 pub(crate) mod broker;
 pub(crate) mod browser;
 pub(crate) mod clusters;
-#[path = "../../support/command.rs"]
-pub(crate) mod command;
 #[path = "../../support/helm.rs"]
 pub(crate) mod helm;
-#[path = "../../support/interrupt.rs"]
-pub(crate) mod interrupt;
 #[path = "../../support/kubectl.rs"]
 pub(crate) mod kubectl;
 #[path = "../../support/kubernetes.rs"]
@@ -35,6 +31,7 @@ use std::time::{Duration, Instant};
 
 use redrive_testkit::patience::STEP;
 pub(crate) use redrive_testkit::patience::{PATIENCE, eventually, eventually_within};
+pub(crate) use redrive_testkit::{command, interrupt};
 
 /// A variable that `hack/dev env` sets. Fails, never skips, where it is missing.
 pub(crate) fn variable(name: &str) -> String {

@@ -1,7 +1,5 @@
 //! The environment that keeps a process away from AWS, and from the developer's credentials.
 
-#![allow(dead_code, unreachable_pub, reason = "each test binary uses its own part")]
-
 use std::process::Command;
 
 /// The secret of every access key in `hack/sqs_proxy`.

@@ -1,15 +1,10 @@
 //! Runs tools and `redrive` with a given standard input, and captures their results.
 
-#![allow(dead_code, unreachable_pub, clippy::unwrap_used, reason = "for tests only")]
-
-#[path = "aws.rs"]
-pub mod aws;
-#[path = "test_cluster.rs"]
-pub mod test_cluster;
-
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
+
+use crate::{aws, test_cluster};
 
 /// How a command ended, and what it printed.
 pub struct Ended {
@@ -28,14 +23,15 @@ impl From<Output> for Ended {
 /// A `redrive` command in the project's directory, without any `REDRIVE_*` and `NATS_*` environment variables, and
 /// without access to AWS or to the developer's own cluster.
 pub fn redrive(arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
+    let mut command =
+        Command::new(std::env::var_os("CARGO_BIN_EXE_redrive").expect("Cargo or nextest runs the test"));
     for (name, _) in
         std::env::vars().filter(|(name, _)| name.starts_with("REDRIVE_") || name.starts_with("NATS_"))
     {
         command.env_remove(name);
     }
     test_cluster::isolate(&mut command);
-    aws::isolate(&mut command).args(arguments).current_dir(env!("CARGO_MANIFEST_DIR"));
+    aws::isolate(&mut command).args(arguments).current_dir(project_directory());
     command
 }
 
@@ -49,8 +45,12 @@ pub fn feed(command: &mut Command, input: impl AsRef<[u8]>) -> Output {
 
 /// The path of a tool from `hack/tools`, which installs it if necessary.
 pub fn tool(name: &str) -> PathBuf {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("hack/tools");
+    let script = project_directory().join("hack/tools");
     let output = Command::new(script).arg(name).output().unwrap();
     assert!(output.status.success(), "hack/tools {name}: {}", String::from_utf8_lossy(&output.stderr));
     PathBuf::from(String::from_utf8(output.stdout).unwrap().trim())
+}
+
+fn project_directory() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()
 }

@@ -1,8 +1,6 @@
 //! Requests to the management API whose connection ends while the broker carries them out, as when the client is
 //! killed.
 
-#![allow(dead_code, unreachable_pub, reason = "each test crate uses a part of it")]
-
 use std::io::Write;
 use std::net::TcpStream;
 use std::time::Duration;

@@ -1,8 +1,6 @@
 //! The only cluster that tests and benchmarks may use: the one that `hack/dev env` has exported. They replace CRDs and
 //! delete roles, and `KUBECONFIG` or `~/.kube/config` may name a cluster in production.
 
-#![allow(dead_code, unreachable_pub, reason = "each test binary uses its own part")]
-
 use std::process::Command;
 
 const VARIABLE: &str = "REDRIVE_TEST_KUBECONFIG";

@@ -1,7 +1,5 @@
 //! Assertions on the output of a command.
 
-#![allow(dead_code, unreachable_pub, reason = "each test binary uses its own part")]
-
 use std::process::{Command, Output};
 
 use crate::command::feed;

@@ -1,14 +1,14 @@
 //! A local console, as a browser without JavaScript uses it.
-#![allow(dead_code, reason = "each test binary uses its own part")]
 
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 
-use redrive_testkit::patience::eventually;
 use regex::Regex;
 use reqwest::header::{CONTENT_TYPE, COOKIE, LOCATION, ORIGIN, SET_COOKIE};
 
-pub(crate) struct Console {
+use crate::patience::eventually;
+
+pub struct Console {
     process: Child,
     client: reqwest::Client,
     origin: String,
@@ -16,7 +16,7 @@ pub(crate) struct Console {
 }
 
 impl Console {
-    pub(crate) async fn spawn(mut command: Command) -> Self {
+    pub async fn spawn(mut command: Command) -> Self {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let mut console = Self {
             process: command.stdout(Stdio::piped()).spawn().unwrap(),
@@ -35,7 +35,7 @@ impl Console {
         console
     }
 
-    pub(crate) async fn page_with(&self, path: &str, wanted: &str) -> String {
+    pub async fn page_with(&self, path: &str, wanted: &str) -> String {
         eventually(wanted, async || {
             let request = self.client.get(format!("{}{path}", self.origin)).header(COOKIE, &self.cookie);
             let page = request.send().await.unwrap().text().await.unwrap();
@@ -45,11 +45,11 @@ impl Console {
     }
 
     /// Returns the path of the next page.
-    pub(crate) async fn submit(&self, path: &str, form: &str) -> String {
+    pub async fn submit(&self, path: &str, form: &str) -> String {
         self.post(path, form).await.headers()[LOCATION].to_str().unwrap().to_owned()
     }
 
-    pub(crate) async fn post(&self, path: &str, form: &str) -> reqwest::Response {
+    pub async fn post(&self, path: &str, form: &str) -> reqwest::Response {
         let request = self
             .client
             .post(format!("{}{path}", self.origin))
@@ -67,6 +67,6 @@ impl Drop for Console {
     }
 }
 
-pub(crate) fn find(text: &str, pattern: &str) -> String {
+pub fn find(text: &str, pattern: &str) -> String {
     Regex::new(pattern).unwrap().find(text).expect(text).as_str().to_owned()
 }

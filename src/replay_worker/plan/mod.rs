@@ -211,7 +211,7 @@ fn check_selection(
     ready: Option<u64>,
 ) -> Vec<PreflightFinding> {
     let mut findings = counter.findings(ready, run.names);
-    findings.extend(counter.check_settings(run));
+    findings.extend(counter.check_settings(&run.target, run.edit.as_ref(), &run.rewriting));
     findings.extend(counter.partial_discard_finding(run.limits.messages));
     findings
 }

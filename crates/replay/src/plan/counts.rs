@@ -9,19 +9,19 @@ use super::failure_route::FailureRoute;
 use super::finding::PreflightFinding;
 use super::groups::{GroupMember, MemberVerdict, SeenGroups};
 use super::messages::{MAX_EXACT_PLAN, PlannedMessages};
-use super::settings::RunSettings;
 use super::sqs_writers;
 use crate::cause::message_statistics::{MessageHistogram, MessageStatistics, MessageValues};
 use crate::cause::{CauseValues, VariantSummary};
 use crate::dead_letter::broker_rules::dead_lettering_queues;
 use crate::dead_letter::compatibility::{IncompatibleFormat, is_amqp10};
+use crate::edit::MessageEdit;
 use crate::exits::OutgoingMessages;
 use crate::framework;
 use crate::message::broker::BrokerKind;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{Message, size};
 use crate::run::setting_names::SettingNames;
-use crate::run::{KeptReason, MessageDecision, RunFence};
+use crate::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
 use crate::selection::message_groups::GroupKey;
 use crate::sqs::format::DeadLetterWriter;
@@ -248,11 +248,19 @@ impl SelectionCounter {
 
     /// The settings that the broker of the counted messages can't apply.
     #[doc(hidden)]
-    pub fn check_settings(&self, run: &RunSettings) -> Vec<PreflightFinding> {
+    pub fn check_settings(
+        &self,
+        target: &ReplayTarget,
+        edit: Option<&MessageEdit>,
+        rewriting: &Rewriting,
+    ) -> Vec<PreflightFinding> {
         match self.broker {
             BrokerKind::Sqs => {
-                let names = run.edit.as_ref().and_then(sqs_writers::header_name_finding);
-                sqs_writers::check_function_headers(run).into_iter().chain(names).collect()
+                let names = edit.and_then(sqs_writers::header_name_finding);
+                sqs_writers::check_function_headers(target, edit, rewriting)
+                    .into_iter()
+                    .chain(names)
+                    .collect()
             }
             BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => Vec::new(),
         }

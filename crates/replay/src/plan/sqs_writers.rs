@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::finding::{PreflightFinding, UNMOVABLE_CHECK};
-use super::settings::RunSettings;
 use crate::edit::MessageEdit;
 use crate::message::{HeaderValue, Message, Outgoing, Properties};
+use crate::run::{ReplayTarget, Rewriting};
 use crate::sqs::format::{
     DeadLetterWriter, MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarget, SqsView, function_name,
 };
@@ -64,10 +64,14 @@ pub(super) fn input_findings(
 }
 
 /// A function gets only a payload, so a change of headers would have no effect.
-pub(super) fn check_function_headers(run: &RunSettings) -> Option<PreflightFinding> {
-    function_name(&run.target.only_queue(&[])?)?;
-    let edits_headers = run.edit.as_ref().is_some_and(|edit| !edit.headers.is_empty());
+pub(super) fn check_function_headers(
+    target: &ReplayTarget,
+    edit: Option<&MessageEdit>,
+    rewriting: &Rewriting,
+) -> Option<PreflightFinding> {
+    function_name(&target.only_queue(&[])?)?;
+    let edits_headers = edit.is_some_and(|edit| !edit.headers.is_empty());
     let message = "a function receives no headers: leave out the edited headers and the idempotency header";
-    (edits_headers || run.rewriting.idempotency.is_some())
+    (edits_headers || rewriting.idempotency.is_some())
         .then(|| PreflightFinding::error("TargetWithoutHeaders", message.to_owned()))
 }

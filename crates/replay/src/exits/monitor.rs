@@ -307,18 +307,18 @@ impl TargetMonitor {
             };
             let counters =
                 self.counters.entry(queue.clone()).or_insert_with(|| DeliveryCounters::new(statistics, run));
-            let may_hang = statistics.unacknowledged > Some(0)
+            let may_hang = statistics.unacknowledged != Some(0)
                 && counters.has_deliveries(statistics)
                 && !self.departures[queue].has_recent_acks();
             let is_empty = statistics.ready == Some(0) && statistics.unacknowledged == Some(0);
             let delay = if self.vhost.is_quorum_queue(queue) { STATISTICS_DELAY } else { Duration::ZERO };
             queues.push(TargetExpiry {
-                longest_wait: self.departures[queue]
-                    .longest_wait(statistics.unacknowledged.unwrap_or_default()),
+                longest_wait: statistics
+                    .unacknowledged
+                    .and_then(|held| self.departures[queue].longest_wait(held)),
                 since_empty: is_empty.then_some(read_age + delay),
                 counter_age: (!may_hang).then_some(read_age + STATISTICS_DELAY),
                 has_requeues: counters.detect_requeues(statistics, *depth),
-                has_finished_all: true,
                 acknowledged: counters.acknowledged(statistics, run),
                 ..unknown
             });

@@ -27,7 +27,7 @@ pub(crate) async fn of_broker(
     if let Some(secret) = broker.secret_ref() {
         return from_checked_secret(cluster, pipeline, &secret.name, |_| Ok(())).await;
     }
-    if broker.sqs().is_some() {
+    if broker.role_arn().is_some() {
         return Ok(RoleReference::of(broker)?.with_own_credentials()?);
     }
     let missing = || ActionError::Invalid("the pipeline refers to no RabbitmqCluster".to_owned());

@@ -3,15 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::sqs::format::address::{SqsAddress, SqsAddressError};
 
 use super::address_guard::AddressGuard;
-use super::interface::{Broker, Capabilities};
+use super::interface::{Broker, Capabilities, RecordStream};
 #[cfg(feature = "kafka")]
 use super::kafka::{Kafka, config::ConfigError, config::KafkaEndpoint, config::SecretSource};
 use super::kafka_options::KafkaOptions;
 #[cfg(feature = "nats")]
 use super::nats::{Nats, endpoint::NatsEndpoint};
+use super::rabbitmq::audit_stream::AuditStreamAddress;
 use super::rabbitmq::{Endpoint, EndpointError, RabbitMq};
 #[cfg(feature = "sqs")]
 use super::sqs::{Sqs, credentials::CredentialSourceError, endpoint::SqsEndpoint};
@@ -164,6 +166,27 @@ impl BrokerEndpoint {
         }
     }
 
+    /// The client connects with its first call.
+    pub(crate) fn audit_stream(&self, location: &str, guard: &AddressGuard) -> Arc<dyn RecordStream> {
+        match self {
+            Self::RabbitMq(endpoint) => {
+                AuditStreamAddress { endpoint: endpoint.clone(), vhost: location.to_owned() }.to_client(guard)
+            }
+            #[cfg(feature = "kafka")]
+            Self::Kafka { endpoint, options } => {
+                let kafka = Kafka::new((**endpoint).clone(), options.clone(), guard.clone());
+                Arc::new(kafka.audit_topic(location))
+            }
+            #[cfg(feature = "sqs")]
+            Self::Sqs(_) => Arc::new(super::sqs::audit::NoAuditStream),
+            #[cfg(feature = "nats")]
+            Self::Nats(endpoint) => {
+                let client = super::nats::client::NatsClient::new(endpoint.clone(), guard.clone());
+                Arc::new(super::nats::audit_stream::NatsAuditStream::new(client, location))
+            }
+        }
+    }
+
     pub(crate) fn capabilities(&self) -> Capabilities {
         match self {
             Self::RabbitMq(_) => Capabilities::RABBITMQ,
@@ -224,6 +247,14 @@ impl BrokerEndpoint {
     /// Whether a client contacts no host but that of the address.
     pub(crate) fn has_one_host(&self) -> bool {
         self.rabbitmq().is_some_and(|endpoint| endpoint.has_one_host())
+    }
+
+    /// False if only the broker knows whose credentials these are.
+    pub(crate) fn names_user(&self) -> bool {
+        match self.capabilities().kind {
+            BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => true,
+            BrokerKind::Sqs => false,
+        }
     }
 
     pub(crate) fn user(&self) -> String {

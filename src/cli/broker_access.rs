@@ -503,3 +503,8 @@ fn read_pem(flag: &'static str, file: Option<&Path>) -> Result<Option<Vec<u8>>, 
 
 #[cfg(test)]
 mod tests;
+
+/// Whether a command for topologies refuses the flags under this heading of its help.
+pub(super) fn is_refused_heading(heading: &str, command: &str) -> bool {
+    heading == kafka::HEADING || heading == nats::HEADING && command == "import"
+}

@@ -13,6 +13,8 @@ mod worker;
 
 use std::io::{IsTerminal as _, stdout};
 
+use redrive_replay::message::broker::BrokerKind;
+
 use self::pipeline_report::PipelineCheckReport;
 use super::broker_access::BrokerAccess;
 use super::cluster::{Cluster, answered, get_pipeline};
@@ -96,15 +98,16 @@ pub(super) fn run(arguments: &CheckArguments) -> CommandOutcome {
 
 async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandError> {
     let only_queue = arguments.broker.only_queue(arguments.queue.as_deref())?;
-    let product = arguments.broker.capabilities();
-    if arguments.pipeline.is_none()
-        && (only_queue.is_some() || product.has_leased_reads || product.has_collector)
-    {
+    let checks_broker = match arguments.broker.capabilities().kind {
+        BrokerKind::Sqs | BrokerKind::Nats => true,
+        BrokerKind::RabbitMq | BrokerKind::Kafka => false,
+    };
+    if arguments.pipeline.is_none() && (only_queue.is_some() || checks_broker) {
         if let Some((flag, _)) = arguments.cluster.flags().first() {
             return Err(CheckFlagError(flag).into());
         }
         let access = arguments.broker.clone().or_environment();
-        if access.capabilities().has_collector {
+        if access.capabilities().kind == BrokerKind::Nats {
             let (parts, text) = nats::check_broker(&access, only_queue).await?;
             return Ok(part::outcome(&parts).max(arguments.output.print(&parts, &text)));
         }

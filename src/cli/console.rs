@@ -212,7 +212,7 @@ async fn source(arguments: &ConsoleArguments) -> Result<ConsoleSource, ConsoleCo
         return broker_source(arguments, reached, only_queue);
     }
     if only_queue.is_some() {
-        return Err(BrokerAccessError::QueueWithoutSqs.into());
+        return Err(BrokerAccessError::UnusedQueueFlag.into());
     }
     if *allow_writes {
         return Err(ConsoleCommandError::WritesWithoutBroker);

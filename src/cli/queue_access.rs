@@ -234,6 +234,11 @@ pub(super) fn request_read(queue: &mut ReadableQueue, broker: &ReachedBroker) {
 }
 
 impl ChosenQueue {
+    /// Prints how the ledger and `--consumer-group` have affected a read.
+    pub(super) async fn report_omissions(&self, access: &BrokerAccess) {
+        access.report_omissions(&*self.broker.client(), &self.queue.name).await;
+    }
+
     pub(super) fn capabilities(&self) -> Capabilities {
         self.broker.endpoint.capabilities()
     }
@@ -249,24 +254,6 @@ impl ChosenQueue {
         let stop = CancellationToken::new();
         stop_on_signals(stop.clone())?;
         Ok(Self { queue, broker, stop, pipeline })
-    }
-
-    /// Prints how the ledger and `--consumer-group` have affected a read.
-    pub(super) async fn report_omissions(&self, access: &BrokerAccess) {
-        if let Some(file) = access.kafka.ledger.as_ref().filter(|file| !file.exists()) {
-            eprintln!("warning: --ledger: {file:?} does not exist, so it hides nothing");
-        }
-        let Ok(Some(ledger)) = self.broker.client().storage().ledger(&self.queue.name).await else { return };
-        if let Some(group) = access.kafka.consumer_group.as_ref().filter(|_| ledger.of_other_groups > 0) {
-            eprintln!("note: left out: {} of other consumer groups than {group:?}", ledger.of_other_groups);
-        }
-        access.kafka.warn_of_new_ledger(&ledger);
-        if let Some(warning) = ledger.read_warning() {
-            eprintln!("warning: {warning}");
-        }
-        if let Some(note) = ledger.read_note() {
-            eprintln!("note: {note}");
-        }
     }
 
     /// Prints the patch that meets these needs, unless the pipeline meets them. The command's own read reports other

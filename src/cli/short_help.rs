@@ -2,7 +2,7 @@
 
 use clap::Command;
 
-use super::broker_access::{kafka, nats};
+use super::broker_access::is_refused_heading;
 
 /// The flags that `-h` shows, for each command with more than fifteen flags. Other commands show all their flags.
 const EVERYDAY_FLAGS: [(&str, &str); 13] = [
@@ -42,10 +42,9 @@ fn hide_refused_flags(command: Command) -> Command {
     if !TOPOLOGY_COMMANDS.contains(&command.get_name()) {
         return command;
     }
-    let refuses_nats = command.get_name() == "import";
+    let name = command.get_name().to_owned();
     command.mut_args(|flag| match flag.get_help_heading() {
-        Some(kafka::HEADING) => flag.hide(true),
-        Some(nats::HEADING) if refuses_nats => flag.hide(true),
+        Some(heading) if is_refused_heading(heading, &name) => flag.hide(true),
         _ => flag,
     })
 }

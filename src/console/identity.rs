@@ -47,7 +47,7 @@ pub(super) async fn provide(State(console): State<Arc<Console>>, request: Reques
             return user.scope(IDENTITY.scope(identity, next.run(request))).await;
         }
         // Only the broker knows whose credentials the SDK has found, and thereby in which account the queues are.
-        ConsoleSource::Broker { broker, .. } if broker.endpoint.capabilities().has_resource_names => {
+        ConsoleSource::Broker { broker, .. } if !broker.endpoint.names_user() => {
             let client = broker.client();
             let user = console.user.get_or_try_init(|| client.user());
             let user = tokio::time::timeout(TIMEOUT, user).await.ok().and_then(Result::ok).cloned();

@@ -111,11 +111,11 @@ fn few_shared_files_name_a_broker() {
         texts.replace_all(&unit_tests.replace(&source, ""), "").into_owned()
     };
     let code = Vec::from_iter(files.iter().map(|path| (path, read_code(path))));
-    for (names, limit) in [("[Kk]afka|KAFKA", 36), ("[Ss]qs|SQS", 42), ("[Nn]ats|NATS", 39)] {
+    for names in ["[Kk]afka|KAFKA", "[Ss]qs|SQS", "[Nn]ats|NATS"] {
         let name = Regex::new(names).unwrap();
         let naming =
             Vec::from_iter(code.iter().filter(|(_, code)| name.is_match(code)).map(|(path, _)| path));
-        assert!((1..=limit).contains(&naming.len()), "{} files have {names}: {naming:#?}", naming.len());
+        assert!((1..=30).contains(&naming.len()), "{} files have {names}: {naming:#?}", naming.len());
     }
 }
 

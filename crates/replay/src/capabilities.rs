@@ -28,8 +28,6 @@ pub struct Capabilities {
     pub has_leased_reads: bool,
     /// Whether messages can belong to a group, which a selection names in place of a routing key.
     pub has_message_groups: bool,
-    /// Whether a target can be a function, and can be named by a URL or an ARN.
-    pub has_resource_names: bool,
     /// Whether replayed and discarded messages stay on the broker, and a ledger hides them.
     pub has_ledger: bool,
     /// Whether several groups of consumers can each receive all messages of one queue.
@@ -47,7 +45,6 @@ impl Capabilities {
         has_free_reads: false,
         has_leased_reads: false,
         has_message_groups: false,
-        has_resource_names: false,
         has_ledger: false,
         has_consumer_groups: false,
     };
@@ -62,7 +59,6 @@ impl Capabilities {
         has_free_reads: true,
         has_leased_reads: false,
         has_message_groups: false,
-        has_resource_names: false,
         has_ledger: true,
         has_consumer_groups: true,
     };
@@ -77,7 +73,6 @@ impl Capabilities {
         has_free_reads: false,
         has_leased_reads: true,
         has_message_groups: true,
-        has_resource_names: true,
         has_ledger: false,
         has_consumer_groups: false,
     };
@@ -92,7 +87,6 @@ impl Capabilities {
         has_free_reads: true,
         has_leased_reads: false,
         has_message_groups: false,
-        has_resource_names: false,
         has_ledger: false,
         has_consumer_groups: true,
     };

@@ -50,6 +50,8 @@ pub struct BrokerSentences {
     pub unrecorded_time: Option<&'static str>,
     /// How a consumer reports an error. `None` if `redrive client` prints the code for that.
     pub error_reporting: Option<&'static str>,
+    /// Precedes the location of the audit records.
+    pub audit_store: &'static str,
     pub searched_parts: &'static str,
     /// The effects of `allowFanout`, `acceptLoss: [Rejection]` and both values of `requireConsumers`, in a plan.
     pub fanout: &'static str,

@@ -23,7 +23,8 @@ pub enum Timing {
 ///
 /// The time rises after an early cut and falls after a late one, so it follows the machine's load.
 pub async fn until_hit(mut attempt: impl AsyncFnMut(usize, Duration) -> Timing) -> usize {
-    let (shortest, longest) = (Duration::from_micros(50), Duration::from_secs(5));
+    let shortest = Duration::from_micros(50);
+    let longest = Duration::from_secs(5);
     let mut after = Duration::from_millis(1);
     let mut misses = Vec::new();
     for number in 0..400 {
@@ -67,7 +68,8 @@ pub async fn send_and_cut(address: &str, request: Vec<u8>, after: Duration) {
 /// Sends a request and cuts it. `url` has the user, the password and the path; `body` is null for none.
 pub async fn cut(method: &str, url: &str, body: &serde_json::Value, after: Duration) {
     let request = reqwest::Client::new().get(url).build().unwrap();
-    let (url, login) = (request.url(), request.headers()["authorization"].to_str().unwrap());
+    let url = request.url();
+    let login = request.headers()["authorization"].to_str().unwrap();
     let body = if body.is_null() { String::new() } else { body.to_string() };
     let text = format!(
         "{method} {} HTTP/1.1\r\nhost: broker\r\nauthorization: {login}\r\ncontent-type: application/json\r\n\

@@ -182,7 +182,7 @@ impl PartPlanner {
 
     /// A deleted work queue must not refuse the messages of the others.
     fn has_deleted_work_queue(&self, part: &DirectReplayPart) -> bool {
-        self.broker.has_resource_names
+        self.broker.kind.has_functions()
             && self.spec.to() == (ReplayTo::WorkQueue {})
             && part.replay.finding(TARGET_MISSING_CHECK).is_some()
     }
@@ -205,7 +205,7 @@ impl PartPlanner {
             .map_err(ScanError::from)?
             .with_frameworks(whole.frameworks);
         // No list has the functions, and a user may lack the right to list the queues.
-        let existing = (!self.broker.has_resource_names).then(|| self.surroundings.other_queues.clone());
+        let existing = (!self.broker.kind.has_functions()).then(|| self.surroundings.other_queues.clone());
         let has_groups = self.broker.has_message_groups;
         let to = self.spec.to();
         let edit = EditExampleCollector::new(&self.spec, &self.readable);

@@ -1,7 +1,7 @@
 //! Checks a replay against the capabilities of its broker, and resolves the URL or ARN of its target.
 
+use redrive_replay::dead_letter::broker_rules::{NamedTarget, TargetNameError};
 use redrive_replay::run::setting_names::SettingNames;
-use redrive_replay::sqs::named_target::{NamedTarget, TargetNameError};
 use redrive_topology::validate::Problem;
 
 use super::DirectReplayError;
@@ -14,8 +14,10 @@ pub(super) async fn resolve(
     names: SettingNames,
 ) -> Result<DlqReplaySpec, DirectReplayError> {
     let mut problems = spec.problems_with_broker(broker.capabilities());
-    if let Some(text) = target_name(&mut spec).filter(|_| broker.capabilities().has_resource_names) {
-        let target = match NamedTarget::parse(text) {
+    if let Some(text) = target_name(&mut spec)
+        && let Some(parsed) = broker.capabilities().kind.parse_target(text)
+    {
+        let target = match parsed {
             Ok(NamedTarget { name, broker_id: Some(id) }) => {
                 let is_local = broker.id().await?.as_ref() == Some(&id);
                 is_local.then_some(name).ok_or(TargetNameError::Elsewhere(id))

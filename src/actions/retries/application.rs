@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use redrive_replay::nats::format::ConsumerName;
 use redrive_topology::routes::roles::RouteRole;
 use tokio::time::Instant;
 
@@ -57,8 +56,8 @@ impl ApplicationRetryQueues {
 
 /// For a dead-letter queue that a collector fills.
 pub(crate) async fn count_consumer_retries(broker: &dyn Broker, dlq: &str) -> RetryCount {
-    let consumer = ConsumerName::from_queue(dlq).map_err(|_| RetryCountError::NotCounted)?;
-    retries_of_consumer(broker.count_messages("", &consumer.work_queue()).await.unwrap_or_default())
+    let consumer = broker.capabilities().kind.work_queue_of(dlq).ok_or(RetryCountError::NotCounted)?;
+    retries_of_consumer(broker.count_messages("", &consumer).await.unwrap_or_default())
 }
 
 /// The last count for one DLQ.

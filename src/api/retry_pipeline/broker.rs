@@ -1,6 +1,7 @@
 //! The broker of a pipeline, and the queues that the pipeline uses on a broker without a topology.
 
 use redrive_replay::capabilities::Capabilities;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_topology::rights::UsedName;
 use redrive_topology::validate::Problem;
 use schemars::JsonSchema;
@@ -9,7 +10,9 @@ use serde_json::Value;
 
 use super::super::conditions::PipelineCondition;
 use super::super::schema;
+use super::sqs_rules::is_target_name;
 use super::{ClusterRef, KafkaBroker, NatsBroker, RetryPipelineSpec, SecretRef, SqsBroker};
+use crate::api::conditions::PipelineReason;
 
 /// How to find the broker and how to log in.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
@@ -64,6 +67,13 @@ impl Broker {
         Some(&self.sqs()?.replay_targets)
     }
 
+    /// [`Self::replay_targets`] with one more, if admission accepts that list.
+    pub(super) fn targets_with(&self, name: &str) -> Option<Vec<String>> {
+        let mut targets = self.replay_targets()?.to_vec();
+        targets.push(name.to_owned());
+        (targets.len() <= 16 && is_target_name(name)).then_some(targets)
+    }
+
     /// The application's stream, whose other consumers a replay can reach.
     pub(crate) fn stream(&self) -> Option<&str> {
         Some(&self.nats()?.stream)
@@ -113,7 +123,10 @@ impl Broker {
 
     /// Whether a pipeline can have a queue for originals, which edits need.
     pub(crate) fn keeps_originals(&self) -> bool {
-        !self.capabilities().has_collector
+        match self.capabilities().kind {
+            BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Sqs => true,
+            BrokerKind::Nats => false,
+        }
     }
 
     pub(crate) fn role_arn(&self) -> Option<&str> {
@@ -127,9 +140,18 @@ impl Broker {
 
     /// The condition for the settings of the dead-letter queue. A pipeline with a topology does not have it.
     pub(crate) fn health_condition(&self) -> PipelineCondition {
-        match self.capabilities().has_ledger {
-            true => PipelineCondition::DeadLetterTopicHealthy,
-            false => PipelineCondition::DeadLetterQueueHealthy,
+        match self.capabilities().kind {
+            BrokerKind::Kafka => PipelineCondition::DeadLetterTopicHealthy,
+            BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => {
+                PipelineCondition::DeadLetterQueueHealthy
+            }
+        }
+    }
+
+    pub(crate) fn missing_queue_reason(&self) -> PipelineReason {
+        match self.capabilities().kind {
+            BrokerKind::Kafka => PipelineReason::TopicNotFound,
+            BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => PipelineReason::QueueNotFound,
         }
     }
 
@@ -160,6 +182,15 @@ impl Broker {
 }
 
 impl RetryPipelineSpec {
+    pub(super) fn suggest_originals_queue(&self) -> String {
+        match self.broker.capabilities().kind {
+            BrokerKind::Sqs => format!("{:.70}-originals", self.dead_letter_name().trim_end_matches(".fifo")),
+            BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => {
+                format!("{}.originals", self.source.queue.name)
+            }
+        }
+    }
+
     /// The violations of the rules for its broker. `written` is this spec as its file has it, without defaults.
     pub(crate) fn broker_violations(&self, written: &Value) -> Vec<Problem> {
         [self.kafka_violations(written), self.sqs_violations(written), self.nats_violations(written)].concat()

@@ -9,7 +9,6 @@ use redrive_topology::names::shell_word;
 use redrive_topology::read_safety::UNREADABLE_WARNING;
 use serde_json::{Value, json};
 
-use super::sqs_rules::is_target_name;
 use super::{ALL_HEADERS, ReplayPolicy, ReplayPreset, RetryPipeline, RetryPipelineSpec, TargetKind};
 use crate::api::conditions::PipelineCondition;
 
@@ -151,7 +150,7 @@ fn spec_patch(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Value {
                 set("allowedTargets", json!(limits.allowed_targets));
             }
             PolicyNeed::OriginalsQueue if policy.originals_queue.is_none() => {
-                set("originalsQueue", json!(suggest_originals_queue(spec)));
+                set("originalsQueue", json!(spec.suggest_originals_queue()));
             }
             _ => {}
         }
@@ -166,7 +165,7 @@ fn spec_patch(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Value {
             patch["messageKey"]["body"] = json!(pointer);
         }
         if let PolicyNeed::ListedTarget(name) = need
-            && let Some(targets) = extended_targets(spec, name)
+            && let Some(targets) = spec.broker.targets_with(name)
         {
             patch["broker"]["sqs"]["replayTargets"] = json!(targets);
         }
@@ -180,21 +179,6 @@ fn spec_patch(spec: &RetryPipelineSpec, needs: &[PolicyNeed]) -> Value {
         patch["deadLetter"]["parkingLot"] = json!(true);
     }
     patch
-}
-
-/// The new value of `replayTargets`, or `None` if admission would refuse it.
-fn extended_targets(spec: &RetryPipelineSpec, name: &str) -> Option<Vec<String>> {
-    let mut targets = spec.broker.sqs()?.replay_targets.clone();
-    targets.push(name.to_owned());
-    (targets.len() <= 16 && is_target_name(name)).then_some(targets)
-}
-
-/// On SQS, a name has at most 80 characters and no dot, and the work queue can be a function.
-fn suggest_originals_queue(spec: &RetryPipelineSpec) -> String {
-    match spec.broker.sqs() {
-        Some(_) => format!("{:.70}-originals", spec.dead_letter_name().trim_end_matches(".fifo")),
-        None => format!("{}.originals", spec.source.queue.name),
-    }
 }
 
 /// The new value of `visibleHeaders`, or `None` if the needed headers are shown.

@@ -3,8 +3,6 @@
 use futures::future::BoxFuture;
 use redrive_replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetExit, TargetExits, TargetPermit};
 use redrive_replay::message::{Message, Properties};
-use redrive_replay::nats::format::PublishRefusal;
-use redrive_replay::sqs::format::SendRefusal;
 
 use super::error::BrokerError;
 
@@ -96,12 +94,8 @@ pub(crate) enum UnpublishableMessage {
 
 /// Why a queue can't store the content of a message.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ContentRefusal {
-    #[error(transparent)]
-    Sqs(#[from] SendRefusal),
-    #[error(transparent)]
-    Nats(#[from] PublishRefusal),
-}
+#[error(transparent)]
+pub(crate) struct ContentRefusal(pub(crate) Box<dyn std::error::Error + Send + Sync>);
 
 /// Why a batch is not completely in the queue.
 #[derive(Debug, thiserror::Error)]

@@ -2,7 +2,7 @@
 
 use futures::future::{BoxFuture, join_all};
 use redrive_replay::message::Message;
-use redrive_replay::nats::format::{NatsView, NewStreamMessage, StreamState};
+use redrive_replay::nats::format::{NatsView, NewStreamMessage, PublishRefusal, StreamState};
 
 use super::client::{NatsError, NatsErrorKind, PendingAck};
 use super::dead_letters::DeadLetterStream;
@@ -106,5 +106,11 @@ impl QueueWriter for NatsWriter {
             }
             BatchReceipt::from_results(batch, join_all(confirms).await.into_iter().chain(refusal))
         })
+    }
+}
+
+impl From<PublishRefusal> for ContentRefusal {
+    fn from(refusal: PublishRefusal) -> Self {
+        Self(Box::new(refusal))
     }
 }

@@ -4,7 +4,7 @@ use futures::future::BoxFuture;
 use redrive_replay::exits::ExitQuery;
 use redrive_replay::message::Message;
 use redrive_replay::sqs::format::queue_settings::QueueSettings;
-use redrive_replay::sqs::format::{MAX_MESSAGE_BYTES, NewMessage, SendTarget, SqsView, is_fifo};
+use redrive_replay::sqs::format::{MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarget, SqsView, is_fifo};
 
 use super::client::{EntryError, SqsClient, unique_id};
 use super::target_watch::TargetWatch;
@@ -93,4 +93,10 @@ pub(super) fn open_room(client: SqsClient, query: ExitQuery) -> OpeningRoom {
         // The writer has found the queue, and its next send shows a deletion.
         Ok(Some(Box::new(TargetWatch::open(client, query).await?) as Box<dyn QueueRoom>))
     })
+}
+
+impl From<SendRefusal> for ContentRefusal {
+    fn from(refusal: SendRefusal) -> Self {
+        Self(Box::new(refusal))
+    }
 }

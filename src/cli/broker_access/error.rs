@@ -43,7 +43,7 @@ pub(in crate::cli) enum BrokerAccessError {
     #[error(
         "in this command, --queue needs --broker sqs://REGION or nats://HOST:PORT, or the URL or ARN of an SQS queue"
     )]
-    QueueWithoutSqs,
+    UnusedQueueFlag,
     #[error("--queue names no queue: write its name, URL or ARN")]
     AddressWithoutQueue,
     #[error("{flag}: {}", lines(&.source.to_string()))]

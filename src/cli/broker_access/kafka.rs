@@ -185,3 +185,31 @@ fn topic_name(text: &str) -> Result<String, String> {
     }
     Err(format!("write up to {MAX_TOPIC_LENGTH} letters, digits, dots, underscores and hyphens"))
 }
+
+impl super::BrokerAccess {
+    pub(in crate::cli) fn has_ledger_file(&self) -> bool {
+        self.kafka.ledger.is_some()
+    }
+
+    /// Reports the records that a ledger or a group hides from a read.
+    pub(in crate::cli) async fn report_omissions(
+        &self,
+        broker: &dyn crate::brokers::interface::Broker,
+        queue: &str,
+    ) {
+        if let Some(file) = self.kafka.ledger.as_ref().filter(|file| !file.exists()) {
+            eprintln!("warning: --ledger: {file:?} does not exist, so it hides nothing");
+        }
+        let Ok(Some(ledger)) = broker.storage().ledger(queue).await else { return };
+        if let Some(group) = self.kafka.consumer_group.as_ref().filter(|_| ledger.of_other_groups > 0) {
+            eprintln!("note: left out: {} of other consumer groups than {group:?}", ledger.of_other_groups);
+        }
+        self.kafka.warn_of_new_ledger(&ledger);
+        if let Some(warning) = ledger.read_warning() {
+            eprintln!("warning: {warning}");
+        }
+        if let Some(note) = ledger.read_note() {
+            eprintln!("note: {note}");
+        }
+    }
+}

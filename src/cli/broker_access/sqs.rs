@@ -1,5 +1,6 @@
 //! Amazon SQS, as `--broker` or `--queue` names it. Credentials and the endpoint come from the AWS SDK, not from flags.
 
+use redrive_replay::message::broker::BrokerKind;
 use redrive_replay::sqs::format::Arn;
 use redrive_replay::sqs::format::address::SqsAddress;
 
@@ -64,13 +65,11 @@ impl BrokerAccess {
 
     /// The queue to which `--queue` or the address limits a command that otherwise lists all queues.
     pub(in crate::cli) fn only_queue(&self, flag: Option<&str>) -> Result<Option<String>, BrokerAccessError> {
-        match flag {
-            None => Ok(self.sqs_address()?.and_then(|address| address.queue)),
-            Some(queue) if self.capabilities_for(flag).has_leased_reads => {
-                self.resolve_queue(queue).map(Some)
-            }
-            Some(queue) if self.capabilities_for(flag).has_collector => Ok(Some(queue.to_owned())),
-            Some(_) => Err(BrokerAccessError::QueueWithoutSqs),
+        let Some(queue) = flag else { return Ok(self.sqs_address()?.and_then(|address| address.queue)) };
+        match self.capabilities_for(flag).kind {
+            BrokerKind::Sqs => self.resolve_queue(queue).map(Some),
+            BrokerKind::Nats => Ok(Some(queue.to_owned())),
+            BrokerKind::RabbitMq | BrokerKind::Kafka => Err(BrokerAccessError::UnusedQueueFlag),
         }
     }
 

@@ -10,9 +10,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::dead_letter::broker_rules::TargetNameError;
 use redrive_replay::inspection::key::KeyLocation;
 use redrive_replay::run::setting_names::SettingNames;
-use redrive_replay::sqs::named_target::TargetNameError;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::names::shell_word;
 use tokio_util::sync::CancellationToken;
@@ -151,7 +151,7 @@ fn check_flags(arguments: &DirectArguments, spec: &DlqReplaySpec) -> Result<(), 
 /// Refuses the flags that would have no effect on this broker.
 fn check_broker_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Result<(), CommandError> {
     let broker = arguments.broker.capabilities_for(arguments.direct.queue.as_deref());
-    match (&arguments.to, broker.has_resource_names) {
+    match (&arguments.to, broker.kind.has_functions()) {
         _ if broker.has_collector
             && !matches!(spec.to().kind(), TargetKind::WorkQueue | TargetKind::Discard) =>
         {
@@ -174,7 +174,8 @@ fn check_broker_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Resu
                 ("--discard-retries", arguments.direct.discard_retries),
                 (
                     "--accept-loss rejection",
-                    spec.accept_loss.contains(&AcceptedLoss::Rejection) && !broker.has_collector,
+                    spec.accept_loss.contains(&AcceptedLoss::Rejection)
+                        && AcceptedLoss::Rejection.why_impossible(broker.kind).is_some(),
                 ),
                 ("--accept-loss queue-deletion", spec.accept_loss.contains(&AcceptedLoss::QueueDeletion)),
                 ("--accept-loss dlq-overflow", spec.accept_loss.contains(&AcceptedLoss::DlqOverflow)),
@@ -244,7 +245,7 @@ async fn plan_and_run(
         Err(error) => return explain_missing_plan(error, arguments, spec, chosen),
     };
     direct.may_discard_retries = arguments.direct.discard_retries;
-    let is_copy_due = arguments.broker.kafka.ledger.is_some() && ledger_copy::announce(chosen).await;
+    let is_copy_due = arguments.broker.has_ledger_file() && ledger_copy::announce(chosen).await;
     let ending = review_and_run(arguments, spec, chosen, direct).await?;
     if is_copy_due {
         ledger_copy::report(chosen).await;

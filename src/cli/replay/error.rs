@@ -1,7 +1,7 @@
 //! Why `redrive replay` starts no replay.
 
+use redrive_replay::dead_letter::broker_rules::TargetNameError;
 use redrive_replay::message::broker::BrokerKind;
-use redrive_replay::sqs::named_target::TargetNameError;
 
 use crate::actions::input_file::InputFileError;
 use crate::api::ReplayOperation;

@@ -4,6 +4,7 @@ use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect};
 use base64::Engine as _;
 use maud::{Markup, html};
+use redrive_replay::inspection::export::{declared_header_type, shown_broker_fields};
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::words::capitalized;
 use serde_json::Value;
@@ -133,20 +134,13 @@ fn headers(index: &MessageIndex, details: &MessageDetails) -> Markup {
     let trace = stack_trace::find(index, details);
     let fields =
         ["properties", "headers"].into_iter().filter_map(|part| details.message[part].as_object()).flatten();
-    let record = details.message["record"].as_object().into_iter().flatten();
-    let record = record.filter(|(name, _)| ["key", "partition", "offset"].contains(&name.as_str()));
-    let nats = details.message["nats"].as_object().into_iter().flatten();
-    let record =
-        record.chain(nats.filter(|(name, _)| ["streamSequence", "deliveries"].contains(&name.as_str())));
-    let sqs = &details.message["sqs"];
-    let system = sqs.as_object().into_iter().flatten().filter(|(_, value)| value.is_string());
-    let rows = record.chain(system).chain(fields).filter(|(_, value)| trace.is_none() || value.as_str() != trace).map(
+    let rows = shown_broker_fields(&details.message).chain(fields).filter(|(_, value)| trace.is_none() || value.as_str() != trace).map(
         |(name, value)| {
             (
                 name.as_str(),
                 Some(html! {
                     code { (value.as_str().map_or_else(|| value.to_string(), str::to_owned)) }
-                    @if let Some(data_type) = sqs["attributeTypes"][name].as_str() { " " span.tag { (data_type) } }
+                    @if let Some(data_type) = declared_header_type(&details.message, name) { " " span.tag { (data_type) } }
                 }),
             )
         },

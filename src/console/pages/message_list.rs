@@ -54,7 +54,7 @@ pub(super) fn messages(
     html! {
         form.card #messages action={ (search.queue.path) "/checked" } autocomplete="off" {
             @if !filter.from.is_empty() { input type="hidden" name="from" value=(filter.from); }
-            div.heading { h2 { (capitalized(words.messages)) } nav.actions aria-label="Order of messages" {
+            div.heading { h2 { (capitalized(words.messages)) } nav.actions aria-label={ "Order of " (words.messages) } {
                 @for (order, label) in ["", NEWEST_FIRST].into_iter().zip(order_labels(rows, capabilities)) {
                     @if filter.order == order { b aria-current="true" { (label) } } @else { a href=(link(None, order)) { (label) } }
                 }
@@ -173,7 +173,7 @@ fn checked_address(queue_path: &str, fields: &[(String, String)]) -> Result<Stri
     let [from, fingerprint, label] = ["from", "fingerprint", "action"].map(joined);
     // An empty filter would select all messages.
     if fingerprint.is_empty() {
-        return Err("no message is checked: go back, and check at least one");
+        return Err("no row is checked: go back, and check at least one");
     }
     let action = MessageAction::ALL.into_iter().find(|action| action.label == label);
     let action = action.ok_or("the action is unknown: go back, and choose a button below the messages")?;

@@ -3,10 +3,13 @@
 use crate::framework::{self, FrameworkTable};
 use crate::kafka::record as kafka;
 use crate::message::broker::BrokerKind;
-use crate::message::{Message, Properties, death, kafka_view};
+use crate::message::event::MessageEvent;
+use crate::message::publishing::{MoveRefusal, Purpose, Wire};
+use crate::message::{Message, Outgoing, Properties, death, kafka_view};
 use crate::nats::format as nats;
 use crate::sqs::format as sqs;
 pub use crate::sqs::format::MissingTarget;
+pub use crate::sqs::named_target::{NamedTarget, TargetNameError};
 use crate::view::BrokerView;
 
 pub(super) struct RecordedFailure {
@@ -161,6 +164,46 @@ pub(super) fn prepare_replay(message: &mut Message, frameworks: &FrameworkTable)
     }
 }
 
+/// Removes what is left of the record of a failure, after the edit.
+pub(super) fn remove_failure(properties: &mut Properties, with_retries: bool) {
+    match BrokerKind::of(properties) {
+        BrokerKind::Kafka => kafka::prepare_replay(properties, with_retries),
+        BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => {}
+    }
+}
+
+/// Refuses a message that the broker would refuse or change.
+pub(super) fn check_outgoing(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<(), MoveRefusal> {
+    match BrokerKind::of(&message.properties) {
+        BrokerKind::RabbitMq => Ok(()),
+        BrokerKind::Kafka => crate::kafka::outgoing::check(message, purpose, wire),
+        BrokerKind::Sqs => crate::sqs::outgoing::check(message, purpose, wire),
+        BrokerKind::Nats => crate::nats::outgoing::check(message, purpose, wire),
+    }
+}
+
+/// How `target` would get another input than at the first attempt.
+pub(crate) fn replay_warning(message: &Message, target: &str) -> Option<&'static str> {
+    match BrokerKind::of(&message.properties) {
+        BrokerKind::Sqs => crate::sqs::outgoing::replay_warning(message, target),
+        BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => None,
+    }
+}
+
+/// The history that is not in `x-death`.
+pub(super) fn events(
+    message: &Message,
+    frameworks: &FrameworkTable,
+    has_failure_time: bool,
+) -> Vec<MessageEvent> {
+    match BrokerView::of(&message.properties) {
+        BrokerView::RabbitMq => Vec::new(),
+        BrokerView::Kafka(_) => Vec::from_iter(kafka::RecordSource::of(&message.properties).into_event()),
+        BrokerView::Sqs(_) => sqs::events(message, frameworks, has_failure_time),
+        BrokerView::Nats(view) => crate::nats::history::events(&view).into(),
+    }
+}
+
 /// Whether any broker's writers put error texts into a header of this name.
 pub(super) fn is_error_text(header: &str) -> bool {
     framework::is_record_error_text(header) || header == nats::TERM_REASON
@@ -208,6 +251,46 @@ impl BrokerKind {
 
     /// Whether a list in the place of a stack trace has its frames, as Lambda's runtimes write them.
     pub(super) fn has_frame_lists(self) -> bool {
+        match self {
+            Self::Sqs => true,
+            Self::RabbitMq | Self::Kafka | Self::Nats => false,
+        }
+    }
+
+    /// Why no header can have this name.
+    pub(crate) fn refuse_header_name(self, name: &str) -> Option<String> {
+        match self {
+            Self::Sqs => crate::sqs::outgoing::refuse_attribute_name(name).map(|why| why.to_string()),
+            Self::RabbitMq | Self::Kafka | Self::Nats => None,
+        }
+    }
+
+    /// `None` if a target has only a plain name, and no URL or ARN.
+    pub fn parse_target(self, text: &str) -> Option<Result<NamedTarget, TargetNameError>> {
+        match self {
+            Self::Sqs => Some(NamedTarget::parse(text)),
+            Self::RabbitMq | Self::Kafka | Self::Nats => None,
+        }
+    }
+
+    /// The work queue, if the name of its dead-letter queue determines it.
+    pub fn work_queue_of(self, dead_letter_queue: &str) -> Option<String> {
+        match self {
+            Self::Nats => Some(nats::ConsumerName::from_queue(dead_letter_queue).ok()?.work_queue()),
+            Self::RabbitMq | Self::Kafka | Self::Sqs => None,
+        }
+    }
+
+    /// Whether the depth of a target is a lag, which falls only when its consumers commit.
+    pub fn counts_lag(self) -> bool {
+        match self {
+            Self::Kafka => true,
+            Self::RabbitMq | Self::Sqs | Self::Nats => false,
+        }
+    }
+
+    /// Whether a function can write dead letters, and be their target. No list of queues has it.
+    pub fn has_functions(self) -> bool {
         match self {
             Self::Sqs => true,
             Self::RabbitMq | Self::Kafka | Self::Nats => false,

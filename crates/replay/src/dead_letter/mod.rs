@@ -6,6 +6,7 @@ pub(crate) mod envelope;
 pub mod error_text;
 pub mod error_type;
 pub mod failure;
+pub mod history;
 pub mod origin;
 pub mod pipeline_queues;
 pub mod relocate;

@@ -5,17 +5,17 @@
 //! published, or [`Unmovable`] reports why not. Left out: limits that the broker does not announce, such as its
 //! `max_message_size`.
 
+use crate::dead_letter::broker_rules;
 use crate::dead_letter::origin::{arrival, first_failure, header as origin};
 use crate::framework::{self, FieldLocation};
-use crate::kafka::record::{self};
 use crate::message::broker::BrokerKind;
 use crate::message::death::Death;
 use crate::message::header_types::{HeaderTypes, TypedHeader, read_integer};
 use crate::message::id::replay_id;
+use crate::message::publishing::MoveRefusal;
+pub use crate::message::publishing::{PublishAddress, Purpose, Unmovable, Wire};
 use crate::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties, size};
-use crate::nats::format::{self as nats, PublishRefusal};
 use crate::run::{FailureHandling, Rewriting};
-use crate::sqs::format::{self as sqs, NewMessage, SendRefusal, SendTarget};
 
 /// Headers that a replay adds to each message.
 pub mod header {
@@ -102,52 +102,6 @@ pub(crate) const DIRECT_REPLY: &str = "amq.rabbitmq.reply-to";
 /// The longest TTL that the broker accepts, in milliseconds.
 const MAX_EXPIRATION: u64 = 315_360_000_000;
 
-/// The size limits of a connection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Wire {
-    /// The negotiated `frame_max`; zero for no limit.
-    pub frame_max: u32,
-    /// The largest body that the broker accepts, if known.
-    pub max_body: Option<u64>,
-}
-
-/// Where one message goes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PublishAddress<'a> {
-    /// The exchange; empty for the default one.
-    pub exchange: &'a str,
-    /// The routing key.
-    pub routing_key: &'a str,
-}
-
-/// Why a message is moved.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Purpose {
-    /// To be handled by its consumer again.
-    Replay,
-    /// To be set aside, in a quarantine queue or the parking lot. It keeps its failure and its count of replays.
-    Quarantine,
-}
-
-/// Why a message can never be published.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Unmovable {
-    /// Its properties exceed a frame, or its broker would refuse or change its headers, attributes or subject.
-    Headers {
-        /// The size of its header frame, in bytes.
-        bytes: usize,
-    },
-    /// Its target refuses the size or the form of its body, or the dead letter lacks the content of the failed record.
-    Body {
-        /// Its size in bytes.
-        bytes: usize,
-    },
-    /// Its `reply_to` is the direct reply-to pseudo-queue, which the broker refuses on another channel.
-    DirectReply,
-    /// Its expiration is to be kept, but is invalid.
-    Expiration,
-}
-
 /// How often a message was replayed so far; 0 if the header is not a number.
 #[must_use]
 pub fn replays(message: &Message) -> u64 {
@@ -169,7 +123,7 @@ pub fn rewrite(
     now: u64,
 ) -> Result<Outgoing, Unmovable> {
     let identity = DeadLetterIdentity::of(&message, rewriting, HeaderTypes::Any);
-    rewrite_edited(message, identity, to, purpose, rewriting, wire, now)
+    rewrite_edited(message, identity, to, purpose, rewriting, wire, now).map_err(|refusal| refusal.kind)
 }
 
 /// What a replay records of a dead letter as it was read.
@@ -199,7 +153,7 @@ pub(crate) fn rewrite_edited(
     rewriting: &Rewriting,
     wire: Wire,
     now: u64,
-) -> Result<Outgoing, Unmovable> {
+) -> Result<Outgoing, MoveRefusal> {
     check(&message, rewriting, wire)?;
     let replay_headers = replay_headers(&message, purpose, rewriting, id, now);
     let mut origin_headers = origin_headers(&message, first);
@@ -213,7 +167,7 @@ pub(crate) fn rewrite_edited(
     let fits = |bytes: usize| wire.frame_max == 0 || bytes <= wire.frame_max as usize;
     let bytes = size::header_frame(&properties);
     if !fits(bytes) {
-        return Err(Unmovable::Headers { bytes });
+        return Err(Unmovable::Headers { bytes }.into());
     }
     if fits(bytes + size::fields(&origin_headers)) {
         let headers = properties.headers.get_or_insert_default();
@@ -221,16 +175,14 @@ pub(crate) fn rewrite_edited(
             headers.entry(name).or_insert(value);
         }
     }
-    match BrokerKind::of(&properties) {
-        BrokerKind::Kafka => check_record(&properties, message.body.len(), purpose, wire)?,
-        BrokerKind::Sqs => check_sqs_message(&properties, &message.body, to.routing_key, purpose, wire)?,
-        BrokerKind::Nats if purpose == Purpose::Replay => {
-            check_nats_message(&properties, message.body.len(), wire)?
-        }
-        BrokerKind::RabbitMq | BrokerKind::Nats => {}
-    }
-    let exchange = to.exchange.to_owned();
-    Ok(Outgoing { exchange, routing_key: to.routing_key.to_owned(), properties, body: message.body })
+    let outgoing = Outgoing {
+        exchange: to.exchange.to_owned(),
+        routing_key: to.routing_key.to_owned(),
+        properties,
+        body: message.body,
+    };
+    broker_rules::check_outgoing(&outgoing, purpose, wire)?;
+    Ok(outgoing)
 }
 
 fn check(message: &Message, rewriting: &Rewriting, wire: Wire) -> Result<(), Unmovable> {
@@ -248,75 +200,27 @@ fn check(message: &Message, rewriting: &Rewriting, wire: Wire) -> Result<(), Unm
     Ok(())
 }
 
-/// Kafka limits the size of the whole record.
-fn check_record(
-    properties: &Properties,
-    body_bytes: usize,
-    purpose: Purpose,
-    wire: Wire,
-) -> Result<(), Unmovable> {
-    let bytes = record::record_size(properties, body_bytes);
-    if record::has_altered_name(properties) {
-        return Err(Unmovable::Headers { bytes: bytes - body_bytes });
-    }
-    let is_too_large = wire.max_body.is_some_and(|most| bytes as u64 > most);
-    if is_too_large || purpose == Purpose::Replay && record::lacks_content(properties) {
-        return Err(Unmovable::Body { bytes });
-    }
-    Ok(())
-}
-
-fn check_sqs_message(
-    properties: &Properties,
-    body: &[u8],
-    name: &str,
-    purpose: Purpose,
-    wire: Wire,
-) -> Result<(), Unmovable> {
-    let target = SendTarget::named(name, wire.max_body);
-    let checked = match purpose {
-        Purpose::Replay => sqs::check_replay(properties, body, name, target),
-        Purpose::Quarantine => NewMessage::check(properties, body, target),
-    };
-    checked.map_err(|refusal| match refusal {
-        SendRefusal::TooLarge { bytes, .. } => Unmovable::Body { bytes },
-        SendRefusal::Body | SendRefusal::LacksContent | SendRefusal::NotAnEvent => {
-            Unmovable::Body { bytes: body.len() }
-        }
-        _ => Unmovable::Headers { bytes: size::header_frame(properties) },
-    })
-}
-
-fn check_nats_message(properties: &Properties, body_bytes: usize, wire: Wire) -> Result<(), Unmovable> {
-    let max_bytes = wire.max_body.and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(usize::MAX);
-    nats::check_replay(properties, body_bytes, max_bytes).map_err(|refusal| match refusal {
-        PublishRefusal::TooLarge { bytes, .. } => Unmovable::Body { bytes },
-        PublishRefusal::Headers | PublishRefusal::Subject => {
-            Unmovable::Headers { bytes: size::header_frame(properties) }
-        }
-    })
-}
-
 fn is_expiration(text: &str) -> bool {
     let digits = text.bytes().all(|byte| byte.is_ascii_digit());
     digits && text.parse::<u64>().is_ok_and(|millis| millis <= MAX_EXPIRATION)
 }
 
 fn strip(
-    properties: Properties,
+    mut properties: Properties,
     purpose: Purpose,
     counters: &[FieldLocation],
     rewriting: &Rewriting,
 ) -> Properties {
-    match BrokerKind::of(&properties) {
-        BrokerKind::RabbitMq => strip_amqp_message(properties, purpose, counters, rewriting),
-        BrokerKind::Kafka => strip_record(properties, purpose, counters, rewriting),
-        BrokerKind::Sqs => strip_sqs_message(properties, purpose, counters),
-        BrokerKind::Nats => match purpose {
-            Purpose::Replay => without_replay_state(properties, counters),
-            Purpose::Quarantine => properties,
-        },
+    // On other brokers, headers with the names of RabbitMQ's belong to the application.
+    if BrokerKind::of(&properties) == BrokerKind::RabbitMq {
+        return strip_amqp_message(properties, purpose, counters, rewriting);
     }
+    if purpose == Purpose::Quarantine {
+        broker_rules::keep_failure_time(&mut properties);
+        return properties;
+    }
+    broker_rules::remove_failure(&mut properties, rewriting.on_failure == FailureHandling::Retry);
+    without_replay_state(properties, counters)
 }
 
 fn strip_amqp_message(
@@ -338,29 +242,6 @@ fn strip_amqp_message(
     });
     let expiration = properties.expiration.filter(|_| rewriting.keep_expiration);
     Properties { headers, expiration, user_id: None, delivery_mode: Some(2), ..properties }
-}
-
-/// On Kafka, headers with the names of RabbitMQ's belong to the application.
-fn strip_record(
-    mut properties: Properties,
-    purpose: Purpose,
-    counters: &[FieldLocation],
-    rewriting: &Rewriting,
-) -> Properties {
-    if purpose == Purpose::Quarantine {
-        record::record_arrival(&mut properties);
-        return properties;
-    }
-    record::prepare_replay(&mut properties, rewriting.on_failure == FailureHandling::Retry);
-    without_replay_state(properties, counters)
-}
-
-fn strip_sqs_message(mut properties: Properties, purpose: Purpose, counters: &[FieldLocation]) -> Properties {
-    if purpose == Purpose::Quarantine {
-        sqs::keep_failure(&mut properties);
-        return properties;
-    }
-    without_replay_state(properties, counters)
 }
 
 /// Removes the retry counters, and the headers that applied only to an earlier move.

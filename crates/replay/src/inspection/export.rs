@@ -1,11 +1,9 @@
 //! A message as one line of `redrive export`.
 
+mod brokers;
 mod header_types;
 mod integrity;
-mod kafka;
-mod nats;
 mod read;
-mod sqs;
 #[cfg(test)]
 mod tests;
 mod write;
@@ -13,18 +11,20 @@ mod write;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
+pub use self::brokers::{declared_header_type, shown_broker_fields};
 pub use self::integrity::LineIntegrity;
 pub use self::read::{ExportLineError, ExportReader, ParsedExportLine};
 use self::write::ExportedText;
 pub use self::write::MessageLine;
 use crate::cause::CauseVariant;
+use crate::dead_letter::broker_rules::remove_earlier_values;
 use crate::dead_letter::pipeline_queues::OWN_HEADERS;
 use crate::framework::{
     FRAMEWORKS, FrameworkTable, SNEAKERS_INFO, is_record_error_text, record_rows, writer_row,
 };
 use crate::message::fingerprint::Fingerprint;
-use crate::message::kafka_view::{is_record, remove_earlier_values};
 use crate::message::{Message, Properties};
+use crate::view::BrokerView;
 
 /// The prefixes of the headers in which RabbitMQ and Redrive record a failure.
 const FAILURE_HEADERS: [&str; 6] =
@@ -43,7 +43,7 @@ impl FrameworkTable {
     /// Includes the headers of its writer on Kafka, SQS or NATS. Elsewhere, those names are the application's.
     pub fn is_failure_header_in(&self, properties: &Properties, name: &str) -> bool {
         record_rows(properties).flat_map(|row| row.exported).any(|start| name.starts_with(start))
-            || is_record(properties) && is_record_error_text(name)
+            || BrokerView::of(properties).is_record() && is_record_error_text(name)
             || writer_row(properties).is_some_and(|row| row.exported.contains(&name))
             || self.is_failure_header(name)
     }
@@ -136,11 +136,8 @@ impl Serialize for ExportedMessage {
         line.omitted_headers = &self.omitted_headers;
         line.body_bytes = self.body_bytes;
         line.body = self.body.as_deref().map(ExportedText);
-        if let Some(record) = line.record.as_mut().filter(|_| self.body.is_none()) {
-            record.key = None;
-        }
-        if let Some(sqs) = line.sqs.as_mut().filter(|_| self.body.is_none()) {
-            sqs.message_deduplication_id = None;
+        if let Some(parts) = line.broker.as_mut().filter(|_| self.body.is_none()) {
+            parts.hide_content();
         }
         line.sequence = self.sequence;
         line.last = self.last;

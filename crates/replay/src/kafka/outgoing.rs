@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::kafka::record::{RecordSource, RecordView, record_size};
+use crate::kafka::record::{RecordSource, RecordView, has_altered_name, lacks_content, record_size};
 use crate::message::Outgoing;
+use crate::message::publishing::{MoveRefusal, Purpose, Unmovable, Wire};
 
 /// The limits for the names of consumer groups, which come from headers.
 const MAX_GROUPS: usize = 8;
@@ -38,4 +39,18 @@ impl OutgoingRecords {
         }
         self.largest = self.largest.max(record_size(&message.properties, message.body.len()) as u64);
     }
+}
+
+/// Kafka limits the size of the whole record.
+pub(crate) fn check(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<(), MoveRefusal> {
+    let Outgoing { properties, body, .. } = message;
+    let bytes = record_size(properties, body.len());
+    if has_altered_name(properties) {
+        return Err(Unmovable::Headers { bytes: bytes - body.len() }.into());
+    }
+    let is_too_large = wire.max_body.is_some_and(|most| bytes as u64 > most);
+    if is_too_large || purpose == Purpose::Replay && lacks_content(properties) {
+        return Err(Unmovable::Body { bytes }.into());
+    }
+    Ok(())
 }

@@ -23,6 +23,7 @@ pub(crate) const SENTENCES: BrokerSentences = BrokerSentences {
     error_reporting: Some(
         "Consumers can report why a record has failed, in the headers x-error-type and x-error-message.\n",
     ),
+    audit_store: "the topic",
     searched_parts: "in key, body, headers or error",
     fanout: "may reach several consumer groups",
     rejection: "they are rejected",

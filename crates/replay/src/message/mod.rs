@@ -4,10 +4,12 @@ pub mod body;
 pub(crate) mod body_fields;
 pub mod broker;
 pub mod death;
+pub mod event;
 pub mod fingerprint;
 pub mod header_types;
 pub mod id;
 pub(crate) mod kafka_view;
+pub(crate) mod publishing;
 pub mod size;
 
 use std::borrow::Cow;

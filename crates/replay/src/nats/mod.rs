@@ -1,6 +1,7 @@
 //! The messages of NATS JetStream, and the settings with which a stream loses them.
 
 pub mod format;
+pub(crate) mod history;
 pub mod losses;
 pub mod outgoing;
 pub mod target;

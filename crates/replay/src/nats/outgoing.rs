@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hasher};
 
-use crate::message::Outgoing;
-use crate::nats::format::{NatsView, replayed_size};
+use crate::message::publishing::{MoveRefusal, Purpose, Unmovable, Wire};
+use crate::message::{Outgoing, size};
+use crate::nats::format::{self, NatsView, PublishRefusal, replayed_size};
 
 const MAX_SUBJECTS: usize = 1_000;
 
@@ -74,6 +75,21 @@ fn widen_filter(filter: &str, subject: &str) -> String {
         tokens.push(">");
     }
     tokens.join(".")
+}
+
+pub(crate) fn check(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<(), MoveRefusal> {
+    if purpose == Purpose::Quarantine {
+        return Ok(());
+    }
+    let max_bytes = wire.max_body.and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(usize::MAX);
+    format::check_replay(&message.properties, message.body.len(), max_bytes).map_err(
+        |refusal| match refusal {
+            PublishRefusal::TooLarge { bytes, .. } => Unmovable::Body { bytes }.into(),
+            PublishRefusal::Headers | PublishRefusal::Subject => {
+                Unmovable::Headers { bytes: size::header_frame(&message.properties) }.into()
+            }
+        },
+    )
 }
 
 #[cfg(test)]

@@ -17,6 +17,7 @@ pub(crate) const SENTENCES: BrokerSentences = BrokerSentences {
     error_reporting: Some(
         "NATS records no error for a message that has used up its deliveries. To report one, a consumer\nterminates the message with a reason, or publishes its own copy: see docs/reference/nats.md.\n",
     ),
+    audit_store: "the stream",
     searched_parts: "in subject, body, headers or error",
     fanout: "may reach other consumers",
     rejection: "they are terminated",

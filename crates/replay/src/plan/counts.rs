@@ -9,7 +9,7 @@ use super::failure_route::FailureRoute;
 use super::finding::PreflightFinding;
 use super::groups::{GroupMember, MemberVerdict, SeenGroups};
 use super::messages::{MAX_EXACT_PLAN, PlannedMessages};
-use super::sqs_writers;
+use super::remarks::{self, RemarkCounts};
 use crate::cause::message_statistics::{MessageHistogram, MessageStatistics, MessageValues};
 use crate::cause::{CauseValues, VariantSummary};
 use crate::dead_letter::broker_rules::dead_lettering_queues;
@@ -24,7 +24,6 @@ use crate::run::setting_names::SettingNames;
 use crate::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
 use crate::selection::message_groups::GroupKey;
-use crate::sqs::format::DeadLetterWriter;
 use crate::view::BrokerView;
 
 /// The maximum number of fingerprints that are remembered to count duplicates; 8 bytes each.
@@ -93,9 +92,7 @@ pub struct SelectionCounter {
     #[doc(hidden)]
     pub groups: SeenGroups,
     discarded_groups: DiscardedGroups,
-    /// Messages that stay because the edit gives them too many attributes.
-    overfull: u64,
-    input_warnings: BTreeMap<&'static str, u64>,
+    remarks: RemarkCounts,
     ids: HashSet<Fingerprint>,
     /// The first selected messages that can move. `staying` has the first that can't.
     movable: Vec<Fingerprint>,
@@ -121,8 +118,7 @@ impl SelectionCounter {
             broker: BrokerKind::RabbitMq,
             groups: SeenGroups::default(),
             discarded_groups: DiscardedGroups::default(),
-            overfull: 0,
-            input_warnings: BTreeMap::new(),
+            remarks: RemarkCounts::default(),
             movable: Default::default(),
             staying: Default::default(),
             capacity: MAX_EXACT_PLAN,
@@ -195,20 +191,16 @@ impl SelectionCounter {
         let is_stale =
             properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));
         let is_assumed_own = self.classifier.failure_context().is_assumed_own(&message);
-        let writer = (self.broker == BrokerKind::Sqs).then(|| DeadLetterWriter::of(&message));
-        let is_overfull = writer.is_some()
-            && self.classifier.changing_edit().is_some_and(|edit| sqs_writers::is_overfull(&message, edit));
         let dead_lettered_by = dead_lettering_queues(&message);
         let decision = self.decide(message, (!is_listed).then_some(id));
+        if let Some(remark) = self.classifier.take_remark() {
+            self.remarks.add(remark, &decision);
+        }
         let counts = &mut self.counts;
         counts.examined += 1;
         let mut list = &mut self.movable;
         match decision {
             MessageDecision::Publish { over_limit, message } => {
-                if let Some(warning) = writer.and_then(|writer| sqs_writers::replay_warning(writer, &message))
-                {
-                    *self.input_warnings.entry(warning).or_default() += 1;
-                }
                 counts.amqp10 += u64::from(is_amqp10);
                 counts.over_limit += u64::from(over_limit);
                 self.failure_route.iter_mut().for_each(|route| route.add(&message.routing_key));
@@ -221,7 +213,6 @@ impl SelectionCounter {
             MessageDecision::Discard => {}
             MessageDecision::Leave(why) => {
                 *counts.left.entry(why).or_default() += 1;
-                self.overfull += u64::from(is_overfull && why == KeptReason::Unmovable);
                 if !why.is_selected() {
                     return;
                 }
@@ -254,16 +245,11 @@ impl SelectionCounter {
         edit: Option<&MessageEdit>,
         rewriting: &Rewriting,
     ) -> Vec<PreflightFinding> {
-        match self.broker {
-            BrokerKind::Sqs => {
-                let names = edit.and_then(sqs_writers::header_name_finding);
-                sqs_writers::check_function_headers(target, edit, rewriting)
-                    .into_iter()
-                    .chain(names)
-                    .collect()
-            }
-            BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => Vec::new(),
-        }
+        let names = edit.and_then(|edit| remarks::check_header_names(self.broker, edit));
+        remarks::check_function_headers(self.broker, target, edit, rewriting)
+            .into_iter()
+            .chain(names)
+            .collect()
     }
 
     fn count_collision(&mut self, id: Fingerprint) {
@@ -296,10 +282,7 @@ impl SelectionCounter {
             self.groups.findings(ready.unwrap_or_default().saturating_sub(self.counts.examined));
         let split = self.groups.describe_split(selection, names);
         findings.extend(split.map(|why| PreflightFinding::error("GroupSplit", why)));
-        findings.extend(sqs_writers::input_findings(&self.input_warnings));
-        if self.counts.left.get(&KeptReason::Unmovable) == Some(&self.overfull) {
-            findings.push(sqs_writers::overfull_finding(self.overfull));
-        }
+        findings.extend(self.remarks.findings(self.broker.capabilities().words));
         findings
     }
 

@@ -15,8 +15,8 @@ pub mod groups;
 pub mod hash;
 pub mod messages;
 pub mod preflight;
+mod remarks;
 pub mod settings;
-mod sqs_writers;
 #[cfg(test)]
 mod tests;
 

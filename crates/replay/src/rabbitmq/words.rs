@@ -9,6 +9,7 @@ pub(crate) const SENTENCES: BrokerSentences = BrokerSentences {
     error_guide: "docs/guides/frameworks.md",
     unrecorded_time: None,
     error_reporting: None,
+    audit_store: "redrive.audit in the vhost",
     searched_parts: "in body, properties, headers or error",
     fanout: "may be copied to several queues",
     rejection: "they are rejected",

@@ -12,12 +12,13 @@ use crate::dead_letter::compatibility::{
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::rewrite::{
-    DeadLetterIdentity, PublishAddress, Purpose, Unmovable, Wire, header, replays, rewrite_edited,
+    DeadLetterIdentity, PublishAddress, Purpose, Wire, header, replays, rewrite_edited,
 };
-use crate::dead_letter::{envelope, failure, origin};
+use crate::dead_letter::{broker_rules, envelope, failure, origin};
 use crate::edit::{AppliedChanges, AppliedEdit, EditFailure, MessageEdit};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::{HeaderTypes, read_integer};
+use crate::message::publishing::MoveRefusal;
 use crate::message::{HeaderValue, Message, Outgoing, death};
 use crate::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use crate::selection::end_offsets::EndOffsets;
@@ -120,6 +121,7 @@ pub struct ReplayClassifier {
     groups: Option<GroupScope>,
     /// The incompatibility of the last incompatible message.
     incompatibility: Cell<Option<IncompatibleFormat>>,
+    remark: Cell<Option<&'static str>>,
     edit: Option<MessageEdit>,
     applied_edit: Cell<Option<AppliedEdit>>,
     recovery: RecoveryContext,
@@ -148,6 +150,7 @@ impl ReplayClassifier {
             end_offsets: None,
             groups: None,
             incompatibility: Default::default(),
+            remark: Cell::default(),
             edit: None,
             applied_edit: Cell::default(),
             recovery: RecoveryContext::default(),
@@ -218,6 +221,11 @@ impl ReplayClassifier {
     /// Why the message that was just classified may not work in its consumer.
     pub fn take_incompatibility(&mut self) -> Option<IncompatibleFormat> {
         self.incompatibility.take()
+    }
+
+    /// The broker's warning about the message that was just classified, or its reason if the message can't move.
+    pub(crate) fn take_remark(&mut self) -> Option<&'static str> {
+        self.remark.take()
     }
 
     /// The messages so far to which a filter of the selection could not be applied.
@@ -427,6 +435,7 @@ impl ReplayClassifier {
         }
         let mut incompatibility = check_amqp10(&message.properties);
         if purpose == Purpose::Replay {
+            self.remark.set(broker_rules::replay_warning(&message, to.routing_key));
             let keep_expiration = self.rewriting.keep_expiration;
             incompatibility = ConsumerPreparation { context, keep_expiration, now }
                 .prepare(&mut message)
@@ -448,7 +457,10 @@ impl ReplayClassifier {
             let over_limit = purpose == Purpose::Quarantine && !self.compatibility.only_stores;
             Ok(MessageDecision::Publish { message: Box::new(message), over_limit })
         });
-        decision.unwrap_or(MessageDecision::Leave(KeptReason::Unmovable))
+        decision.unwrap_or_else(|refusal| {
+            self.remark.set(refusal.reason);
+            MessageDecision::Leave(KeptReason::Unmovable)
+        })
     }
 
     fn to_applied_edit(
@@ -457,7 +469,7 @@ impl ReplayClassifier {
         edited: Option<Message>,
         outgoing: &Outgoing,
         now: u64,
-    ) -> Result<AppliedEdit, Unmovable> {
+    ) -> Result<AppliedEdit, MoveRefusal> {
         let changes = self.changing_edit().zip(edited).map(|(edit, edited)| {
             let Outgoing { exchange, routing_key, properties, body } = outgoing.clone();
             let published = Message { exchange, routing_key, properties, body, redelivered: false };
@@ -470,7 +482,7 @@ impl ReplayClassifier {
     ///
     /// Replays leave a copy that is marked as superseded. An unedited copy in a separate queue needs no mark, so it is
     /// an ordinary dead letter once it is restored.
-    fn copy_original(&self, mut original: Message, now: u64) -> Result<Option<Outgoing>, Unmovable> {
+    fn copy_original(&self, mut original: Message, now: u64) -> Result<Option<Outgoing>, MoveRefusal> {
         let Some((edit, queue)) = self.edit.as_ref().zip(self.originals_queue()) else { return Ok(None) };
         let identity = self.identify(&original);
         if edit.has_changes() || edit.uses_parking_lot {

@@ -3,6 +3,7 @@
 pub mod checks;
 pub mod format;
 pub mod named_target;
+pub(crate) mod outgoing;
 pub mod routes;
 pub(crate) mod view;
 pub(crate) mod words;

@@ -12,6 +12,7 @@ pub(crate) const SENTENCES: BrokerSentences = BrokerSentences {
     error_reporting: Some(
         "A redrive policy records no error. A consumer can send a failed message to this queue itself,\nwith the attributes x-error-type and x-error-message.\n",
     ),
+    audit_store: "the queue",
     searched_parts: "in body, attributes or error",
     fanout: "may be copied to several queues",
     rejection: "they are rejected",

@@ -1,6 +1,7 @@
 //! The fields that a broker without exchanges can't honour, with and without a pipeline.
 
 use redrive_replay::capabilities::Capabilities;
+use redrive_replay::message::broker::BrokerKind;
 use redrive_topology::validate::Problem;
 
 use super::super::{AcceptedLoss, DlqReplaySpec, OnFailure};
@@ -12,8 +13,7 @@ impl DlqReplaySpec {
             return Vec::new();
         }
         let guard = self.guard.clone().unwrap_or_default();
-        let has_no_exit = |loss: &_| matches!(loss, AcceptedLoss::QueueDeletion | AcceptedLoss::DlqOverflow);
-        let is_by_retention = |loss: &_| matches!(loss, AcceptedLoss::Expiry | AcceptedLoss::Overflow);
+        let refused_loss = self.accept_loss.iter().find_map(|loss| loss.why_impossible(broker.kind));
         let fields = [
             (
                 "adaptivePace",
@@ -21,25 +21,11 @@ impl DlqReplaySpec {
                 "each round would read and hide the whole queue",
             ),
             ("guard.maxUnroutable", guard.max_unroutable.is_some(), "it has no exchanges"),
-            (
-                "acceptLoss",
-                is_leased && self.accept_loss.iter().any(|loss| *loss != AcceptedLoss::Expiry),
-                "a target loses messages only by expiry",
-            ),
-            (
-                "acceptLoss",
-                broker.has_collector && self.accept_loss.iter().any(has_no_exit),
-                "only a rejection, an expiry or an overflow can be accepted",
-            ),
-            (
-                "acceptLoss",
-                broker.has_ledger && !self.accept_loss.iter().all(is_by_retention),
-                "a topic loses records only by expiry or overflow",
-            ),
-            ("allowFanout", is_leased && self.allow_fanout, "each message has one target"),
+            ("acceptLoss", refused_loss.is_some(), refused_loss.unwrap_or_default()),
+            ("allowFanout", !broker.has_consumer_groups && self.allow_fanout, "each message has one target"),
             (
                 "onFailure",
-                (is_leased || broker.has_collector) && self.on_failure == Some(OnFailure::DeadLetter),
+                !can_skip_retries(broker.kind) && self.on_failure == Some(OnFailure::DeadLetter),
                 "the target's own retries always apply",
             ),
         ];
@@ -48,5 +34,27 @@ impl DlqReplaySpec {
             message: format!("this does not apply to {}, because {why}: leave it out", broker.words.product),
         };
         fields.into_iter().filter(|(_, is_refused, _)| *is_refused).map(to_problem).collect()
+    }
+}
+
+impl AcceptedLoss {
+    /// `None` if a target on this broker can lose messages in this way.
+    pub(crate) fn why_impossible(self, broker: BrokerKind) -> Option<&'static str> {
+        match (broker, self) {
+            (BrokerKind::RabbitMq, _)
+            | (BrokerKind::Sqs, Self::Expiry)
+            | (BrokerKind::Kafka, Self::Expiry | Self::Overflow)
+            | (BrokerKind::Nats, Self::Rejection | Self::Expiry | Self::Overflow) => None,
+            (BrokerKind::Sqs, _) => Some("a target loses messages only by expiry"),
+            (BrokerKind::Kafka, _) => Some("a topic loses records only by expiry or overflow"),
+            (BrokerKind::Nats, _) => Some("only a rejection, an expiry or an overflow can be accepted"),
+        }
+    }
+}
+
+fn can_skip_retries(broker: BrokerKind) -> bool {
+    match broker {
+        BrokerKind::RabbitMq | BrokerKind::Kafka => true,
+        BrokerKind::Sqs | BrokerKind::Nats => false,
     }
 }

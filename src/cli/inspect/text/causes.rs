@@ -66,7 +66,7 @@ fn heading(cause: &CauseReport, capabilities: Capabilities) -> String {
     let variants = if cause.variants.is_empty() { "" } else { " in variants" };
     let title = match &cause.pattern {
         // The dead letter of a function has only a text.
-        Some(pattern) if cause.error_type.is_none() && capabilities.has_resource_names => pattern.clone(),
+        Some(pattern) if cause.error_type.is_none() && capabilities.kind.has_functions() => pattern.clone(),
         Some(pattern) => format!("{}: {pattern}", cause.summary),
         None => cause.summary.clone(),
     };

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use redrive_topology::desired::QueuePurpose;
 
 use super::super::{applied, takeover, uid};
-use super::nats_status::{check_collector, check_losses, to_blocker, to_drift, to_status, unchecked};
-use super::result::{PollBlocker, PollResult, to_numbers};
+use super::nats_status::{check_collector, check_losses, to_blocker, to_drift, to_status};
+use super::result::{PollBlocker, PollResult, to_numbers, unchecked};
 use crate::api::conditions::{PipelineCondition, PipelineReason};
 use crate::api::{RetryPipeline, RetryPipelineStatus};
 use crate::brokers::interface::{Broker, BrokerError, DeadLetterCollector};

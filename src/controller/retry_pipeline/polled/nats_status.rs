@@ -5,7 +5,7 @@ use redrive_replay::plan::preflight::PreflightFinding;
 
 use super::super::conditions::{ConditionUpdate, listed, update};
 use super::super::state::DetectedDrift;
-use super::result::{PollBlocker, to_health};
+use super::result::{PollBlocker, to_health, unchecked};
 use crate::api::annotations::TAKE_OVER;
 use crate::api::conditions::{PipelineCondition, PipelineReason};
 use crate::api::{Broker, CollectorStatus, DriftAction};
@@ -32,10 +32,6 @@ const BLOCKER_REASONS: [(&str, PipelineReason); 3] = [
 
 const LOST_ADVISORIES: &str =
     "NATS reports a failure at most once, so a message that fails while a server stops can be missed";
-
-pub(super) fn unchecked(condition: PipelineCondition) -> ConditionUpdate {
-    update(condition, "Unknown", PipelineReason::Progressing, "not checked yet")
-}
 
 pub(super) fn to_blocker(blockers: &[PreflightFinding]) -> Option<PollBlocker> {
     let known =

@@ -9,7 +9,7 @@ use redrive_topology::rights::UsedName;
 
 use super::super::conditions::{ConditionUpdate, listed, update};
 use crate::api::Broker;
-use crate::api::conditions::PipelineReason;
+use crate::api::conditions::{PipelineCondition, PipelineReason};
 use crate::controller::queue_metrics::QueueNumbers;
 
 #[derive(Debug)]
@@ -68,8 +68,7 @@ pub(super) enum PollBlocker {
 impl PollBlocker {
     pub(super) fn reason(&self, broker: &Broker) -> PipelineReason {
         match self {
-            Self::MissingQueue(_) if broker.capabilities().has_ledger => PipelineReason::TopicNotFound,
-            Self::MissingQueue(_) => PipelineReason::QueueNotFound,
+            Self::MissingQueue(_) => broker.missing_queue_reason(),
             Self::UnreadableTopic(_) => PipelineReason::Forbidden,
             Self::UnusableLedger(_) => PipelineReason::Blocked,
             Self::ReplacedLedger(_) => PipelineReason::LedgerReplaced,
@@ -117,4 +116,8 @@ pub(super) fn to_numbers(role: QueuePurpose, name: &str, count: Option<u64>) -> 
         deliveries: None,
         filled: None,
     }
+}
+
+pub(super) fn unchecked(condition: PipelineCondition) -> ConditionUpdate {
+    update(condition, "Unknown", PipelineReason::Progressing, "not checked yet")
 }

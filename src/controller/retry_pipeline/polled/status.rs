@@ -3,8 +3,7 @@
 use super::super::conditions::{self, ConditionUpdate, update};
 use super::super::obstacle::Obstacle;
 use super::super::update_status::{set_conditions, set_depths};
-use super::nats_status::unchecked;
-use super::result::{PollBlocker, PollResult};
+use super::result::{PollBlocker, PollResult, unchecked};
 use crate::api::conditions::PipelineCondition::{
     AtLeastOnce, CollectorHealthy, Drifted, Ready, Reconciling, Stalled, Suspended,
 };

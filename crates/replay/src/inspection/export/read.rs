@@ -3,11 +3,11 @@
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
+use super::brokers::kafka::ExportedRecord;
+use super::brokers::nats::ExportedNatsParts;
+use super::brokers::sqs::ExportedSqsParts;
 use super::header_types::{RawFields, read_bytes, read_table};
 use super::integrity::LineIntegrity;
-use super::kafka::ExportedRecord;
-use super::nats::ExportedNatsParts;
-use super::sqs::ExportedSqsParts;
 use crate::message::{HeaderTable, Message, Properties};
 
 const ALLOW_PARTIAL: &str = "To restore the lines that it has, add --allow-partial";

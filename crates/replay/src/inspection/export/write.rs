@@ -4,12 +4,9 @@ use base64::Engine as _;
 use serde::{Serialize, Serializer};
 use serde_json::{Map, Value};
 
+use super::brokers::ExportedBrokerParts;
 use super::header_types;
-use super::kafka::ExportedRecord;
-use super::nats::ExportedNatsParts;
-use super::sqs::ExportedSqsParts;
 use crate::cause::cause_of_id;
-use crate::kafka::record::RecordView;
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
 
@@ -23,12 +20,8 @@ pub struct MessageLine<'a> {
     fingerprint: Option<String>,
     exchange: &'a str,
     routing_key: &'a str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) record: Option<ExportedRecord<&'a str, ExportedText<'a>>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) sqs: Option<ExportedSqsParts<&'a str>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    nats: Option<ExportedNatsParts>,
+    #[serde(flatten)]
+    pub(super) broker: Option<ExportedBrokerParts<'a, ExportedText<'a>>>,
     #[serde(serialize_with = "write_properties")]
     properties: &'a Properties,
     #[serde(serialize_with = "write_headers")]
@@ -56,10 +49,7 @@ impl<'a> MessageLine<'a> {
             fingerprint: fingerprint.map(|fingerprint| fingerprint.to_string()),
             exchange: &message.exchange,
             routing_key: &message.routing_key,
-            record: RecordView::of(&message.properties)
-                .map(|record| ExportedRecord::new(record, ExportedText)),
-            sqs: ExportedSqsParts::of(&message.properties),
-            nats: ExportedNatsParts::of(&message.properties),
+            broker: ExportedBrokerParts::of(&message.properties, ExportedText),
             properties: &message.properties,
             headers: &message.properties,
             header_types: headers.map(|_| header_types::of_table(message.properties.shown_headers())),

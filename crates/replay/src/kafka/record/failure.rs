@@ -4,6 +4,7 @@ use super::RecordView;
 use super::rewrite::{ORIGIN_PARTITION, arrival_millis};
 use crate::framework::{RecordColumns, record_rows};
 use crate::message::Properties;
+use crate::message::event::MessageEvent;
 use crate::message::header_types::read_integer;
 use crate::message::kafka_view::OrderedValue;
 
@@ -16,6 +17,14 @@ pub struct RecordSource {
 }
 
 impl RecordSource {
+    /// `None` without a topic.
+    pub(crate) fn into_event(self) -> Option<MessageEvent> {
+        let mut text = format!("Failed in {}", self.topic?);
+        text.extend(self.partition.map(|partition| format!(", partition {partition}")));
+        text.extend(self.group.map(|group| format!(", consumer group {group}")));
+        Some(MessageEvent { time: None, text })
+    }
+
     /// The topic and the partition are from the same row, unless the user's row has given a replay the partition.
     pub fn of(properties: &Properties) -> Self {
         let read_partition = |name: &str| i32::try_from(read_integer(properties.header(name)?)?).ok();

@@ -7,6 +7,7 @@ use super::body::JsonFields;
 use super::writer::has_consumer_error;
 use crate::framework::{FrameworkColumn, FrameworkTable};
 use crate::kafka::record::ARRIVAL_TIMESTAMP;
+use crate::message::event::MessageEvent;
 use crate::message::header_types::read_integer;
 use crate::message::{Message, Properties};
 use crate::sqs::view::{DeadLetterWriter, SqsView, is_fifo};
@@ -133,4 +134,21 @@ pub(crate) fn has_only_send_time(properties: &Properties) -> bool {
         let was_reset = is_fifo(view.queue_arn) && view.source_arn.is_some();
         view.writer == DeadLetterWriter::RedrivePolicy && !was_reset
     })
+}
+
+/// The source of a message, and the time from which its retention counts.
+pub(crate) fn events(
+    message: &Message,
+    frameworks: &FrameworkTable,
+    has_failure_time: bool,
+) -> Vec<MessageEvent> {
+    let time = message.properties.timestamp;
+    let mut events = vec![MessageEvent { time, text: "Start of the retention period".to_owned() }];
+    let source = failed_in(message, frameworks);
+    events.extend(source.map(|source| MessageEvent { time: None, text: format!("Failed in {source}") }));
+    // The time of sending is then that of the dead letter.
+    if has_failure_time {
+        events.reverse();
+    }
+    events
 }

@@ -22,7 +22,8 @@ pub use self::attribute::{AttributeValue, MessageAttribute};
 pub(crate) use self::body::{request_payload, sns_message};
 pub use self::failure::{MissingTarget, failure_time};
 pub(crate) use self::failure::{
-    RECEIVE_LIMIT, failed_in, has_only_send_time, invocation_id, redrive_source, return_target, sns_topic,
+    RECEIVE_LIMIT, events, failed_in, has_only_send_time, invocation_id, redrive_source, return_target,
+    sns_topic,
 };
 pub use self::new_message::{MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarget};
 pub use self::received::ReceivedMessage;

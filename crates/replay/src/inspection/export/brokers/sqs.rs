@@ -11,7 +11,7 @@ use crate::sqs::format::{SqsView, attach};
 /// The keys are named after SQS's system attributes. `Text` is a string.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(super) struct ExportedSqsParts<Text: Ord> {
+pub(crate) struct ExportedSqsParts<Text: Ord> {
     queue_arn: Text,
     #[serde(skip_serializing_if = "Option::is_none")]
     sent_timestamp: Option<u64>,
@@ -23,7 +23,7 @@ pub(super) struct ExportedSqsParts<Text: Ord> {
     sequence_number: Option<Text>,
     /// Hidden with the body, whose hash it can be.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) message_deduplication_id: Option<Text>,
+    pub(crate) message_deduplication_id: Option<Text>,
     #[serde(skip_serializing_if = "Option::is_none")]
     aws_trace_header: Option<Text>,
     #[serde(default = "BTreeMap::new", skip_serializing_if = "BTreeMap::is_empty")]
@@ -32,7 +32,7 @@ pub(super) struct ExportedSqsParts<Text: Ord> {
 
 impl<'a> ExportedSqsParts<&'a str> {
     /// `None` for a message that is not from SQS.
-    pub(super) fn of(properties: &'a Properties) -> Option<Self> {
+    pub(crate) fn of(properties: &'a Properties) -> Option<Self> {
         let view = SqsView::of(properties)?;
         let types =
             properties.shown_headers().filter_map(|(name, _)| Some((name.as_str(), view.listed_type(name)?)));
@@ -51,7 +51,7 @@ impl<'a> ExportedSqsParts<&'a str> {
 
 /// A part of a line that a restore could only drop.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum InvalidSqsLine {
+pub(crate) enum InvalidSqsLine {
     #[error("an SQS message has neither the key record nor a header without a name: remove it")]
     ReservedHeader,
     #[error("an SQS message has no properties except messageId and timestamp: write the others as headers")]
@@ -61,7 +61,7 @@ pub(super) enum InvalidSqsLine {
 }
 
 impl ExportedSqsParts<String> {
-    pub(super) fn attach_to(self, message: &mut Message) -> Result<(), InvalidSqsLine> {
+    pub(crate) fn attach_to(self, message: &mut Message) -> Result<(), InvalidSqsLine> {
         self.check(&message.properties)?;
         let types: HeaderTable = self
             .attribute_types

@@ -9,7 +9,7 @@ use crate::nats::format::{AdvisoryKind, NatsTime, NatsView, to_message};
 /// The subject is the line's routing key.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(super) struct ExportedNatsParts {
+pub(crate) struct ExportedNatsParts {
     /// `STREAM.CONSUMER`.
     consumer: String,
     sequence: u64,
@@ -27,7 +27,7 @@ pub(super) struct ExportedNatsParts {
 
 /// A part of a line that a restore could only drop.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum InvalidNatsLine {
+pub(crate) enum InvalidNatsLine {
     #[error("a NATS message has no exchange, no key record or sqs, and no header without a name: remove it")]
     OtherBroker,
     #[error(
@@ -38,7 +38,7 @@ pub(super) enum InvalidNatsLine {
 
 impl ExportedNatsParts {
     /// `None` for a message that is not from NATS.
-    pub(super) fn of(properties: &Properties) -> Option<Self> {
+    pub(crate) fn of(properties: &Properties) -> Option<Self> {
         let view = NatsView::of(properties)?;
         Some(Self {
             consumer: view.work_queue.to_owned(),
@@ -52,7 +52,7 @@ impl ExportedNatsParts {
         })
     }
 
-    pub(super) fn attach_to(self, mut line: Message) -> Result<Message, InvalidNatsLine> {
+    pub(crate) fn attach_to(self, mut line: Message) -> Result<Message, InvalidNatsLine> {
         let headers = line.properties.headers.take().unwrap_or_default();
         if headers.contains_key(RESERVED_HEADER) || !line.exchange.is_empty() {
             return Err(InvalidNatsLine::OtherBroker);

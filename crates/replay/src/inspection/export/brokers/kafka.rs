@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use super::header_types::read_bytes;
+use crate::inspection::export::header_types::read_bytes;
 use crate::kafka::record::attach;
 use crate::message::Message;
 use crate::message::kafka_view::{HeaderOrder, OrderedHeader, OrderedValue, RecordPosition, RecordView};
@@ -13,14 +13,14 @@ use crate::message::kafka_view::{HeaderOrder, OrderedHeader, OrderedValue, Recor
 /// `Name` is a string, and `Bytes` is a string or `{"base64": …}`.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(super) struct ExportedRecord<Name: Ord, Bytes> {
+pub(crate) struct ExportedRecord<Name: Ord, Bytes> {
     topic_id: Name,
     partition: i32,
     offset: i64,
     timestamp: i64,
     /// Missing if it is null, or hidden with the body.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) key: Option<Bytes>,
+    pub(crate) key: Option<Bytes>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     null_value: bool,
     header_order: Vec<Name>,
@@ -30,7 +30,7 @@ pub(super) struct ExportedRecord<Name: Ord, Bytes> {
 }
 
 impl<'a, Bytes> ExportedRecord<&'a str, Bytes> {
-    pub(super) fn new(record: RecordView<'a>, to_json: fn(&'a [u8]) -> Bytes) -> Self {
+    pub(crate) fn new(record: RecordView<'a>, to_json: fn(&'a [u8]) -> Bytes) -> Self {
         let mut header_order = Vec::new();
         let mut earlier_headers = BTreeMap::<_, VecDeque<_>>::new();
         for header in record.order {
@@ -54,10 +54,10 @@ impl<'a, Bytes> ExportedRecord<&'a str, Bytes> {
 
 #[derive(Debug, thiserror::Error)]
 #[error("write record.key and each value in record.earlierHeaders as a string, or as {{\"base64\": \"…\"}}")]
-pub(super) struct InvalidRecordBytes;
+pub(crate) struct InvalidRecordBytes;
 
 impl ExportedRecord<String, &RawValue> {
-    pub(super) fn attach_to(mut self, message: &mut Message) -> Result<(), InvalidRecordBytes> {
+    pub(crate) fn attach_to(mut self, message: &mut Message) -> Result<(), InvalidRecordBytes> {
         let read =
             |json: Option<&RawValue>| json.map(|json| read_bytes(json).ok_or(InvalidRecordBytes)).transpose();
         let mut order = Vec::new();

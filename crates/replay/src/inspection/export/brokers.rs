@@ -1,0 +1,55 @@
+//! The key that each broker adds to a line.
+
+pub(super) mod kafka;
+pub(super) mod nats;
+pub(super) mod sqs;
+
+use serde::Serialize;
+use serde_json::Value;
+
+use self::kafka::ExportedRecord;
+use self::nats::ExportedNatsParts;
+use self::sqs::ExportedSqsParts;
+use crate::message::Properties;
+use crate::view::BrokerView;
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum ExportedBrokerParts<'a, Bytes> {
+    Record(ExportedRecord<&'a str, Bytes>),
+    Sqs(ExportedSqsParts<&'a str>),
+    Nats(ExportedNatsParts),
+}
+
+impl<'a, Bytes> ExportedBrokerParts<'a, Bytes> {
+    pub(super) fn of(properties: &'a Properties, to_json: fn(&'a [u8]) -> Bytes) -> Option<Self> {
+        match BrokerView::of(properties) {
+            BrokerView::RabbitMq => None,
+            BrokerView::Kafka(record) => Some(Self::Record(ExportedRecord::new(record, to_json))),
+            BrokerView::Sqs(_) => ExportedSqsParts::of(properties).map(Self::Sqs),
+            BrokerView::Nats(_) => ExportedNatsParts::of(properties).map(Self::Nats),
+        }
+    }
+
+    /// Removes what is hidden with the body.
+    pub(super) fn hide_content(&mut self) {
+        match self {
+            Self::Record(record) => record.key = None,
+            Self::Sqs(parts) => parts.message_deduplication_id = None,
+            Self::Nats(_) => {}
+        }
+    }
+}
+
+/// The broker's fields of a line that a page lists before the headers.
+pub fn shown_broker_fields(line: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    let fields = |key: &str| line[key].as_object().into_iter().flatten();
+    let record = fields("record").filter(|(name, _)| ["key", "partition", "offset"].contains(&name.as_str()));
+    let nats = fields("nats").filter(|(name, _)| ["streamSequence", "deliveries"].contains(&name.as_str()));
+    record.chain(nats).chain(fields("sqs").filter(|(_, value)| value.is_string()))
+}
+
+/// The data type that the sender has declared for a header of a line.
+pub fn declared_header_type<'a>(line: &'a Value, header: &str) -> Option<&'a str> {
+    line["sqs"]["attributeTypes"][header].as_str()
+}

@@ -1,0 +1,10 @@
+//! The entries of the history that the console shows.
+
+use serde::{Deserialize, Serialize};
+
+/// One event in a message's history.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct MessageEvent {
+    pub time: Option<u64>,
+    pub text: String,
+}

@@ -1,0 +1,59 @@
+//! The findings that a broker's format raises about single messages, and about a run's headers.
+
+use std::collections::BTreeMap;
+
+use super::finding::{PreflightFinding, UNMOVABLE_CHECK};
+use crate::edit::MessageEdit;
+use crate::message::broker::BrokerKind;
+use crate::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting};
+use crate::words::BrokerWords;
+
+/// The number of messages with each remark of the classifier.
+#[derive(Default)]
+pub(super) struct RemarkCounts {
+    warnings: BTreeMap<&'static str, u64>,
+    refusals: BTreeMap<&'static str, u64>,
+}
+
+impl RemarkCounts {
+    pub(super) fn add(&mut self, remark: &'static str, decision: &MessageDecision) {
+        let counts = match decision {
+            MessageDecision::Publish { .. } => &mut self.warnings,
+            MessageDecision::Leave(KeptReason::Unmovable) => &mut self.refusals,
+            MessageDecision::Leave(_) | MessageDecision::Discard => return,
+        };
+        *counts.entry(remark).or_default() += 1;
+    }
+
+    pub(super) fn findings(&self, words: BrokerWords) -> impl Iterator<Item = PreflightFinding> {
+        let BrokerWords { messages, queue, .. } = words;
+        let warnings = self.warnings.iter().map(|(warning, count)| {
+            PreflightFinding::warning("InputMayDiffer", format!("{warning} ({count} in all)"))
+        });
+        warnings.chain(self.refusals.iter().map(move |(reason, count)| {
+            let text = format!("some {messages} stay in the {queue} ({count} in all), because {reason}");
+            PreflightFinding::warning(UNMOVABLE_CHECK, text)
+        }))
+    }
+}
+
+/// Refuses an edit that sets a header with a name that the broker does not accept.
+pub(super) fn check_header_names(broker: BrokerKind, edit: &MessageEdit) -> Option<PreflightFinding> {
+    let mut set_headers = edit.headers.iter().filter(|(_, value)| value.is_some());
+    let why = set_headers.find_map(|(name, _)| broker.refuse_header_name(name))?;
+    Some(PreflightFinding::error("InvalidHeaderName", why))
+}
+
+/// A function gets only a payload, so a change of headers would have no effect.
+pub(super) fn check_function_headers(
+    broker: BrokerKind,
+    target: &ReplayTarget,
+    edit: Option<&MessageEdit>,
+    rewriting: &Rewriting,
+) -> Option<PreflightFinding> {
+    target.only_queue(&[]).filter(|name| broker.is_function(name))?;
+    let edits_headers = edit.is_some_and(|edit| !edit.headers.is_empty());
+    let message = "a function receives no headers: leave out the edited headers and the idempotency header";
+    (edits_headers || rewriting.idempotency.is_some())
+        .then(|| PreflightFinding::error("TargetWithoutHeaders", message.to_owned()))
+}

@@ -96,7 +96,7 @@ async fn message_with_ten_attributes_moves_unless_an_edit_adds_one() {
             "replay",
             &["--set-header=fixed=yes", "--archive=archive.jsonl", "--yes", "--wait-for-returns=0s"],
         )
-        .has("the edit gives them more than ten attributes")
+        .has("they would have more than ten attributes")
         .lacks("scheduled call");
     assert_eq!(orders.take_replayed().await, ["plain"]);
 

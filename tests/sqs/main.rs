@@ -7,6 +7,7 @@ mod commands;
 mod console;
 mod credentials;
 mod fifo;
+mod frameworks;
 mod guard;
 mod kept_read;
 mod orders;

@@ -206,7 +206,11 @@ pub(super) fn events(
 
 /// Whether any broker's writers put error texts into a header of this name.
 pub(super) fn is_error_text(header: &str) -> bool {
-    framework::is_record_error_text(header) || header == nats::TERM_REASON
+    BrokerKind::ALL.into_iter().any(|broker| match broker {
+        BrokerKind::Kafka => framework::is_record_error_text(header),
+        BrokerKind::Nats => header == nats::TERM_REASON,
+        BrokerKind::RabbitMq | BrokerKind::Sqs => false,
+    })
 }
 
 /// Removes the values that a later header of the same name hides.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::kafka::outgoing::OutgoingRecords;
+use crate::message::broker::BrokerKind;
 use crate::message::{Outgoing, size};
 use crate::nats::outgoing::{OutgoingSubjects, subject_and_size};
 use crate::sqs::format::{NewMessage, SendRefusal, SendTarget, is_sqs_message};
@@ -60,11 +61,19 @@ impl OutgoingMessages {
     pub fn add(&mut self, message: &Outgoing) -> bool {
         let before = (self.key_count, self.has_more_keys, self.largest, self.expiration);
         self.add_key(&message.exchange, &message.routing_key);
-        self.records.add(message);
-        if let Some((subject, bytes)) = subject_and_size(message) {
-            self.subjects.add(subject, bytes);
+        match BrokerKind::of(&message.properties) {
+            BrokerKind::RabbitMq => {}
+            BrokerKind::Kafka => self.records.add(message),
+            BrokerKind::Sqs => {
+                self.largest_sqs_message =
+                    self.largest_sqs_message.max(sqs_size(message).unwrap_or_default());
+            }
+            BrokerKind::Nats => {
+                if let Some((subject, bytes)) = subject_and_size(message) {
+                    self.subjects.add(subject, bytes);
+                }
+            }
         }
-        self.largest_sqs_message = self.largest_sqs_message.max(sqs_size(message).unwrap_or_default());
         let body = message.body.len() as u64;
         let with_headers = body + size::header_frame(&message.properties) as u64;
         self.largest.body = self.largest.body.max(body);

@@ -20,7 +20,7 @@ pub enum BrokerKind {
 }
 
 impl BrokerKind {
-    const ALL: [Self; 4] = [Self::RabbitMq, Self::Kafka, Self::Sqs, Self::Nats];
+    pub(crate) const ALL: [Self; 4] = [Self::RabbitMq, Self::Kafka, Self::Sqs, Self::Nats];
 
     #[inline]
     pub fn of(properties: &Properties) -> Self {
@@ -35,8 +35,21 @@ impl BrokerKind {
 
     /// The first item must be a short string.
     pub(crate) fn to_reserved_header(self, items: impl IntoIterator<Item = HeaderValue>) -> HeaderValue {
-        debug_assert_eq!(Self::ALL.get(self as usize), Some(&self));
-        HeaderValue::Array(items.into_iter().chain([HeaderValue::U8(self as u8)]).collect())
+        HeaderValue::Array(items.into_iter().chain([HeaderValue::U8(self.tag())]).collect())
+    }
+
+    /// Its position in [`Self::ALL`]. A kind that is missing there does not compile.
+    fn tag(self) -> u8 {
+        const fn position(kind: BrokerKind) -> u8 {
+            assert!(BrokerKind::ALL[kind as usize] as u8 == kind as u8);
+            kind as u8
+        }
+        match self {
+            Self::RabbitMq => const { position(Self::RabbitMq) },
+            Self::Kafka => const { position(Self::Kafka) },
+            Self::Sqs => const { position(Self::Sqs) },
+            Self::Nats => const { position(Self::Nats) },
+        }
     }
 
     /// How many items at the end of its view follow from the others.

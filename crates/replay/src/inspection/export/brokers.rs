@@ -11,6 +11,7 @@ use self::kafka::ExportedRecord;
 use self::nats::ExportedNatsParts;
 use self::sqs::ExportedSqsParts;
 use crate::message::Properties;
+use crate::message::broker::BrokerKind;
 use crate::view::BrokerView;
 
 #[derive(Serialize)]
@@ -43,10 +44,15 @@ impl<'a, Bytes> ExportedBrokerParts<'a, Bytes> {
 
 /// The broker's fields of a line that a page lists before the headers.
 pub fn shown_broker_fields(line: &Value) -> impl Iterator<Item = (&String, &Value)> {
-    let fields = |key: &str| line[key].as_object().into_iter().flatten();
-    let record = fields("record").filter(|(name, _)| ["key", "partition", "offset"].contains(&name.as_str()));
-    let nats = fields("nats").filter(|(name, _)| ["streamSequence", "deliveries"].contains(&name.as_str()));
-    record.chain(nats).chain(fields("sqs").filter(|(_, value)| value.is_string()))
+    BrokerKind::ALL.into_iter().flat_map(|broker| {
+        let (key, is_shown): (&str, fn(&str, &Value) -> bool) = match broker {
+            BrokerKind::RabbitMq => ("", |_, _| false),
+            BrokerKind::Kafka => ("record", |name, _| ["key", "partition", "offset"].contains(&name)),
+            BrokerKind::Sqs => ("sqs", |_, value| value.is_string()),
+            BrokerKind::Nats => ("nats", |name, _| ["streamSequence", "deliveries"].contains(&name)),
+        };
+        line[key].as_object().into_iter().flatten().filter(move |(name, value)| is_shown(name, value))
+    })
 }
 
 /// The data type that the sender has declared for a header of a line.

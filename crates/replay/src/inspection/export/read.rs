@@ -8,6 +8,7 @@ use super::brokers::nats::ExportedNatsParts;
 use super::brokers::sqs::ExportedSqsParts;
 use super::header_types::{RawFields, read_bytes, read_table};
 use super::integrity::LineIntegrity;
+use crate::message::broker::BrokerKind;
 use crate::message::{HeaderTable, Message, Properties};
 
 const ALLOW_PARTIAL: &str = "To restore the lines that it has, add --allow-partial";
@@ -177,7 +178,7 @@ fn check_unedited(line: &ParsedExportLine, body_bytes: Option<usize>) -> Result<
     }
 }
 
-fn parse_message(line: ExportLine<'_>) -> Result<ParsedExportLine, ExportLineError> {
+fn parse_message(mut line: ExportLine<'_>) -> Result<ParsedExportLine, ExportLineError> {
     let ExportLine { exchange, routing_key, mut properties, headers, header_types, .. } = line;
     let body =
         read_bytes(line.body.ok_or(ExportLineError::MissingBody)?).ok_or(ExportLineError::InvalidBody)?;
@@ -191,14 +192,26 @@ fn parse_message(line: ExportLine<'_>) -> Result<ParsedExportLine, ExportLineErr
         properties.headers = Some(table.map_err(ExportLineError::HeaderType)?);
     }
     let mut message = Message { exchange, routing_key, redelivered: false, properties, body };
-    if let Some(record) = line.record {
-        record.attach_to(&mut message).map_err(|error| ExportLineError::Invalid(error.to_string()))?;
-    }
-    if let Some(sqs) = line.sqs {
-        sqs.attach_to(&mut message).map_err(|error| ExportLineError::Invalid(error.to_string()))?;
-    }
-    if let Some(nats) = line.nats {
-        message = nats.attach_to(message).map_err(|error| ExportLineError::Invalid(error.to_string()))?;
+    let invalid = |error: &dyn std::error::Error| ExportLineError::Invalid(error.to_string());
+    for broker in BrokerKind::ALL {
+        match broker {
+            BrokerKind::RabbitMq => {}
+            BrokerKind::Kafka => {
+                if let Some(record) = line.record.take() {
+                    record.attach_to(&mut message).map_err(|error| invalid(&error))?;
+                }
+            }
+            BrokerKind::Sqs => {
+                if let Some(sqs) = line.sqs.take() {
+                    sqs.attach_to(&mut message).map_err(|error| invalid(&error))?;
+                }
+            }
+            BrokerKind::Nats => {
+                if let Some(nats) = line.nats.take() {
+                    message = nats.attach_to(message).map_err(|error| invalid(&error))?;
+                }
+            }
+        }
     }
     let integrity = LineIntegrity::of(&message, line.fingerprint.as_deref());
     Ok(ParsedExportLine { message, has_types, has_sequence: line.sequence.is_some(), integrity })

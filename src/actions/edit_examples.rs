@@ -90,10 +90,11 @@ impl EditExampleCollector {
         {
             return Some(EditFailure::OtherQueue);
         }
-        let EditPreview { before, after } = match self.edit.preview(message, self.keeps_expiration) {
-            Ok(preview) if !self.is_full() => preview,
-            other => return other.err(),
-        };
+        let EditPreview { before, after } =
+            match self.edit.preview(message, &self.queue.frameworks, self.keeps_expiration) {
+                Ok(preview) if !self.is_full() => preview,
+                other => return other.err(),
+            };
         let header = |(name, is_shown): (&String, &bool)| {
             let [old, new] = [&before, &after].map(|message| {
                 let value = message.properties.header(name)?;

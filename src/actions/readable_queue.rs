@@ -132,7 +132,7 @@ impl ReadableQueue {
             name,
             pipeline: Some(Arc::new(pipeline.clone())),
             queues: pipeline.spec.to_queues(&checked),
-            frameworks: pipeline.spec.frameworks(),
+            frameworks: pipeline.frameworks(),
             key: pipeline.spec.message_key.as_ref().map(MessageKey::to_location),
             headers: policy.shown_headers(),
             allows_bodies: policy.allow_body,

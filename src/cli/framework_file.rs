@@ -1,6 +1,6 @@
 //! The file of `--framework-headers`, which has the same lines as a pipeline's spec.
 
-use redrive_replay::framework::FrameworkTable;
+use redrive_replay::framework::{FrameworkTable, is_body_pointer};
 
 use super::escape::clean;
 use super::schema;
@@ -34,7 +34,7 @@ impl FrameworkFile {
         if path == "-" {
             return Err(FrameworkFileError::StandardInput);
         }
-        let table = parse(&read_text(path, SIZE_LIMIT)?)?.to_table();
+        let table = parse(&read_text(path, SIZE_LIMIT)?)?;
         Ok(Self { path: path.to_owned(), table })
     }
 
@@ -44,31 +44,38 @@ impl FrameworkFile {
     }
 }
 
-pub(super) fn parse(text: &str) -> Result<FrameworkHeaders, FrameworkFileError> {
+pub(super) fn parse(text: &str) -> Result<FrameworkTable, FrameworkFileError> {
     let Ok([document]) = <[YamlDocument; 1]>::try_from(yaml::documents(text)) else {
         return Err(FrameworkFileError::OtherContent);
     };
     match document.content {
-        Ok((root, lines)) => to_headers(&root, &lines),
+        Ok((root, lines)) => to_table(&root, &lines),
         Err(error) => Err(FrameworkFileError::Invalid { line: error.line, message: error.message }),
     }
 }
 
-fn to_headers(root: &serde_json::Value, lines: &yaml::Lines) -> Result<FrameworkHeaders, FrameworkFileError> {
+fn to_table(root: &serde_json::Value, lines: &yaml::Lines) -> Result<FrameworkTable, FrameworkFileError> {
     let fields = root.as_object().filter(|fields| fields.len() == 1);
-    let value = fields.and_then(|fields| fields.get(FIELD)).ok_or(FrameworkFileError::OtherContent)?;
+    let mut value =
+        fields.and_then(|fields| fields.get(FIELD)).ok_or(FrameworkFileError::OtherContent)?.clone();
     let invalid = |path: &[Segment], message: &str| FrameworkFileError::Invalid {
         line: lines.of(path),
         message: format!("{}: {message}", yaml::show(path)),
     };
-    if let Some(mismatch) = schema::check_field(FIELD, value).first() {
+    let written = value.as_object_mut().and_then(|fields| fields.remove("payload"));
+    let payload = written.as_ref().and_then(|pointer| pointer.as_str()).filter(|text| is_body_pointer(text));
+    if written.is_some() && payload.is_none() {
+        return Err(invalid(&yaml::path("frameworkHeaders.payload"), "write a JSON Pointer, such as /event"));
+    }
+    if let Some(mismatch) = schema::check_field(FIELD, &value).first() {
         return Err(invalid(&mismatch.path, &mismatch.message));
     }
     let headers: FrameworkHeaders =
-        serde_json::from_value(value.clone()).map_err(|_| FrameworkFileError::OtherContent)?;
-    match headers.violations().first() {
+        serde_json::from_value(value).map_err(|_| FrameworkFileError::OtherContent)?;
+    let has_only_payload = payload.is_some() && headers == FrameworkHeaders::default();
+    match headers.violations().first().filter(|_| !has_only_payload) {
         Some((path, message)) => Err(invalid(&yaml::path(path), message)),
-        None => Ok(headers),
+        None => Ok(headers.to_table().with_payload(payload)),
     }
 }
 

@@ -25,7 +25,7 @@ pub(crate) fn manifests(input: &[u8]) {
 /// An accepted description names at least one header, and a pipeline can store it unchanged.
 pub(crate) fn frameworks(input: &[u8]) {
     let Ok(headers) = framework_file::parse(&String::from_utf8_lossy(input)) else { return };
-    assert!(headers.to_table().custom_hash().is_some());
+    assert!(headers.custom_hash().is_some());
     assert_eq!(serde_json::to_value(&headers).and_then(serde_json::from_value).ok(), Some(headers));
 }
 

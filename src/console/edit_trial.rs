@@ -6,7 +6,9 @@ use std::sync::Arc;
 use redrive_replay::edit::by_example::PathConflict;
 use redrive_replay::edit::json_difference::differences;
 use redrive_replay::edit::{EditFailure, JsonPatch, MessageEdit};
+use redrive_replay::framework::FrameworkTable;
 use redrive_replay::inspection::export::ExportReader;
+use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
 
 use super::index::MessageDetails;
@@ -23,6 +25,13 @@ pub(super) struct ScannedBody {
     /// The key, the id or the fingerprint of its message.
     pub(super) name: String,
     pub(super) body: Vec<u8>,
+    wrapped: Option<WrappedMessage>,
+}
+
+/// A patch can also name the fields of an envelope.
+struct WrappedMessage {
+    message: Message,
+    frameworks: FrameworkTable,
 }
 
 /// Finds bodies by fingerprint. It locks the scan for one chunk at a time, so that pages don't wait.
@@ -61,24 +70,47 @@ impl ScannedBodies {
             let row = index.rows.get(position).filter(|row| row.fingerprint == wanted)?;
             let key = index.queue.key.as_ref().and_then(|location| Some(location.label(row.key.as_ref()?)));
             let name = key.as_deref().or(row.id.as_deref()).unwrap_or(fingerprint).to_owned();
-            Some(ScannedBody { name, body: patched_part(details(position)?)? })
+            ScannedBody::new(name, details(position)?, &index.queue.frameworks)
         };
         fingerprints.iter().map(find).collect()
     }
 }
 
-fn patched_part(
-    MessageDetails { mut message, body_note, converted_from, .. }: MessageDetails,
-) -> Option<Vec<u8>> {
-    if body_note.is_some() || converted_from.is_some() {
-        return None;
+impl ScannedBody {
+    fn new(name: String, details: MessageDetails, frameworks: &FrameworkTable) -> Option<Self> {
+        let MessageDetails { mut message, body_note, converted_from, wrapped, .. } = details;
+        if body_note.is_some()
+            || converted_from.is_some()
+            || wrapped.as_ref().is_some_and(|whole| whole.is_cut)
+        {
+            return None;
+        }
+        message.as_object_mut()?.retain(|key, _| key != "omittedHeaders" && key != "bodyBytes");
+        if let Some(whole) = &wrapped {
+            message["body"] = whole.text.as_str().into();
+        }
+        let mut message = ExportReader::new(1, true).read_line(message.to_string().as_bytes()).ok()?.message;
+        // The index has decompressed the body.
+        message.properties.content_encoding = None;
+        message.properties.headers.get_or_insert_default().remove("compression");
+        let body = MessageEdit::default().preview(&message, frameworks, false).ok()?.before.body;
+        Some(Self {
+            name,
+            body,
+            wrapped: wrapped.map(|_| WrappedMessage { message, frameworks: frameworks.clone() }),
+        })
     }
-    message.as_object_mut()?.retain(|key, _| key != "omittedHeaders" && key != "bodyBytes");
-    let mut message = ExportReader::new(1, true).read_line(message.to_string().as_bytes()).ok()?.message;
-    // The index has decompressed the body.
-    message.properties.content_encoding = None;
-    message.properties.headers.get_or_insert_default().remove("compression");
-    Some(MessageEdit::default().preview(&message, false).ok()?.before.body)
+
+    /// Returns the patched JSON, and keeps its earlier form as the body.
+    fn apply(&mut self, patch: &JsonPatch) -> Result<Vec<u8>, EditFailure> {
+        let Some(WrappedMessage { message, frameworks }) = &self.wrapped else {
+            return patch.apply(&self.body);
+        };
+        let edit = MessageEdit { patch: Some(patch.clone()), ..MessageEdit::default() };
+        let preview = edit.preview(message, frameworks, false)?;
+        self.body = preview.before.body;
+        Ok(preview.after.body)
+    }
 }
 
 /// The messages that stay in the queue for one reason.
@@ -111,14 +143,14 @@ impl EditTrial {
         let mut parsed_bytes = 0;
         for fingerprint in fingerprints {
             let found = if parsed_bytes < MAX_PARSED_BYTES { bodies.next().flatten() } else { None };
-            let Some(message) = found else {
+            let Some(mut message) = found else {
                 trial.untried += 1;
                 trial.fingerprints.extend(conflicts.is_empty().then(|| fingerprint.clone()));
                 continue;
             };
             parsed_bytes += message.body.len() * (patch.segments() + conflicts.len());
             let conflict = conflicts.iter().find(|conflict| conflict.applies_to(&message.body));
-            match (conflict, patch.apply(&message.body)) {
+            match (conflict, message.apply(patch)) {
                 (Some(conflict), _) => trial.add_unedited(message, conflict.to_string()),
                 (None, Err(failure)) => trial.add_unedited(message, describe_failure(patch, failure)),
                 (None, Ok(after)) => {
@@ -184,7 +216,11 @@ mod tests {
             ExamplePatch::new(BODIES[0], after, OtherValues::Keep, EqualValues::MovedOrCopied).unwrap();
         let patch = JsonPatch::parse(&example.to_text().unwrap()).unwrap();
         let find = |body: &str| {
-            body.starts_with('{').then(|| ScannedBody { name: String::new(), body: body.into() })
+            body.starts_with('{').then(|| ScannedBody {
+                name: String::new(),
+                body: body.into(),
+                wrapped: None,
+            })
         };
         let trial = EditTrial::run(
             &patch,

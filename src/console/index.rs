@@ -19,6 +19,7 @@ use redrive_replay::inspection::body_traits::{BodyStatistics, TraitCount};
 use redrive_replay::inspection::search::{SearchGaps, SearchableText};
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{Message, body, truncate};
+use redrive_replay::payload::Payload;
 use redrive_replay::selection::earliest_failure;
 use redrive_replay::view::BrokerView;
 use redrive_topology::routes::roles::QueueRoutes;
@@ -349,14 +350,14 @@ impl MessageIndex {
         self.has_exact_bodies &= row.has_unknown_queue || row.has_whole_body;
         self.bodies.push(&text.body);
         self.fields.push(text.fields.as_bytes());
-        let details = MessageDetails::new(message, variant, &text, &self.queue);
-        self.details.push(&serde_json::to_vec(&details).unwrap_or_default());
         if row.has_whole_body
             && matches!(cause, Cause::Unreported { .. })
             && let IndexStatistics::Counting(_, bodies) = &mut self.statistics
         {
-            bodies.add(&row.cause, &Message { body: text.body, ..Message::default() });
+            bodies.add(&row.cause, &Payload::open(&message, &self.queue.frameworks));
         }
+        let details = MessageDetails::new(message, variant, &text, &self.queue);
+        self.details.push(&serde_json::to_vec(&details).unwrap_or_default());
     }
 
     /// Whether rows have the values of this header.

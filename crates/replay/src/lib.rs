@@ -2,7 +2,7 @@
 //!
 //! | step | modules |
 //! |---|---|
-//! | read a message | [`message`], [`framework`], [`dead_letter`] |
+//! | read a message | [`message`], [`framework`], [`payload`], [`dead_letter`] |
 //! | find its cause | [`cause`], [`inspection`] |
 //! | select it | [`selection`], [`edit`] |
 //! | plan | [`run`], [`exits`], [`plan`] |
@@ -33,6 +33,7 @@ pub mod inspection;
 pub mod kafka;
 pub mod message;
 pub mod nats;
+pub mod payload;
 pub mod plan;
 mod rabbitmq;
 pub mod recovery;

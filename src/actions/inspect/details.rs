@@ -7,6 +7,7 @@ use redrive_replay::dead_letter::trace_link::{TraceUrl, trace_id};
 use redrive_replay::framework::{FrameworkTable, counted_headers};
 use redrive_replay::inspection::body_traits::BodyStatistics;
 use redrive_replay::message::{HeaderValue, Message};
+use redrive_replay::payload::Payload;
 
 use super::causes::{CauseReport, TraitReport};
 use crate::actions::header_names::HeaderNameSample;
@@ -64,7 +65,7 @@ impl CauseDetails {
 
     pub(super) fn add(&mut self, cause_id: &str, time: Option<u64>, message: &Message, with_body: bool) {
         if with_body {
-            self.bodies.add(cause_id, message);
+            self.bodies.add(cause_id, &Payload::open(message, &self.frameworks));
         }
 
         let visible =

@@ -3,9 +3,10 @@
 use k8s_openapi::jiff::Timestamp;
 use redrive_replay::dead_letter::failure::{Failure, FailureContext};
 use redrive_replay::dead_letter::origin;
-use redrive_replay::message::body::DecodedBody;
+use redrive_replay::framework::FrameworkTable;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::message::{HeaderValue, Message};
+use redrive_replay::payload::Payload;
 use redrive_replay::view::BrokerView;
 use serde::Serialize;
 
@@ -126,7 +127,7 @@ impl MessageSample {
             record_key: view.record_key().filter(|_| shows_body).map(body),
             trace_url: None,
             matched: None,
-            body: shows_body.then(|| decoded_body(message)),
+            body: shows_body.then(|| decoded_body(message, frameworks)),
         }
     }
 
@@ -185,11 +186,11 @@ fn body(bytes: &[u8]) -> String {
     if more > 0 { format!("{text}… ({} bytes in all)", bytes.len()) } else { text.to_owned() }
 }
 
-fn decoded_body(message: &Message) -> String {
+fn decoded_body(message: &Message, frameworks: &FrameworkTable) -> String {
     if BrokerView::of(&message.properties).is_tombstone() {
         return "null (a tombstone)".to_owned();
     }
-    match DecodedBody::of(message) {
+    match Payload::open(message, frameworks).content() {
         Ok(decoded) => body(&decoded.bytes),
         Err(error) => format!("{} ({error})", body(&message.body)),
     }

@@ -271,7 +271,7 @@ async fn scan(
     let bytes = dlq.size().await.map_err(ScanError::from)?.ok_or(CauseReadError::UnknownSize)?;
     let queues = pipeline.spec.to_queues(&pipeline.to_pipeline().map_err(|_| CauseReadError::NotReady)?);
     let time = now();
-    let scan = count_causes(dlq, Some(bytes), &queues, pipeline.spec.frameworks(), stop).await?;
+    let scan = count_causes(dlq, Some(bytes), &queues, pipeline.frameworks(), stop).await?;
     let is_shared = queues.dead_letter_queue == DeadLetterQueueUse::ExternalShared;
     Ok(CauseRead::new(&scan, time, dlq.state().unwrap_or_default().room, is_shared))
 }

@@ -180,7 +180,7 @@ async fn page_takes_over_the_reads_of_the_overview_until_it_is_closed() {
         let dlq = incident.connector.broker.open("/", "orders.dlq", options).await.unwrap();
         assert!(CauseReader::can_share(pipeline, "orders.dlq", &*dlq));
         assert!(!CauseReader::can_share(pipeline, "orders.parking-lot", &*dlq));
-        let page = SurveyCounter::new(queues.clone(), pipeline.spec.frameworks());
+        let page = SurveyCounter::new(queues.clone(), pipeline.frameworks());
         reader.share_read(pipeline, &*dlq, queues.clone(), 100, page).await.unwrap();
         dlq.close().await;
         incident.fail("orders", "new", 1);

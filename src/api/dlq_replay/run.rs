@@ -105,7 +105,7 @@ impl DlqReplay {
         let name = RunName { namespace: &namespace, name: &self.name_any(), uid: &uid };
         let settings =
             self.spec.to_pipeline_settings(name, &checked, &pipeline.dead_letter_queues(), &policy);
-        let settings = settings.and_then(|settings| settings.with_frameworks(pipeline.spec.frameworks()));
+        let settings = settings.and_then(|settings| settings.with_frameworks(pipeline.frameworks()));
         let mut settings = settings.map_err(with_patch)?;
         pipeline.spec.vhost().clone_into(&mut settings.vhost);
         settings.reader.allows_unknown = pipeline.spec.reader_options().allows_unknown;

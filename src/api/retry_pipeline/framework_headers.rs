@@ -10,10 +10,14 @@ use serde_json::Value;
 
 use super::super::{rules, schema};
 
+/// The pointer of the event inside a wrapper. [`FrameworkHeaders`] is released, and can't gain a field.
+pub(super) const PAYLOAD_ANNOTATION: &str = "redrive.dev/payload";
+
 const NO_HEADER: &str = "no header is named: write at least one, such as errorMessage: x-failure-reason";
 const HEADER_TWICE: &str = "two fields name the same header: keep one of them";
 
-/// The headers in which an application records its failures.
+/// The headers in which an application records its failures. A JSON Pointer, such as /error/message, names a field of
+/// the body instead.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = admission_rules()))]

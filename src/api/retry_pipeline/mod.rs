@@ -163,6 +163,13 @@ pub struct RetryPipelineSpec {
 }
 
 impl RetryPipeline {
+    pub(crate) fn frameworks(&self) -> FrameworkTable {
+        let payload =
+            self.metadata.annotations.as_ref().and_then(|all| all.get(framework_headers::PAYLOAD_ANNOTATION));
+        let table = self.spec.framework_headers.as_ref().map(FrameworkHeaders::to_table).unwrap_or_default();
+        table.with_payload(payload.map(String::as_str))
+    }
+
     /// The status, once the operator has reported. Until then, the status is the default of the CRD.
     pub(crate) fn reported_status(&self) -> Option<&RetryPipelineStatus> {
         self.status.as_ref().filter(|status| !status.conditions.is_empty())
@@ -219,10 +226,6 @@ impl RetryPipeline {
 }
 
 impl RetryPipelineSpec {
-    pub(crate) fn frameworks(&self) -> FrameworkTable {
-        self.framework_headers.as_ref().map(FrameworkHeaders::to_table).unwrap_or_default()
-    }
-
     /// The options for a read of its dead letters that a user has requested.
     pub(crate) fn reader_options(&self) -> ReaderOptions {
         let allows_unknown = self.dead_letter.as_ref().is_some_and(|dlq| dlq.allow_unknown_settings);

@@ -184,6 +184,9 @@ fn body(index: &MessageIndex, details: &MessageDetails) -> Markup {
         @if let Some(original) = bytes.as_deref().map(unformatted) {
             @if !original.is_empty() { (scrollable(&formatted.text)) }
             @if original != formatted.text { details { summary { "Unformatted" } (scrollable(&original)) } }
+            @if let Some(wrapped) = &details.wrapped {
+                details { summary { "Envelope: " (wrapped.names) @if wrapped.is_cut { " (the first 64 KiB)" } } (scrollable(&wrapped.text)) }
+            }
         } @else if details.body_note.is_none() {
             p.notice.plain { "The body is hidden. To show and search bodies, " (index.queue.body_remedy("set replayPolicy.allowBody: true in the pipeline")) "." }
         }

@@ -174,7 +174,7 @@ async fn check_audit(context: &Context, words: BrokerWords) -> Option<Finding> {
 /// A finding if the pipeline lists headers that plans and audit records omit. It is not part of the plan's hash.
 fn check_headers(pipeline: &RetryPipeline) -> Option<Finding> {
     let listed = &pipeline.spec.replay_policy.as_ref()?.audit_headers;
-    let frameworks = pipeline.spec.frameworks();
+    let frameworks = pipeline.frameworks();
     let broker = pipeline.spec.broker.capabilities().kind;
     let header =
         listed.iter().find(|name| frameworks.may_have_error_text(name) || broker.has_error_text_in(name))?;

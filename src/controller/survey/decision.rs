@@ -49,8 +49,7 @@ pub(super) fn decide(
         // Replayed messages may have returned with another cause.
         let was_replayed = pipeline.last_replay_time() > Some(&last.surveyed);
         let has_gaps = last.not_surveyed.is_some() || last.incomplete.is_some();
-        let has_changed =
-            last.depth != depth || last.framework_hash != pipeline.spec.frameworks().custom_hash();
+        let has_changed = last.depth != depth || last.framework_hash != pipeline.frameworks().custom_hash();
         is_over(&last.surveyed, interval) && (has_changed || has_gaps || has_expired || was_replayed)
     });
     if is_due { SurveyStep::Read(depth) } else { SurveyStep::Nothing }

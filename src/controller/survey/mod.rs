@@ -137,7 +137,7 @@ async fn scan(
         return Err(ScanError::Unsafe(why.to_owned()));
     }
     let CoveredScan { visitor: counter, coverage, .. } =
-        count_causes(dlq, bytes, &pipeline.spec.to_queues(checked), pipeline.spec.frameworks(), stop).await?;
+        count_causes(dlq, bytes, &pipeline.spec.to_queues(checked), pipeline.frameworks(), stop).await?;
     let retention = queue.and_then(|queue| queue.retention);
     Ok(SurveyResult {
         messages: counter.messages,

@@ -100,24 +100,6 @@ pub(crate) fn dead_lettering_queues(message: &Message) -> Vec<String> {
     }
 }
 
-/// The application's body, if one of the broker's services has wrapped it.
-pub(crate) fn wrapped_body(message: &Message) -> Option<Vec<u8>> {
-    match BrokerKind::of(&message.properties) {
-        BrokerKind::Sqs => {
-            sqs::request_payload(message).map(Vec::from).or_else(|| notification_text(message).map(Vec::from))
-        }
-        BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => None,
-    }
-}
-
-/// The application's body, if a notification has it as a JSON string.
-pub(crate) fn notification_text(message: &Message) -> Option<String> {
-    match BrokerKind::of(&message.properties) {
-        BrokerKind::Sqs => sqs::sns_message(message),
-        BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => None,
-    }
-}
-
 /// The service that has sent a message. It stands in for a missing message type.
 pub(crate) fn describe_sender(properties: &Properties) -> Option<String> {
     match BrokerKind::of(properties) {
@@ -154,11 +136,18 @@ pub(crate) fn matches_key(properties: &Properties, keys: &[String]) -> Option<bo
     }
 }
 
-/// Changes what the broker's format requires of a replayed message.
-pub(super) fn prepare_replay(message: &mut Message, frameworks: &FrameworkTable) {
+/// Keeps what the publisher needs of the user's row, which it does not know.
+pub(super) fn keep_custom_origin(message: &mut Message, frameworks: &FrameworkTable) {
     match BrokerKind::of(&message.properties) {
-        BrokerKind::RabbitMq => {}
-        BrokerKind::Kafka => kafka::record_custom_partition(&mut message.properties, frameworks),
+        BrokerKind::Kafka => kafka::record_custom_partition(message, frameworks),
+        BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => {}
+    }
+}
+
+/// Changes what the broker's format requires of a replayed message.
+pub(super) fn prepare_replay(message: &mut Message) {
+    match BrokerKind::of(&message.properties) {
+        BrokerKind::RabbitMq | BrokerKind::Kafka => {}
         BrokerKind::Sqs => sqs::prepare_replay(message),
         BrokerKind::Nats => nats::prepare_replay(&mut message.properties),
     }

@@ -1,6 +1,6 @@
 //! Prepares a dead letter for its consumer: it must reach its handler with fresh retries, and be kept if it fails again.
 
-use crate::dead_letter::broker_rules::prepare_replay;
+use crate::dead_letter::broker_rules::{keep_custom_origin, prepare_replay};
 use crate::dead_letter::envelope;
 use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::pipeline_queues::{DeadLetterQueueUse, OWN_HEADERS};
@@ -9,6 +9,7 @@ use crate::framework::{
 };
 use crate::message::broker::has_reserved_header;
 use crate::message::{HeaderValue, Message, Properties};
+use crate::payload::remove_custom_wrappers;
 
 /// The maximum depth of nested envelopes. An envelope that is replayed unopened fails again, and gets wrapped in
 /// another.
@@ -117,13 +118,19 @@ pub(crate) struct ConsumerPreparation<'a> {
 impl ConsumerPreparation<'_> {
     /// Applies every possible change, and returns the first incompatibility.
     pub(crate) fn prepare(&self, message: &mut Message) -> Option<IncompatibleFormat> {
-        let mut found = unwrap_envelopes(message);
+        let frameworks = self.context.frameworks;
+        keep_custom_origin(message, frameworks);
+        frameworks.reset_custom_counter(message);
+        let is_exact = remove_custom_wrappers(message, frameworks);
+        let mut found = unwrap_envelopes(message)
+            .or((!is_exact).then_some(("frameworkHeaders", Incompatibility::Envelope)));
         for format in framework::formats(message).collect::<Vec<_>>() {
             let problems = [self.handle_hazard(format, message), self.reset(format, message)];
             found = found.or(problems.into_iter().flatten().next().map(|problem| (format.name, problem)));
         }
-        prepare_replay(message, self.context.frameworks);
-        if let Some(counter) = self.context.frameworks.custom_header(FrameworkColumn::RetryCount)
+        prepare_replay(message);
+        // An error envelope has the headers of its message.
+        if let Some(counter) = frameworks.custom_header(FrameworkColumn::RetryCount)
             && let Some(headers) = &mut message.properties.headers
         {
             headers.remove(counter);

@@ -1,13 +1,11 @@
 //! Restores a failed message from the envelope in which its framework has published it to an error queue.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use crate::dead_letter::broker_rules::wrapped_body;
 use crate::dead_letter::pipeline_queues::OWN_HEADERS;
 use crate::dead_letter::rewrite::STRIPPED;
 use crate::framework::{self, EnvelopeFormat, FrameworkFormat, SNEAKERS_INFO, json};
+use crate::message::body::base64_text;
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
 
 /// The message in an envelope.
@@ -25,14 +23,6 @@ pub(crate) fn format_of(message: &Message) -> Option<&'static FrameworkFormat> {
 
 /// `None` if the message is not an envelope, or the envelope is incomplete.
 pub(crate) fn open(message: &Message) -> Option<EnvelopeContent> {
-    let wrapped = wrapped_body(message);
-    if wrapped.is_some() {
-        return Some(EnvelopeContent {
-            properties: message.properties.clone(),
-            body: wrapped,
-            is_exact: true,
-        });
-    }
     let in_body = |name: &str| json::read(&message.body, name);
     let (recorded, body) = match format_of(message)?.envelope? {
         EnvelopeFormat::EasyNetQ => {
@@ -72,9 +62,8 @@ fn field<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
     fields.find_map(|(key, value)| key.replace('_', "").eq_ignore_ascii_case(name).then_some(value))
 }
 
-/// Ruby's Base64 has line breaks.
 fn from_base64(text: &Value) -> Option<Vec<u8>> {
-    STANDARD.decode(text.as_str()?.replace('\n', "")).ok()
+    base64_text::decode(text.as_str()?.as_bytes())
 }
 
 /// The headers that a replay keeps. Json.NET adds `$type`.

@@ -1,6 +1,8 @@
 //! The error message and stack trace of a failed message. They can contain personal data, so only a user who reads the
 //! queue sees them (`docs/security.md`).
 
+use std::borrow::Cow;
+
 use crate::dead_letter::broker_rules;
 use crate::dead_letter::error_type::is_single_word;
 use crate::dead_letter::stack_trace::{reported_exception, without_frames};
@@ -63,8 +65,10 @@ impl FrameworkTable {
     pub fn stack_trace(&self, message: &Message) -> Option<HeaderValue> {
         let mut built_in =
             framework::values(message, |row| if row.frames.is_empty() { row.exception } else { row.frames });
-        let trace =
-            self.custom_value(message, FrameworkColumn::StackTrace).cloned().or_else(|| built_in.next())?;
+        let trace = self
+            .custom_value(message, FrameworkColumn::StackTrace)
+            .map(Cow::into_owned)
+            .or_else(|| built_in.next())?;
         if matches!(trace, HeaderValue::Array(_)) && BrokerKind::of(&message.properties).has_frame_lists() {
             let frames = read_list(&trace)?;
             let lines: Vec<&str> = frames.iter().map(|frame| frame.trim_end()).collect();

@@ -4,6 +4,7 @@
 pub mod by_example;
 pub mod json_difference;
 mod patch;
+mod payload_patch;
 #[cfg(test)]
 mod tests;
 
@@ -19,16 +20,23 @@ use crate::dead_letter::broker_rules::remove_earlier_values;
 use crate::dead_letter::compatibility::{ConsumerPreparation, is_signature_header};
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::pipeline_queues::PipelineQueues;
-use crate::framework::FRAMEWORKS;
+use crate::framework::{FRAMEWORKS, FrameworkTable};
 use crate::message::broker::{BrokerKind, RESERVED_HEADER, has_reserved_header};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::HeaderTypes;
-use crate::message::{HeaderValue, Message, Outgoing, body};
+use crate::message::{HeaderValue, Message, Outgoing};
+use crate::payload::Payload;
 pub use crate::run::edit_failure::EditFailure;
 use crate::view::BrokerView;
 
 /// The headers of Redrive and of the broker, as a regular expression for both Rust and CEL.
 pub const PROTECTED_HEADERS: &str = "^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$";
+
+const BREAKS_SIGNATURE: &str =
+    "the patch invalidates the signature of SNS: check that the consumer does not verify it";
+
+const NAMES_ENVELOPE: &str = "the patch names a field of the envelope that the payload has too: for the payload's, \
+                              write the path through the envelope, such as /Message/Type";
 
 /// Whether a header belongs to Redrive or the broker.
 pub fn is_managed_header(name: &str) -> bool {
@@ -62,7 +70,7 @@ pub struct MessageEdit {
     pub uses_parking_lot: bool,
 }
 
-/// A message before and after an edit, both unwrapped from their error envelope and decompressed.
+/// A message before and after an edit, each with its payload as the body, or with the envelope that the patch changes.
 #[derive(Debug)]
 pub struct EditPreview {
     pub before: Message,
@@ -114,19 +122,39 @@ impl MessageEdit {
     }
 
     #[doc(hidden)]
-    pub fn preview(&self, message: &Message, keep_expiration: bool) -> Result<EditPreview, EditFailure> {
+    pub fn preview(
+        &self,
+        message: &Message,
+        frameworks: &FrameworkTable,
+        keep_expiration: bool,
+    ) -> Result<EditPreview, EditFailure> {
         let mut before = message.clone();
-        let queues = PipelineQueues::default();
-        ConsumerPreparation { context: FailureContext::built_in(&queues), keep_expiration, now: 0 }
-            .prepare(&mut before);
+        let context = FailureContext { queues: &PipelineQueues::default(), frameworks };
+        ConsumerPreparation { context, keep_expiration, now: 0 }.prepare(&mut before);
         let mut after = before.clone();
         self.apply(&mut after)?;
+        let payload = Payload::open(&before, FrameworkTable::BUILT_IN);
+        let layer =
+            self.patch.as_ref().map_or(payload.innermost_layer(), |patch| patch.outermost_layer(&payload));
         for message in [&mut before, &mut after] {
-            if let Ok(decoded) = body::decompressed(message) {
-                message.body = decoded.into_owned();
+            if let Ok(decoded) =
+                Payload::open(message, FrameworkTable::BUILT_IN).layer(layer).map(|body| body.bytes.to_vec())
+            {
+                message.body = decoded;
             }
         }
         Ok(EditPreview { before, after })
+    }
+
+    /// What a user may not expect of the patch, for a message that it was applied to.
+    pub(crate) fn warnings(&self, edited: &Message) -> Vec<&'static str> {
+        let Some(patch) = &self.patch else { return Vec::new() };
+        let payload = Payload::open(edited, FrameworkTable::BUILT_IN);
+        let is_shadowed = patch.0.iter().any(|(path, _)| payload.path_to_shadowed(path).is_some());
+        [payload.has_signed_envelope().then_some(BREAKS_SIGNATURE), is_shadowed.then_some(NAMES_ENVELOPE)]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
     /// After an error, the message may be partly edited.
@@ -136,20 +164,13 @@ impl MessageEdit {
             return Err(EditFailure::HeaderType);
         }
         if let Some(patch) = &self.patch {
-            let decoded = body::decompressed(message).map_err(|_| EditFailure::Undecodable)?;
-            let patched = patch.apply(&decoded)?;
-            if patched != *decoded {
-                let mut headers = message.properties.headers.iter().flatten();
-                if headers.any(|(name, _)| is_signature_header(name) && !self.headers.contains_key(name)) {
-                    return Err(EditFailure::Signed);
-                }
-                let is_compressed = *decoded != message.body;
-                message.body = match is_compressed {
-                    true => body::Compression::of_compressed(&message.body)
-                        .compress(&patched)
-                        .map_err(|_| EditFailure::Undecodable)?,
-                    false => patched,
-                };
+            let mut headers = message.properties.headers.iter().flatten();
+            let is_signed =
+                headers.any(|(name, _)| is_signature_header(name) && !self.headers.contains_key(name));
+            let signed_body = is_signed.then(|| message.body.clone());
+            patch.apply_to_message(message)?;
+            if signed_body.is_some_and(|body| body != message.body) {
+                return Err(EditFailure::Signed);
             }
         }
         remove_earlier_values(&mut message.properties, |name| self.headers.contains_key(name));

@@ -15,11 +15,11 @@ pub(super) const MAX_OPERATIONS: usize = 100;
 pub(super) const MAX_SEGMENTS: usize = 16;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct JsonPatch(Vec<(Vec<String>, PatchOperation)>);
+pub struct JsonPatch(pub(super) Vec<(Vec<String>, PatchOperation)>);
 
 /// An operation, with its value as JSON text or with the segments of `from`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum PatchOperation {
+pub(super) enum PatchOperation {
     Add(String),
     Remove,
     Replace(String),
@@ -164,14 +164,14 @@ fn parse_pointer(pointer: &str) -> Result<Vec<String>, PatchOperationError> {
 }
 
 /// The error takes the number of the operation.
-type OperationResult<T> = Result<T, fn(u8) -> EditFailure>;
+pub(super) type OperationResult<T> = Result<T, fn(u8) -> EditFailure>;
 const MISSING: fn(u8) -> EditFailure = EditFailure::MissingPath;
 
 /// .NET starts UTF-8 with this character.
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// Valid JSON. All positions are byte offsets.
-struct JsonText(String);
+pub(super) struct JsonText(pub(super) String);
 
 /// A member of an object, or an item of a list.
 struct JsonMember {
@@ -189,13 +189,13 @@ struct JsonPlace {
 }
 
 impl JsonText {
-    fn new(body: &[u8]) -> Option<Self> {
+    pub(super) fn new(body: &[u8]) -> Option<Self> {
         let text = str::from_utf8(body).ok()?;
         serde_json::from_str::<&RawValue>(text.trim_start_matches(BYTE_ORDER_MARK)).ok()?;
         Some(Self(text.to_owned()))
     }
 
-    fn apply(&mut self, path: &[String], operation: &PatchOperation) -> OperationResult<()> {
+    pub(super) fn apply(&mut self, path: &[String], operation: &PatchOperation) -> OperationResult<()> {
         match operation {
             PatchOperation::Add(value) => self.add(path, value),
             PatchOperation::Remove => self.remove(path),
@@ -221,7 +221,7 @@ impl JsonText {
         Some(start..start + value.get().len())
     }
 
-    fn find(&self, path: &[String]) -> OperationResult<Range<usize>> {
+    pub(super) fn find(&self, path: &[String]) -> OperationResult<Range<usize>> {
         path.iter().try_fold(self.next_value(0).ok_or(MISSING)?, |parent, segment| {
             let JsonPlace { members, index, .. } = self.place(parent.start, segment)?;
             members.get(index).map(|member| member.value.clone()).ok_or(MISSING)

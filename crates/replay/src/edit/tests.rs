@@ -18,7 +18,9 @@ fn message(body: impl Into<Vec<u8>>) -> Message {
 }
 
 fn patched(body: &str, operations: &str) -> Result<String, EditFailure> {
-    patch(operations).preview(&message(body), false).map(|shown| String::from_utf8(shown.after.body).unwrap())
+    patch(operations)
+        .preview(&message(body), FrameworkTable::BUILT_IN, false)
+        .map(|shown| String::from_utf8(shown.after.body).unwrap())
 }
 
 const SET_A: &str = r#"{"op": "replace", "path": "/a", "value": 2}"#;
@@ -93,7 +95,10 @@ fn patch_applies_to_a_body_whose_compression_is_not_declared() {
 fn patch_applies_to_the_message_in_an_error_envelope() {
     let mut envelope = message(json!({"Message": r#"{"a": 1}"#, "BasicProperties": {}}).to_string());
     envelope.properties.kind = Some("EasyNetQ.SystemMessages.Error".to_owned());
-    assert_eq!(patch(SET_A).preview(&envelope, false).unwrap().after.body, br#"{"a": 2}"#);
+    assert_eq!(
+        patch(SET_A).preview(&envelope, FrameworkTable::BUILT_IN, false).unwrap().after.body,
+        br#"{"a": 2}"#
+    );
 }
 
 #[test]

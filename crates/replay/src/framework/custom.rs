@@ -1,15 +1,19 @@
 //! The table with a row that a user has described.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Serialize, Serializer};
 use sha2::{Digest, Sha256};
 
+use super::json;
+use crate::message::body::DecodedBody;
+use crate::message::body_fields::{BodyField, is_pointer};
 use crate::message::{HeaderValue, Message};
 use crate::view::BrokerView;
 
-/// A column of the table for which users can name a header.
+/// A column of the table for which users can name a header or a field of the body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FrameworkColumn {
     ErrorType,
@@ -19,6 +23,8 @@ pub enum FrameworkColumn {
     FailureTime,
     RetryCount,
     Partition,
+    /// The event inside a wrapper.
+    Payload,
 }
 
 impl FrameworkColumn {
@@ -32,6 +38,7 @@ impl FrameworkColumn {
             Self::FailureTime => "failureTime",
             Self::RetryCount => "retryCount",
             Self::Partition => "partition",
+            Self::Payload => "payload",
         }
     }
 }
@@ -42,7 +49,7 @@ impl Serialize for FrameworkColumn {
     }
 }
 
-/// The name of the header in each column.
+/// The name of a header, or a JSON Pointer into the body, in each column.
 pub type CustomFrameworkRow = BTreeMap<FrameworkColumn, String>;
 
 /// The rows that apply to one queue: the user's row, followed by [`super::FRAMEWORKS`].
@@ -66,13 +73,56 @@ impl FrameworkTable {
         self.custom.as_ref()?.iter().find_map(|(column, name)| (name == header).then_some(*column))
     }
 
+    /// A plain name stands for a field at the top of the body.
+    pub fn with_payload(self, pointer: Option<&str>) -> Self {
+        let mut row = self.custom.as_deref().cloned().unwrap_or_default();
+        let to_pointer = |text: &str| format!("/{}", text.trim_start_matches('/'));
+        row.extend(pointer.map(|text| (FrameworkColumn::Payload, to_pointer(text))));
+        Self::with_row(row)
+    }
+
+    pub(crate) fn payload_pointer(&self) -> Option<&str> {
+        self.custom_header(FrameworkColumn::Payload)
+    }
+
+    /// Where the body has parts of the failure.
+    pub(crate) fn body_pointers(&self) -> impl Iterator<Item = &str> {
+        let columns = self.custom.as_deref().into_iter().flatten();
+        columns
+            .filter(|(column, name)| **column != FrameworkColumn::Payload && is_body_pointer(name))
+            .map(|(_, name)| name.as_str())
+    }
+
     pub(crate) fn custom_value<'a>(
         &self,
         message: &'a Message,
         column: FrameworkColumn,
-    ) -> Option<&'a HeaderValue> {
-        let value = message.properties.header(self.custom_header(column)?);
-        value.filter(|_| !has_only_producer_headers(message))
+    ) -> Option<Cow<'a, HeaderValue>> {
+        let name = self.custom_header(column).filter(|_| !has_only_producer_headers(message))?;
+        let in_body = || {
+            let body = is_body_pointer(name).then(|| DecodedBody::of(message).ok())??.bytes;
+            let value: Option<_> = serde_json::from_slice(&body[BodyField::range(&body, name)?]).ok()?;
+            Some(Cow::Owned(json::to_header(&value?)))
+        };
+        message.properties.header(name).map(Cow::Borrowed).or_else(in_body)
+    }
+
+    pub(crate) fn wrapper_warning(&self) -> Option<&'static str> {
+        let warning = "bodies are replayed with the error that they contain: if they wrap the event, name its field as payload \
+                       in the file of --framework-headers, or in the pipeline's annotation redrive.dev/payload";
+        self.body_pointers().next().filter(|_| self.payload_pointer().is_none()).map(|_| warning)
+    }
+
+    /// A counter in the body becomes 0.
+    pub(crate) fn reset_custom_counter(&self, message: &mut Message) {
+        let Some(counter) = self.custom_header(FrameworkColumn::RetryCount) else { return };
+        message.properties.headers.iter_mut().for_each(|headers| drop(headers.remove(counter)));
+        if is_body_pointer(counter)
+            && let Some(range) = BodyField::range(&message.body, counter)
+        {
+            let zero = if message.body[range.start] == b'"' { "\"0\"" } else { "0" };
+            message.body.splice(range, zero.bytes());
+        }
     }
 
     /// A value of the user's row as a string, unless it is empty. Some clients write strings as byte arrays.
@@ -95,4 +145,8 @@ impl FrameworkTable {
 /// A redrive policy and the collector move a message as it was published, so any error in it is from an earlier failure.
 pub(super) fn has_only_producer_headers(message: &Message) -> bool {
     BrokerView::of(&message.properties).lacks_consumer_headers()
+}
+
+pub fn is_body_pointer(text: &str) -> bool {
+    !text.is_empty() && is_pointer(text)
 }

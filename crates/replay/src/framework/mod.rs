@@ -11,7 +11,7 @@ mod sqs_table;
 mod suggestion;
 mod table;
 
-pub use self::custom::{CustomFrameworkRow, FrameworkColumn, FrameworkTable};
+pub use self::custom::{CustomFrameworkRow, FrameworkColumn, FrameworkTable, is_body_pointer};
 use self::kafka_table::RECORD_FRAMEWORKS;
 pub(crate) use self::kafka_table::{RecordColumns, binary_number_bytes, is_record_error_text};
 pub use self::location::{FieldLocation, FrameworkMarker};

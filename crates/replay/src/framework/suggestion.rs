@@ -58,6 +58,7 @@ fn locations(row: &FrameworkFormat, column: FrameworkColumn) -> Vec<FieldLocatio
         FrameworkColumn::ErrorMessage => [row.error_message, row.exception].concat(),
         FrameworkColumn::StackTrace => [row.frames, row.exception].concat(),
         FrameworkColumn::WorkQueue => [row.work_queue, row.work_queue_parts, row.topic].concat(),
+        FrameworkColumn::Payload => Vec::new(),
         FrameworkColumn::FailureTime => row.failure_time.to_vec(),
         FrameworkColumn::Partition => {
             Vec::from_iter(row.record.and_then(|columns| columns.partition).map(FieldLocation::Header))

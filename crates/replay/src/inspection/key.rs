@@ -12,9 +12,10 @@ use crate::edit::is_managed_header;
 use crate::framework::FrameworkTable;
 use crate::inspection::export::ExportRules;
 use crate::inspection::search::{SearchGaps, is_uuid, to_text};
-use crate::message::body::{DecodedBody, MAX_DECODED_BYTES};
-use crate::message::body_fields::{BodyField, is_pointer, pointer_names};
-use crate::message::{HeaderValue, Message};
+use crate::message::body::MAX_DECODED_BYTES;
+use crate::message::body_fields::{BodyField, is_pointer, pointer_names, to_pointer};
+use crate::message::{HeaderValue, Message, Properties};
+use crate::payload::Payload;
 
 /// The longest pointer or header name, in bytes.
 const MAX_LOCATION_BYTES: usize = 127;
@@ -27,7 +28,7 @@ pub const INVALID_KEY_POINTER: &str =
 /// Where the messages of a queue have their key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KeyLocation {
-    /// A JSON Pointer into the decoded body.
+    /// A JSON Pointer into the payload.
     Body(String),
     Header(String),
 }
@@ -115,36 +116,32 @@ impl KeyLocation {
             Self::Body(_) if !is_visible => return Err(SearchGaps { hidden_bodies: 1, ..no_gaps }),
             Self::Body(_) if !shows_body => return Err(SearchGaps { unclaimed_bodies: 1, ..no_gaps }),
             Self::Header(_) if !is_visible => return Err(SearchGaps { hidden_headers: 1, ..no_gaps }),
-            // An envelope can have the headers of its message in its body.
-            _ if shows_body => self.read_in_envelope(message).or_else(|| self.read_value(message)),
-            _ => self.read_value(message),
+            Self::Body(pointer) => read_field(&Payload::open(message, context.frameworks), pointer),
+            Self::Header(name) => {
+                // An error envelope can have the headers of its message in its body.
+                let inner = shows_body.then(|| read_header(&envelope::open(message)?.properties, name));
+                inner.flatten().or_else(|| read_header(&message.properties, name))
+            }
         };
         key.filter(|key| (1..=MAX_KEY_BYTES).contains(&key.len()))
             .ok_or(SearchGaps { missing_keys: 1, ..no_gaps })
     }
+}
 
-    fn read_in_envelope(&self, message: &Message) -> Option<String> {
-        let content = envelope::open(message)?;
-        let body = content.body.unwrap_or_else(|| message.body.clone());
-        self.read_value(&Message { properties: content.properties, body, ..Message::default() })
-    }
-
-    fn read_value(&self, message: &Message) -> Option<String> {
-        match self {
-            Self::Body(pointer) => read_field(message, pointer),
-            Self::Header(name) => match message.properties.header(name)? {
-                HeaderValue::Text(bytes) | HeaderValue::Bytes(bytes) => Some(to_text(bytes).into_owned()),
-                other => other.printed(),
-            },
-        }
+fn read_header(properties: &Properties, name: &str) -> Option<String> {
+    match properties.header(name)? {
+        HeaderValue::Text(bytes) | HeaderValue::Bytes(bytes) => Some(to_text(bytes).into_owned()),
+        other => other.printed(),
     }
 }
 
 /// A string, or a number with all its digits. A conversion to a float would merge large ids.
-fn read_field(message: &Message, pointer: &str) -> Option<String> {
-    let body = DecodedBody::of(message).ok().filter(|body| body.bytes.len() <= MAX_DECODED_BYTES)?;
+fn read_field(payload: &Payload<'_>, pointer: &str) -> Option<String> {
+    let names = Vec::from_iter(pointer_names(pointer));
+    let path = payload.locate_key(&names);
+    let body = payload.layer(path.layer).ok().filter(|body| body.bytes.len() <= MAX_DECODED_BYTES)?;
     let text = to_text(&body.bytes);
-    let field = BodyField::at(text.as_bytes(), pointer);
+    let field = BodyField::at(text.as_bytes(), &to_pointer(path.names));
     match field.as_number() {
         // Some encoders write every number as a float.
         Some(number) => Some(number.strip_suffix(".0").unwrap_or(number).to_owned()),

@@ -8,13 +8,13 @@ use std::ops::{AddAssign, Range};
 
 use regex::{Regex, RegexBuilder};
 
-use crate::dead_letter::broker_rules::notification_text;
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::origin;
 use crate::framework::FrameworkTable;
 use crate::inspection::export::ExportRules;
-use crate::message::body::{BodyError, BodyFormat, Compression, DecodedBody};
+use crate::message::body::{BodyError, BodyFormat, Compression};
 use crate::message::{HeaderValue, Message, truncate};
+use crate::payload::Payload;
 use crate::view::BrokerView;
 use crate::words::BrokerWords;
 
@@ -47,8 +47,9 @@ pub struct SearchMatch {
 pub struct SearchableText {
     /// Names and values in turn, each followed by [`SEPARATOR`].
     pub fields: String,
-    /// Decoded if possible, and empty if it is hidden.
+    /// The payload, decoded if possible. Empty if it is hidden.
     pub body: Vec<u8>,
+    pub is_wrapped: bool,
     pub compression: Option<Compression>,
     /// `None` if the body is hidden or not decoded.
     pub format: Option<BodyFormat>,
@@ -214,20 +215,19 @@ impl SearchableText {
             if let Some(key) = view.record_key() {
                 text.add_field("record key", &to_text(key));
             }
-            text.add_body(message, max_body_bytes);
-            // JSON in a notification is escaped twice, and a search of the body resolves one level.
-            if let Some(inner) = notification_text(message).filter(|inner| inner.contains('\\')) {
-                text.add_field(
-                    "SNS message",
-                    &unescape_json(&inner[..inner.floor_char_boundary(max_body_bytes)]),
-                );
+            let payload = Payload::open(message, context.frameworks);
+            text.add_body(message, &payload, max_body_bytes);
+            text.is_wrapped = payload.wrapped_body().is_some();
+            if text.is_wrapped {
+                let envelopes = payload.envelope_text();
+                text.add_field("envelope", &unescape_json(&to_text(body_start(&envelopes, max_body_bytes))));
             }
         }
         text
     }
 
-    fn add_body(&mut self, message: &Message, max_bytes: usize) {
-        let decoded = match DecodedBody::of(message) {
+    fn add_body(&mut self, message: &Message, payload: &Payload<'_>, max_bytes: usize) {
+        let decoded = match payload.content() {
             Ok(decoded) => decoded,
             Err(BodyError::Schema(_)) => {
                 self.gaps.schema_failures = 1;

@@ -3,8 +3,9 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 /// The result of `bodyType` in an expression.
@@ -39,7 +40,7 @@ impl FieldType {
 }
 
 /// A JSON string, which is copied only if it has escapes.
-#[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct JsonString<'a>(#[serde(borrow)] pub(crate) Cow<'a, str>);
 
 /// A body or one of its values.
@@ -75,6 +76,17 @@ impl<'a> BodyField<'a> {
             };
             child.map_or(Self::Missing, Self::Raw)
         })
+    }
+
+    /// Where the value at a pointer is written. `None` for the whole body.
+    pub(crate) fn range(body: &'a [u8], pointer: &str) -> Option<Range<usize>> {
+        let Self::Raw(raw) = Self::at(body, pointer) else { return None };
+        let start = raw.get().as_ptr().addr() - body.as_ptr().addr();
+        (!pointer.is_empty()).then_some(start..start + raw.get().len())
+    }
+
+    pub(crate) fn exists(&self) -> bool {
+        !matches!(self, Self::Missing | Self::Invalid)
     }
 
     pub(crate) fn field_type(&self) -> FieldType {
@@ -121,4 +133,8 @@ pub(crate) fn is_pointer(text: &str) -> bool {
 
 pub(crate) fn pointer_names(pointer: &str) -> impl Iterator<Item = String> {
     pointer.split('/').skip(1).map(|name| name.replace("~1", "/").replace("~0", "~"))
+}
+
+pub(crate) fn to_pointer(names: &[String]) -> String {
+    names.iter().flat_map(|name| ["/".to_owned(), name.replace('~', "~0").replace('/', "~1")]).collect()
 }

@@ -52,6 +52,14 @@ impl BrokerKind {
         }
     }
 
+    /// Whether clients must encode a body that is not text.
+    pub(crate) fn carries_only_text(self) -> bool {
+        match self {
+            Self::Sqs => true,
+            Self::RabbitMq | Self::Kafka | Self::Nats => false,
+        }
+    }
+
     /// How many items at the end of its view follow from the others.
     fn derived_items(self) -> usize {
         match self {

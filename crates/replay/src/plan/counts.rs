@@ -193,7 +193,7 @@ impl SelectionCounter {
         let is_assumed_own = self.classifier.failure_context().is_assumed_own(&message);
         let dead_lettered_by = dead_lettering_queues(&message);
         let decision = self.decide(message, (!is_listed).then_some(id));
-        if let Some(remark) = self.classifier.take_remark() {
+        for remark in self.classifier.take_remarks() {
             self.remarks.add(remark, &decision);
         }
         let counts = &mut self.counts;

@@ -1,6 +1,6 @@
 //! Classifies messages: applies the selection and the per-message limits, and rewrites them.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 
 use jiff::{SignedDuration, Timestamp};
 use redrive_topology::names::MAX_NAME_BYTES;
@@ -121,7 +121,7 @@ pub struct ReplayClassifier {
     groups: Option<GroupScope>,
     /// The incompatibility of the last incompatible message.
     incompatibility: Cell<Option<IncompatibleFormat>>,
-    remark: Cell<Option<&'static str>>,
+    remarks: RefCell<Vec<&'static str>>,
     edit: Option<MessageEdit>,
     applied_edit: Cell<Option<AppliedEdit>>,
     recovery: RecoveryContext,
@@ -150,7 +150,7 @@ impl ReplayClassifier {
             end_offsets: None,
             groups: None,
             incompatibility: Default::default(),
-            remark: Cell::default(),
+            remarks: RefCell::default(),
             edit: None,
             applied_edit: Cell::default(),
             recovery: RecoveryContext::default(),
@@ -223,9 +223,9 @@ impl ReplayClassifier {
         self.incompatibility.take()
     }
 
-    /// The broker's warning about the message that was just classified, or its reason if the message can't move.
-    pub(crate) fn take_remark(&mut self) -> Option<&'static str> {
-        self.remark.take()
+    /// The warnings about the message that was just classified, or the reason why it can't move.
+    pub(crate) fn take_remarks(&mut self) -> Vec<&'static str> {
+        self.remarks.take()
     }
 
     /// The messages so far to which a filter of the selection could not be applied.
@@ -435,7 +435,7 @@ impl ReplayClassifier {
         }
         let mut incompatibility = check_amqp10(&message.properties);
         if purpose == Purpose::Replay {
-            self.remark.set(broker_rules::replay_warning(&message, to.routing_key));
+            self.remarks.replace(self.replay_warnings(&message, to));
             let keep_expiration = self.rewriting.keep_expiration;
             incompatibility = ConsumerPreparation { context, keep_expiration, now }
                 .prepare(&mut message)
@@ -449,6 +449,7 @@ impl ReplayClassifier {
             self.incompatibility.set(None);
             return MessageDecision::Leave(KeptReason::EditNotApplicable(why));
         }
+        self.remarks.borrow_mut().extend(edit.into_iter().flat_map(|edit| edit.warnings(&message)));
         let edited = edit.map(|_| message.clone());
         let rewritten = rewrite_edited(message, identity, to, purpose, &self.rewriting, self.wire, now);
         let decision = rewritten.and_then(|message| {
@@ -458,9 +459,14 @@ impl ReplayClassifier {
             Ok(MessageDecision::Publish { message: Box::new(message), over_limit })
         });
         decision.unwrap_or_else(|refusal| {
-            self.remark.set(refusal.reason);
+            self.remarks.replace(Vec::from_iter(refusal.reason));
             MessageDecision::Leave(KeptReason::Unmovable)
         })
+    }
+
+    fn replay_warnings(&self, message: &Message, to: PublishAddress<'_>) -> Vec<&'static str> {
+        let by_broker = broker_rules::replay_warning(message, to.routing_key);
+        by_broker.into_iter().chain(self.failure_context().frameworks.wrapper_warning()).collect()
     }
 
     fn to_applied_edit(

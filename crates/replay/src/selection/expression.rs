@@ -9,17 +9,23 @@
 //! thread can't be ended from outside: after a deadline it would keep running.
 
 mod body_functions;
+mod body_variable;
 mod check;
 mod convert;
 mod cost;
 
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use cel::extractors::This;
 use cel::{Context, Env, ExecutionError, Program, Value as Cel};
 use check::{ExpressionPosition, ExpressionProblem};
 
-use crate::message::{Message, body};
+use crate::framework::FrameworkTable;
+use crate::message::Message;
+use crate::message::body_fields::pointer_names;
+use crate::payload::Payload;
 
 /// The longest expression, in bytes.
 pub const MAX_BYTES: usize = 1_024;
@@ -109,20 +115,41 @@ impl Expression {
     /// # Errors
     /// Why it fails on this message, and what to write instead. The text has no content of the message.
     pub fn evaluate(&self, message: &Message) -> Result<bool, String> {
+        self.evaluate_with(message, FrameworkTable::BUILT_IN)
+    }
+
+    /// The constant paths that it reads in a body.
+    pub(crate) fn body_paths(&self) -> BTreeSet<Vec<String>> {
+        let pointers = self.uses.pointers.iter().map(|pointer| pointer_names(pointer).collect());
+        pointers
+            .chain(self.uses.body_paths.iter().cloned())
+            .filter(|path: &Vec<String>| !path.is_empty())
+            .collect()
+    }
+
+    pub(crate) fn evaluate_with(
+        &self,
+        message: &Message,
+        frameworks: &FrameworkTable,
+    ) -> Result<bool, String> {
         let variables = self.variables();
-        let reads_content = self.uses.body_form != check::BodyForm::Bytes
-            || self.uses.body_functions
-            || self.uses.body_as_string
-            || body::schema::has_schema(message);
-        let body = match self.uses.bodies > 0 {
-            true if reads_content => {
-                Some(body::DecodedBody::of(message).map_err(|error| error.to_string())?.bytes)
-            }
-            true => Some(body::decoded(message)?),
-            false => None,
+        let payload = LazyCell::new(|| Payload::open(message, frameworks));
+        let body = self
+            .uses
+            .body_variable
+            .then(|| body_variable::read(message, &payload, &self.uses))
+            .transpose()?;
+        let of_functions = if self.uses.pointers.is_empty() {
+            0
+        } else {
+            payload.content().map_or(0, |content| content.bytes.len())
         };
-        if cost::steps(&self.uses, self.length, message, body.as_ref().map_or(0, |body| body.len()))
-            > cost::MAX_STEPS
+        if cost::steps(
+            &self.uses,
+            self.length,
+            message,
+            body.as_ref().map_or(of_functions, |body| body.len()),
+        ) > cost::MAX_STEPS
         {
             return Err(
                 "it could read more than 1 GiB of this message: use fewer loops, or name the body less often"
@@ -140,10 +167,10 @@ impl Expression {
             let key = convert::record_key(message).ok_or("only Kafka's records have a recordKey")?;
             context.add_variable_from_value(check::RECORD_KEY, key);
         }
+        if !self.uses.pointers.is_empty() {
+            body_functions::add_to(&mut context, &payload, &self.uses.pointers)?;
+        }
         if let Some(body) = body {
-            if self.uses.body_functions {
-                body_functions::add_to(&mut context, &body)?;
-            }
             context.add_variable_from_value("body", convert::body(body, self.uses.body_form)?);
         }
         if !self.uses.patterns.is_empty() {
@@ -216,5 +243,4 @@ fn error_at(source: &str, place: ExpressionPosition, message: String) -> Express
 }
 
 #[cfg(test)]
-#[path = "expression/tests.rs"]
 mod tests;

@@ -244,7 +244,11 @@ impl CompiledSelection {
         if age == Some(false) || death.contains(&Some(false)) {
             return SelectionAnswer::No;
         }
-        match self.expression.as_ref().map_or(Ok(true), |expression| expression.evaluate(message)) {
+        match self
+            .expression
+            .as_ref()
+            .map_or(Ok(true), |expression| expression.evaluate_with(message, &self.frameworks))
+        {
             Ok(false) => SelectionAnswer::No,
             Err(error) => SelectionAnswer::Unjudged(UnjudgedBy::Expression(error)),
             Ok(true) if age.is_none() => SelectionAnswer::Unjudged(UnjudgedBy::Age),

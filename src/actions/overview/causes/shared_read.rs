@@ -52,7 +52,7 @@ impl CauseReader {
         self.reserve_read(pipeline);
         let time = now();
         let is_shared = queues.dead_letter_queue == DeadLetterQueueUse::ExternalShared;
-        let counter = SurveyCounter::new(queues, pipeline.spec.frameworks());
+        let counter = SurveyCounter::new(queues, pipeline.frameworks());
         let scan = dlq.scan(limit, &self.stop, SharedVisitor { page, counter }).await?;
         let scan =
             CoveredScan { visitor: scan.visitor.counter, coverage: scan.coverage, counts: scan.counts };

@@ -6,9 +6,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 
 use super::{BodyTrait, FieldCondition, TraitCount};
-use crate::message::Message;
-use crate::message::body::{DecodedBody, MAX_DECODED_BYTES};
+use crate::message::body::MAX_DECODED_BYTES;
 use crate::message::body_fields::{BodyField, FieldType, JsonString};
+use crate::payload::Payload;
 use crate::selection::expression;
 
 const MAX_CAUSES: usize = 1_000;
@@ -53,15 +53,20 @@ struct FieldCounts {
 impl BodyStatistics {
     /// Counts a message whose body may be shown. Bodies that an expression can't parse for their size or their
     /// encoding have no traits.
-    pub fn add(&mut self, cause_id: &str, message: &Message) {
+    pub fn add(&mut self, cause_id: &str, payload: &Payload<'_>) {
         if self.causes.len() < MAX_CAUSES && !self.causes.contains_key(cause_id) {
             self.causes.insert(cause_id.to_owned(), FieldCounts::default());
         }
         if let Some(counts) = self.causes.get_mut(cause_id)
-            && let Ok(DecodedBody { bytes: body, .. }) = DecodedBody::of(message)
+            && let Ok(body) = payload.readable_layer(payload.innermost_layer())
             && body.len() <= MAX_DECODED_BYTES
         {
-            counts.add(BodyField::of_body(&body), 0, &mut self.used);
+            let mut root = BodyField::of_body(body);
+            // The expression of a trait would name the envelope's field.
+            if let (BodyField::Fields(fields), Some(_)) = (&mut root, payload.wrapped_body()) {
+                fields.retain(|name, _| payload.path_to_shadowed(&[name.0.to_string()]).is_none());
+            }
+            counts.add(root, 0, &mut self.used);
         }
     }
 

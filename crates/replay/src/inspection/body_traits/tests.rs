@@ -2,7 +2,9 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::framework::FrameworkTable;
 use crate::message::Message;
+use crate::payload::Payload;
 use crate::selection::Expression;
 
 /// The descriptions of the traits. Asserts that each trait's expression and token select the counted bodies.
@@ -10,8 +12,10 @@ fn checked_traits(bodies: impl IntoIterator<Item = impl ToString>) -> Vec<String
     let message = |body: String| Message { body: body.into_bytes(), ..Message::default() };
     let messages: Vec<Message> = bodies.into_iter().map(|body| message(body.to_string())).collect();
     let mut statistics = BodyStatistics::default();
-    statistics.add("another", &message("{".to_owned()));
-    messages.iter().for_each(|message| statistics.add("cause", message));
+    statistics.add("another", &Payload::open(&message("{".to_owned()), FrameworkTable::BUILT_IN));
+    messages
+        .iter()
+        .for_each(|message| statistics.add("cause", &Payload::open(message, FrameworkTable::BUILT_IN)));
     let describe = |one: TraitCount| {
         assert_eq!(one.body_trait.to_string().trim().parse().as_ref(), Ok(&one.body_trait));
         let expression = Expression::new(&one.body_trait.expression(), true).unwrap();

@@ -3,7 +3,7 @@
 use super::RecordView;
 use crate::framework::{FrameworkColumn, FrameworkTable, record_rows};
 use crate::message::header_types::read_integer;
-use crate::message::{HeaderValue, Properties};
+use crate::message::{HeaderValue, Message, Properties};
 
 /// On a replayed record: the timestamp of its first dead letter, in milliseconds since 1970.
 const ORIGIN_TIMESTAMP: &str = "x-redrive-origin-timestamp";
@@ -12,15 +12,10 @@ pub(crate) const ARRIVAL_TIMESTAMP: &str = "x-redrive-arrival-timestamp";
 /// On a replayed record: the partition from the user's row, for the publisher, which doesn't know that row.
 pub(super) const ORIGIN_PARTITION: &str = "x-redrive-origin-partition";
 
-pub(crate) fn record_custom_partition(properties: &mut Properties, frameworks: &FrameworkTable) {
-    let value = frameworks.custom_header(FrameworkColumn::Partition).and_then(|name| properties.header(name));
-    let partition = value.and_then(|value| match value {
-        HeaderValue::Text(bytes) if bytes.starts_with(&[0]) => {
-            bytes.as_slice().try_into().ok().map(u32::from_be_bytes).map(u64::from)
-        }
-        _ => read_integer(value),
-    });
-    let headers = properties.headers.get_or_insert_default();
+pub(crate) fn record_custom_partition(message: &mut Message, frameworks: &FrameworkTable) {
+    let partition =
+        frameworks.custom_value(message, FrameworkColumn::Partition).and_then(|value| read_partition(&value));
+    let headers = message.properties.headers.get_or_insert_default();
     headers.remove(ORIGIN_PARTITION);
     if let Some(partition) = partition {
         headers.insert(ORIGIN_PARTITION.to_owned(), HeaderValue::Text(partition.to_string().into_bytes()));
@@ -67,4 +62,14 @@ pub(crate) fn prepare_replay(properties: &mut Properties, with_retries: bool) {
 /// Whether the client has replaced bytes of a header's name that are not UTF-8.
 pub(crate) fn has_altered_name(properties: &Properties) -> bool {
     properties.shown_headers().any(|(name, _)| !name.is_ascii() && name.contains(char::REPLACEMENT_CHARACTER))
+}
+
+/// Digits, or four big-endian bytes.
+pub(super) fn read_partition(value: &HeaderValue) -> Option<i32> {
+    match value {
+        HeaderValue::Text(bytes) if bytes.starts_with(&[0]) => {
+            bytes.as_slice().try_into().ok().map(i32::from_be_bytes)
+        }
+        _ => read_integer(value)?.try_into().ok(),
+    }
 }

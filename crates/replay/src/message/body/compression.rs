@@ -40,7 +40,7 @@ impl Compression {
         }
     }
 
-    fn by_magic_number(body: &[u8]) -> Option<Self> {
+    pub(super) fn by_magic_number(body: &[u8]) -> Option<Self> {
         match body {
             [0x1f, 0x8b, 8, ..] => Some(Self::Gzip),
             // A frame, or a skippable frame.

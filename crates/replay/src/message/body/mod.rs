@@ -1,5 +1,6 @@
 //! Decodes bodies for searches, selectors, samples and the console. A replay publishes the original bytes.
 
+pub(crate) mod base64_text;
 mod charset;
 mod compression;
 mod message_pack;
@@ -29,6 +30,8 @@ pub enum BodyError {
     Invalid(&'static str),
     #[error("the body is not decoded: {0}")]
     Schema(schema::SchemaFailure),
+    #[error("the payload of this {0} is missing, damaged or in an unknown format")]
+    Envelope(&'static str),
 }
 
 /// What a body is without its compression.
@@ -80,6 +83,16 @@ impl<'a> DecodedBody<'a> {
     }
 }
 
+impl DecodedBody<'_> {
+    pub(crate) fn into_owned(self) -> DecodedBody<'static> {
+        DecodedBody {
+            bytes: self.bytes.into_owned().into(),
+            compression: self.compression,
+            format: self.format,
+        }
+    }
+}
+
 impl BodyFormat {
     /// The name of a format that decoding converts.
     pub fn converted_from(self) -> Option<&'static str> {
@@ -100,11 +113,6 @@ pub fn decoded(message: &Message) -> Result<Cow<'_, [u8]>, String> {
     Compression::declared(message)
         .and_then(|compression| decompress(&message.body, compression))
         .map_err(|error| error.to_string())
-}
-
-/// The body without its compression, even if that is not declared.
-pub(crate) fn decompressed(message: &Message) -> Result<Cow<'_, [u8]>, BodyError> {
-    decompress(&message.body, Compression::of(message)?)
 }
 
 fn decompress(body: &[u8], compression: Option<Compression>) -> Result<Cow<'_, [u8]>, BodyError> {

@@ -1,29 +1,43 @@
 //! `bodyType` and `bodyString`. Unlike `body.field` they don't fail on a missing field, or on a body that is not JSON.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use cel::common::ast::{CallExpr, Expr, IdedExpr, LiteralValue};
 use cel::{Context, ExecutionError, Value as Cel};
 
 use crate::message::body::MAX_DECODED_BYTES;
-use crate::message::body_fields::{BodyField, FieldType, is_pointer};
+use crate::message::body_fields::{FieldType, is_pointer, pointer_names};
+use crate::payload::Payload;
 
 pub(super) const TYPE: &str = "bodyType";
 pub(super) const STRING: &str = "bodyString";
 
-pub(super) fn add_to(context: &mut Context<'_, '_>, body: &[u8]) -> Result<(), String> {
-    if body.len() > MAX_DECODED_BYTES {
-        return Err("the body has more than 1 MiB, and is not parsed as JSON: use body.contains()".to_owned());
+/// The pointers are constants, so their fields are read before the evaluation.
+pub(super) fn add_to(
+    context: &mut Context<'_, '_>,
+    payload: &Payload<'_>,
+    pointers: &BTreeSet<String>,
+) -> Result<(), String> {
+    let mut types = BTreeMap::new();
+    let mut strings = BTreeMap::new();
+    for pointer in pointers {
+        let names = Vec::from_iter(pointer_names(pointer));
+        if payload
+            .layer(payload.locate(&names).layer)
+            .is_ok_and(|layer| layer.bytes.len() > MAX_DECODED_BYTES)
+        {
+            return Err(
+                "the body has more than 1 MiB, and is not parsed as JSON: use body.contains()".to_owned()
+            );
+        }
+        let field = payload.field(&names).map_err(|error| error.to_string())?;
+        types.insert(pointer.clone(), Cel::from(field.field_type().name()));
+        strings.extend(field.as_string().map(|text| (pointer.clone(), Cel::from(text.into_owned()))));
     }
-    let body: Arc<[u8]> = body.into();
-    [TYPE, STRING].into_iter().try_for_each(|name| {
-        let body = Arc::clone(&body);
+    [(TYPE, types), (STRING, strings)].into_iter().try_for_each(|(name, values)| {
         let read = move |pointer: Arc<String>| -> Result<Cel, ExecutionError> {
-            let field = BodyField::at(&body, &pointer);
-            Ok(match name {
-                TYPE => field.field_type().name().into(),
-                _ => field.as_string().map_or(Cel::Null, |text| text.into_owned().into()),
-            })
+            Ok(values.get(&*pointer).cloned().unwrap_or(Cel::Null))
         };
         context.add_function(name, read).map_err(|error| error.to_string())
     })
@@ -51,6 +65,6 @@ pub(super) fn check(call: &CallExpr) -> Result<bool, String> {
     }
 }
 
-fn literal(node: &IdedExpr) -> Option<&str> {
+pub(super) fn literal(node: &IdedExpr) -> Option<&str> {
     if let Expr::Literal(LiteralValue::String(text)) = &node.expr { Some(text.inner()) } else { None }
 }

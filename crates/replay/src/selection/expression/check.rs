@@ -1,5 +1,6 @@
 //! What an expression may use, checked once when it is compiled.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use cel::Program;
@@ -7,6 +8,7 @@ use cel::common::ast::{CallExpr, ComprehensionExpr, EntryExpr, Expr, IdedExpr, L
 use regex::RegexBuilder;
 
 use super::body_functions;
+use super::body_functions::literal;
 
 /// The variables that an expression can read.
 const VARIABLES: [&str; 3] = ["headers", "properties", "body"];
@@ -94,7 +96,13 @@ pub(super) struct UsedFields {
     pub(super) body_form: BodyForm,
     /// Whether it has `string(body)`.
     pub(super) body_as_string: bool,
-    pub(super) body_functions: bool,
+    /// The pointers of `bodyType` and `bodyString`.
+    pub(super) pointers: BTreeSet<String>,
+    /// The constant paths below the variable `body`.
+    pub(super) body_paths: BTreeSet<Vec<String>>,
+    /// The constants that the whole body is searched for.
+    pub(super) body_texts: Vec<String>,
+    pub(super) body_variable: bool,
     pub(super) loops: bool,
     /// The number of its syntax nodes. Each is evaluated once, or once per iteration of a loop.
     pub(super) parts: u64,
@@ -129,6 +137,7 @@ struct ExpressionCheck<'a> {
 impl<'a> ExpressionCheck<'a> {
     fn walk(&mut self, node: &'a IdedExpr, in_loop: bool) -> Result<(), ExpressionProblem> {
         self.uses.parts += 1;
+        self.uses.body_paths.extend(body_path(node).filter(|path| !path.is_empty()));
         match &node.expr {
             Expr::Unspecified | Expr::Literal(_) => Ok(()),
             Expr::Ident(name) => self.variable(node, name, in_loop),
@@ -167,7 +176,10 @@ impl<'a> ExpressionCheck<'a> {
                 let message = "the pipeline hides keys together with bodies: set replayPolicy.allowBody in the RetryPipeline";
                 return Err(self.found(node, message.to_owned()));
             }
-            "body" => return self.body(node, in_loop),
+            "body" => {
+                self.uses.body_variable = true;
+                return self.body(node, in_loop);
+            }
             _ => {
                 let message = format!("there is no variable {name:?}: there are {}", VARIABLES.join(", "));
                 return Err(self.found(node, message));
@@ -228,8 +240,11 @@ impl<'a> ExpressionCheck<'a> {
         self.uses.body_form = self.uses.body_form.max(body_form(call));
         self.uses.body_as_string |= call.func_name == "string" && call.args.iter().any(is_body);
         if body_functions::check(call).map_err(|message| self.found(node, message))? {
-            self.uses.body_functions = true;
+            self.uses.pointers.extend(call.args.iter().filter_map(literal).map(str::to_owned));
             self.body(node, in_loop)?;
+        }
+        if call.target.as_deref().is_some_and(reads_body) {
+            self.uses.body_texts.extend(call.args.iter().filter_map(literal).map(str::to_owned));
         }
         if name == "matches" {
             self.regex(node, call, in_loop)?;
@@ -311,6 +326,20 @@ impl<'a> ExpressionCheck<'a> {
 
 fn is_body(node: &IdedExpr) -> bool {
     matches!(&node.expr, Expr::Ident(name) if name == "body")
+}
+
+/// The names in `body.a.b`, `body["a"]` or `"a" in body`.
+fn body_path(node: &IdedExpr) -> Option<Vec<String>> {
+    let below = |parent: &IdedExpr, name: &str| Some([body_path(parent)?, vec![name.to_owned()]].concat());
+    match &node.expr {
+        Expr::Select(select) => below(&select.operand, &select.field),
+        Expr::Call(call) => match (call.func_name.as_str(), call.args.as_slice()) {
+            ("_[_]", [parent, name]) => below(parent, literal(name)?),
+            ("@in", [name, parent]) if is_body(parent) => below(parent, literal(name)?),
+            _ => None,
+        },
+        _ => is_body(node).then(Vec::new),
+    }
 }
 
 fn body_form(call: &CallExpr) -> BodyForm {

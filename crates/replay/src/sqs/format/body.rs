@@ -6,7 +6,7 @@ use serde_json::value::RawValue;
 
 use super::arn::Arn;
 use crate::message::Message;
-use crate::sqs::view::{DeadLetterWriter, is_sqs_message};
+use crate::sqs::view::DeadLetterWriter;
 
 pub(super) const REQUEST_PAYLOAD: &str = "requestPayload";
 
@@ -48,14 +48,4 @@ pub(crate) fn request_payload(message: &Message) -> Option<&[u8]> {
         return None;
     }
     JsonFields::parse(&message.body).raw(REQUEST_PAYLOAD)
-}
-
-/// What was published to SNS, whether the subscription has failed or the consumer of its queue.
-pub(crate) fn sns_message(message: &Message) -> Option<String> {
-    // The search is much faster than parsing every body.
-    if !is_sqs_message(&message.properties) || !str::from_utf8(&message.body).ok()?.contains("\"TopicArn\"") {
-        return None;
-    }
-    let fields = JsonFields::parse(&message.body);
-    fields.notifying_topic().and_then(|_| fields.text("Message"))
 }

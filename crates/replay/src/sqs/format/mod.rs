@@ -19,7 +19,6 @@ mod writer;
 
 pub use self::arn::{Arn, function_name, is_queue_name};
 pub use self::attribute::{AttributeValue, MessageAttribute};
-pub(crate) use self::body::{request_payload, sns_message};
 pub use self::failure::{MissingTarget, failure_time};
 pub(crate) use self::failure::{
     RECEIVE_LIMIT, events, failed_in, has_only_send_time, invocation_id, redrive_source, return_target,

@@ -51,14 +51,6 @@ impl<'a> BrokerView<'a> {
         }
     }
 
-    /// It is hidden wherever the body is.
-    pub fn record_key(self) -> Option<&'a [u8]> {
-        match self {
-            Self::Kafka(record) => record.key,
-            Self::RabbitMq | Self::Sqs(_) | Self::Nats(_) => None,
-        }
-    }
-
     /// Whether it is in a log, with a key and a value that can both be null.
     pub fn is_record(self) -> bool {
         match self {

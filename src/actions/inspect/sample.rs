@@ -1,6 +1,7 @@
 //! One message, limited to the parts that the pipeline permits. Pure.
 
 use k8s_openapi::jiff::Timestamp;
+use redrive_replay::dead_letter::broker_rules::record_key;
 use redrive_replay::dead_letter::failure::{Failure, FailureContext};
 use redrive_replay::dead_letter::origin;
 use redrive_replay::framework::FrameworkTable;
@@ -124,7 +125,7 @@ impl MessageSample {
             message_group: view.group().map(short),
             sent: view.sent_at().and_then(|millis| timestamp(millis / 1_000)),
             attribute_types: headers.iter().filter_map(data_type).collect(),
-            record_key: view.record_key().filter(|_| shows_body).map(body),
+            record_key: record_key(&message.properties).filter(|_| shows_body).map(body),
             trace_url: None,
             matched: None,
             body: shows_body.then(|| decoded_body(message, frameworks)),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
-use redrive_replay::kafka::topic::topic_routes;
+use redrive_replay::kafka::topic::{find_binder_topic, topic_routes};
 use redrive_topology::routes::roles::RouteRole;
 use tokio::time::Instant;
 
@@ -20,9 +20,10 @@ const MAX_COUNT_AGE: Duration = Duration::from_secs(3);
 pub(super) async fn discover_topics(cluster: &ClusterView) -> Result<Vec<DiscoveredQueue>, BrokerError> {
     let topics = BTreeSet::from_iter(cluster.client.list_topics().await?);
     let discover = |name: &String| {
-        let has_ledger = topics.contains(&format!("{name}{LEDGER_SUFFIX}"));
+        let is_recognised =
+            topics.contains(&format!("{name}{LEDGER_SUFFIX}")) || find_binder_topic(name, &topics).is_some();
         let is_dead_letter_queue =
-            cluster.has_dead_letters(name) || has_ledger && cluster.options.dead_letter_topics.is_empty();
+            cluster.has_dead_letters(name) || is_recognised && cluster.options.dead_letter_topics.is_empty();
         DiscoveredQueue {
             name: name.clone(),
             is_dead_letter_queue,

@@ -4,11 +4,11 @@ use crate::framework::{self, FrameworkTable};
 use crate::kafka::record as kafka;
 use crate::message::broker::BrokerKind;
 use crate::message::event::MessageEvent;
+pub use crate::message::missing_target::MissingTarget;
 use crate::message::publishing::{MoveRefusal, Purpose, Wire};
 use crate::message::{Message, Outgoing, Properties, death, kafka_view};
 use crate::nats::format as nats;
 use crate::sqs::format as sqs;
-pub use crate::sqs::format::MissingTarget;
 pub use crate::sqs::named_target::{NamedTarget, TargetNameError};
 use crate::view::BrokerView;
 
@@ -71,6 +71,9 @@ pub(super) fn keep_failure_time(properties: &mut Properties) {
 
 /// Why a dead letter can't return. `None` if it can, or if its broker knows no reasons.
 pub fn missing_target(message: &Message, frameworks: &FrameworkTable) -> Option<MissingTarget> {
+    if framework::has_ambiguous_writer(message, frameworks) {
+        return Some(MissingTarget::AmbiguousWriter);
+    }
     match BrokerKind::of(&message.properties) {
         BrokerKind::Sqs => sqs::return_target(message, frameworks).err(),
         BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => None,
@@ -105,6 +108,14 @@ pub(crate) fn describe_sender(properties: &Properties) -> Option<String> {
     match BrokerKind::of(properties) {
         BrokerKind::Sqs => Some(format!("SNS topic {}", sqs::sns_topic(properties)?)),
         BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => None,
+    }
+}
+
+/// The key of the failed record. It is hidden wherever the body is.
+pub fn record_key(properties: &Properties) -> Option<&[u8]> {
+    match BrokerKind::of(properties) {
+        BrokerKind::Kafka => kafka::original_key(properties),
+        BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => None,
     }
 }
 
@@ -149,14 +160,17 @@ pub(super) fn prepare_replay(message: &mut Message) {
     match BrokerKind::of(&message.properties) {
         BrokerKind::RabbitMq | BrokerKind::Kafka => {}
         BrokerKind::Sqs => sqs::prepare_replay(message),
-        BrokerKind::Nats => nats::prepare_replay(&mut message.properties),
+        BrokerKind::Nats => {
+            framework::remove_failure_headers(message);
+            nats::prepare_replay(&mut message.properties);
+        }
     }
 }
 
 /// Removes what is left of the record of a failure, after the edit.
-pub(super) fn remove_failure(properties: &mut Properties, with_retries: bool) {
+pub(super) fn remove_failure(properties: &mut Properties, target: &str, with_retries: bool) {
     match BrokerKind::of(properties) {
-        BrokerKind::Kafka => kafka::prepare_replay(properties, with_retries),
+        BrokerKind::Kafka => kafka::prepare_replay(properties, target, with_retries),
         BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => {}
     }
 }
@@ -175,7 +189,8 @@ pub(super) fn check_outgoing(message: &Outgoing, purpose: Purpose, wire: Wire) -
 pub(crate) fn replay_warning(message: &Message, target: &str) -> Option<&'static str> {
     match BrokerKind::of(&message.properties) {
         BrokerKind::Sqs => crate::sqs::outgoing::replay_warning(message, target),
-        BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => None,
+        BrokerKind::Kafka => kafka::replay_warning(&message.properties),
+        BrokerKind::RabbitMq | BrokerKind::Nats => None,
     }
 }
 

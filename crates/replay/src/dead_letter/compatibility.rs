@@ -124,7 +124,7 @@ impl ConsumerPreparation<'_> {
         let is_exact = remove_custom_wrappers(message, frameworks);
         let mut found = unwrap_envelopes(message)
             .or((!is_exact).then_some(("frameworkHeaders", Incompatibility::Envelope)));
-        for format in framework::formats(message).collect::<Vec<_>>() {
+        for format in framework::all_formats(message).collect::<Vec<_>>() {
             let problems = [self.handle_hazard(format, message), self.reset(format, message)];
             found = found.or(problems.into_iter().flatten().next().map(|problem| (format.name, problem)));
         }

@@ -32,7 +32,7 @@ pub struct Failure {
     pub queue: Option<String>,
     /// The queue of its first failure.
     pub first_queue: Option<String>,
-    /// Whether its route leads to several queues, and to none of the pipeline's.
+    /// Whether its route leads to several queues, and to none of the pipeline's, or its writers name different queues.
     pub is_routed_elsewhere: bool,
 }
 
@@ -45,7 +45,10 @@ impl Failure {
         else {
             return Self::from_deaths(message, context);
         };
-        Self { reason: reason.map(str::to_owned), first_queue: queue.clone(), queue, ..Self::default() }
+        let is_routed_elsewhere = queue.is_none()
+            && context.queues.work_queue.is_some()
+            && framework::has_ambiguous_writer(message, context.frameworks);
+        Self { reason: reason.map(str::to_owned), first_queue: queue.clone(), queue, is_routed_elsewhere }
     }
 
     fn from_deaths(message: &Message, context: FailureContext<'_>) -> Self {
@@ -66,8 +69,9 @@ impl Failure {
         let routes = queues.routes.as_ref().filter(|_| queue.is_none());
         let possible = routes.and_then(|routes| routes.possible_work_queues(message, last_entry(&deaths)));
         let queue = queue.or_else(|| possible.as_ref().filter(|all| all.len() == 1)?.first().cloned());
-        let is_routed_elsewhere =
-            queue.is_none() && possible.is_some_and(|all| !all.iter().any(|one| queues.contains(one)));
+        let is_routed_elsewhere = queue.is_none()
+            && (possible.is_some_and(|all| !all.iter().any(|one| queues.contains(one)))
+                || queues.work_queue.is_some() && framework::has_ambiguous_writer(message, frameworks));
         let first_queue = death::first_queue(message).or_else(|| queue.clone());
         Self { reason, queue, first_queue, is_routed_elsewhere }
     }

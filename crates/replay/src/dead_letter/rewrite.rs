@@ -158,9 +158,8 @@ pub(crate) fn rewrite_edited(
     let replay_headers = replay_headers(&message, purpose, rewriting, id, now);
     let mut origin_headers = origin_headers(&message, first);
     header_types.convert(&mut origin_headers, &TYPED_HEADERS);
-    let counters = framework::formats(&message).flat_map(|format| format.retry_state);
-    let counters: Vec<_> = counters.copied().filter(|counter| !counter.is_content()).collect();
-    let mut properties = strip(message.properties, purpose, &counters, rewriting);
+    let counters = list_resets(&message);
+    let mut properties = strip(message.properties, to.routing_key, purpose, &counters, rewriting);
     let headers = properties.headers.get_or_insert_default();
     headers.extend(replay_headers);
     header_types.convert(headers, &TYPED_HEADERS);
@@ -185,6 +184,18 @@ pub(crate) fn rewrite_edited(
     Ok(outgoing)
 }
 
+/// The headers with retry state. On RabbitMQ, a replayed message keeps its error, but not the name of its work queue.
+fn list_resets(message: &Message) -> Vec<FieldLocation> {
+    let keeps_failure = BrokerKind::of(&message.properties) == BrokerKind::RabbitMq;
+    let is_whole_header =
+        |location: &&FieldLocation| matches!(location, FieldLocation::Header(_) | FieldLocation::Address(_));
+    let locations = framework::all_formats(message).flat_map(|row| {
+        let queues = row.queue_locations().filter(move |location| keeps_failure && is_whole_header(location));
+        row.retry_state.iter().filter(|counter| !counter.is_content()).chain(queues)
+    });
+    locations.copied().collect()
+}
+
 fn check(message: &Message, rewriting: &Rewriting, wire: Wire) -> Result<(), Unmovable> {
     let bytes = message.body.len();
     if wire.max_body.is_some_and(|most| bytes as u64 > most) {
@@ -207,6 +218,7 @@ fn is_expiration(text: &str) -> bool {
 
 fn strip(
     mut properties: Properties,
+    target: &str,
     purpose: Purpose,
     counters: &[FieldLocation],
     rewriting: &Rewriting,
@@ -219,7 +231,7 @@ fn strip(
         broker_rules::keep_failure_time(&mut properties);
         return properties;
     }
-    broker_rules::remove_failure(&mut properties, rewriting.on_failure == FailureHandling::Retry);
+    broker_rules::remove_failure(&mut properties, target, rewriting.on_failure == FailureHandling::Retry);
     without_replay_state(properties, counters)
 }
 

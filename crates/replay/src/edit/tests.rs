@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::dead_letter::rewrite::STRIPPED;
+use crate::message::body;
 
 fn patch(operations: &str) -> MessageEdit {
     MessageEdit {

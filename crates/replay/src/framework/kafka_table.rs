@@ -13,8 +13,11 @@ use super::{FieldLocations, FrameworkFormat};
 pub struct RecordColumns {
     /// The header with the partition of the failed record.
     pub partition: Option<&'static str>,
-    /// The header with the group of the failed consumer.
-    pub group: Option<&'static str>,
+    /// The headers that can have the group of the failed consumer.
+    pub groups: &'static [&'static str],
+    /// The header with the key of the failed record, if the dead letter has another.
+    pub key: Option<&'static str>,
+    pub(super) placement: HeaderPlacement,
     /// The progress through retry topics. A replayed record that keeps it gets one attempt.
     pub retry_topics: FieldLocations,
     /// Whether the counter of attempts includes the next one.
@@ -25,18 +28,30 @@ pub struct RecordColumns {
     pub may_omit_content: bool,
 }
 
-/// If several rows have a value for a record, the first row wins.
+/// Where a writer puts its headers among the inherited ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum HeaderPlacement {
+    Appended,
+    /// It appends its error, and keeps an origin that the record has already.
+    OriginOnce,
+    /// It prepends them, or keeps all headers in a map.
+    Unordered,
+}
+
 pub(super) static RECORD_FRAMEWORKS: &[FrameworkFormat] = &[
     FrameworkFormat { markers: &[HeaderPrefix("x-error-")], ..REDRIVE },
     SPRING_KAFKA,
     SPRING_RETRY_TOPICS,
+    SPRING_CLOUD_STREAM,
     CONNECT,
     STREAMS,
     SHARE_GROUPS,
     QUARKUS,
+    QUARKUS_RETRIES,
     WATERMILL_ON_KAFKA,
     WOLVERINE_ON_KAFKA,
     KARAFKA,
+    OLD_KARAFKA,
     DJANGO_KAFKA,
     LARAVEL_KAFKA,
     ARROYO,
@@ -72,12 +87,16 @@ pub(crate) fn is_record_error_text(header: &str) -> bool {
 
 const NO_COLUMNS: RecordColumns = RecordColumns {
     partition: None,
-    group: None,
+    groups: &[],
+    key: None,
+    placement: HeaderPlacement::Appended,
     retry_topics: &[],
     counts_next_attempt: false,
     copies_timestamp: false,
     may_omit_content: false,
 };
+
+const UNORDERED: RecordColumns = RecordColumns { placement: HeaderPlacement::Unordered, ..NO_COLUMNS };
 
 /// `DeadLetterPublishingRecoverer.java`. It appends the origin at each failure.
 const SPRING_KAFKA: FrameworkFormat = FrameworkFormat {
@@ -94,7 +113,7 @@ const SPRING_KAFKA: FrameworkFormat = FrameworkFormat {
     exported: &["kafka_dlt-"],
     record: Some(RecordColumns {
         partition: Some("kafka_dlt-original-partition"),
-        group: Some("kafka_dlt-original-consumer-group"),
+        groups: &["kafka_dlt-original-consumer-group"],
         ..NO_COLUMNS
     }),
     ..EMPTY
@@ -116,7 +135,8 @@ const SPRING_RETRY_TOPICS: FrameworkFormat = FrameworkFormat {
     exported: &["kafka_original-", "kafka_exception-", "kafka_key-exception-", "retry_topic-"],
     record: Some(RecordColumns {
         partition: Some("kafka_original-partition"),
-        group: Some("kafka_original-consumer-group"),
+        groups: &["kafka_original-consumer-group", "kafka_dlt-original-consumer-group"],
+        placement: HeaderPlacement::OriginOnce,
         retry_topics: &[
             Header("retry_topic-attempts"),
             Header("retry_topic-backoff-timestamp"),
@@ -125,6 +145,23 @@ const SPRING_RETRY_TOPICS: FrameworkFormat = FrameworkFormat {
         counts_next_attempt: true,
         ..NO_COLUMNS
     }),
+    ..EMPTY
+};
+
+/// `KafkaMessageChannelBinder.java`. Applications also use the name `x-original-topic`, so it is no marker.
+const SPRING_CLOUD_STREAM: FrameworkFormat = FrameworkFormat {
+    name: "Spring Cloud Stream",
+    markers: &[
+        HeaderPrefix("x-exception-stacktrace"),
+        HeaderPrefix("x-exception-fqcn"),
+        HeaderPrefix("x-original-timestamp-type"),
+    ],
+    error_type: &[Header("x-exception-fqcn")],
+    error_message: &[Header("x-exception-message")],
+    exception: &[Header("x-exception-stacktrace")],
+    work_queue: &[Header("x-original-topic")],
+    exported: &["x-exception-", "x-original-partition", "x-original-offset", "x-original-timestamp"],
+    record: Some(RecordColumns { partition: Some("x-original-partition"), ..NO_COLUMNS }),
     ..EMPTY
 };
 
@@ -171,7 +208,7 @@ const SHARE_GROUPS: FrameworkFormat = FrameworkFormat {
     exported: &["__dlq.errors."],
     record: Some(RecordColumns {
         partition: Some("__dlq.errors.partition"),
-        group: Some("__dlq.errors.group"),
+        groups: &["__dlq.errors.group"],
         may_omit_content: true,
         ..NO_COLUMNS
     }),
@@ -192,16 +229,37 @@ const QUARKUS: FrameworkFormat = FrameworkFormat {
         "dead-letter-partition",
         "dead-letter-offset",
     ],
-    record: Some(RecordColumns { partition: Some("dead-letter-partition"), ..NO_COLUMNS }),
+    record: Some(RecordColumns { partition: Some("dead-letter-partition"), ..UNORDERED }),
+    ..EMPTY
+};
+
+/// `KafkaDelayedRetryTopic.java`. The time of the first attempt ends the retries too.
+const QUARKUS_RETRIES: FrameworkFormat = FrameworkFormat {
+    name: "Quarkus's delayed retries",
+    markers: &[HeaderPrefix("delayed-retry-")],
+    error_type: &[Header("delayed-retry-cause-class-name"), Header("delayed-retry-exception-class-name")],
+    error_message: &[Header("delayed-retry-cause"), Header("delayed-retry-reason")],
+    work_queue: &[Header("delayed-retry-topic")],
+    attempts: Some((Header("delayed-retry-count"), 1)),
+    exported: &["delayed-retry-"],
+    record: Some(RecordColumns {
+        partition: Some("delayed-retry-partition"),
+        retry_topics: &[
+            Header("delayed-retry-count"),
+            Header("delayed-retry-original-timestamp"),
+            Header("delayed-retry-first-processing-timestamp"),
+        ],
+        ..UNORDERED
+    }),
     ..EMPTY
 };
 
 const WATERMILL_ON_KAFKA: FrameworkFormat =
-    FrameworkFormat { work_queue: &[Header("topic_poisoned")], record: Some(NO_COLUMNS), ..WATERMILL };
+    FrameworkFormat { work_queue: &[Header("topic_poisoned")], record: Some(UNORDERED), ..WATERMILL };
 
 const WOLVERINE_ON_KAFKA: FrameworkFormat = FrameworkFormat {
     exported: &["original-partition", "original-offset"],
-    record: Some(RecordColumns { partition: Some("original-partition"), ..NO_COLUMNS }),
+    record: Some(RecordColumns { partition: Some("original-partition"), ..UNORDERED }),
     ..WOLVERINE
 };
 
@@ -220,7 +278,30 @@ const KARAFKA: FrameworkFormat = FrameworkFormat {
     ],
     record: Some(RecordColumns {
         partition: Some("source_partition"),
-        group: Some("source_consumer_group"),
+        key: Some("source_key"),
+        groups: &["source_consumer_group"],
+        ..NO_COLUMNS
+    }),
+    ..EMPTY
+};
+
+/// `strategies/dlq/default.rb`.
+const OLD_KARAFKA: FrameworkFormat = FrameworkFormat {
+    name: "Karafka Pro before 2.5",
+    markers: &[HeaderPrefix("original_consumer_group")],
+    work_queue: &[Header("original_topic")],
+    attempts: Some((Header("original_attempts"), 0)),
+    exported: &[
+        "original_topic",
+        "original_partition",
+        "original_offset",
+        "original_consumer_group",
+        "original_attempts",
+    ],
+    record: Some(RecordColumns {
+        partition: Some("original_partition"),
+        groups: &["original_consumer_group"],
+        key: Some("original_key"),
         ..NO_COLUMNS
     }),
     ..EMPTY

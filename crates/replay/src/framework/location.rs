@@ -1,10 +1,14 @@
 //! The locations in a message that the framework table refers to.
 
+use std::borrow::Cow;
 use std::ops::Bound;
 
 use serde_json::value::RawValue;
 
+use super::kafka_headers::{newest_text, newest_value};
 use super::{json, php};
+use crate::message::body::base64_text;
+use crate::message::broker::BrokerKind;
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
 use crate::view::BrokerView;
 
@@ -55,10 +59,16 @@ impl FrameworkMarker {
                 following.next().is_some_and(|(name, _)| name.starts_with(prefix))
             }),
             Self::ContentType(start) => {
-                properties.content_type.as_ref().is_some_and(|name| name.starts_with(start))
+                let in_header = || properties.header("Content-Type")?.as_text();
+                properties
+                    .content_type
+                    .as_deref()
+                    .or_else(in_header)
+                    .is_some_and(|name| name.starts_with(start))
             }
             Self::MessageType(part) => properties.kind.as_ref().is_some_and(|name| name.contains(part)),
             Self::JsonBody(first, others) => {
+                let body = &without_base64(message);
                 body.strip_prefix(b"{\"").is_some_and(|rest| rest.starts_with(first.as_bytes()))
                     && others.iter().all(|name| json::find(body, name).is_some())
             }
@@ -73,7 +83,7 @@ impl FieldLocation {
         let header = |name: &str| message.properties.header(name);
         let in_json = |bytes: &[u8], path: &str| json::read(bytes, path).as_ref().map(json::to_header);
         match self {
-            Self::Header(name) => header(name).cloned(),
+            Self::Header(name) => newest_value(&message.properties, name).map(Cow::into_owned),
             Self::Address(_) if BrokerView::of(&message.properties).is_record() => {
                 self.read_topic(&message.properties).map(HeaderValue::from)
             }
@@ -93,7 +103,7 @@ impl FieldLocation {
                     .field("queue")
                     .cloned()
             }
-            Self::Body(path) => in_json(&message.body, path),
+            Self::Body(path) => in_json(&without_base64(message), path),
             Self::Stamp(class, property) => {
                 let values = match header(&format!("{STAMP_HEADER}{class}")) {
                     Some(stamps) => {
@@ -111,7 +121,7 @@ impl FieldLocation {
     #[doc(hidden)]
     pub fn read_text(self, message: &Message) -> Option<String> {
         match self {
-            Self::Header(name) => message.properties.header(name)?.as_text().map(str::to_owned),
+            Self::Header(name) => newest_text(&message.properties, name).map(str::to_owned),
             _ => self.read(message)?.as_text().map(str::to_owned),
         }
     }
@@ -119,7 +129,7 @@ impl FieldLocation {
     /// The name of a topic in a record's header.
     pub(crate) fn read_topic(self, properties: &Properties) -> Option<&str> {
         match self {
-            Self::Header(name) => properties.header(name)?.as_text(),
+            Self::Header(name) => newest_text(properties, name),
             Self::Address(name) => Some(properties.header(name)?.as_text()?.split_once("://topic/")?.1),
             _ => None,
         }
@@ -162,8 +172,15 @@ impl FieldLocation {
         message.properties.headers.iter_mut().for_each(|headers| self.remove_from_headers(headers));
         match self {
             Self::Body(path) => {
-                if let Some(range) = json::find(&message.body, path) {
-                    message.body.splice(range, blank.bytes());
+                let json = without_base64(message);
+                if let Some(range) =
+                    json::find(&json, path).filter(|range| json[range.clone()] != *blank.as_bytes())
+                {
+                    let cleared = [&json[..range.start], blank.as_bytes(), &json[range.end..]].concat();
+                    message.body = match json {
+                        Cow::Owned(_) => base64_text::encode(&cleared).into_bytes(),
+                        Cow::Borrowed(_) => cleared,
+                    };
                 }
             }
             Self::Stamp(class, _) if php::is_envelope(&message.body) => {
@@ -174,6 +191,14 @@ impl FieldLocation {
         }
         true
     }
+}
+
+/// Owned if the body is Base64.
+fn without_base64(message: &Message) -> Cow<'_, [u8]> {
+    let decoded = BrokerKind::of(&message.properties)
+        .carries_only_text()
+        .then(|| base64_text::decode_undeclared(&message.body));
+    decoded.flatten().map_or(Cow::Borrowed(&message.body), Cow::Owned)
 }
 
 /// `*` matches the first field of a table.

@@ -1,19 +1,24 @@
-//! What client frameworks record in a message. [`FRAMEWORKS`] has all knowledge about them, and this module reads it.
-//! Kafka, SQS and NATS have their own rows. A `FrameworkTable` adds the row that a user has described.
+//! What client frameworks record in a message. A failure is read only from the row of its last writer.
+//! [`rows_of`] lists the rows for each broker. A `FrameworkTable` adds the row that a user has described.
 
 mod custom;
 pub mod json;
+mod kafka_headers;
 mod kafka_table;
+mod kafka_writer;
 mod location;
 mod nats_table;
 pub mod php;
 mod sqs_table;
 mod suggestion;
 mod table;
+mod writer;
 
 pub use self::custom::{CustomFrameworkRow, FrameworkColumn, FrameworkTable, is_body_pointer};
+pub(crate) use self::kafka_headers::newest_value;
 use self::kafka_table::RECORD_FRAMEWORKS;
 pub(crate) use self::kafka_table::{RecordColumns, binary_number_bytes, is_record_error_text};
+pub(crate) use self::kafka_writer::{all_record_rows, match_record_rows, record_rows};
 pub use self::location::{FieldLocation, FrameworkMarker};
 pub use self::sqs_table::is_sqs_error_text;
 pub(crate) use self::sqs_table::sqs_row;
@@ -139,24 +144,52 @@ impl FrameworkFormat {
     }
 }
 
-/// The rows that apply to a message.
+/// The rows that can apply to the messages of a broker.
+pub fn rows_of(broker: BrokerKind) -> &'static [FrameworkFormat] {
+    match broker {
+        BrokerKind::RabbitMq => FRAMEWORKS,
+        BrokerKind::Kafka => RECORD_FRAMEWORKS,
+        BrokerKind::Sqs => sqs_table::SQS_FRAMEWORKS,
+        BrokerKind::Nats => nats_table::NATS_FRAMEWORKS,
+    }
+}
+
+/// The rows that describe a message and its last failure.
 pub(crate) fn formats(message: &Message) -> impl Iterator<Item = &'static FrameworkFormat> {
     formats_with(message, |_| true)
 }
 
-/// The rows that have a column, and apply to a message. The markers of other rows are not searched.
+/// As [`formats`], for the rows that have a column. The markers of other rows are not searched.
 pub(crate) fn formats_with(
     message: &Message,
     has_column: impl Fn(&FrameworkFormat) -> bool + Copy,
 ) -> impl Iterator<Item = &'static FrameworkFormat> {
-    let amqp_rows = if has_reserved_header(&message.properties) { &[] } else { FRAMEWORKS };
-    let amqp_rows = amqp_rows.iter().filter(move |row| has_column(row) && row.applies_to(message));
-    let matched_rows = record_rows(&message.properties).chain(writer_row(&message.properties));
-    matched_rows.filter(move |row| has_column(row)).chain(amqp_rows)
+    let known = record_rows(&message.properties).chain(service_row(&message.properties));
+    let rows = unordered_rows(message);
+    let is_current = move |row: &&FrameworkFormat| {
+        has_column(row) && row.applies_to(message) && !writer::is_superseded(row, rows.clone(), message)
+    };
+    known.filter(move |row| has_column(row)).chain(unordered_rows(message).filter(is_current))
 }
 
-/// The only row that applies to a message from SQS or NATS.
-pub(crate) fn writer_row(properties: &Properties) -> Option<&'static FrameworkFormat> {
+/// As [`formats`], including the writers of earlier failures, whose state a replay must reset too.
+pub(crate) fn all_formats(message: &Message) -> impl Iterator<Item = &'static FrameworkFormat> {
+    let known = all_record_rows(&message.properties).chain(service_row(&message.properties));
+    known.chain(unordered_rows(message).filter(|row| row.applies_to(message)))
+}
+
+/// The candidates on a broker whose headers have no order. A record's rows were matched when it was read.
+fn unordered_rows(message: &Message) -> impl Iterator<Item = &'static FrameworkFormat> + Clone + use<> {
+    let rows = match BrokerKind::of(&message.properties) {
+        BrokerKind::Kafka => &[],
+        broker @ (BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats) => rows_of(broker),
+    };
+    let is_by_consumer = service_row(&message.properties).is_none();
+    rows.iter().filter(move |row| is_by_consumer || !row.records_failures())
+}
+
+/// The row of the service that has written a dead letter. No header of a consumer then explains its failure.
+pub(crate) fn service_row(properties: &Properties) -> Option<&'static FrameworkFormat> {
     match BrokerKind::of(properties) {
         BrokerKind::Sqs => sqs_table::sqs_row_of(properties),
         BrokerKind::Nats => nats_table::nats_row_of(properties),
@@ -164,33 +197,28 @@ pub(crate) fn writer_row(properties: &Properties) -> Option<&'static FrameworkFo
     }
 }
 
-/// One bit for each row that applies to a record.
-pub(crate) fn matching_record_rows(message: &Message) -> u32 {
-    // The first letters of the headers rule out most markers without a search.
-    let initial = |name: &str| name.bytes().next().map_or(0, usize::from);
-    let mut has_initial = [false; 256];
-    message.properties.shown_headers().for_each(|(name, _)| has_initial[initial(name)] = true);
-    let is_present = |marker: &FrameworkMarker| match marker {
-        FrameworkMarker::HeaderPrefix(name) | FrameworkMarker::Field(FieldLocation::Header(name))
-            if !has_initial[initial(name)] =>
-        {
-            false
+/// Whether several writers name different work queues, and nothing shows which of them was the last.
+pub(crate) fn has_ambiguous_writer(message: &Message, frameworks: &FrameworkTable) -> bool {
+    let is_ambiguous = match RecordView::of(&message.properties) {
+        Some(record) => record.rows.is_ambiguous,
+        None => {
+            let mut queues = recorded_queues(message);
+            queues.next().is_some_and(|first| queues.any(|other| other != first))
         }
-        _ => marker.is_in(message),
     };
-    let applies = |row: &FrameworkFormat| row.markers.is_empty() || row.markers.iter().any(is_present);
-    RECORD_FRAMEWORKS.iter().enumerate().map(|(index, row)| u32::from(applies(row)) << index).sum()
+    is_ambiguous && frameworks.custom_text(message, FrameworkColumn::WorkQueue).is_none()
 }
 
-/// The rows that applied to a record when it was read. An AMQP message has none.
-pub(crate) fn record_rows(properties: &Properties) -> impl Iterator<Item = &'static FrameworkFormat> + use<> {
-    let mut remaining = RecordView::of(properties).map_or(0, |record| record.rows);
-    std::iter::from_fn(move || {
-        let index = remaining.trailing_zeros();
-        let row = RECORD_FRAMEWORKS.get(index as usize)?;
-        remaining ^= 1 << index;
-        Some(row)
-    })
+fn recorded_queues(message: &Message) -> impl Iterator<Item = String> {
+    formats_with(message, |row| !row.work_queue.is_empty() || !row.work_queue_parts.is_empty())
+        .filter_map(|row| row.read_work_queue(message))
+}
+
+/// Removes what writers have recorded in the headers, which would be taken for the record of the next failure.
+pub(crate) fn remove_failure_headers(message: &mut Message) {
+    let writers = Vec::from_iter(unordered_rows(message).filter(|row| row.applies_to(message)));
+    let headers = message.properties.headers.get_or_insert_default();
+    headers.retain(|name, _| !writers.iter().any(|row| row.has_failure_in(name)));
 }
 
 /// The values of a message in one column, in the order of the rows.
@@ -202,18 +230,12 @@ pub(crate) fn values(
     rows.flat_map(column).filter_map(|location| location.read(message))
 }
 
-/// The queue of the failed consumer, from the first row that names one.
+/// The queue of the failed consumer, unless that is ambiguous.
 pub fn work_queue(message: &Message, frameworks: &FrameworkTable) -> Option<String> {
-    let read = |location: &FieldLocation| location.read_text(message).filter(|name| !name.is_empty());
-    let join_parts = |row: &FrameworkFormat| {
-        let parts: Vec<String> = row.work_queue_parts.iter().map(read).collect::<Option<_>>()?;
-        (!parts.is_empty()).then(|| parts.join("."))
-    };
-    let mut rows =
-        formats_with(message, |row| !row.work_queue.is_empty() || !row.work_queue_parts.is_empty());
-    frameworks
-        .custom_text(message, FrameworkColumn::WorkQueue)
-        .or_else(|| rows.find_map(|row| row.work_queue.iter().find_map(read).or_else(|| join_parts(row))))
+    frameworks.custom_text(message, FrameworkColumn::WorkQueue).or_else(|| {
+        let mut queues = recorded_queues(message);
+        queues.next().filter(|first| queues.all(|other| other == *first))
+    })
 }
 
 /// The failure headers that tell the messages of one cause apart.

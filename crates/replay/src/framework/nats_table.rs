@@ -2,9 +2,11 @@
 
 use super::FieldLocation::Header;
 use super::FrameworkFormat;
-use super::table::{CONSUMER, OTHERS};
+use super::table::{CONSUMER, OTHERS, WATERMILL};
 use crate::message::Properties;
 use crate::nats::format::{NatsView, TERM_REASON};
+
+pub(super) static NATS_FRAMEWORKS: &[FrameworkFormat] = &[CONSUMER, WATERMILL];
 
 /// All other headers are the producer's, and explain nothing.
 const COLLECTOR: FrameworkFormat = FrameworkFormat {
@@ -16,7 +18,7 @@ const COLLECTOR: FrameworkFormat = FrameworkFormat {
     ..OTHERS
 };
 
-/// `None` for a message that is not from NATS.
+/// `None` for a consumer's copy, and for a message that is not from NATS.
 pub(super) fn nats_row_of(properties: &Properties) -> Option<&'static FrameworkFormat> {
-    NatsView::of(properties).map(|view| if view.kind.is_some() { &COLLECTOR } else { &CONSUMER })
+    NatsView::of(properties)?.kind.map(|_| &COLLECTOR)
 }

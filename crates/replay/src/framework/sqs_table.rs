@@ -5,9 +5,15 @@
 
 use super::FieldLocation::{Body, Header};
 use super::FrameworkFormat;
-use super::table::{CONSUMER, EMPTY, OTHERS};
+use super::FrameworkMarker::JsonBody;
+use super::table::{
+    CELERY, CONSUMER, EMPTY, MASSTRANSIT, MASSTRANSIT_ENVELOPE, OTHERS, WATERMILL, WOLVERINE,
+};
 use crate::message::Properties;
 use crate::sqs::view::{DeadLetterWriter, SqsView};
+
+pub(super) static SQS_FRAMEWORKS: &[FrameworkFormat] =
+    &[CELERY_ON_SQS, CONSUMER, MASSTRANSIT_ON_SQS, MASSTRANSIT_ENVELOPE, WOLVERINE, WATERMILL];
 
 pub(crate) fn sqs_row(writer: DeadLetterWriter) -> &'static FrameworkFormat {
     match writer {
@@ -22,9 +28,11 @@ pub(crate) fn sqs_row(writer: DeadLetterWriter) -> &'static FrameworkFormat {
     }
 }
 
-/// `None` for a message that is not from SQS.
+/// `None` for a consumer's copy, and for a message that is not from SQS.
 pub(super) fn sqs_row_of(properties: &Properties) -> Option<&'static FrameworkFormat> {
-    SqsView::of(properties).map(|view| sqs_row(view.writer))
+    SqsView::of(properties)
+        .filter(|view| view.writer != DeadLetterWriter::Consumer)
+        .map(|view| sqs_row(view.writer))
 }
 
 /// Whether a service of AWS puts an error message into this attribute. On other brokers it is the application's.
@@ -86,3 +94,17 @@ const STREAM_POINTER: FrameworkFormat = FrameworkFormat {
     error_type: &[Body("requestContext.condition"), Body("context.condition")],
     ..LAMBDA_DESTINATION
 };
+
+/// `transport/virtual/base.py` of kombu, which puts the headers into the body.
+const CELERY_ON_SQS: FrameworkFormat = FrameworkFormat {
+    name: CELERY.name,
+    markers: &[JsonBody("body", &["headers.task"])],
+    message_type: &[Body("headers.task")],
+    retry_state: &[Body("headers.retries")],
+    deadline: &[Body("headers.expires")],
+    ..EMPTY
+};
+
+/// `SqsMoveTransport.cs`, which records only the reason, the error's message and the address.
+const MASSTRANSIT_ON_SQS: FrameworkFormat =
+    FrameworkFormat { origin: None, exported: &["MT-Fault-", "MT-Reason"], ..MASSTRANSIT };

@@ -6,7 +6,7 @@ use super::FrameworkMarker::{ContentType, Field, HeaderPrefix, JsonBody, Message
 use super::{EnvelopeFormat, FrameworkFormat, FrameworkHazard, OriginWitness};
 use crate::message::header_types::HeaderTypes;
 
-/// All formats. If several rows have a value for a message, the first row wins.
+/// The formats on RabbitMQ. If several rows describe the same failure, the first row wins.
 pub static FRAMEWORKS: &[FrameworkFormat] = &[
     REDRIVE,
     CELERY,
@@ -80,14 +80,14 @@ pub(super) const REDRIVE: FrameworkFormat = FrameworkFormat {
 
 /// A consumer's own copy on SQS and NATS.
 pub(super) const CONSUMER: FrameworkFormat = FrameworkFormat {
-    name: "consumer",
+    name: "A consumer's own copy",
     message_type: OTHERS.message_type,
     retry_state: OTHERS.retry_state,
     ..REDRIVE
 };
 
 /// `app/amqp.py`, `worker/request.py`.
-const CELERY: FrameworkFormat = FrameworkFormat {
+pub(super) const CELERY: FrameworkFormat = FrameworkFormat {
     name: "Celery",
     markers: &[Field(Header("task"))],
     message_type: &[Header("task")],
@@ -120,7 +120,7 @@ const TASKIQ_RETRIES: FrameworkFormat = FrameworkFormat {
 };
 
 /// `MessageHeaders.cs`, `RabbitMqErrorTransport.cs`.
-const MASSTRANSIT: FrameworkFormat = FrameworkFormat {
+pub(super) const MASSTRANSIT: FrameworkFormat = FrameworkFormat {
     name: "MassTransit",
     markers: &[HeaderPrefix("MT-")],
     error_type: &[Header("MT-Fault-ExceptionType")],
@@ -138,7 +138,7 @@ const MASSTRANSIT: FrameworkFormat = FrameworkFormat {
 };
 
 /// `EnvelopeMessageContext.cs`, `CopyContextPipe.cs`. With another content type, the body is the application's.
-const MASSTRANSIT_ENVELOPE: FrameworkFormat = FrameworkFormat {
+pub(super) const MASSTRANSIT_ENVELOPE: FrameworkFormat = FrameworkFormat {
     name: "MassTransit's message envelope",
     markers: &[ContentType("application/vnd.masstransit")],
     retry_state: &[Body("headers.MT-Redelivery-Count")],

@@ -20,7 +20,7 @@ use crate::cause::CauseVariant;
 use crate::dead_letter::broker_rules::remove_earlier_values;
 use crate::dead_letter::pipeline_queues::OWN_HEADERS;
 use crate::framework::{
-    FRAMEWORKS, FrameworkTable, SNEAKERS_INFO, is_record_error_text, record_rows, writer_row,
+    FRAMEWORKS, FrameworkTable, SNEAKERS_INFO, all_record_rows, is_record_error_text, service_row,
 };
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{Message, Properties};
@@ -42,9 +42,9 @@ impl FrameworkTable {
 
     /// Includes the headers of its writer on Kafka, SQS or NATS. Elsewhere, those names are the application's.
     pub fn is_failure_header_in(&self, properties: &Properties, name: &str) -> bool {
-        record_rows(properties).flat_map(|row| row.exported).any(|start| name.starts_with(start))
+        all_record_rows(properties).flat_map(|row| row.exported).any(|start| name.starts_with(start))
             || BrokerView::of(properties).is_record() && is_record_error_text(name)
-            || writer_row(properties).is_some_and(|row| row.exported.contains(&name))
+            || service_row(properties).is_some_and(|row| row.exported.contains(&name))
             || self.is_failure_header(name)
     }
 }

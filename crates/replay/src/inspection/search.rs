@@ -8,6 +8,7 @@ use std::ops::{AddAssign, Range};
 
 use regex::{Regex, RegexBuilder};
 
+use crate::dead_letter::broker_rules::record_key;
 use crate::dead_letter::failure::FailureContext;
 use crate::dead_letter::origin;
 use crate::framework::FrameworkTable;
@@ -212,7 +213,7 @@ impl SearchableText {
         } else if context.has_unknown_queue(message) {
             text.gaps.unclaimed_bodies = 1;
         } else {
-            if let Some(key) = view.record_key() {
+            if let Some(key) = record_key(properties) {
                 text.add_field("record key", &to_text(key));
             }
             let payload = Payload::open(message, context.frameworks);

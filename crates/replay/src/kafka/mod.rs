@@ -1,5 +1,6 @@
 //! Kafka's records, and the settings with which a topic loses them.
 
+pub(crate) mod names;
 pub mod outgoing;
 pub mod record;
 pub mod topic;

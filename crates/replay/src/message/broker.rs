@@ -63,7 +63,8 @@ impl BrokerKind {
     /// How many items at the end of its view follow from the others.
     fn derived_items(self) -> usize {
         match self {
-            Self::Kafka | Self::Sqs => 2,
+            Self::Kafka => 5,
+            Self::Sqs => 2,
             Self::RabbitMq | Self::Nats => 0,
         }
     }

@@ -8,6 +8,9 @@ use crate::message::{HeaderValue, Properties};
 /// The position of [`RecordView::schema`] in the reserved header.
 const SCHEMA_ITEM: usize = 8;
 
+/// The positions of the three parts of [`RecordView::rows`].
+const ROW_ITEMS: [usize; 3] = [7, 9, 10];
+
 /// The lengths that stand for [`OrderedValue::Shown`] and for a null value in a [`HeaderOrder`].
 const SHOWN: u32 = u32::MAX;
 const NULL: u32 = u32::MAX - 1;
@@ -25,6 +28,16 @@ impl fmt::Display for RecordPosition {
     }
 }
 
+/// One bit for each row of the framework table.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct MatchedRows {
+    pub(crate) all: u32,
+    /// Without the writers of earlier failures.
+    pub(crate) current: u32,
+    /// No writer is current, because the last one is unknown.
+    pub(crate) is_ambiguous: bool,
+}
+
 /// The content of the reserved header.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RecordView<'a> {
@@ -36,8 +49,9 @@ pub struct RecordView<'a> {
     pub key: Option<&'a [u8]>,
     pub has_null_value: bool,
     pub order: HeaderOrder<'a>,
-    /// One bit for each row of the framework table that applies.
-    pub rows: u32,
+    pub rows: MatchedRows,
+    /// Where a replayed record has failed, after the headers for that are removed.
+    pub kept_source: &'a [HeaderValue],
     /// The reference to the body's schema; empty without one.
     pub schema: &'a [u8],
 }
@@ -46,7 +60,7 @@ impl<'a> RecordView<'a> {
     /// `None` for a message that is not a record.
     #[inline]
     pub fn of(properties: &'a Properties) -> Option<Self> {
-        use HeaderValue::{Bool, Bytes, I32, I64, Short, U32};
+        use HeaderValue::{Array, Bool, Bytes, I32, I64, Short, U32};
         let [
             Short(topic_id),
             I32(partition),
@@ -55,8 +69,11 @@ impl<'a> RecordView<'a> {
             key,
             Bool(has_null_value),
             Bytes(order),
-            U32(rows),
+            U32(all),
             Bytes(schema),
+            U32(current),
+            Bool(is_ambiguous),
+            Array(kept_source),
         ] = BrokerKind::Kafka.reserved_items(properties)?
         else {
             return None;
@@ -68,7 +85,8 @@ impl<'a> RecordView<'a> {
             key: if let Bytes(key) = key { Some(key) } else { None },
             has_null_value: *has_null_value,
             order: HeaderOrder(order),
-            rows: *rows,
+            rows: MatchedRows { all: *all, current: *current, is_ambiguous: *is_ambiguous },
+            kept_source,
             schema,
         })
     }
@@ -82,8 +100,11 @@ impl<'a> RecordView<'a> {
             self.key.map_or(HeaderValue::Void, |key| HeaderValue::Bytes(key.to_vec())),
             HeaderValue::Bool(self.has_null_value),
             HeaderValue::Bytes(self.order.0.to_vec()),
-            HeaderValue::U32(self.rows),
+            HeaderValue::U32(self.rows.all),
             HeaderValue::Bytes(self.schema.to_vec()),
+            HeaderValue::U32(self.rows.current),
+            HeaderValue::Bool(self.rows.is_ambiguous),
+            HeaderValue::Array(self.kept_source.to_vec()),
         ])
     }
 }
@@ -98,6 +119,17 @@ pub(crate) fn set_schema(properties: &mut Properties, reference: Vec<u8>) {
         && let Some(HeaderValue::Array(items)) = reserved_header_mut(properties)
     {
         items[SCHEMA_ITEM] = HeaderValue::Bytes(reference);
+    }
+}
+
+pub(crate) fn set_rows(properties: &mut Properties, rows: MatchedRows) {
+    if let Some(HeaderValue::Array(items)) = reserved_header_mut(properties) {
+        let values = [
+            HeaderValue::U32(rows.all),
+            HeaderValue::U32(rows.current),
+            HeaderValue::Bool(rows.is_ambiguous),
+        ];
+        ROW_ITEMS.into_iter().zip(values).for_each(|(position, value)| items[position] = value);
     }
 }
 

@@ -9,6 +9,7 @@ pub mod fingerprint;
 pub mod header_types;
 pub mod id;
 pub(crate) mod kafka_view;
+pub mod missing_target;
 pub(crate) mod publishing;
 pub mod size;
 

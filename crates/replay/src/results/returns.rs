@@ -14,7 +14,7 @@ pub use self::sqs::SentMessage;
 use self::sqs::SentMessages;
 use crate::cause::Cause;
 use crate::count::Count;
-use crate::dead_letter::broker_rules::is_faithful_copy;
+use crate::dead_letter::broker_rules::{is_faithful_copy, record_key};
 use crate::dead_letter::envelope;
 use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::pipeline_queues::PipelineQueues;
@@ -56,7 +56,7 @@ impl ReturnKey {
             Some(id) => hasher.hash_one(id),
             None => hasher.hash_one((
                 &properties.correlation_id,
-                view.record_key(),
+                record_key(properties),
                 php::application_message(body).as_ref().unwrap_or(body),
             )),
         };

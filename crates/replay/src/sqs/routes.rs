@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 
+use super::view::FIFO_SUFFIX;
 use crate::kafka::topic::is_dead_letter_name;
 use crate::sqs::format::queue_settings::QueueSettings;
 
@@ -30,7 +31,10 @@ impl<'a> DeadLetterSources<'a> {
     }
 }
 
-pub fn queue_routes(queue: &str, sources: Vec<String>) -> QueueRoutes {
+pub fn queue_routes(queue: &str, mut sources: Vec<String>) -> QueueRoutes {
+    if sources.is_empty() {
+        sources.extend(masstransit_endpoint(queue));
+    }
     if sources.is_empty() && !has_dead_letter_name(queue) {
         return QueueRoutes::default();
     }
@@ -40,5 +44,15 @@ pub fn queue_routes(queue: &str, sources: Vec<String>) -> QueueRoutes {
 /// CloudFormation and the CDK join words without a separator, as in `Shop-OrdersDLQ5F3A-x1`.
 fn has_dead_letter_name(queue: &str) -> bool {
     let lower = queue.to_ascii_lowercase();
-    is_dead_letter_name(queue) || lower.contains("dlq") || lower.contains("deadletter")
+    is_dead_letter_name(queue)
+        || lower.contains("dlq")
+        || lower.contains("deadletter")
+        || masstransit_endpoint(queue).is_some()
+}
+
+/// `bill` for `bill_error` and `bill_skipped`.
+fn masstransit_endpoint(queue: &str) -> Option<String> {
+    let name = queue.trim_end_matches(FIFO_SUFFIX);
+    let endpoint = name.strip_suffix("_error").or(name.strip_suffix("_skipped"))?;
+    Some([endpoint, &queue[name.len()..]].concat())
 }

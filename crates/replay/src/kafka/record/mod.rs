@@ -3,6 +3,7 @@
 //! Guarantee: the conversion keeps the key, the value and the headers, including nulls, repeated names and their order.
 
 mod failure;
+mod replay;
 mod rewrite;
 #[cfg(test)]
 mod tests;
@@ -11,13 +12,16 @@ use std::borrow::Cow;
 use std::collections::btree_map::Entry;
 
 pub use self::failure::{RecordSource, failure_time, is_of_other_group};
-pub(crate) use self::failure::{consumer_group, is_faithful_copy, lacks_content};
-pub(crate) use self::rewrite::{
-    ARRIVAL_TIMESTAMP, has_altered_name, prepare_replay, record_arrival, record_custom_partition,
+pub(crate) use self::failure::{
+    consumer_group, is_faithful_copy, lacks_content, original_key, replay_warning,
 };
-use crate::framework::{binary_number_bytes, matching_record_rows};
+pub(crate) use self::replay::prepare_replay;
+pub(crate) use self::rewrite::{
+    ARRIVAL_TIMESTAMP, has_altered_name, record_arrival, record_custom_partition,
+};
+use crate::framework::{binary_number_bytes, match_record_rows};
 use crate::message::broker::RESERVED_HEADER;
-use crate::message::kafka_view::{HeaderOrder, OrderedHeader, OrderedValue};
+use crate::message::kafka_view::{HeaderOrder, OrderedHeader, OrderedValue, set_rows};
 pub use crate::message::kafka_view::{RecordPosition, RecordView, is_record};
 use crate::message::{HeaderTable, HeaderValue, Message, Properties};
 
@@ -92,8 +96,9 @@ impl Record {
 
 /// Makes a message a record. Its framework rows are matched here, and not again for each column.
 pub(crate) fn attach(message: &mut Message, view: RecordView<'_>) {
-    let reserved = RecordView { rows: matching_record_rows(message), ..view }.to_header();
-    message.properties.headers.get_or_insert_default().insert(RESERVED_HEADER.to_owned(), reserved);
+    message.properties.headers.get_or_insert_default().insert(RESERVED_HEADER.to_owned(), view.to_header());
+    let rows = match_record_rows(message, view.order);
+    set_rows(&mut message.properties, rows);
 }
 
 /// Returns the last value of each name, and writes the rest to `order`.

@@ -1,12 +1,12 @@
 //! The changes to a moved record, in addition to those to every message.
 
 use super::RecordView;
-use crate::framework::{FrameworkColumn, FrameworkTable, record_rows};
+use crate::framework::{FrameworkColumn, FrameworkTable};
 use crate::message::header_types::read_integer;
 use crate::message::{HeaderValue, Message, Properties};
 
 /// On a replayed record: the timestamp of its first dead letter, in milliseconds since 1970.
-const ORIGIN_TIMESTAMP: &str = "x-redrive-origin-timestamp";
+pub(super) const ORIGIN_TIMESTAMP: &str = "x-redrive-origin-timestamp";
 /// On a set-aside or restored record: the timestamp that it had in its dead-letter topic.
 pub(crate) const ARRIVAL_TIMESTAMP: &str = "x-redrive-arrival-timestamp";
 /// On a replayed record: the partition from the user's row, for the publisher, which doesn't know that row.
@@ -27,7 +27,7 @@ pub(super) fn arrival_millis(properties: &Properties) -> Option<u64> {
     properties.header(ARRIVAL_TIMESTAMP).and_then(read_integer).or(own).filter(|millis| *millis > 0)
 }
 
-fn keep_timestamp(properties: &mut Properties, header: &str) {
+pub(super) fn keep_timestamp(properties: &mut Properties, header: &str) {
     if let Some(millis) = arrival_millis(properties) {
         let headers = properties.headers.get_or_insert_default();
         headers
@@ -39,24 +39,6 @@ fn keep_timestamp(properties: &mut Properties, header: &str) {
 /// Keeps the time of the failure in a record that stays a dead letter.
 pub(crate) fn record_arrival(properties: &mut Properties) {
     keep_timestamp(properties, ARRIVAL_TIMESTAMP);
-}
-
-/// Keeps the timestamp, and removes the recorded error. Writers append their headers, and omit those without a value.
-/// So a second dead letter would mix two errors, and with two stack traces it might not fit into its topic.
-pub(crate) fn prepare_replay(properties: &mut Properties, with_retries: bool) {
-    keep_timestamp(properties, ORIGIN_TIMESTAMP);
-    let rows = record_rows(properties);
-    let headers = properties.headers.get_or_insert_default();
-    headers.remove(ARRIVAL_TIMESTAMP);
-    for row in rows {
-        let Some(columns) = row.record else { continue };
-        let retries = if with_retries { columns.retry_topics } else { &[] };
-        for location in
-            [row.error_type, row.error_message, row.exception, row.frames, retries].into_iter().flatten()
-        {
-            location.remove_from_headers(headers);
-        }
-    }
 }
 
 /// Whether the client has replaced bytes of a header's name that are not UTF-8.

@@ -7,7 +7,6 @@ mod dead_letters;
 mod exits;
 mod facts;
 mod groups;
-mod names;
 mod target;
 #[cfg(test)]
 mod tests;
@@ -19,8 +18,8 @@ pub use self::dead_letters::{
 pub use self::exits::{list_topic_exits, originals_problem};
 pub use self::facts::{TopicFacts, TopicLookup, TopicSettings};
 pub use self::groups::{GroupPosition, ReadingGroup, ReadingGroups};
-pub use self::names::{find_retry_topics, is_dead_letter_name, topic_routes};
 pub use self::target::{TargetRequest, TopicTarget};
+pub use crate::kafka::names::{find_binder_topic, find_retry_topics, is_dead_letter_name, topic_routes};
 
 /// Follows the name of a dead-letter topic in the default name of its ledger.
 pub const LEDGER_SUFFIX: &str = ".redrive";

@@ -4,7 +4,7 @@ use redrive_topology::routes::notes::list_names;
 
 use super::facts::TopicFacts;
 use super::groups::ReadingGroups;
-use super::names::retry_delay;
+use crate::kafka::names::retry_delay;
 use crate::kafka::outgoing::OutgoingRecords;
 use crate::plan::preflight::{
     FANOUT_CHECK, GROUPS_UNKNOWN_CHECK, NO_CONSUMER_CHECK, PARTITION_UNKNOWN_CHECK, PreflightFinding,

@@ -7,7 +7,7 @@ use super::headers::{NatsHeaders, PublishRefusal, is_server_header, is_valid_hea
 use super::stored::NewStreamMessage;
 use super::subject::{is_literal_subject, may_be_altered};
 use super::time::NatsTime;
-use super::view::{NatsView, is_collected};
+use super::view::NatsView;
 use crate::message::{HeaderValue, Properties};
 
 /// The producer's subject, for a consumer that receives replays on `replaySubject`.
@@ -51,8 +51,7 @@ pub(crate) fn replayed_size(properties: &Properties, body_bytes: usize) -> Optio
 
 /// Removes the recorded error, which would be taken for that of the next failure.
 pub(crate) fn prepare_replay(properties: &mut Properties) {
-    let recorded = if is_collected(properties) { TERM_REASON } else { "x-error-" };
-    properties.headers.get_or_insert_default().retain(|name, _| !name.starts_with(recorded));
+    properties.headers.get_or_insert_default().remove(TERM_REASON);
 }
 
 /// Whether a header that an edit sets would reach the consumer.

@@ -72,8 +72,3 @@ impl<'a> NatsView<'a> {
         BrokerKind::Nats.to_reserved_header(items)
     }
 }
-
-/// Whether the collector has copied a message. It then has all headers of its producer, and none of its consumer.
-pub(super) fn is_collected(properties: &Properties) -> bool {
-    NatsView::of(properties).is_some_and(|view| view.kind.is_some())
-}

@@ -9,6 +9,7 @@ use cel::objects::{Key, Map};
 use serde_json::Value as Json;
 
 use super::check::BodyForm;
+use crate::dead_letter::broker_rules;
 use crate::message::body::MAX_DECODED_BYTES;
 use crate::message::{HeaderValue, Message};
 use crate::view::BrokerView;
@@ -22,7 +23,9 @@ pub(super) fn headers(message: &Message) -> Cel {
 
 /// A string, bytes if the key is not UTF-8, or null. `None` if the message is not a record.
 pub(super) fn record_key(message: &Message) -> Option<Cel> {
-    let key = Some(BrokerView::of(&message.properties)).filter(|view| view.is_record())?.record_key();
+    let key = BrokerView::of(&message.properties)
+        .is_record()
+        .then(|| broker_rules::record_key(&message.properties))?;
     Some(key.map_or(Cel::Null, |key| value(&HeaderValue::Text(key.to_vec()), 0)))
 }
 

@@ -5,8 +5,8 @@
 //! iteration, except for the loop's own variable, whose values add up to the list only once.
 
 use super::check::UsedFields;
+use crate::dead_letter::broker_rules::record_key;
 use crate::message::{HeaderTable, HeaderValue, Message};
-use crate::view::BrokerView;
 
 /// The maximum number of steps on one message. The expression fails on a message that could need more.
 pub(super) const MAX_STEPS: u64 = 1 << 30;
@@ -22,7 +22,7 @@ pub(super) fn steps(uses: &UsedFields, length: u64, message: &Message, body_byte
     let mut values = 0;
     let mut bytes = properties(message);
     if uses.record_key {
-        bytes += BrokerView::of(&message.properties).record_key().map_or(0, <[u8]>::len) as u64;
+        bytes += record_key(&message.properties).map_or(0, <[u8]>::len) as u64;
     }
     if uses.headers {
         message.properties.headers.iter().for_each(|headers| add_table(headers, &mut values, &mut bytes));

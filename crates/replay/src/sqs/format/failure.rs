@@ -5,41 +5,17 @@ use super::address::SqsAddress;
 use super::arn::{Arn, is_queue_name};
 use super::body::JsonFields;
 use super::writer::has_consumer_error;
+use crate::framework;
 use crate::framework::{FrameworkColumn, FrameworkTable};
 use crate::kafka::record::ARRIVAL_TIMESTAMP;
 use crate::message::event::MessageEvent;
 use crate::message::header_types::read_integer;
+use crate::message::missing_target::MissingTarget;
 use crate::message::{Message, Properties};
-use crate::sqs::view::{DeadLetterWriter, SqsView, is_fifo};
+use crate::sqs::view::{DeadLetterWriter, SqsView};
 
 /// The broker's reason for a message that a redrive policy has moved.
 pub(crate) const RECEIVE_LIMIT: &str = "maxReceiveCount";
-
-/// Why a dead letter has no target to return to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
-pub enum MissingTarget {
-    /// Only such a message may be taken for one of the dead-letter queue's only source.
-    #[error("no source queue is recorded: name the target with --to queue:NAME")]
-    Unrecorded,
-    #[error("Lambda does not record the function: name it with --to function:NAME")]
-    UnnamedFunction,
-    #[error(
-        "the SNS topic would deliver to every subscriber again: name the subscriber's queue with --to queue:NAME"
-    )]
-    Subscription,
-    #[error("the recorded target is in another account or region: name a local one with --to")]
-    NotLocal,
-    #[error("the recorded target is not a queue or a function that Redrive can send to: name one with --to")]
-    Unsupported,
-    #[error(
-        "a pointer to records in a stream can't be replayed: export it, and read the records from the stream"
-    )]
-    StreamPointer,
-    #[error(
-        "a request of EventBridge Scheduler can't be replayed: export it, and repeat the call that it describes"
-    )]
-    ScheduledCall,
-}
 
 /// The queue, or `function:NAME`, to which a replay returns a message.
 pub(crate) fn return_target(message: &Message, frameworks: &FrameworkTable) -> Result<String, MissingTarget> {
@@ -69,6 +45,9 @@ pub(crate) fn redrive_source(properties: &Properties) -> Option<String> {
 }
 
 fn recorded_place(message: &Message, view: SqsView<'_>, frameworks: &FrameworkTable) -> Option<String> {
+    if view.writer == DeadLetterWriter::Consumer {
+        return framework::work_queue(message, frameworks);
+    }
     // A topic does not tell which subscriber has failed.
     let by_writer = view.origin.filter(|_| view.writer != DeadLetterWriter::Sns);
     frameworks.custom_text(message, FrameworkColumn::WorkQueue).or_else(|| by_writer.map(str::to_owned))
@@ -128,12 +107,9 @@ pub fn failure_time(properties: &Properties) -> Option<u64> {
     arrival_millis(properties).map(|millis| millis / 1_000)
 }
 
-/// Whether `SentTimestamp` can be days away from the failure. Only a FIFO queue resets it for a moved message.
+/// Whether `SentTimestamp` can be days away from the failure.
 pub(crate) fn has_only_send_time(properties: &Properties) -> bool {
-    SqsView::of(properties).is_some_and(|view| {
-        let was_reset = is_fifo(view.queue_arn) && view.source_arn.is_some();
-        view.writer == DeadLetterWriter::RedrivePolicy && !was_reset
-    })
+    SqsView::of(properties).is_some_and(|view| view.writer == DeadLetterWriter::RedrivePolicy)
 }
 
 /// The source of a message, and the time from which its retention counts.

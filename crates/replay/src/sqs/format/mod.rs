@@ -19,7 +19,7 @@ mod writer;
 
 pub use self::arn::{Arn, function_name, is_queue_name};
 pub use self::attribute::{AttributeValue, MessageAttribute};
-pub use self::failure::{MissingTarget, failure_time};
+pub use self::failure::failure_time;
 pub(crate) use self::failure::{
     RECEIVE_LIMIT, events, failed_in, has_only_send_time, invocation_id, redrive_source, return_target,
     sns_topic,
@@ -28,5 +28,7 @@ pub use self::new_message::{MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarg
 pub use self::received::ReceivedMessage;
 pub(crate) use self::received::attach;
 pub(crate) use self::rewrite::{check_replay, keep_failure, prepare_replay};
+#[cfg(test)]
+use crate::message::missing_target::MissingTarget;
 pub(crate) use crate::sqs::view::DeadLetterWriter;
 pub use crate::sqs::view::{SqsView, is_fifo, is_sqs_message};

@@ -7,8 +7,7 @@ use super::body::request_payload;
 use super::failure::arrival_millis;
 use super::new_message::{NewMessage, SendRefusal, SendTarget};
 use super::own_attribute::SOURCE_ARN;
-use super::writer::ERROR_PREFIX;
-use crate::framework::sqs_row;
+use crate::framework::{remove_failure_headers, sqs_row};
 use crate::kafka::record::ARRIVAL_TIMESTAMP;
 use crate::message::{HeaderValue, Message, Properties};
 use crate::sqs::view::{DeadLetterWriter, SqsView, set_writer};
@@ -31,10 +30,8 @@ pub(crate) fn prepare_replay(message: &mut Message) {
         // It is a bare event now, even if that is the record of another function.
         set_writer(&mut message.properties, DeadLetterWriter::LambdaDeadLetterQueue);
     }
-    let is_added = |name: &str| match writer {
-        DeadLetterWriter::Consumer => name.starts_with(ERROR_PREFIX),
-        _ => sqs_row(writer).exported.contains(&name),
-    };
+    remove_failure_headers(message);
+    let is_added = |name: &str| sqs_row(writer).exported.contains(&name);
     let headers = message.properties.headers.get_or_insert_default();
     headers.retain(|name, _| !is_added(name) && name != SOURCE_ARN && name != ARRIVAL_TIMESTAMP);
 }

@@ -5,11 +5,11 @@ mod tests;
 
 use super::body::{JsonFields, REQUEST_PAYLOAD};
 use super::own_attribute::SOURCE_ARN;
+use crate::framework::rows_of;
+use crate::message::broker::BrokerKind;
 use crate::message::{Message, Properties};
 use crate::sqs::view::DeadLetterWriter;
 
-/// The prefix of the attributes in which a consumer reports its error.
-pub(super) const ERROR_PREFIX: &str = "x-error-";
 /// The fields in which Lambda and EventBridge Pipes describe a failed batch.
 const BATCH_FIELDS: [&str; 3] = ["KinesisBatchInfo", "DDBStreamBatchInfo", "KafkaBatchInfo"];
 
@@ -39,7 +39,7 @@ pub(super) fn recognise(message: &Message, source_arn: Option<&str>) -> (DeadLet
         return (DeadLetterWriter::RedrivePolicy, Some(source));
     }
     if has_consumer_error(&message.properties) {
-        return (DeadLetterWriter::Consumer, text("x-error-queue"));
+        return (DeadLetterWriter::Consumer, None);
     }
     if has("ERROR_CODE") && has("SCHEDULE_ARN") {
         return (DeadLetterWriter::Scheduler, text("SCHEDULE_ARN"));
@@ -74,5 +74,7 @@ fn recognise_invocation_record(body: &JsonFields<'_>) -> (DeadLetterWriter, Opti
 }
 
 pub(super) fn has_consumer_error(properties: &Properties) -> bool {
-    properties.shown_headers().any(|(name, _)| name.starts_with(ERROR_PREFIX))
+    properties
+        .shown_headers()
+        .any(|(name, _)| rows_of(BrokerKind::Sqs).iter().any(|row| row.has_failure_in(name)))
 }

@@ -27,16 +27,31 @@ fn splits(name: &str) -> impl DoubleEndedIterator<Item = (&str, &str)> {
     name.match_indices(SEPARATORS).map(|(index, _)| (&name[..index], &name[index + 1..]))
 }
 
-/// The existing topic whose name is this one's without the words for dead letters.
-fn find_work_topic<'a>(dead_letter_topic: &str, topics: &'a BTreeSet<String>) -> Option<&'a String> {
+/// The names that remain without the words for dead letters.
+fn list_stems(dead_letter_topic: &str) -> impl Iterator<Item = &str> {
     let is_marker = |part: &str| {
         let is_known = |word| is_among(word, &DEAD_WORDS) || is_among(word, &FILLER_WORDS);
         is_dead_letter_name(part) && part.split(SEPARATORS).all(is_known)
     };
-    splits(dead_letter_topic).rev().find_map(|(before, after)| {
-        let by_suffix = topics.get(before).filter(|_| is_marker(after));
-        by_suffix.or_else(|| topics.get(after).filter(|_| is_marker(before)))
-    })
+    let stems = splits(dead_letter_topic).rev().flat_map(move |(before, after)| {
+        [is_marker(after).then_some(before), is_marker(before).then_some(after)]
+    });
+    stems.flatten().chain(list_binder_stems(dead_letter_topic))
+}
+
+/// Spring Cloud Stream writes to `error.TOPIC.GROUP`, and both names can have dots.
+fn list_binder_stems(topic: &str) -> impl Iterator<Item = &str> {
+    let rest = topic.strip_prefix("error.").unwrap_or_default();
+    rest.rmatch_indices('.').map(|(end, _)| &rest[..end])
+}
+
+/// The work topic of a dead-letter topic of Spring Cloud Stream. Without it, the name can be that of ordinary events.
+pub fn find_binder_topic<'a>(topic: &str, topics: &'a BTreeSet<String>) -> Option<&'a String> {
+    list_binder_stems(topic).find_map(|stem| topics.get(stem))
+}
+
+pub(crate) fn is_named_after(dead_letter_topic: &str, work_topic: &str) -> bool {
+    list_stems(dead_letter_topic).any(|stem| stem == work_topic)
 }
 
 /// `Some` if `topic` is named like a retry topic of `work_topic`. Spring appends the delay in milliseconds, an index or
@@ -54,7 +69,7 @@ pub(crate) fn retry_delay(work_topic: &str, topic: &str) -> Option<Duration> {
 /// The role of `topic` among `topics`.
 pub fn topic_routes(topic: &str, topics: &BTreeSet<String>, has_dead_letters: bool) -> QueueRoutes {
     if has_dead_letters {
-        let work_queues = Vec::from_iter(find_work_topic(topic, topics).cloned());
+        let work_queues = Vec::from_iter(list_stems(topic).find_map(|stem| topics.get(stem)).cloned());
         return QueueRoutes { role: RouteRole::DeadLetter, work_queues, ..QueueRoutes::default() };
     }
     let mut stems = splits(topic).filter_map(|(stem, _)| topics.get(stem));

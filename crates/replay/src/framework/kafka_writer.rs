@@ -1,0 +1,169 @@
+//! Finds the last writer of a record by the order of its headers. Most writers append theirs to the inherited ones.
+
+use super::kafka_table::{HeaderPlacement, RECORD_FRAMEWORKS};
+use super::writer::REPLAYED_AT;
+use super::{FieldLocation, FrameworkFormat, FrameworkMarker};
+use crate::kafka::names::is_named_after;
+use crate::message::kafka_view::{HeaderOrder, MatchedRows, RecordView};
+use crate::message::{Message, Properties};
+
+/// A row that has recorded a failure in the record.
+struct WriterCandidate<'a> {
+    row: &'static FrameworkFormat,
+    bit: u32,
+    topic: Option<&'a str>,
+    has_error: bool,
+}
+
+/// The rows of a record's last writer and of its format. A message of another broker has none.
+pub(crate) fn record_rows(properties: &Properties) -> impl Iterator<Item = &'static FrameworkFormat> + use<> {
+    list_rows(RecordView::of(properties).map_or(0, |record| record.rows.current)).map(|(_, row)| row)
+}
+
+/// Includes the writers of earlier failures.
+pub(crate) fn all_record_rows(
+    properties: &Properties,
+) -> impl Iterator<Item = &'static FrameworkFormat> + use<> {
+    list_rows(RecordView::of(properties).map_or(0, |record| record.rows.all)).map(|(_, row)| row)
+}
+
+/// Each row with its bit.
+fn list_rows(mut remaining: u32) -> impl Iterator<Item = (u32, &'static FrameworkFormat)> {
+    std::iter::from_fn(move || {
+        let index = remaining.trailing_zeros();
+        let row = RECORD_FRAMEWORKS.get(index as usize)?;
+        remaining ^= 1 << index;
+        Some((1 << index, row))
+    })
+}
+
+pub(crate) fn match_record_rows(message: &Message, order: HeaderOrder<'_>) -> MatchedRows {
+    let all = match_markers(message);
+    let writers: u32 = list_rows(all).filter(|(_, row)| row.records_failures()).map(|(bit, _)| bit).sum();
+    if writers.count_ones() < 2 && message.properties.header(REPLAYED_AT).is_none() {
+        return MatchedRows { all, current: all, is_ambiguous: false };
+    }
+    let mut candidates =
+        Vec::from_iter(list_rows(writers).filter_map(|(bit, row)| WriterCandidate::find(message, bit, row)));
+    candidates.retain(|candidate| !candidate.is_left_by_replay(message, order));
+    candidates.sort_by_cached_key(|candidate| candidate.position(order));
+    let chosen = choose(&candidates, &message.routing_key).filter(|rows| {
+        !candidates.iter().any(|one| rows & one.bit != 0 && one.has_inherited_topic(message, order))
+    });
+    MatchedRows { all, current: all & !writers | chosen.unwrap_or_default(), is_ambiguous: chosen.is_none() }
+}
+
+fn match_markers(message: &Message) -> u32 {
+    // The first letters of the headers rule out most markers without a search.
+    let initial = |name: &str| name.bytes().next().map_or(0, usize::from);
+    let mut has_initial = [false; 256];
+    message.properties.shown_headers().for_each(|(name, _)| has_initial[initial(name)] = true);
+    let is_present = |marker: &FrameworkMarker| match marker {
+        FrameworkMarker::HeaderPrefix(name) | FrameworkMarker::Field(FieldLocation::Header(name))
+            if !has_initial[initial(name)] =>
+        {
+            false
+        }
+        _ => marker.is_in(message),
+    };
+    let applies = |row: &FrameworkFormat| row.markers.is_empty() || row.markers.iter().any(is_present);
+    RECORD_FRAMEWORKS.iter().enumerate().map(|(index, row)| u32::from(applies(row)) << index).sum()
+}
+
+/// The bits of the last writer among `candidates`, which are in the order of their headers. `None` if that is ambiguous.
+fn choose(candidates: &[WriterCandidate<'_>], dead_letter_topic: &str) -> Option<u32> {
+    let (details, writers): (Vec<_>, Vec<_>) =
+        candidates.iter().partition(|one| one.is_application() && one.topic.is_none());
+    let details: u32 = details.iter().map(|one| one.bit).sum();
+    let Some(last) = writers.last() else { return Some(details) };
+    let is_ordered = writers.iter().all(|one| one.placement() != HeaderPlacement::Unordered);
+    let writer = if is_ordered || writers.iter().all(|one| one.topic == last.topic) {
+        last
+    } else {
+        let mut named = writers.iter().filter(|one| one.has_named(dead_letter_topic));
+        named.next().filter(|_| named.next().is_none())?
+    };
+    // An application can add its own error to a framework's headers, or write a later dead letter without a topic.
+    let ends_with_details = candidates.last().is_some_and(|one| one.bit == details);
+    let companions: u32 = writers
+        .iter()
+        .filter(|one| one.is_application() != writer.is_application() && one.topic == writer.topic)
+        .map(|one| one.bit)
+        .sum();
+    match ends_with_details {
+        _ if !writer.has_error => Some(writer.bit | details | companions),
+        true if writer.topic.is_some() && !writer.has_named(dead_letter_topic) => Some(details),
+        true => Some(writer.bit | details),
+        false => Some(writer.bit | companions),
+    }
+}
+
+impl<'a> WriterCandidate<'a> {
+    fn find(message: &'a Message, bit: u32, row: &'static FrameworkFormat) -> Option<Self> {
+        let properties = &message.properties;
+        let topic = row.work_queue.iter().find_map(|location| location.read_topic(properties));
+        let has_error = properties.shown_headers().any(|(name, _)| row.has_error_in(name));
+        // Karafka has used the name of Arroyo's header.
+        let partition =
+            row.record.and_then(|columns| columns.partition).filter(|name| properties.header(name).is_some());
+        let is_shared = |name| {
+            RECORD_FRAMEWORKS.iter().any(|other| {
+                other.name != row.name
+                    && other.record.is_some_and(|columns| columns.partition == Some(name))
+                    && other.applies_to(message)
+            })
+        };
+        (topic.is_some() || has_error || partition.is_some_and(|name| !is_shared(name))).then_some(Self {
+            row,
+            bit,
+            topic,
+            has_error,
+        })
+    }
+
+    /// Whether the application's own code has written the headers.
+    fn is_application(&self) -> bool {
+        self.row.record.is_none()
+    }
+
+    fn placement(&self) -> HeaderPlacement {
+        self.row.record.map_or(HeaderPlacement::Appended, |columns| columns.placement)
+    }
+
+    /// That of its last header with an error, a topic or a partition.
+    fn position(&self, order: HeaderOrder<'_>) -> Option<usize> {
+        let partition = self.row.record.and_then(|columns| columns.partition);
+        last_position(order, |name| {
+            self.row.has_error_in(name) || self.has_topic_in(name) || partition == Some(name)
+        })
+    }
+
+    fn has_topic_in(&self, header: &str) -> bool {
+        self.row.queue_locations().any(|location| location.is_in_header(header))
+    }
+
+    /// Whether the dead-letter topic is named after its work topic.
+    fn has_named(&self, dead_letter_topic: &str) -> bool {
+        self.topic.is_some_and(|topic| is_named_after(dead_letter_topic, topic))
+    }
+
+    /// A replay to another topic than the work topic removes the error, and keeps the origin.
+    fn is_left_by_replay(&self, message: &Message, order: HeaderOrder<'_>) -> bool {
+        !self.has_error
+            && self.row.error_locations().next().is_some()
+            && self.position(order) < last_position(order, |name| name == REPLAYED_AT)
+            && !self.has_named(&message.routing_key)
+    }
+
+    /// Whether it has added a new error to the topic of a failure that was replayed further upstream.
+    fn has_inherited_topic(&self, message: &Message, order: HeaderOrder<'_>) -> bool {
+        self.placement() == HeaderPlacement::OriginOnce
+            && last_position(order, |name| self.has_topic_in(name))
+                < last_position(order, |name| name == REPLAYED_AT)
+            && self.topic.is_some_and(|topic| !message.routing_key.starts_with(topic))
+    }
+}
+
+fn last_position(order: HeaderOrder<'_>, is_wanted: impl Fn(&str) -> bool) -> Option<usize> {
+    order.enumerate().filter(|(_, header)| is_wanted(header.name)).map(|(position, _)| position).last()
+}

@@ -1,0 +1,42 @@
+//! Turns a dead letter into the record that has failed.
+
+use super::failure::{RecordSource, original_key};
+use super::rewrite::{ARRIVAL_TIMESTAMP, ORIGIN_PARTITION, ORIGIN_TIMESTAMP, keep_timestamp, read_partition};
+use crate::framework::{FrameworkFormat, all_record_rows, record_rows};
+use crate::message::Properties;
+use crate::message::broker::RESERVED_HEADER;
+use crate::message::kafka_view::RecordView;
+
+/// Removes the headers of all failures, because processors pass them on, and writers only add to them. In a retry topic
+/// a record keeps the origin of its last failure, without which that topic would become its work topic.
+pub(crate) fn prepare_replay(properties: &mut Properties, target: &str, with_retries: bool) {
+    keep_timestamp(properties, ORIGIN_TIMESTAMP);
+    let mut source = RecordSource::of(properties);
+    source.partition = properties.header(ORIGIN_PARTITION).and_then(read_partition).or(source.partition);
+    let keeps_origin = source.topic.as_ref().is_some_and(|topic| topic != target);
+    let kept = Vec::from_iter(record_rows(properties).filter(|_| keeps_origin));
+    let writers = Vec::from_iter(all_record_rows(properties));
+    let is_removed = |name: &str| {
+        if writers.iter().any(|row| has_retry_progress_in(row, name)) {
+            return with_retries;
+        }
+        let is_kept = kept.iter().any(|row| is_written_by(row, name) && !row.has_error_in(name));
+        name == ARRIVAL_TIMESTAMP || !is_kept && writers.iter().any(|row| is_written_by(row, name))
+    };
+    let view = RecordView::of(properties).unwrap_or_default();
+    let reserved =
+        RecordView { key: original_key(properties), kept_source: &source.to_items(), ..view }.to_header();
+    let headers = properties.headers.get_or_insert_default();
+    headers.retain(|name, _| !is_removed(name));
+    headers.insert(RESERVED_HEADER.to_owned(), reserved);
+}
+
+fn is_written_by(row: &FrameworkFormat, header: &str) -> bool {
+    row.has_failure_in(header)
+        || row.record.is_some_and(|columns| columns.key == Some(header) || columns.groups.contains(&header))
+}
+
+fn has_retry_progress_in(row: &FrameworkFormat, header: &str) -> bool {
+    row.record
+        .is_some_and(|columns| columns.retry_topics.iter().any(|location| location.is_in_header(header)))
+}

@@ -39,6 +39,7 @@ pub(crate) struct ExportSummary {
     pub(crate) missing_fingerprints: u64,
     /// Messages of SQS that may have failed in the selected period.
     pub(crate) without_failure_time: u64,
+    pub(crate) time_advice: String,
     /// Other messages to which the selection can't be applied.
     pub(crate) unjudged: u64,
     /// Messages that match, and have failed in the queue of another pipeline.
@@ -203,6 +204,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
                 if BrokerView::of(&selected.properties).sent_at().is_some() =>
             {
                 summary.without_failure_time += 1;
+                summary.time_advice = self.selection.criteria().explain_unrecorded_time(self.fence);
             }
             SelectionAnswer::Unjudged(_) => summary.unjudged += 1,
         }

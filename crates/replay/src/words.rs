@@ -46,8 +46,6 @@ pub struct BrokerSentences {
     pub unmovable: &'static str,
     /// The page that shows how a consumer reports an error.
     pub error_guide: &'static str,
-    /// Why a message can lack a time of failure, if the broker is the cause.
-    pub unrecorded_time: Option<&'static str>,
     /// How a consumer reports an error. `None` if `redrive client` prints the code for that.
     pub error_reporting: Option<&'static str>,
     /// Precedes the location of the audit records.
@@ -71,7 +69,3 @@ pub fn capitalized(text: &str) -> String {
     let mut characters = text.chars();
     characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
 }
-
-/// Why a selection by time leaves out a message that has only its time of sending. Continues "because".
-pub const UNRECORDED_TIME_ADVICE: &str = "a redrive policy records no time of failure: select by the time of \
-    sending instead, with the expression 'properties.timestamp < SECONDS_SINCE_1970' or its opposite";

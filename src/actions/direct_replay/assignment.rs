@@ -16,7 +16,7 @@ use redrive_replay::plan::groups::{GroupMember, MemberVerdict, SeenGroups};
 use redrive_replay::plan::messages::{MAX_EXACT_PLAN, MAX_LISTED_MESSAGES};
 use redrive_replay::run::RunFence;
 use redrive_replay::run::setting_names::SettingNames;
-use redrive_replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
+use redrive_replay::selection::{CompiledSelection, SelectionAnswer, SelectionWarning, UnjudgedBy};
 use redrive_replay::view::BrokerView;
 use redrive_replay::words::BrokerWords;
 use redrive_topology::routes::notes::list_names;
@@ -208,6 +208,7 @@ impl TargetAssignment {
             }
         }
         UnplannedMessages {
+            time_advice: self.selection.criteria().explain_unrecorded_time(self.fence),
             blocked: self.groups.blocked,
             after_cut_off: self.groups.late,
             too_many: unplanned.too_many + self.assigned.min(self.limit).saturating_sub(self.capacity as u64),
@@ -220,16 +221,19 @@ impl TargetAssignment {
     fn covers_unseen(&self) -> bool {
         let criteria = self.selection.criteria();
         let listed = criteria.message_ids.len().max(criteria.fingerprints.len());
-        self.assigned > 0 && (!self.groups.is_empty() || self.assigned == listed as u64)
+        self.assigned > 0 && (self.takes_groups() || self.assigned == listed as u64)
     }
 
     pub(super) fn describe_split(&self, names: SettingNames) -> Option<String> {
-        self.groups.describe_split(&self.selection, names)
+        self.groups.describe_split(names)
     }
 
     /// Divides the rest of the limit among the parts, for the messages that their groups hide.
-    pub(super) fn share_unused_limit(&mut self) {
-        if self.groups.is_empty() {
+    pub(super) fn plan_unseen_messages(&mut self) {
+        for messages in self.targets.values_mut() {
+            messages.counter.cover_long_groups(self.selection.criteria(), Some(self.limit));
+        }
+        if !self.takes_groups() {
             return;
         }
         let mut unused = usize::try_from(self.limit.saturating_sub(self.assigned)).unwrap_or_default();
@@ -238,6 +242,19 @@ impl TargetAssignment {
             messages.within_limit = messages.within_limit.saturating_add(share);
             unused -= share;
         }
+    }
+
+    fn takes_groups(&self) -> bool {
+        self.targets.values().any(|part| !part.counter.groups.is_empty())
+    }
+
+    pub(super) fn selection_findings(&self, words: BrokerWords) -> Vec<Finding> {
+        let to_finding = |SelectionWarning { check, message }| Finding {
+            severity: Severity::Warning,
+            check: check.to_owned(),
+            message,
+        };
+        self.selection.warnings(words).into_iter().map(to_finding).collect()
     }
 
     fn may_exist(&self, queue: &String) -> bool {
@@ -394,8 +411,11 @@ impl MessageVisitor for TargetAssignment {
             {
                 self.unplanned.without_failure_time += 1;
             }
-            SelectionAnswer::Unjudged(_) => {
+            SelectionAnswer::Unjudged(by) => {
                 self.unplanned.unjudged += 1;
+                if let UnjudgedBy::Expression(error) = by {
+                    self.unplanned.expression_error.get_or_insert(error);
+                }
                 self.unplanned.schema_failure =
                     self.unplanned.schema_failure.or_else(|| schema::decode(&message).err());
             }

@@ -148,11 +148,12 @@ impl PartPlanner {
         if let Some(why) = assignment.describe_split(self.names) {
             return Err(DirectReplayError::Unprepared(why));
         }
-        assignment.share_unused_limit();
+        assignment.plan_unseen_messages();
         let counted = stop.run_until_cancelled(open.count_ready()).await.ok_or(ScanError::Cancelled)?;
         let in_queue = counted.map_err(ScanError::from)?.unwrap_or_default();
         let mut unplanned = assignment.unplanned(&coverage, in_queue.saturating_sub(counts.read));
         unplanned.may_lack_acl = self.surroundings.may_hide_queues;
+        let of_selection = assignment.selection_findings(self.broker.words);
         let mut parts = Vec::new();
         for (target, mut messages) in assignment.targets.into_iter().filter(|(_, all)| all.within_limit > 0) {
             messages.counter.add_unlisted(counts.read);
@@ -166,6 +167,10 @@ impl PartPlanner {
         }
         // A part that waits for a consumer would delay the parts after it.
         parts.sort_by_key(|part| part.plan.shown.finding(NO_CONSUMER_CHECK).is_some());
+        match parts.first_mut().and_then(|part| part.replay.status.as_mut()?.plan.as_mut()) {
+            Some(plan) => plan.findings.extend(of_selection),
+            None => unplanned.of_selection.extend(of_selection.into_iter().map(|finding| finding.message)),
+        }
         Ok(DirectReplay {
             name: self.name.clone(),
             listing: list_messages(&parts, assignment.first_messages),

@@ -9,7 +9,7 @@ use redrive_replay::message::body::schema::SchemaFailure;
 use redrive_replay::plan::groups::{BLOCKED_ADVICE, LATE_ADVICE};
 use redrive_replay::plan::preflight::describe_superseded;
 use redrive_replay::run::setting_names::SettingNames;
-use redrive_replay::words::{BrokerWords, UNRECORDED_TIME_ADVICE};
+use redrive_replay::words::BrokerWords;
 
 /// Messages that the user may expect to move, and that no plan covers.
 #[derive(Clone, Debug, Default)]
@@ -25,8 +25,12 @@ pub(crate) struct UnplannedMessages {
     pub(super) still_unroutable: u64,
     /// Messages of SQS that may have failed in the selected period.
     pub(crate) without_failure_time: u64,
+    pub(super) time_advice: String,
     /// Other messages to which the selection can't be applied.
     pub(crate) unjudged: u64,
+    pub(super) expression_error: Option<String>,
+    /// The warnings of a selection that has left no part to show them.
+    pub(super) of_selection: Vec<String>,
     /// Why the first of them with a schema is not decoded.
     pub(crate) schema_failure: Option<SchemaFailure>,
     /// Messages beyond the largest plan.
@@ -81,7 +85,7 @@ impl UnplannedMessages {
                     words.work_queue
                 ),
             ),
-            (self.without_failure_time, &format!("stay, because {UNRECORDED_TIME_ADVICE}")),
+            (self.without_failure_time, &format!("stay, because {}", self.time_advice)),
             (unjudged, "stay, because they lack the time, reason or value that the selection needs"),
             (too_many, &format!("stay, because they don't fit into one plan: {repeat}")),
             (unread, &format!("were not read: {}", names.scan_limit_remedy())),
@@ -98,11 +102,18 @@ impl UnplannedMessages {
         });
         reasons
             .map(|(count, why)| format!("some {} {why} ({count} in all)", words.messages))
-            .chain(self.schema_failure.map(|why| format!("some bodies are not decoded, because {why}")))
+            .chain(self.selection_warnings())
             .chain(uneditable)
             .chain(self.target_warnings(choose_target, words))
             .chain(self.other_gaps.iter().map(|gap| gap.describe(names, words)))
             .collect()
+    }
+
+    fn selection_warnings(&self) -> impl Iterator<Item = String> {
+        let of_schema = self.schema_failure.map(|why| format!("some bodies are not decoded, because {why}"));
+        let of_expression =
+            self.expression_error.as_ref().map(|why| format!("the first error of the expression: {why}"));
+        of_schema.or(of_expression).into_iter().chain(self.of_selection.iter().cloned())
     }
 
     fn target_warnings(&self, choose_target: &str, words: BrokerWords) -> Vec<String> {

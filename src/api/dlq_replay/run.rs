@@ -3,6 +3,7 @@
 mod inapplicable;
 pub(super) mod numbers;
 pub(super) mod originals;
+mod other_work_queue;
 mod places;
 mod topics;
 
@@ -90,12 +91,13 @@ impl DlqReplay {
 
     /// As [`Self::to_settings`], but a rate above the pipeline's limit is a problem.
     pub(crate) fn to_uncapped_settings(&self, pipeline: &RetryPipeline) -> Result<RunSettings, InvalidRun> {
+        let spec = &self.spec.routed(&pipeline.spec);
         let checked = pipeline.to_pipeline().map_err(InvalidRun::Pipeline)?;
-        let with_patch = |problems| match pipeline.missing_settings(&self.spec.policy_needs(pipeline)) {
+        let with_patch = |problems| match pipeline.missing_settings(&spec.policy_needs(pipeline)) {
             Some(missing) => InvalidRun::Forbidden { problems, missing: Box::new(missing) },
             None => InvalidRun::Replay(problems),
         };
-        pipeline.spec.refuse_inapplicable_fields(&self.spec).map_err(with_patch)?;
+        pipeline.spec.refuse_inapplicable_fields(spec).map_err(with_patch)?;
         let mut policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
         let targets = policy.resolved().allowed_targets.into_iter();
         policy.allowed_targets =
@@ -103,14 +105,13 @@ impl DlqReplay {
         let namespace = self.namespace().unwrap_or_default();
         let uid = self.uid().unwrap_or_default();
         let name = RunName { namespace: &namespace, name: &self.name_any(), uid: &uid };
-        let settings =
-            self.spec.to_pipeline_settings(name, &checked, &pipeline.dead_letter_queues(), &policy);
+        let settings = spec.to_pipeline_settings(name, &checked, &pipeline.dead_letter_queues(), &policy);
         let settings = settings.and_then(|settings| settings.with_frameworks(pipeline.frameworks()));
         let mut settings = settings.map_err(with_patch)?;
         pipeline.spec.vhost().clone_into(&mut settings.vhost);
         settings.reader.allows_unknown = pipeline.spec.reader_options().allows_unknown;
-        pipeline.spec.adapt_to_topics(&self.spec, &checked, &mut settings);
-        pipeline.complete_settings(&self.spec, &checked, &mut settings);
+        pipeline.spec.adapt_to_topics(spec, &checked, &mut settings);
+        pipeline.complete_settings(spec, &checked, &mut settings);
         Ok(settings)
     }
 }

@@ -10,8 +10,9 @@ use redrive_replay::exits::{
     ExitBuilder, ExitKind, ExitQuery, MIN_RETENTION, OutgoingMessages, TargetExit, TargetUse,
 };
 use redrive_replay::plan::preflight::SETTINGS_UNKNOWN_CHECK;
+use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::sqs::format::queue_settings::QueueSettings;
-use redrive_replay::sqs::format::{function_name, is_fifo};
+use redrive_replay::sqs::format::{GROUP_HEADER, function_name, is_fifo};
 
 use crate::brokers::interface::Capabilities;
 
@@ -127,7 +128,17 @@ pub(super) fn list_target_exits(
 
 fn check_type(builder: &ExitBuilder<'_>, queue: &QueueSettings) -> Option<TargetExit> {
     let cause = "is a FIFO queue, but the messages come from a standard queue, in no order";
-    lacks_groups(queue, builder.query).then(|| builder.refuse("TargetIsFifo", cause, "name a standard queue"))
+    let remedy = match builder.query.names {
+        SettingNames::Flags => {
+            format!("name their group with --set-header {GROUP_HEADER}=GROUP, or name a standard queue")
+        }
+        _ => format!(
+            "name their group with an edit that sets the header {GROUP_HEADER}, or name a standard queue"
+        ),
+    };
+    let names_group = builder.query.set_headers.iter().any(|name| name == GROUP_HEADER);
+    (lacks_groups(queue, builder.query) && !names_group)
+        .then(|| builder.refuse("TargetIsFifo", cause, &remedy))
 }
 
 fn check_retention(builder: &ExitBuilder<'_>, queue: &QueueSettings) -> Option<TargetExit> {

@@ -7,7 +7,7 @@ use redrive_replay::cause;
 use redrive_replay::inspection::search::TextSearch;
 use redrive_replay::message::fingerprint::Fingerprint;
 use redrive_replay::run::setting_names::SettingNames;
-use redrive_replay::words::{BrokerWords, UNRECORDED_TIME_ADVICE};
+use redrive_replay::words::BrokerWords;
 
 use super::fingerprints::{FingerprintListError, read_list};
 use super::flags::{Header, Reason, moment};
@@ -236,8 +236,8 @@ pub(in crate::cli) fn selection_gaps(
         (
             *without_failure_time > 0,
             format!(
-                "{without_failure_time} {} are not {participle}, because {UNRECORDED_TIME_ADVICE}",
-                words.messages
+                "{without_failure_time} {} are not {participle}, because {}",
+                words.messages, summary.time_advice
             ),
         ),
     ];

@@ -62,7 +62,7 @@ pub(super) async fn beyond_grants(
     pipeline: &RetryPipeline,
     context: &Context,
 ) -> Result<Option<String>, ResolveError> {
-    let mut uses = match object.spec.to() {
+    let mut uses = match object.spec.routed(&pipeline.spec).to() {
         ReplayTo::Queue(queue) => vec![UsedName::queue("to.queue.name", &queue.name)],
         ReplayTo::Exchange(exchange) => vec![UsedName::exchange("to.exchange.name", &exchange.name)],
         ReplayTo::Edited(_) => unreachable!("to() returns the target below edited"),

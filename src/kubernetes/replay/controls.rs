@@ -101,7 +101,7 @@ fn pace_and_guard(spec: &DlqReplaySpec, policy: &ReplayPolicy) -> Result<(RunPac
 fn has_other_replay_topic(replay: &DlqReplay, pipeline: &RetryPipeline) -> bool {
     let current = [cut(pipeline.spec.replay_queue(), MAX_PLAN_VALUE)];
     pipeline.spec.broker.capabilities().has_consumer_groups
-        && replay.spec.to() == (ReplayTo::WorkQueue {})
+        && replay.spec.routed(&pipeline.spec).to() == (ReplayTo::WorkQueue {})
         && replay.plan().is_some_and(|plan| plan.routes != current)
 }
 
@@ -130,7 +130,7 @@ fn forbidden(replay: &DlqReplay, pipeline: &RetryPipeline, has_stream: bool) -> 
         return Some("the pipeline's replayPolicy no longer allows its edit".to_owned());
     }
     let policy = policy.resolved();
-    let to = replay.spec.to();
+    let to = replay.spec.routed(&pipeline.spec).to();
     if !policy.allowed_targets.contains(&to.kind()) {
         return Some("the pipeline's replayPolicy.allowedTargets no longer lists its target".to_owned());
     }

@@ -34,7 +34,7 @@ use self::findings::{
 };
 pub(crate) use self::worker_plan::WorkerPlan;
 use super::clock;
-use crate::api::{Duration, MAX_PLAN_ITEMS, ReplayOperation, ReplayPlan, Time};
+use crate::api::{Duration, Finding, MAX_PLAN_ITEMS, ReplayOperation, ReplayPlan, Time};
 use crate::brokers::interface::{
     CoveredScan, DeadLetterQueue, MessageVisitor, OpenOptions, PlanCheck, PlanFacts, ScanError,
 };
@@ -119,7 +119,8 @@ async fn count_selection(
     let fence = RunFence::at(facts.ready.unwrap_or_default(), as_of);
     let counter = build_counter(&run, queue.max_header_size(), fence)?;
     let visitor = PlanVisitor { counter, withheld: run.withheld };
-    let CoveredScan { visitor, coverage, .. } = queue.scan(run.limits.scan, stop, visitor).await?;
+    let CoveredScan { mut visitor, coverage, .. } = queue.scan(run.limits.scan, stop, visitor).await?;
+    visitor.counter.cover_long_groups(&run.criteria, run.limits.messages);
     Ok(CountedSelection { counter: visitor.counter, coverage })
 }
 
@@ -167,6 +168,7 @@ pub(crate) async fn complete_plan(
     }
     if let Some(counted) = &counted {
         add_route_findings(&mut shown.findings, &counted.counter, &run.from);
+        shown.findings.extend(counted.counter.selection_findings().iter().map(Finding::of));
     }
     shown.findings.splice(..0, check_originals(run, routes, found.originals_problem, words));
     shown.findings.splice(..0, check_adaptive_reach(run, shown.in_queue.unsigned_abs(), words));
@@ -210,7 +212,7 @@ fn check_selection(
     run: &RunSettings,
     ready: Option<u64>,
 ) -> Vec<PreflightFinding> {
-    let mut findings = counter.findings(ready, run.names);
+    let mut findings = counter.findings(ready, &run.criteria, run.names);
     findings.extend(counter.check_settings(&run.target, run.edit.as_ref(), &run.rewriting));
     findings.extend(counter.partial_discard_finding(run.limits.messages));
     findings

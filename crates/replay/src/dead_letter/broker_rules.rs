@@ -175,6 +175,13 @@ pub(super) fn remove_failure(properties: &mut Properties, target: &str, with_ret
     }
 }
 
+pub(super) fn adapt_to_target(message: &mut Outgoing) {
+    match BrokerKind::of(&message.properties) {
+        BrokerKind::Sqs => sqs::adapt_to_target(message),
+        BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => {}
+    }
+}
+
 /// Refuses a message that the broker would refuse or change.
 pub(super) fn check_outgoing(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<(), MoveRefusal> {
     match BrokerKind::of(&message.properties) {

@@ -197,6 +197,15 @@ impl FrameworkTable {
         broker_rules::failure_time(message, in_headers, replayed)
     }
 
+    /// Whether [`Self::failure_time`] is only the time at which the failed message may have been published.
+    pub(crate) fn has_only_publish_time(&self, message: &Message) -> bool {
+        // Only a known writer is known to give a record a new timestamp.
+        let is_assumed = BrokerView::of(&message.properties).is_record()
+            && framework::formats(message).all(|row| row.record.is_none())
+            && self.failure_times(message).next().is_none();
+        (is_assumed || self.recorded_time(message).is_none()) && self.failure_time(message).is_some()
+    }
+
     fn failure_times(&self, message: &Message) -> impl Iterator<Item = u64> {
         let custom =
             self.custom_text(message, FrameworkColumn::FailureTime).and_then(|text| parse_time(&text));

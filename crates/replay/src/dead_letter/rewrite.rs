@@ -174,12 +174,15 @@ pub(crate) fn rewrite_edited(
             headers.entry(name).or_insert(value);
         }
     }
-    let outgoing = Outgoing {
+    let mut outgoing = Outgoing {
         exchange: to.exchange.to_owned(),
         routing_key: to.routing_key.to_owned(),
         properties,
         body: message.body,
     };
+    if purpose == Purpose::Replay {
+        broker_rules::adapt_to_target(&mut outgoing);
+    }
     broker_rules::check_outgoing(&outgoing, purpose, wire)?;
     Ok(outgoing)
 }

@@ -155,6 +155,8 @@ pub struct ExitQuery {
     pub planned: Option<PlannedRoutes>,
     pub accepted: BTreeSet<ExitKind>,
     pub names: SettingNames,
+    /// The headers that the run's edit sets.
+    pub set_headers: Vec<String>,
 }
 
 impl ExitQuery {
@@ -171,6 +173,7 @@ impl ExitQuery {
             has_own_retries: false,
             reserves_duplicate_room: false,
             planned: None,
+            set_headers: Vec::new(),
             accepted: BTreeSet::new(),
             names: SettingNames::Fields,
         }

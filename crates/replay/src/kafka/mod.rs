@@ -2,6 +2,7 @@
 
 pub(crate) mod names;
 pub mod outgoing;
+mod partitioning;
 pub mod record;
 pub mod topic;
 pub(crate) mod words;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::partitioning::PlacedKeys;
 use crate::kafka::record::{RecordSource, RecordView, has_altered_name, lacks_content, record_size};
 use crate::message::Outgoing;
 use crate::message::publishing::{MoveRefusal, Purpose, Unmovable, Wire};
@@ -20,6 +21,7 @@ pub struct OutgoingRecords {
     pub has_key_without_partition: bool,
     /// The highest partition in which a record with a key has failed.
     pub highest_partition: Option<u32>,
+    pub placed_keys: PlacedKeys,
     /// In bytes.
     pub largest: u64,
 }
@@ -29,8 +31,11 @@ impl OutgoingRecords {
         let Some(record) = RecordView::of(&message.properties) else { return };
         let source = RecordSource::of(&message.properties);
         self.returns_to_work_topic |= source.topic.as_ref() == Some(&message.routing_key);
-        if record.key.is_some() {
+        if let Some(key) = record.key {
             let partition = source.partition.and_then(|partition| u32::try_from(partition).ok());
+            if let Some(partition) = partition {
+                self.placed_keys.add(key, partition);
+            }
             self.has_key_without_partition |= partition.is_none();
             self.highest_partition = self.highest_partition.max(partition);
         }

@@ -19,7 +19,6 @@ pub(crate) const WORDS: BrokerWords = BrokerWords {
 pub(crate) const SENTENCES: BrokerSentences = BrokerSentences {
     unmovable: "can't be published again, as they exceed the target's max.message.bytes, a share group has written them without key and value, or a header's name is not UTF-8: they stay in the topic",
     error_guide: "docs/guides/frameworks.md",
-    unrecorded_time: None,
     error_reporting: Some(
         "Consumers can report why a record has failed, in the headers x-error-type and x-error-message.\n",
     ),

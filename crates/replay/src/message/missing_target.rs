@@ -13,7 +13,7 @@ pub enum MissingTarget {
     #[error("Lambda does not record the function: name it with --to function:NAME")]
     UnnamedFunction,
     #[error(
-        "the SNS topic would deliver to every subscriber again: name the subscriber's queue with --to queue:NAME"
+        "the SNS topic would deliver to every subscriber again: name the subscriber's queue with --to queue:NAME, or its function with --to function:NAME"
     )]
     Subscription,
     #[error("the recorded target is in another account or region: name a local one with --to")]

@@ -13,7 +13,6 @@ pub(crate) const WORDS: BrokerWords = BrokerWords {
 pub(crate) const SENTENCES: BrokerSentences = BrokerSentences {
     unmovable: "can't be published again, as they exceed max_payload or max_msg_size with the headers of a replay, or their subject or headers are invalid: they stay in the queue",
     error_guide: "docs/reference/nats.md#errors",
-    unrecorded_time: None,
     error_reporting: Some(
         "NATS records no error for a message that has used up its deliveries. To report one, a consumer\nterminates the message with a reason, or publishes its own copy: see docs/reference/nats.md.\n",
     ),

@@ -6,7 +6,7 @@ use redrive_topology::routes::notes::RouteNote;
 
 use super::discarded_groups::DiscardedGroups;
 use super::failure_route::FailureRoute;
-use super::finding::PreflightFinding;
+use super::finding::{PreflightFinding, UNKNOWN_AGE_CHECK};
 use super::groups::{GroupMember, MemberVerdict, SeenGroups};
 use super::messages::{MAX_EXACT_PLAN, PlannedMessages};
 use super::remarks::{self, RemarkCounts};
@@ -22,8 +22,9 @@ use crate::message::fingerprint::Fingerprint;
 use crate::message::{Message, size};
 use crate::run::setting_names::SettingNames;
 use crate::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
+use crate::selection::Criteria;
 use crate::selection::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
-use crate::selection::message_groups::GroupKey;
+use crate::selection::message_groups::ordered_group;
 use crate::view::BrokerView;
 
 /// The maximum number of fingerprints that are remembered to count duplicates; 8 bytes each.
@@ -262,10 +263,12 @@ impl SelectionCounter {
 
     fn decide(&mut self, message: Message, fingerprint: Option<Fingerprint>) -> MessageDecision {
         let member = GroupMember::of(&message, self.classifier.selection(), self.fence);
-        let group = GroupKey::of(&message).filter(|_| self.classifier.selection().is_for_discard());
+        let group = ordered_group(&message)
+            .filter(|_| self.classifier.selection().is_for_discard())
+            .map(str::to_owned);
         let decision = self.classifier.classify_next(message, fingerprint, self.fence);
-        if let Some(key) = group {
-            self.discarded_groups.add(key, matches!(decision, MessageDecision::Discard));
+        if let Some(name) = group {
+            self.discarded_groups.add(name, matches!(decision, MessageDecision::Discard));
         }
         if member.is_none_or(|member| self.groups.add(member, MemberVerdict::of(&decision))) {
             return decision;
@@ -276,20 +279,53 @@ impl SelectionCounter {
 
     /// The findings about groups and writers. `ready` is the depth of the queue.
     #[doc(hidden)]
-    pub fn findings(&self, ready: Option<u64>, names: SettingNames) -> Vec<PreflightFinding> {
-        let selection = self.classifier.selection();
-        let mut findings =
-            self.groups.findings(ready.unwrap_or_default().saturating_sub(self.counts.examined));
-        let split = self.groups.describe_split(selection, names);
+    pub fn findings(
+        &self,
+        ready: Option<u64>,
+        criteria: &Criteria,
+        names: SettingNames,
+    ) -> Vec<PreflightFinding> {
+        let mut findings = self
+            .groups
+            .findings(ready.unwrap_or_default().saturating_sub(self.counts.examined), criteria.is_list());
+        let split = self.groups.describe_split(names);
         findings.extend(split.map(|why| PreflightFinding::error("GroupSplit", why)));
+        if let count @ 1.. = self.classifier.unjudged().without_time
+            && self.broker.capabilities().has_leased_reads
+        {
+            let why = criteria.explain_unrecorded_time(self.fence);
+            findings.push(PreflightFinding::warning(
+                UNKNOWN_AGE_CHECK,
+                format!("some messages stay, because {why} ({count} in all)"),
+            ));
+        }
         findings.extend(self.remarks.findings(self.broker.capabilities().words));
         findings
+    }
+
+    /// What the selection has assumed, or has not found.
+    #[doc(hidden)]
+    pub fn selection_findings(&self) -> Vec<PreflightFinding> {
+        let warnings = self.classifier.selection().warnings(self.broker.capabilities().words);
+        warnings
+            .into_iter()
+            .map(|warning| PreflightFinding::warning(warning.check, warning.message))
+            .collect()
+    }
+
+    /// Lets a discard continue behind the visible messages of its groups.
+    #[doc(hidden)]
+    pub fn cover_long_groups(&mut self, criteria: &Criteria, limit: Option<u64>) {
+        let is_bounded = criteria.is_list() || limit.is_some_and(|limit| limit <= self.counts.matching);
+        if let Some(groups) = self.discarded_groups.to_planned().filter(|_| !is_bounded) {
+            self.groups = groups;
+        }
     }
 
     #[doc(hidden)]
     pub fn partial_discard_finding(&self, limit: Option<u64>) -> Option<PreflightFinding> {
         let is_limited = limit.is_some_and(|limit| limit < self.counts.matching);
-        self.discarded_groups.finding(self.counts.examined, is_limited)
+        self.discarded_groups.finding(self.counts.examined, is_limited, !self.groups.is_empty())
     }
 
     /// The selected messages, or the first `limit` if they exceed an exact plan. `None` if `limit` exceeds it too.

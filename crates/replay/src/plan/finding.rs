@@ -1,5 +1,6 @@
 //! A finding of the preflight checks.
 
+pub(super) const UNKNOWN_AGE_CHECK: &str = "UnknownAge";
 pub(super) const UNMOVABLE_CHECK: &str = "Unmovable";
 
 /// The severity of a finding.

@@ -24,7 +24,7 @@ pub(super) const BLOCKED_CHECK: &str = "GroupBlocked";
 /// Both follow the words "some messages".
 pub const BLOCKED_ADVICE: &str = "stay, because an earlier message of their group stays or has another target: \
     replay or discard that message first";
-pub const LATE_ADVICE: &str = "stay, because they have arrived after the cut-off: make another plan, and check the clock if they are older";
+pub const LATE_ADVICE: &str = "stay, because they were sent after the cut-off: make another plan, and check the clock if they are older";
 
 /// What would happen to a message if it had no group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,7 +60,7 @@ pub struct GroupMember {
 }
 
 impl GroupMember {
-    /// `fence` has the time of the plan. A discard gives `None` too, because its plan is exact.
+    /// `fence` has the time of the plan. A discard gives `None` too, because it may leave gaps in a group.
     pub fn of(message: &Message, selection: &CompiledSelection, fence: RunFence) -> Option<Self> {
         let group = ordered_group(message).filter(|_| !selection.is_for_discard())?;
         Some(Self {
@@ -78,7 +78,8 @@ struct SeenGroup {
     messages: u64,
     is_planned: bool,
     is_blocked: bool,
-    has_selected: bool,
+    /// Whether a selected message follows one that is not selected.
+    is_split: bool,
     has_unselected: bool,
 }
 
@@ -96,9 +97,18 @@ pub struct SeenGroups {
     pub blocked: u64,
     /// Selected messages that have arrived after the cut-off.
     pub late: u64,
+    is_discard: bool,
 }
 
 impl SeenGroups {
+    /// From the name of each group and the number of its visible messages.
+    pub(super) fn of_discard(groups: impl Iterator<Item = (String, u64)>) -> Self {
+        let to_entry = |(name, messages): (String, u64)| {
+            (GroupKey::of_name(&name), SeenGroup { name, messages, is_planned: true, ..SeenGroup::default() })
+        };
+        Self { groups: groups.map(to_entry).collect(), is_discard: true, ..Self::default() }
+    }
+
     /// Takes each message in the order of its group. Returns whether its verdict stands: otherwise it stays.
     pub fn add(&mut self, member: GroupMember, verdict: MemberVerdict) -> bool {
         let group =
@@ -118,7 +128,7 @@ impl SeenGroups {
             }
             _ => {
                 let stays = was_blocked || verdict == MemberVerdict::OtherTarget;
-                group.has_selected = true;
+                group.is_split |= group.has_unselected;
                 group.is_planned |= !stays;
                 self.blocked += u64::from(stays);
                 !stays
@@ -149,41 +159,35 @@ impl SeenGroups {
         self.names(|group| group.is_planned)
     }
 
-    /// Why the selection is refused, if it takes only a part of a group.
-    pub fn describe_split(&self, selection: &CompiledSelection, names: SettingNames) -> Option<String> {
-        let criteria = selection.criteria();
-        // A list of messages can't have those that no read has seen.
-        let is_list = !criteria.fingerprints.is_empty() || !criteria.message_ids.is_empty();
-        let split = self.names(|group| {
-            let may_miss_unseen = is_list && group.may_continue() && group.messages >= VISIBLE_MESSAGES;
-            group.has_selected && group.has_unselected || may_miss_unseen
-        })?;
+    /// Why the selection is refused, if a message would overtake an earlier one of its group.
+    pub fn describe_split(&self, names: SettingNames) -> Option<String> {
+        let split = self.names(|group| group.is_split)?;
         Some(format!(
-            "a FIFO queue replays whole message groups, and the selection would split {split}: select groups with {} \
-             instead, or first discard the messages that must not move",
+            "a FIFO queue replays each message group from its start, and the selection would split {split}: select the \
+             earlier messages too, such as with {}, or first discard the messages that must not move",
             names.name(NamedSetting::MESSAGE_GROUPS)
         ))
     }
 
     /// `unread` is the difference between the queue's approximate count and the read.
-    pub(super) fn findings(&self, unread: u64) -> Vec<PreflightFinding> {
+    pub(super) fn findings(&self, unread: u64, is_list: bool) -> Vec<PreflightFinding> {
         let staying =
             [(BLOCKED_CHECK, self.blocked, BLOCKED_ADVICE), ("AfterCutOff", self.late, LATE_ADVICE)];
         let staying = staying.into_iter().filter(|(_, count, _)| *count > 0).map(|(check, count, why)| {
             PreflightFinding::warning(check, format!("some messages {why} ({count} in all)"))
         });
-        self.unseen_finding(unread).into_iter().chain(staying).collect()
+        self.unseen_finding(unread).filter(|_| !is_list).into_iter().chain(staying).collect()
     }
 
     /// A short answer of the broker hides the rest of a group too, and its count can be a minute old.
     fn unseen_finding(&self, unread: u64) -> Option<PreflightFinding> {
         let mut open = self.groups.values().filter(|group| group.may_continue());
         open.any(|group| unread > 0 || group.messages >= VISIBLE_MESSAGES).then(|| {
-            let message = format!(
-                "{}. The plan counts only those that it has seen. The others move too if they are in its groups and \
-                 match the selection; the first one that can't move stays with the rest of its group",
-                describe_unseen(unread)
-            );
+            let others = match self.is_discard {
+true => "are deleted too if they are in its groups and match the selection",
+false => "move too if they are in its groups and match the selection; the first one that can't move stays with the rest of its group",
+};
+let message = format!("{}. The plan counts only those that it has seen. The others {others}", describe_unseen(unread));
             PreflightFinding::warning(UNSEEN_CHECK, message)
         })
     }

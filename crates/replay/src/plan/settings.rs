@@ -133,7 +133,9 @@ impl RunSettings {
             return None;
         }
         let only_stores = is_discard || self.compatibility.only_stores;
+        let edited = self.edit.iter().flat_map(|edit| &edit.headers);
         Some(ExitQuery {
+            set_headers: edited.filter(|(_, value)| value.is_some()).map(|(name, _)| name.clone()).collect(),
             target: self.target.clone(),
             target_use: if only_stores { TargetUse::Storage } else { TargetUse::Consumption },
             work_queue: Some(self.rewriting.work_queue.clone()),

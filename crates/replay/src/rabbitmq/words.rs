@@ -7,7 +7,6 @@ pub(crate) const WORDS: BrokerWords = BrokerWords { product: "RabbitMQ", ..Broke
 pub(crate) const SENTENCES: BrokerSentences = BrokerSentences {
     unmovable: "can't be published again, as their headers or body are too large or they expect a reply on a closed channel: they stay in the queue",
     error_guide: "docs/guides/frameworks.md",
-    unrecorded_time: None,
     error_reporting: None,
     audit_store: "redrive.audit in the vhost",
     searched_parts: "in body, properties, headers or error",

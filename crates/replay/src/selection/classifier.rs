@@ -27,6 +27,8 @@ use crate::selection::schedule::{MessageSchedule, MessageScheduler, RecoveryCont
 use crate::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use crate::view::BrokerView;
 
+const TAKEN_OVER: &str = "some dead letters have failed elsewhere, and go to this pipeline's consumers: to return them instead, name their origin in to.queue";
+
 /// Decides what happens to each message: applies the selection and the per-message limits, and rewrites it.
 pub trait MessageClassifier: Send + 'static {
     /// Removes what must not influence the decision or the audit record. Called before [`Self::classify`].
@@ -274,16 +276,17 @@ impl ReplayClassifier {
         let is_covered = GroupKey::of(&message).is_some_and(|key| scope.groups.contains(&key))
             && has_arrived_by(&message, planned.timestamp())
             && !self.selection.is_too_recent(&message, planned);
-        if !is_covered {
+        let answer = self.selection.answer(&message, planned);
+        if !is_covered || answer == SelectionAnswer::No {
             return MessageDecision::Leave(KeptReason::NotSelected);
         }
-        // The plan has selected the whole group, so the result must count each message that stays.
+        // It blocks the rest of its group, so the result must count it.
         let stays = MessageDecision::Leave(KeptReason::Unmovable);
         let source = || {
             self.failure_context().return_queue(&message).or_else(|| self.selection.assumed_source(&message))
         };
         let has_other_target = scope.work_queue.is_some() && scope.work_queue != source();
-        if has_other_target || self.selection.answer(&message, planned) != SelectionAnswer::Yes {
+        if has_other_target || answer != SelectionAnswer::Yes {
             return stays;
         }
         match self.route(message, planned) {
@@ -466,7 +469,14 @@ impl ReplayClassifier {
 
     fn replay_warnings(&self, message: &Message, to: PublishAddress<'_>) -> Vec<&'static str> {
         let by_broker = broker_rules::replay_warning(message, to.routing_key);
-        by_broker.into_iter().chain(self.failure_context().frameworks.wrapper_warning()).collect()
+        let context = self.failure_context();
+        let is_taken_over = !self.selection.criteria().first_death_queues.is_empty()
+            && matches!(&self.target, ReplayTarget::Queue(queue) if context.queues.is_work_queue(queue))
+            && failure::Failure::read(message, context).is_foreign(context.queues);
+        [by_broker, context.frameworks.wrapper_warning(), is_taken_over.then_some(TAKEN_OVER)]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
     fn to_applied_edit(

@@ -32,7 +32,7 @@ pub(crate) fn ordered_group(message: &Message) -> Option<&str> {
     BrokerView::of(&message.properties).ordered_group()
 }
 
-/// Whether a message has reached its FIFO queue by the end of the cut-off's second. The broker sets that time.
+/// Whether a message was sent by the end of the cut-off's second. A redrive policy records no later time.
 pub(crate) fn has_arrived_by(message: &Message, cut_off: Timestamp) -> bool {
     let arrival = BrokerView::of(&message.properties).sent_at();
     arrival.is_some_and(|millis| (millis / 1_000).cast_signed() <= cut_off.as_second())

@@ -9,6 +9,7 @@ pub mod classifier;
 pub mod end_offsets;
 pub mod expression;
 pub mod message_groups;
+mod notes;
 pub mod schedule;
 mod unrecorded;
 
@@ -19,6 +20,8 @@ pub use expression::{Expression, ExpressionError};
 use jiff::Timestamp;
 use redrive_topology::topic;
 
+use self::notes::SelectionNotes;
+pub use self::notes::SelectionWarning;
 use self::schedule::{RecoverySchedule, RecoveryScope};
 pub use self::unrecorded::earliest_failure;
 use crate::cause::{Cause, CauseVariant, earlier_id};
@@ -27,10 +30,12 @@ use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::pipeline_queues::PipelineQueues;
 use crate::dead_letter::rewrite::header::SUPERSEDED;
 use crate::dead_letter::{error_type, origin};
-use crate::framework::FrameworkTable;
+use crate::framework::{FrameworkTable, has_ambiguous_writer};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::{HeaderValue, Message};
+use crate::payload::Payload;
 use crate::run::RunFence;
+use crate::words::BrokerWords;
 
 /// The criteria of a selection. Empty fields and `None` match every message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -77,6 +82,12 @@ impl Criteria {
         message.properties.header(SUPERSEDED).is_some() && !self.headers.contains_key(SUPERSEDED)
     }
 
+    /// Whether it names single messages, and so can't select one that no read has seen.
+    #[doc(hidden)]
+    pub fn is_list(&self) -> bool {
+        !self.fingerprints.is_empty() || !self.message_ids.is_empty()
+    }
+
     fn is_old_enough(&self, failed: Timestamp, fence: RunFence) -> bool {
         self.older_than.is_none_or(|least| age(failed, fence) > least)
             && self.failed_before.is_none_or(|end| failed < end)
@@ -103,6 +114,7 @@ pub struct CompiledSelection {
     /// How many more messages each listed fingerprint selects.
     fingerprints: BTreeMap<Fingerprint, u32>,
     is_for_discard: bool,
+    notes: SelectionNotes,
 }
 
 /// The result of a selection for one message.
@@ -145,7 +157,8 @@ impl CompiledSelection {
             *fingerprints.entry(*fingerprint).or_default() += 1;
         }
         let frameworks = FrameworkTable::default();
-        Ok(Self { criteria, frameworks, patterns, expression, fingerprints, is_for_discard: false })
+        let notes = SelectionNotes::new(expression.as_ref().map(Expression::body_paths).unwrap_or_default());
+        Ok(Self { notes, criteria, frameworks, patterns, expression, fingerprints, is_for_discard: false })
     }
 
     /// The criteria that it was compiled from.
@@ -210,7 +223,30 @@ impl CompiledSelection {
             };
             *left -= 1;
         }
-        self.apply_filters(message, !self.fingerprints.is_empty(), fence)
+        let answer = self.apply_filters(message, !self.fingerprints.is_empty(), fence);
+        self.add_notes(message, &answer);
+        answer
+    }
+
+    fn add_notes(&mut self, message: &Message, answer: &SelectionAnswer) {
+        if *answer == SelectionAnswer::Unjudged(UnjudgedBy::Queue) {
+            self.notes.with_ambiguous_writer += u64::from(has_ambiguous_writer(message, &self.frameworks));
+        }
+        let is_visible = |selection: &Self| {
+            *answer == SelectionAnswer::Yes || !selection.failure_context().is_hidden(message)
+        };
+        if self.notes.needs_payloads() && is_visible(self) {
+            self.notes.add_payload(&Payload::open(message, &self.frameworks));
+        }
+        if self.criteria.selects_by_time() && is_visible(self) {
+            self.notes.by_publish_time += u64::from(self.frameworks.has_only_publish_time(message));
+        }
+    }
+
+    /// About the messages that [`Self::select_next`] has seen.
+    #[doc(hidden)]
+    pub fn warnings(&self, words: BrokerWords) -> Vec<SelectionWarning> {
+        self.notes.warnings(words)
     }
 
     /// The answer for a message as if the selection listed its fingerprint.

@@ -1,5 +1,7 @@
 //! What a selection may conclude where SQS records no time or place of a failure.
 
+use std::time::Duration;
+
 use jiff::Timestamp;
 
 use super::{CompiledSelection, Criteria};
@@ -15,6 +17,27 @@ pub fn earliest_failure(message: &Message) -> Option<u64> {
 }
 
 impl Criteria {
+    /// Why the selection leaves out a message that has only its time of sending. Continues "because".
+    #[doc(hidden)]
+    pub fn explain_unrecorded_time(&self, fence: RunFence) -> String {
+        let before_fence =
+            |age: Duration| fence.timestamp().as_second().saturating_sub_unsigned(age.as_secs());
+        let start = self.newer_than.map(before_fence).max(self.failed_after.map(Timestamp::as_second));
+        let end = self
+            .older_than
+            .map(before_fence)
+            .into_iter()
+            .chain(self.failed_before.map(Timestamp::as_second))
+            .min();
+        let bounds = [(">=", start), ("<", end)]
+            .into_iter()
+            .filter_map(|(operator, second)| Some(format!("properties.timestamp {operator} {}", second?)));
+        format!(
+            "a redrive policy records no time of failure: select by the time of sending instead, with the expression '{}'",
+            Vec::from_iter(bounds).join(" && ")
+        )
+    }
+
     /// Whether a failure is in the selected period, by its `time` or else by [`earliest_failure`]. `None` if neither
     /// decides that.
     #[doc(hidden)]

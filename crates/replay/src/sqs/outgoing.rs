@@ -42,7 +42,7 @@ fn explain(refusal: &SendRefusal) -> &'static str {
             "they only point to the records of a stream or a scheduled call: export or discard them"
         }
         SendRefusal::NotAnEvent => {
-            "they are not the JSON of Lambda or EventBridge that a function needs: send them to a queue"
+            "they are not the JSON of Lambda, SNS or EventBridge that a function needs: send them to a queue"
         }
     }
 }
@@ -51,6 +51,7 @@ fn explain(refusal: &SendRefusal) -> &'static str {
 pub(crate) fn replay_warning(message: &Message, target: &str) -> Option<&'static str> {
     match DeadLetterWriter::of(message) {
         DeadLetterWriter::LambdaDestination => function_name(target).is_none().then_some(LOSES_RECORD),
+        DeadLetterWriter::Sns if function_name(target).is_some() => None,
         writer => writer.replay_warning(),
     }
 }

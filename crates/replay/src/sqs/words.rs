@@ -1,6 +1,6 @@
 //! What Redrive says differently on SQS.
 
-use crate::words::{BrokerSentences, BrokerWords, UNRECORDED_TIME_ADVICE};
+use crate::words::{BrokerSentences, BrokerWords};
 
 pub(crate) const WORDS: BrokerWords =
     BrokerWords { product: "SQS", key: "message group", ..BrokerWords::COMMON };
@@ -8,7 +8,6 @@ pub(crate) const WORDS: BrokerWords =
 pub(crate) const SENTENCES: BrokerSentences = BrokerSentences {
     unmovable: "can't be sent to this target, as they only point to the records of a stream or a scheduled call, are too large, have more than ten attributes, lack the group that a FIFO queue needs, or are not the JSON of Lambda or EventBridge that a function needs: they stay in the queue",
     error_guide: "docs/guides/frameworks.md",
-    unrecorded_time: Some(UNRECORDED_TIME_ADVICE),
     error_reporting: Some(
         "A redrive policy records no error. A consumer can send a failed message to this queue itself,\nwith the attributes x-error-type and x-error-message.\n",
     ),

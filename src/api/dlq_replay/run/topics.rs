@@ -24,7 +24,7 @@ impl RetryPipelineSpec {
 
     /// A replay topic has no live records, whose partitions a replay would have to match.
     pub(crate) fn uses_replay_topic(&self, replay: &DlqReplaySpec) -> bool {
-        self.broker.replay_topic().is_some() && replay.to() == (ReplayTo::WorkQueue {})
+        self.broker.replay_topic().is_some() && replay.routed(self).to() == (ReplayTo::WorkQueue {})
     }
 
     pub(super) fn adapt_to_topics(
@@ -87,6 +87,13 @@ impl RetryPipelineSpec {
         }
         if matches!(&to, ReplayTo::Queue(queue) if self.ledger_topic().as_ref() == Some(&queue.name)) {
             super::add(&mut problems, "to.queue.name", "this is the pipeline's ledger: choose another topic");
+        }
+        if replay.named_work_queues(self).len() > 1 {
+            let why = format!(
+                "{} return to where they have failed, and a replay has one target: make one replay for each {}",
+                broker.words.messages, broker.words.queue
+            );
+            super::add(&mut problems, "select.firstDeathQueues", why);
         }
         if let Some(why) = self.why_unlisted_target(&to) {
             super::add(&mut problems, "to.queue.name", why);

@@ -47,6 +47,8 @@ impl Classification {
             checklist.unmoved().insert(position, left);
         }
         let blocked = self.leased.as_mut().and_then(|leased| leased.blocked.as_mut());
+        // A discarded message overtakes no other.
+        let blocked = blocked.filter(|_| !matches!(classified.decision, MessageAction::Discard));
         let moves_groups = blocked.is_some();
         if blocked.is_some_and(|blocked| blocked.must_stay(group, tag.pass, left.is_some())) {
             classified.decision = MessageAction::Leave { why: KeptReason::Unmovable, name: None };

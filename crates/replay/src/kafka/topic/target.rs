@@ -74,7 +74,7 @@ impl TopicTarget {
             self.check_failed_group_reads(records),
             self.check_consumers(),
             self.check_lag(),
-            self.check_partitions(records),
+            self.check_partitions(records).or_else(|| self.check_moved_keys(records)),
             self.check_size(records),
             Self::check_order(records),
         ];
@@ -223,6 +223,15 @@ impl TopicTarget {
             "the partition of some records in {name:?} is unknown, so Redrive places their keys as Java's producer does: if the topic's producers use another partitioner, as librdkafka does by default, two consumers can work on one key at the same time. If a header has the partition, name it in frameworkHeaders.partition"
         );
         (is_unplaced && *partitions > 1).then(|| PreflightFinding::warning(PARTITION_UNKNOWN_CHECK, message))
+    }
+
+    fn check_moved_keys(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
+        let TopicFacts { name, partitions, .. } = &self.topic;
+        let message = format!(
+            "records return to the partitions in which they have failed, but no common partitioner puts their keys there among the {partitions} partitions of {name:?}: if partitions were added, two consumers can work on one key at the same time"
+        );
+        (*partitions > 1 && !records.placed_keys.fit(*partitions))
+            .then(|| PreflightFinding::warning(PARTITION_UNKNOWN_CHECK, message))
     }
 
     fn check_size(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {

@@ -64,7 +64,7 @@ fn replay(criteria: Criteria) -> ReplayClassifier {
 fn plan(classifier: ReplayClassifier, messages: Vec<Message>, ready: u64) -> (u64, Vec<&'static str>) {
     let mut counter = SelectionCounter::new(classifier, "", PLANNED, &[]);
     messages.into_iter().for_each(|message| counter.add(message));
-    let findings = counter.findings(Some(ready), SettingNames::Fields);
+    let findings = counter.findings(Some(ready), &criteria, SettingNames::Fields);
     (counter.counts().matching, findings.iter().map(|finding| finding.check).collect())
 }
 

@@ -7,6 +7,7 @@ use super::{
     OTHER_QUEUES_CHECK, PlannedRead, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, SUPERSEDED_CHECK,
     UNKNOWN_QUEUE_CHECK, describe_superseded,
 };
+use crate::plan::finding::UNKNOWN_AGE_CHECK;
 use crate::run::KeptReason;
 use crate::run::setting_names::{NamedSetting, SettingNames};
 use crate::selection::classifier::UnjudgedMessages;
@@ -108,7 +109,7 @@ fn check_selected(
         "QueueAssumed",
         counts.assumed_own,
         &format!(
-            "name no {queue} in which they have failed, and count as this pipeline's: if other applications publish to this dead-letter {queue} too, select yours by routingKeys or causes",
+            "name no {queue} in which they have failed, and count as this pipeline's: if other applications publish to this dead-letter {queue} too, select yours by causes",
             queue = words.queue
         ),
     );
@@ -182,6 +183,7 @@ fn check_unselected(
     found: &mut PreflightFindings,
 ) {
     let words = read.broker.capabilities().words;
+    let explains_age = found.0.iter().any(|finding| finding.check == UNKNOWN_AGE_CHECK);
     let mut count = |check, count, message: &str| warn(found, check, count, message, words);
     count(
         OTHER_QUEUES_CHECK,
@@ -198,7 +200,9 @@ fn check_unselected(
         counts.left.get(&KeptReason::Superseded).copied().unwrap_or_default(),
         &describe_superseded(words),
     );
-    count("UnknownAge", counts.unjudged.without_time, &describe_unknown_age(read, names));
+    if !explains_age {
+        count(UNKNOWN_AGE_CHECK, counts.unjudged.without_time, &describe_unknown_age(names));
+    }
     count(
         "UnknownReason",
         counts.unjudged.without_death,
@@ -207,16 +211,27 @@ fn check_unselected(
             queue = words.queue
         ),
     );
+    let by_key = if read.broker.capabilities().has_routing_keys { "routingKeys or " } else { "" };
     count(
         UNKNOWN_QUEUE_CHECK,
         counts.unjudged.without_queue,
         &format!(
-            "have an unknown {work_queue}, and stay because other {queues} share this dead-letter {queue}: select yours by routingKeys or messageIds",
+            "have an unknown {work_queue}, and stay because other {queues} share this dead-letter {queue}: select yours by {by_key}messageIds",
             queue = words.queue,
             queues = words.queues,
             work_queue = words.work_queue
         ),
     );
+    check_unmatched(counts, names, found, words);
+}
+
+fn check_unmatched(
+    counts: &SelectionCounts,
+    names: SettingNames,
+    found: &mut PreflightFindings,
+    words: BrokerWords,
+) {
+    let mut count = |check, count, message: &str| warn(found, check, count, message, words);
     // Without a cluster, the plan lists the fingerprints of its parts.
     let list = if names == SettingNames::Fields { "select.fingerprints" } else { "the plan" };
     count(
@@ -249,10 +264,7 @@ fn check_causes(counts: &SelectionCounts, found: &mut PreflightFindings, words: 
     }
 }
 
-fn describe_unknown_age(read: PlannedRead, names: SettingNames) -> String {
-    if let Some(advice) = read.broker.sentences().unrecorded_time {
-        return format!("stay, because {advice}");
-    }
+fn describe_unknown_age(names: SettingNames) -> String {
     let older_than = names.short_name(NamedSetting::OLDER_THAN);
     let newer_than = names.short_name(NamedSetting::NEWER_THAN);
     let failed_after = names.short_name(NamedSetting::FAILED_AFTER);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::json;
 use serde_json::value::RawValue;
 
 use super::arn::Arn;
@@ -48,4 +49,23 @@ pub(crate) fn request_payload(message: &Message) -> Option<&[u8]> {
         return None;
     }
     JsonFields::parse(&message.body).raw(REQUEST_PAYLOAD)
+}
+
+/// The event with which SNS invokes a function. `None` if the body is not a notification.
+pub(super) fn to_function_event(notification: &[u8]) -> Option<Vec<u8>> {
+    let fields = JsonFields::parse(notification);
+    let topic = fields.notifying_topic()?;
+    let subscription =
+        fields.text("UnsubscribeURL").and_then(|url| Some(url.split_once("SubscriptionArn=")?.1.to_owned()));
+    let mut sns = json!({"Subject": null, "MessageAttributes": {}});
+    for (name, value) in fields.0 {
+        sns[name.replace("URL", "Url")] = serde_json::from_str(value.get()).ok()?;
+    }
+    let record = json!({
+        "EventSource": "aws:sns",
+        "EventVersion": "1.0",
+        "EventSubscriptionArn": subscription.unwrap_or(topic),
+        "Sns": sns,
+    });
+    serde_json::to_vec(&json!({"Records": [record]})).ok()
 }

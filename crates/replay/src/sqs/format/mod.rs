@@ -27,7 +27,8 @@ pub(crate) use self::failure::{
 pub use self::new_message::{MAX_MESSAGE_BYTES, NewMessage, SendRefusal, SendTarget};
 pub use self::received::ReceivedMessage;
 pub(crate) use self::received::attach;
-pub(crate) use self::rewrite::{check_replay, keep_failure, prepare_replay};
+pub use self::rewrite::GROUP_HEADER;
+pub(crate) use self::rewrite::{adapt_to_target, check_replay, keep_failure, prepare_replay};
 #[cfg(test)]
 use crate::message::missing_target::MissingTarget;
 pub(crate) use crate::sqs::view::DeadLetterWriter;

@@ -58,7 +58,9 @@ pub enum SendRefusal {
     InvalidGroup,
     #[error("the dead letter does not contain the failed message: export or discard it")]
     LacksContent,
-    #[error("only JSON from a dead letter of Lambda or EventBridge can go to a function: send it to a queue")]
+    #[error(
+        "only JSON from a dead letter of Lambda, SNS or EventBridge can go to a function: send it to a queue"
+    )]
     NotAnEvent,
 }
 

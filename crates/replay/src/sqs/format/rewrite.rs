@@ -3,14 +3,18 @@
 use serde::de::IgnoredAny;
 
 use super::arn::function_name;
-use super::body::request_payload;
+use super::body::{request_payload, to_function_event};
 use super::failure::arrival_millis;
 use super::new_message::{NewMessage, SendRefusal, SendTarget};
 use super::own_attribute::SOURCE_ARN;
 use crate::framework::{remove_failure_headers, sqs_row};
 use crate::kafka::record::ARRIVAL_TIMESTAMP;
-use crate::message::{HeaderValue, Message, Properties};
-use crate::sqs::view::{DeadLetterWriter, SqsView, set_writer};
+use crate::message::broker::RESERVED_HEADER;
+use crate::message::{HeaderValue, Message, Outgoing, Properties};
+use crate::sqs::view::{DeadLetterWriter, SqsView, is_fifo, set_writer};
+
+/// An edit sets it to give the messages of a standard queue the group that a FIFO queue needs.
+pub const GROUP_HEADER: &str = "MessageGroupId";
 
 /// Keeps the source or the time of the failure in a message that stays a dead letter. A send would lose both.
 pub(crate) fn keep_failure(properties: &mut Properties) {
@@ -34,6 +38,26 @@ pub(crate) fn prepare_replay(message: &mut Message) {
     let is_added = |name: &str| sqs_row(writer).exported.contains(&name);
     let headers = message.properties.headers.get_or_insert_default();
     headers.retain(|name, _| !is_added(name) && name != SOURCE_ARN && name != ARRIVAL_TIMESTAMP);
+}
+
+/// Gives a prepared and edited message the form that its target needs.
+pub(crate) fn adapt_to_target(message: &mut Outgoing) {
+    let Some(view) = SqsView::of(&message.properties) else { return };
+    if function_name(&message.routing_key).is_some()
+        && view.writer == DeadLetterWriter::Sns
+        && let Some(event) = to_function_event(&message.body)
+    {
+        message.body = event;
+        set_writer(&mut message.properties, DeadLetterWriter::LambdaDeadLetterQueue);
+    } else if is_fifo(&message.routing_key)
+        && !is_fifo(view.queue_arn)
+        && let Some(group) = message.properties.header(GROUP_HEADER)
+    {
+        let grouped = SqsView { group: group.as_text(), ..view }.to_header();
+        let headers = message.properties.headers.get_or_insert_default();
+        headers.remove(GROUP_HEADER);
+        headers.insert(RESERVED_HEADER.to_owned(), grouped);
+    }
 }
 
 /// Whether a prepared message can be replayed to the queue or the function `name`.

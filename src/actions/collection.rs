@@ -59,9 +59,10 @@ impl CollectionNote {
 }
 
 impl CollectionReport {
-    /// Collects first, which shows whether failures must wait. `None` on a broker without a collector.
+    /// Collects first, which shows whether failures must wait. `None` for a queue without a collector.
     pub(crate) async fn read(broker: &dyn Broker, queue: &str) -> Option<Self> {
         let collector = broker.storage().collector()?;
+        broker.capabilities().kind.work_queue_of(queue)?;
         let obstacle = collector.collect(queue).await;
         let (counts, findings, retries) = tokio::join!(
             collector.counts(queue),

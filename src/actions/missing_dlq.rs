@@ -29,7 +29,12 @@ impl ConsumerWithoutDlq {
                 return Ok(Some(Self(name)));
             }
             Ok(name) => format!("there is no consumer {:?} on a stream {:?}", name.consumer(), name.stream()),
-            Err(_) => format!("{queue:?} does not have the form STREAM/CONSUMER"),
+            Err(_) if !queue.contains('.') && broker.has_queue("", queue).await.unwrap_or(true) => {
+                return Ok(None);
+            }
+            Err(_) => {
+                format!("{queue:?} is no application's stream, and does not have the form STREAM/CONSUMER")
+            }
         };
         let listed = broker.list_queues().await.unwrap_or_default();
         let consumers =
@@ -39,7 +44,16 @@ impl ConsumerWithoutDlq {
         };
         let wanted = consumers.iter().find(is_meant).map_or_else(|| queue.to_owned(), ConsumerName::queue);
         Err(ActionError::NotFound(
-            problem + &suggest_nearest(&wanted, consumers.iter().map(ConsumerName::queue)),
+            problem
+                + &suggest_nearest(
+                    &wanted,
+                    consumers.iter().map(ConsumerName::queue).chain(
+                        listed
+                            .iter()
+                            .filter(|one| !one.name.contains(['.', '/']))
+                            .map(|one| one.name.clone()),
+                    ),
+                ),
         ))
     }
 

@@ -31,6 +31,8 @@ pub(super) struct StreamClaim {
 struct ClaimHolder {
     stream: DeadLetterStream,
     token: String,
+    /// Random, and positive as an `i32`.
+    number: u64,
     /// The replay and its user, which a waiting replay reports.
     replay: String,
 }
@@ -47,6 +49,7 @@ impl StreamClaim {
             stream: stream.clone(),
             // 60 bits give a time in the past.
             token: NatsTime(random >> 4).to_string(),
+            number: (random >> 34) + 1,
             replay: format!("{replay} of {}", stream.client.endpoint().user()),
         };
         let claim = Self { holder, renewals: AtomicU32::default() };
@@ -80,7 +83,7 @@ impl StreamClaim {
             Some(current) if self.holder.owns(&current) => Ok(()),
             Some(current) => Err(self.holder.to_held_error(&current)),
             None => Err(BrokerError::NotFound {
-                action: format!("keep the claim on the queue {:?}", self.holder.stream.consumer.queue()),
+                action: format!("keep the claim on the queue {:?}", self.holder.stream.queue()),
                 reason: "it has expired, or the queue was deleted".to_owned(),
             }),
         }
@@ -129,17 +132,23 @@ impl ClaimHolder {
     /// The server restarts its timer when the threshold changes, so each renewal adds a nanosecond.
     async fn write(&self, action: &str, renewals: u32) -> Result<ConsumerInfo, NatsError> {
         let DeadLetterStream { client, consumer, name, .. } = &self.stream;
-        let config = json!({
+        let mut config = json!({
             "durable_name": CONSUMER,
             "ack_policy": "explicit",
-            "filter_subject": consumer.own_subject("claim"),
-            "deliver_policy": "by_start_time",
-            "opt_start_time": self.token,
             "inactive_threshold": CLAIM_LEASE.as_nanos() + u128::from(renewals),
             "metadata": {TOKEN_KEY: self.token, REPLAY_KEY: self.replay},
         });
+        if let Some(consumer) = consumer {
+            config["filter_subject"] = consumer.own_subject("claim").into();
+            config["deliver_policy"] = "by_start_time".into();
+            config["opt_start_time"] = self.token.as_str().into();
+        } else {
+            // An application's stream can be a work queue, which allows no start time. This limit is immutable too.
+            config["filter_subject"] = "redrive.claim".into();
+            config["max_waiting"] = self.number.into();
+        }
         let request = json!({"stream_name": name, "action": action, "config": config});
-        let purpose = format!("claim the queue {:?} for this replay", consumer.queue());
+        let purpose = format!("claim the queue {:?} for this replay", self.stream.queue());
         client.call(&purpose, &format!("CONSUMER.CREATE.{name}.{CONSUMER}"), &request).await
     }
 
@@ -156,8 +165,6 @@ impl ClaimHolder {
             Some(replay) => format!("the replay {:?}", format!("{replay:.200}")),
             None => format!("the consumer {CONSUMER:?} of the stream {:?}", self.stream.name),
         };
-        BrokerError::InUse {
-            action: format!("take over the queue {:?} from {holder}", self.stream.consumer.queue()),
-        }
+        BrokerError::InUse { action: format!("take over the queue {:?} from {holder}", self.stream.queue()) }
     }
 }

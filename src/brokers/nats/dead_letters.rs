@@ -1,9 +1,12 @@
-//! The stream with the dead letters of one consumer.
+//! The stream with the dead letters of one consumer, or an application's own stream of dead letters.
 
 use redrive_replay::inspection::coverage::CoverageGap;
 use redrive_replay::inspection::fill_level::QueueUsage;
+use redrive_replay::message::Message;
 use redrive_replay::nats::format::desired::OWNER_KEY;
-use redrive_replay::nats::format::{ConsumerName, StreamInfo};
+use redrive_replay::nats::format::{ConsumerName, StoredMessage, StreamInfo, check_name};
+use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::ReplayTarget;
 use redrive_topology::routes::roles::{QueueRoutes, RouteRole};
 
 use super::client::NatsClient;
@@ -13,7 +16,8 @@ use crate::brokers::interface::{BrokerError, DeadLetterCollector, PipelineOwner,
 #[derive(Clone)]
 pub(super) struct DeadLetterStream {
     pub(super) client: NatsClient,
-    pub(super) consumer: ConsumerName,
+    /// `None` for an application's own stream.
+    pub(super) consumer: Option<ConsumerName>,
     pub(super) name: String,
     collector: NatsCollector,
 }
@@ -26,30 +30,55 @@ pub(super) struct CollectedStream {
 
 impl DeadLetterStream {
     pub(super) fn of_queue(collector: &NatsCollector, queue: &str) -> Result<Self, BrokerError> {
-        let consumer =
-            ConsumerName::from_queue(queue).map_err(|why| missing_queue(queue, &why.to_string()))?;
+        let parsed = if queue.contains('/') {
+            ConsumerName::from_queue(queue).map(Some)
+        } else {
+            check_name(queue).map(|()| None)
+        };
+        let consumer = parsed.map_err(|why| missing_queue(queue, &why.to_string()))?;
         Ok(Self {
             client: collector.client.clone(),
-            name: consumer.dead_letter_stream(),
+            name: consumer.as_ref().map_or_else(|| queue.to_owned(), ConsumerName::dead_letter_stream),
             consumer,
             collector: collector.clone(),
         })
     }
 
-    /// `None` if the stream is missing or has no ownership marker.
+    /// Its name in the interface of the brokers.
+    pub(super) fn queue(&self) -> String {
+        self.consumer.as_ref().map_or_else(|| self.name.clone(), ConsumerName::queue)
+    }
+
+    pub(super) fn to_message(&self, stored: StoredMessage) -> Message {
+        match &self.consumer {
+            Some(consumer) => stored.into_message(consumer),
+            None => stored.into_application_message(),
+        }
+    }
+
+    /// `None` if the stream is missing, or does not have the owner that its name implies.
     pub(super) async fn find(&self) -> Result<Option<StreamInfo>, BrokerError> {
         let info = self.client.stream_info(&self.name).await?;
-        Ok(info.filter(|info| info.config.metadata.contains_key(OWNER_KEY)))
+        Ok(info.filter(|info| match self.consumer {
+            Some(_) => info.config.metadata.contains_key(OWNER_KEY),
+            None => info.config.is_of_application(),
+        }))
     }
 
     pub(super) async fn describe(&self) -> Result<StreamInfo, BrokerError> {
-        let why = "no pipeline has declared it: apply a RetryPipeline for this consumer";
-        self.find().await?.ok_or_else(|| missing_queue(&self.consumer.queue(), why))
+        let why = match self.consumer {
+            Some(_) => "no pipeline has declared it: apply a RetryPipeline for this consumer",
+            None => "no application has a stream of this name",
+        };
+        self.find().await?.ok_or_else(|| missing_queue(&self.queue(), why))
     }
 
     /// Returns whether all failures that were reported before the call are collected.
     pub(super) async fn collect(&self) -> Result<bool, BrokerError> {
-        let obstacle = self.collector.collect(&self.consumer.queue()).await;
+        if self.consumer.is_none() {
+            return Ok(true);
+        }
+        let obstacle = self.collector.collect(&self.queue()).await;
         Ok(matches!(unless_missing(obstacle)?, Some(None)))
     }
 
@@ -68,13 +97,21 @@ impl DeadLetterStream {
     }
 
     async fn count_uncollected(&self) -> Option<CoverageGap> {
-        let counts = self.collector.counts(&self.consumer.queue()).await;
+        let counts = self.collector.counts(&self.queue()).await;
         let waiting = counts.ok().map(|counts| counts.waiting_advisories);
         (waiting != Some(0)).then_some(CoverageGap::Uncollected(waiting))
     }
 
+    /// The consumer to which a run replays, if the messages of this stream may go there.
+    pub(super) fn target_of(&self, settings: &RunSettings) -> Option<ConsumerName> {
+        let ReplayTarget::Queue(name) = &settings.target else { return None };
+        let target = ConsumerName::from_work_queue(name).ok()?;
+        (self.consumer.as_ref().is_none_or(|own| *own == target) && target.stream() != self.name)
+            .then_some(target)
+    }
+
     pub(super) fn routes(&self) -> QueueRoutes {
-        let work_queues = vec![self.consumer.work_queue()];
+        let work_queues = Vec::from_iter(self.consumer.as_ref().map(ConsumerName::work_queue));
         QueueRoutes { role: RouteRole::DeadLetter, work_queues, ..QueueRoutes::default() }
     }
 }

@@ -2,11 +2,11 @@
 
 use futures::{StreamExt, TryStreamExt, stream};
 use redrive_replay::nats::format::desired::{OWNER_KEY, QUEUE_KEY};
-use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StreamInfo};
+use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StreamInfo, SubjectRoute};
 
 use super::client::{NatsClient, NatsErrorKind};
 use super::collector::NatsCollector;
-use super::dead_letters::DeadLetterStream;
+use super::dead_letters::{CollectedStream, DeadLetterStream};
 use crate::brokers::interface::{BrokerError, ClientActivity, DiscoveredQueue, unless_missing};
 
 /// The lookup of a dead-letter queue collects its failures, which holds a batch of messages.
@@ -63,8 +63,13 @@ async fn discover_in(
     collector: &NatsCollector,
     info: StreamInfo,
 ) -> Result<Vec<DiscoveredQueue>, BrokerError> {
+    if info.config.has_dead_letter_name() {
+        let stream = DeadLetterStream::of_queue(collector, &info.config.name)?;
+        return Ok(vec![to_counted(&stream, &CollectedStream { info, gap: None })]);
+    }
     if !info.config.metadata.contains_key(OWNER_KEY) {
-        return discover_consumers(&collector.client, &info).await;
+        let consumers = list_durable_consumers(&collector.client, &info).await?;
+        return Ok(consumers.iter().map(|(name, info)| to_work_queue(name, info)).collect());
     }
     let queue = info.config.metadata.get(QUEUE_KEY);
     let stream = queue.and_then(|queue| DeadLetterStream::of_queue(collector, queue).ok());
@@ -76,35 +81,63 @@ async fn discover_in(
 }
 
 /// Leaves out the consumers that the user may not list.
-async fn discover_consumers(
+async fn list_durable_consumers(
     client: &NatsClient,
     info: &StreamInfo,
-) -> Result<Vec<DiscoveredQueue>, BrokerError> {
+) -> Result<Vec<(ConsumerName, ConsumerInfo)>, BrokerError> {
     let consumers = match client.list_consumers(&info.config.name).await {
         Err(error) if matches!(error.kind, NatsErrorKind::Forbidden | NatsErrorKind::StreamNotFound) => {
             Vec::new()
         }
         consumers => consumers?,
     };
-    let is_listed = |one: &&ConsumerInfo| !one.config.durable_name.is_empty();
-    let to_queue =
-        |one: &ConsumerInfo| Some(to_work_queue(&ConsumerName::new(&one.stream_name, &one.name).ok()?, one));
-    Ok(consumers.iter().filter(is_listed).filter_map(to_queue).collect())
+    let durable = consumers.into_iter().filter(|one| !one.config.durable_name.is_empty());
+    Ok(durable.filter_map(|one| Some((ConsumerName::new(&one.stream_name, &one.name).ok()?, one))).collect())
+}
+
+/// The consumers to which the messages of an application's own stream can return. Empty without the right to list streams.
+pub(super) async fn list_subject_routes(
+    dead_letters: &DeadLetterStream,
+) -> Result<Vec<SubjectRoute>, BrokerError> {
+    let client = &dead_letters.client;
+    let mut streams = match client.list_streams(None).await {
+        Err(error) if error.kind == NatsErrorKind::Forbidden => Vec::new(),
+        streams => streams?,
+    };
+    streams.retain(|info| {
+        info.config.is_of_application()
+            && info.config.name != dead_letters.name
+            && info.state.consumer_count > 0
+    });
+    let lookups = stream::iter(streams).map(|info| list_routes_of(client, info));
+    lookups.buffered(PARALLEL_LOOKUPS).try_concat().await
+}
+
+async fn list_routes_of(client: &NatsClient, stream: StreamInfo) -> Result<Vec<SubjectRoute>, BrokerError> {
+    let consumers = list_durable_consumers(client, &stream).await?.into_iter();
+    Ok(Vec::from_iter(consumers.map(|(name, info)| SubjectRoute {
+        work_queue: name.work_queue(),
+        stream_subjects: stream.config.subjects.clone(),
+        consumer: info.config,
+    })))
 }
 
 async fn discover_dead_letters(stream: &DeadLetterStream) -> Result<DiscoveredQueue, BrokerError> {
-    let collected = stream.collect_and_describe().await?;
-    Ok(DiscoveredQueue {
+    Ok(to_counted(stream, &stream.collect_and_describe().await?))
+}
+
+fn to_counted(stream: &DeadLetterStream, collected: &CollectedStream) -> DiscoveredQueue {
+    DiscoveredQueue {
         messages: collected.depth().map(u64::cast_signed),
         has_pipeline: collected.owner().is_some(),
         capacity: collected.usage().capacity(),
         ..to_uncounted(stream)
-    })
+    }
 }
 
 fn to_uncounted(stream: &DeadLetterStream) -> DiscoveredQueue {
     DiscoveredQueue {
-        name: stream.consumer.queue(),
+        name: stream.queue(),
         is_dead_letter_queue: true,
         routes: stream.routes(),
         ..DiscoveredQueue::default()

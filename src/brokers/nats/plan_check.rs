@@ -1,13 +1,14 @@
 //! Checks the consumer and the stream that a run touches, for its plan and again before its start.
 
-use redrive_replay::nats::format::ConsumerName;
+use redrive_replay::nats::format::StreamInfo;
 use redrive_replay::nats::target::ConsumerRequest;
 use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
-use redrive_replay::run::ReplayTarget;
 use redrive_replay::run::setting_names::NamedSetting;
 
 use super::client::NatsClient;
+use super::collector::NatsCollector;
+use super::dead_letters::DeadLetterStream;
 use super::target_watch::NatsTargetReader;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::polled_target::{PolledCheck, PolledWatch};
@@ -20,21 +21,31 @@ impl NatsPlanCheck {
         settings: &RunSettings,
         ready: Option<u64>,
     ) -> Result<Self, BrokerError> {
-        let Some(name) = find_origin(client, &settings.from).await? else {
+        let origin = DeadLetterStream::of_queue(&NatsCollector::new(client.clone()), &settings.from)?;
+        let Some(info) = origin.find().await? else {
             let message =
                 format!("the dead-letter queue {:?} does not exist: apply its pipeline", settings.from);
             return Ok(Self::new(ready, Some(PreflightFinding::error("OriginMissing", message))));
         };
         let mut check = Self::new(ready, None);
+        if origin.consumer.is_none() {
+            check.general.extend(check_application_stream(&info));
+        }
         let Some(query) = settings.exit_query() else { return Ok(check) };
-        if query.target != ReplayTarget::Queue(name.work_queue()) || query.limit_queue.is_some() {
+        let Some(name) = origin.target_of(settings).filter(|_| query.limit_queue.is_none()) else {
             let to = settings.names.full_name(NamedSetting::TO);
-            let message =
-                format!("a message can move only to the consumer in which it has failed: leave out {to}");
+            let message = match origin.consumer {
+                Some(_) => {
+                    format!("a message can move only to the consumer in which it has failed: leave out {to}")
+                }
+                None => format!(
+                    "the target must be a consumer of another stream: write queue:STREAM/CONSUMER in {to}"
+                ),
+            };
             check.general.push(PreflightFinding::error("TargetUnsupported", message));
             return Ok(check);
-        }
-        let reader = NatsTargetReader::new(client.clone(), name, settings.asked.allow_fanout);
+        };
+        let reader = NatsTargetReader::new(&origin, name, settings.asked.allow_fanout);
         let watch = PolledWatch::start(reader, query.clone()).await?;
         if let Some(target) = watch.reader.first().cloned() {
             let request = ConsumerRequest::new(settings);
@@ -49,7 +60,16 @@ impl NatsPlanCheck {
     }
 }
 
-async fn find_origin(client: &NatsClient, queue: &str) -> Result<Option<ConsumerName>, BrokerError> {
-    let Ok(name) = ConsumerName::from_queue(queue) else { return Ok(None) };
-    Ok(client.stream_info(&name.dead_letter_stream()).await?.map(|_| name))
+fn check_application_stream(info: &StreamInfo) -> Option<PreflightFinding> {
+    let name = &info.config.name;
+    if let Some(setting) = info.config.undeletable_setting() {
+        let message = format!(
+            "the stream {name:?} has the setting {setting}, so no message can leave it: replay from a stream that sources it"
+        );
+        return Some(PreflightFinding::error("OriginUnsupported", message));
+    }
+    let message = format!(
+        "the stream {name:?} has consumers, which lose the messages that leave it: check that it has only dead letters"
+    );
+    (info.state.consumer_count > 0).then(|| PreflightFinding::warning("OriginConsumers", message))
 }

@@ -6,10 +6,12 @@ use futures::future::{BoxFuture, ready};
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
 use redrive_replay::inspection::coverage::ReadCounts;
+use redrive_replay::nats::format::SubjectRoute;
 use redrive_replay::plan::settings::RunSettings;
 use tokio_util::sync::CancellationToken;
 
 use super::dead_letters::{CollectedStream, DeadLetterStream};
+use super::discovery::list_subject_routes;
 use super::plan_check::NatsPlanCheck;
 use super::reader::SequenceReader;
 use crate::brokers::interface::{
@@ -30,7 +32,20 @@ pub(super) struct NatsQueue {
 impl NatsQueue {
     pub(super) async fn open(stream: DeadLetterStream) -> Result<Box<dyn DeadLetterQueue>, BrokerError> {
         let opened = unless_missing(stream.collect_and_describe().await)?;
-        Ok(Box::new(Self { name: stream.consumer.queue(), stream, opened }))
+        Ok(Box::new(Self { name: stream.queue(), stream, opened }))
+    }
+
+    async fn list_routes(&self) -> Result<Vec<SubjectRoute>, BrokerError> {
+        match self.stream.consumer {
+            Some(_) => Ok(Vec::new()),
+            None => list_subject_routes(&self.stream).await,
+        }
+    }
+
+    fn attribute(&self, queues: &PipelineQueues, by_subject: Vec<SubjectRoute>) -> PipelineQueues {
+        let routes =
+            VhostRoutes::without_exchanges(&self.name, self.stream.routes()).with_subjects(by_subject);
+        PipelineQueues { routes: Some(Arc::new(routes)), ..queues.clone() }
     }
 
     async fn read_messages(&self, limit: u64, sink: &mut dyn ScanSink) -> Result<ReadResult, ScanError> {
@@ -44,7 +59,7 @@ impl NatsQueue {
                 break;
             }
             for stored in batch {
-                sink.take(stored.into_message(&self.stream.consumer)).await;
+                sink.take(self.stream.to_message(stored)).await;
                 counts.read += 1;
             }
         }
@@ -88,15 +103,16 @@ impl DeadLetterQueue for NatsQueue {
         &'a self,
         queues: &'a PipelineQueues,
     ) -> BoxFuture<'a, Result<PipelineQueues, BrokerError>> {
-        let routes = Some(Arc::new(VhostRoutes::without_exchanges(&self.name, self.stream.routes())));
-        Box::pin(ready(Ok(PipelineQueues { routes, ..queues.clone() })))
+        Box::pin(async move { Ok(self.attribute(queues, self.list_routes().await?)) })
     }
 
     fn surroundings(&self) -> BoxFuture<'_, Result<QueueSurroundings, BrokerError>> {
         Box::pin(async move {
+            let routes = self.list_routes().await?;
+            let consumers = routes.iter().map(|route| route.work_queue.clone());
             Ok(QueueSurroundings {
-                attribution: self.with_routes(&PipelineQueues::default()).await?,
-                other_queues: [self.stream.consumer.work_queue()].into(),
+                other_queues: consumers.chain(self.stream.routes().work_queues).collect(),
+                attribution: self.attribute(&PipelineQueues::default(), routes),
                 owner: self.opened.as_ref().and_then(CollectedStream::owner),
                 ..QueueSurroundings::default()
             })

@@ -37,7 +37,17 @@ impl QueueRoom for DeadLetterStream {
     ) -> BoxFuture<'_, Result<TargetPermit, BrokerError>> {
         Box::pin(async move {
             let StreamInfo { config, state, .. } = self.describe().await?;
-            if let Some(setting) = lossy_settings(&config).first() {
+            if self.consumer.is_none()
+                && let Some(setting) = config.dropping_setting()
+            {
+                return Ok(TargetPermit::Unsafe(format!(
+                    "the stream {:?} can drop restored messages because of its {setting}: change that first",
+                    self.name
+                )));
+            }
+            if self.consumer.is_some()
+                && let Some(setting) = lossy_settings(&config).first()
+            {
                 return Ok(TargetPermit::Unsafe(format!(
                     "the stream {:?} can lose messages, because its setting {setting} was changed: apply the pipeline again",
                     self.name

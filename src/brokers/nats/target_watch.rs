@@ -18,6 +18,7 @@ use tokio::time::Instant;
 
 use super::client::NatsClient;
 use super::collector::NatsCollector;
+use super::dead_letters::DeadLetterStream;
 use crate::brokers::interface::{BrokerError, Capabilities, DeadLetterCollector};
 use crate::brokers::polled_target::{REFRESH_INTERVAL, TargetReader};
 
@@ -39,6 +40,7 @@ pub(super) struct NatsTargetReader {
     client: NatsClient,
     name: ConsumerName,
     allows_fanout: bool,
+    has_application_dlq: bool,
     /// The read that decides which messages can move, and their subject.
     first: OnceLock<Arc<ConsumerTarget>>,
     subjects: Mutex<OutgoingSubjects>,
@@ -57,11 +59,12 @@ struct FailuresOutsideDlq {
 }
 
 impl NatsTargetReader {
-    pub(super) fn new(client: NatsClient, name: ConsumerName, allows_fanout: bool) -> Self {
+    pub(super) fn new(origin: &DeadLetterStream, name: ConsumerName, allows_fanout: bool) -> Self {
         Self {
-            client,
+            client: origin.client.clone(),
             name,
             allows_fanout,
+            has_application_dlq: origin.consumer.is_none(),
             first: OnceLock::new(),
             subjects: Mutex::default(),
             context: tokio::sync::Mutex::default(),
@@ -129,6 +132,7 @@ impl NatsTargetReader {
             collection_problem(&self.name, &dead_letters.config, &advisories.config)
         });
         let counted = match problem {
+            _ if self.has_application_dlq => Ok(FailuresOutsideDlq { blocked: 0, given_up: 0 }),
             Some(why) => Err(why),
             None => match self.count_uncollected().await {
                 Err(error @ (BrokerError::Forbidden { .. } | BrokerError::NotFound { .. })) => {
@@ -142,6 +146,7 @@ impl NatsTargetReader {
                 .and_then(|mut found| found.config.metadata.remove(REPLAY_SUBJECT_KEY)),
             max_payload: self.client.max_payload().await? as u64,
             others,
+            has_application_dlq: self.has_application_dlq,
             has_recent_stream: self.has_recent_stream().await?,
             blocked_advisories: counted.as_ref().map_or(0, |failures| failures.blocked),
             uncollected: counted.map(|failures| failures.given_up),

@@ -2,7 +2,7 @@
 
 use futures::future::{BoxFuture, join_all};
 use redrive_replay::message::Message;
-use redrive_replay::nats::format::{NatsView, NewStreamMessage, PublishRefusal, StreamState};
+use redrive_replay::nats::format::{NatsView, NewStreamMessage, PublishRefusal, StreamConfig, StreamState};
 
 use super::client::{NatsError, NatsErrorKind, PendingAck};
 use super::dead_letters::DeadLetterStream;
@@ -16,6 +16,7 @@ pub(super) struct NatsWriter {
     stream: DeadLetterStream,
     /// The stream before the restore.
     state: StreamState,
+    config: StreamConfig,
     max_bytes: usize,
     user: String,
 }
@@ -25,7 +26,13 @@ impl NatsWriter {
         let info = stream.describe().await?;
         let max_msg_size = usize::try_from(info.config.max_msg_size).ok().filter(|limit| *limit > 0);
         let max_bytes = stream.client.max_payload().await?.min(max_msg_size.unwrap_or(usize::MAX));
-        Ok(Self { state: info.state, max_bytes, user: stream.client.endpoint().user(), stream })
+        Ok(Self {
+            state: info.state,
+            config: info.config,
+            max_bytes,
+            user: stream.client.endpoint().user(),
+            stream,
+        })
     }
 
     fn prepare(
@@ -34,13 +41,17 @@ impl NatsWriter {
         random_id: u128,
     ) -> Result<NewStreamMessage, ContentRefusal> {
         let AppendedMessage { properties, body } = message;
-        Ok(NewStreamMessage::restored(
-            &self.stream.consumer,
-            random_id,
-            properties,
-            body.clone(),
-            self.max_bytes,
-        )?)
+        Ok(match &self.stream.consumer {
+            Some(consumer) => {
+                NewStreamMessage::restored(consumer, random_id, properties, body.clone(), self.max_bytes)?
+            }
+            None => NewStreamMessage::restored_to_application(
+                &self.config,
+                properties,
+                body.clone(),
+                self.max_bytes,
+            )?,
+        })
     }
 
     async fn start_publish(&self, message: &AppendedMessage) -> Result<PendingAck, QueueWriteError> {
@@ -81,7 +92,7 @@ impl QueueWriter for NatsWriter {
 
     fn warning(&self, exported: &Message) -> Option<&'static str> {
         let view = NatsView::of(&exported.properties)?;
-        if view.work_queue != self.stream.consumer.work_queue() {
+        if self.stream.consumer.as_ref().is_some_and(|own| view.work_queue != own.work_queue()) {
             return Some(
                 "the message has failed in another consumer, and a replay would deliver it to this one",
             );

@@ -152,7 +152,12 @@ fn check_flags(arguments: &DirectArguments, spec: &DlqReplaySpec) -> Result<(), 
 fn check_broker_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Result<(), CommandError> {
     let broker = arguments.broker.capabilities_for(arguments.direct.queue.as_deref());
     match (&arguments.to, broker.kind.has_functions()) {
-        _ if broker.has_collector
+        _ if arguments
+            .direct
+            .queue
+            .as_deref()
+            .and_then(|queue| broker.kind.work_queue_of(queue))
+            .is_some()
             && !matches!(spec.to().kind(), TargetKind::WorkQueue | TargetKind::Discard) =>
         {
             Err(ReplayFlagError::TargetNotConsumer(broker.words.product))

@@ -34,9 +34,11 @@ pub(super) fn notices(index: &MessageIndex, words: BrokerWords) -> Markup {
 /// The remedy names the form instead of a flag.
 fn describe_missing_target(why: MissingTarget) -> String {
     match why {
+MissingTarget::AmbiguousWriter => "the headers of several failures name different origins. Enter the target in the form of a replay".to_owned(),
+MissingTarget::UnrecordedSubject => why.to_string(),
 MissingTarget::Unrecorded => "no source queue is recorded. Enter a target queue in the form of a replay".to_owned(),
 MissingTarget::UnnamedFunction => "Lambda does not record the function. Enter function:NAME as the target of a replay".to_owned(),
-MissingTarget::Subscription => "SNS would deliver to every subscriber again. Enter the subscriber's queue as the target of a replay".to_owned(),
+MissingTarget::Subscription => "SNS would deliver to every subscriber again. Enter the subscriber's queue or function as the target of a replay".to_owned(),
 MissingTarget::NotLocal | MissingTarget::Unsupported => "Redrive can't send to the recorded target. Enter another one in the form of a replay".to_owned(),
 MissingTarget::StreamPointer | MissingTarget::ScheduledCall => why.to_string(),
 }

@@ -8,6 +8,7 @@ pub use crate::message::missing_target::MissingTarget;
 use crate::message::publishing::{MoveRefusal, Purpose, Wire};
 use crate::message::{Message, Outgoing, Properties, death, kafka_view};
 use crate::nats::format as nats;
+pub use crate::nats::format::SubjectRoute;
 use crate::sqs::format as sqs;
 pub use crate::sqs::named_target::{NamedTarget, TargetNameError};
 use crate::view::BrokerView;
@@ -18,7 +19,11 @@ pub(super) struct RecordedFailure {
 }
 
 /// `None` if the broker writes a history of failures into `x-death` instead.
-pub(super) fn recorded_failure(message: &Message, frameworks: &FrameworkTable) -> Option<RecordedFailure> {
+pub(super) fn recorded_failure(
+    message: &Message,
+    frameworks: &FrameworkTable,
+    routes: &[SubjectRoute],
+) -> Option<RecordedFailure> {
     Some(match BrokerView::of(&message.properties) {
         BrokerView::RabbitMq => return None,
         BrokerView::Kafka(_) => {
@@ -29,7 +34,7 @@ pub(super) fn recorded_failure(message: &Message, frameworks: &FrameworkTable) -
             reason: (view.writer == sqs::DeadLetterWriter::RedrivePolicy).then_some(sqs::RECEIVE_LIMIT),
         },
         BrokerView::Nats(view) => RecordedFailure {
-            queue: Some(view.work_queue.to_owned()),
+            queue: nats::failed_in(message, frameworks, routes),
             reason: view.kind.map(|kind| kind.reason()),
         },
     })
@@ -76,7 +81,10 @@ pub fn missing_target(message: &Message, frameworks: &FrameworkTable) -> Option<
     }
     match BrokerKind::of(&message.properties) {
         BrokerKind::Sqs => sqs::return_target(message, frameworks).err(),
-        BrokerKind::RabbitMq | BrokerKind::Kafka | BrokerKind::Nats => None,
+        BrokerKind::Nats => {
+            nats::origin_subject(message, frameworks).is_none().then_some(MissingTarget::UnrecordedSubject)
+        }
+        BrokerKind::RabbitMq | BrokerKind::Kafka => None,
     }
 }
 
@@ -138,11 +146,16 @@ pub(crate) fn is_faithful_copy(properties: &Properties) -> bool {
 }
 
 /// `None` if keys are matched as the patterns of a topic exchange.
-pub(crate) fn matches_key(properties: &Properties, keys: &[String]) -> Option<bool> {
-    match BrokerView::of(properties) {
+pub(crate) fn matches_key(message: &Message, frameworks: &FrameworkTable, keys: &[String]) -> Option<bool> {
+    match BrokerView::of(&message.properties) {
         // The name of a group can have the wildcards of a pattern.
         BrokerView::Sqs(view) => Some(keys.iter().any(|group| view.group == Some(group.as_str()))),
-        BrokerView::Nats(view) => Some(keys.iter().any(|filter| nats::subject_matches(filter, view.subject))),
+        BrokerView::Nats(view) => {
+            let origin = nats::origin_subject(message, frameworks).unwrap_or_default();
+            Some(keys.iter().any(|filter| {
+                nats::subject_matches(filter, view.subject) || nats::subject_matches(filter, &origin)
+            }))
+        }
         BrokerView::RabbitMq | BrokerView::Kafka(_) => None,
     }
 }
@@ -150,8 +163,9 @@ pub(crate) fn matches_key(properties: &Properties, keys: &[String]) -> Option<bo
 /// Keeps what the publisher needs of the user's row, which it does not know.
 pub(super) fn keep_custom_origin(message: &mut Message, frameworks: &FrameworkTable) {
     match BrokerKind::of(&message.properties) {
-        BrokerKind::Kafka => kafka::record_custom_partition(message, frameworks),
-        BrokerKind::RabbitMq | BrokerKind::Sqs | BrokerKind::Nats => {}
+        BrokerKind::Kafka => kafka::keep_custom_source(message, frameworks),
+        BrokerKind::Nats => nats::restore_subject(message, frameworks),
+        BrokerKind::RabbitMq | BrokerKind::Sqs => {}
     }
 }
 
@@ -280,11 +294,12 @@ impl BrokerKind {
         }
     }
 
-    /// `None` if a target has only a plain name, and no URL or ARN.
+    /// `None` if a target has only one spelling.
     pub fn parse_target(self, text: &str) -> Option<Result<NamedTarget, TargetNameError>> {
         match self {
             Self::Sqs => Some(NamedTarget::parse(text)),
-            Self::RabbitMq | Self::Kafka | Self::Nats => None,
+            Self::Nats => Some(Ok(NamedTarget { name: text.replace('/', "."), broker_id: None })),
+            Self::RabbitMq | Self::Kafka => None,
         }
     }
 

@@ -41,7 +41,7 @@ impl Failure {
     #[doc(hidden)]
     pub fn read(message: &Message, context: FailureContext<'_>) -> Self {
         let Some(RecordedFailure { queue, reason }) =
-            broker_rules::recorded_failure(message, context.frameworks)
+            broker_rules::recorded_failure(message, context.frameworks, context.queues.subject_routes())
         else {
             return Self::from_deaths(message, context);
         };
@@ -99,7 +99,9 @@ impl<'a> FailureContext<'a> {
     /// The queue to which a replay without a pipeline returns a message. That is [`Failure::queue`], unless the message
     /// has only expired there, on the dead-letter route of the queue in which it failed.
     pub fn return_queue(self, message: &Message) -> Option<String> {
-        if let Some(recorded) = broker_rules::recorded_failure(message, self.frameworks) {
+        if let Some(recorded) =
+            broker_rules::recorded_failure(message, self.frameworks, self.queues.subject_routes())
+        {
             return recorded
                 .queue
                 .filter(|_| broker_rules::missing_target(message, self.frameworks).is_none());

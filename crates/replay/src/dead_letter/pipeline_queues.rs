@@ -7,6 +7,7 @@ use redrive_topology::pipeline::Pipeline;
 use redrive_topology::routes::roles::QueueRoutes;
 use redrive_topology::routes::unroutable::CurrentRoute;
 
+use crate::dead_letter::broker_rules::SubjectRoute;
 use crate::dead_letter::origin;
 use crate::dead_letter::rewrite::header;
 use crate::dead_letter::vhost_routes::VhostRoutes;
@@ -63,6 +64,10 @@ impl PipelineQueues {
     #[doc(hidden)]
     pub fn queue_routes(&self) -> QueueRoutes {
         self.routes.as_ref().map(|routes| routes.of_queue().clone()).unwrap_or_default()
+    }
+
+    pub(super) fn subject_routes(&self) -> &[SubjectRoute] {
+        self.routes.as_ref().map_or(&[], |routes| &routes.by_subject)
     }
 
     /// Where its exchange would route a message now. `None` unless an alternate exchange has collected the message.

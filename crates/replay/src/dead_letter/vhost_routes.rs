@@ -12,6 +12,7 @@ use redrive_topology::routes::roles::{QueueRoutes, VhostRoles};
 use redrive_topology::routes::unroutable::{CurrentRoute, PublishedMessage};
 use redrive_topology::routes::{DeadLetterRoute, QueueClients, follow};
 
+use crate::dead_letter::broker_rules::SubjectRoute;
 use crate::dead_letter::origin;
 use crate::framework::{self, FAILURE_STAMP};
 use crate::message::death::{self, Death};
@@ -37,6 +38,7 @@ pub struct VhostRoutes {
     clients: QueueClients,
     /// Computed on demand, because surveys and workers only attribute messages.
     of_queue: OnceLock<QueueRoutes>,
+    pub(super) by_subject: Vec<SubjectRoute>,
 }
 
 impl VhostRoutes {
@@ -70,6 +72,7 @@ impl VhostRoutes {
             collected: Mutex::default(),
             clients: QueueClients::default(),
             of_queue: OnceLock::new(),
+            by_subject: Vec::new(),
         }
     }
 
@@ -77,6 +80,11 @@ impl VhostRoutes {
     #[doc(hidden)]
     pub fn without_exchanges(dlq: &str, routes: QueueRoutes) -> Self {
         Self { of_queue: routes.into(), ..Self::new(Observed::default(), dlq) }
+    }
+
+    #[doc(hidden)]
+    pub fn with_subjects(self, by_subject: Vec<SubjectRoute>) -> Self {
+        Self { by_subject, ..self }
     }
 
     #[doc(hidden)]

@@ -5,13 +5,27 @@ use std::borrow::Cow;
 use crate::message::kafka_view::{OrderedValue, RecordView};
 use crate::message::{HeaderValue, Properties};
 
-/// The start of the names of Quarkus's headers, if it writes this one before the inherited ones. The last topic and
-/// partition of its delayed retries are those of the work topic.
+/// The start of the names of Quarkus's headers, if it writes this one before the inherited ones.
 fn prepended_family(name: &str) -> Option<&'static str> {
     match name.strip_prefix("delayed-retry-") {
-        Some("exception-class-name" | "reason" | "cause-class-name" | "cause") => Some("delayed-retry-"),
+        Some("exception-class-name" | "reason" | "cause-class-name" | "cause" | "topic" | "partition") => {
+            Some("delayed-retry-")
+        }
         _ => name.starts_with("dead-letter-").then_some("dead-letter-"),
     }
+}
+
+/// Each delayed retry prepends its own topic, whose name must end with the delay. The work topic follows those.
+fn find_before_retries<'a>(record: RecordView<'a>, name: &str) -> Option<OrderedValue<'a>> {
+    let values = |name| record.order.filter(move |header| header.name == name).map(|header| header.value);
+    let is_retry = |topic: &OrderedValue<'_>| match topic {
+        OrderedValue::Earlier(Some(topic)) => topic
+            .rsplit(|byte| *byte == b'_')
+            .next()
+            .is_some_and(|delay| delay.iter().all(u8::is_ascii_digit)),
+        _ => false,
+    };
+    values(name).nth(values("delayed-retry-topic").take_while(is_retry).count())
 }
 
 fn find_newest<'a>(properties: &'a Properties, name: &str) -> Option<OrderedValue<'a>> {
@@ -20,6 +34,9 @@ fn find_newest<'a>(properties: &'a Properties, name: &str) -> Option<OrderedValu
     else {
         return Some(OrderedValue::Shown);
     };
+    if matches!(name, "delayed-retry-topic" | "delayed-retry-partition") {
+        return find_before_retries(record, name);
+    }
     // Each failure has a reason, but only some have a cause.
     let mut reasons = 0;
     let mut of_last_failure = record.order.take_while(|header| {

@@ -2,11 +2,24 @@
 
 use super::FieldLocation::Header;
 use super::FrameworkFormat;
-use super::table::{CONSUMER, OTHERS, WATERMILL};
+use super::table::{CONSUMER, EMPTY, OTHERS, WATERMILL};
 use crate::message::Properties;
 use crate::nats::format::{NatsView, TERM_REASON};
 
-pub(super) static NATS_FRAMEWORKS: &[FrameworkFormat] = &[CONSUMER, WATERMILL];
+pub(super) static NATS_FRAMEWORKS: &[FrameworkFormat] = &[CONSUMER, WATERMILL, APPLICATION];
+
+/// NATS has no standard for these headers, and their case counts.
+const APPLICATION: FrameworkFormat = FrameworkFormat {
+    name: "An application's own stream",
+    error_message: &[Header("x-dead-letter-reason"), Header("X-Dead-Letter-Reason")],
+    topic: &[
+        Header("x-original-subject"),
+        Header("X-Original-Subject"),
+        Header("original-subject"),
+        Header("Original-Subject"),
+    ],
+    ..EMPTY
+};
 
 /// All other headers are the producer's, and explain nothing.
 const COLLECTOR: FrameworkFormat = FrameworkFormat {

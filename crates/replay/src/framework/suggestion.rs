@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::custom::has_only_producer_headers;
 use super::{CustomFrameworkRow, FieldLocation, FrameworkColumn, FrameworkFormat, FrameworkTable, formats};
+use crate::capabilities::Capabilities;
 use crate::message::Message;
-use crate::view::BrokerView;
 
 /// The maximum length of a name in `frameworkHeaders`.
 const MAX_NAME_BYTES: usize = 127;
@@ -34,8 +34,10 @@ impl RowSuggestion {
         if has_only_producer_headers(message) {
             return;
         }
-        let of_record =
-            || guess_record_column(header).filter(|_| BrokerView::of(&message.properties).is_record());
+        let of_record = || {
+            guess_record_column(header)
+                .filter(|_| Capabilities::of_message(&message.properties).has_consumer_groups)
+        };
         let Some(column) = guess_column(header).or_else(of_record) else { return };
         if self.confirmed.contains(&column) || self.row.contains_key(&column) {
             return;
@@ -79,7 +81,7 @@ fn guess_record_column(header: &str) -> Option<FrameworkColumn> {
     let separated = separate_words(header);
     let mut words = separated.rsplit(['-', '_', '.']);
     let column = match words.next()? {
-        "topic" => FrameworkColumn::WorkQueue,
+        "topic" | "subject" => FrameworkColumn::WorkQueue,
         "partition" | "part" => FrameworkColumn::Partition,
         _ => return None,
     };

@@ -76,3 +76,31 @@ pub(super) fn is_superseded(
         }
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use crate::framework::{FrameworkTable, work_queue};
+    use crate::message::Message;
+
+    #[rstest]
+    #[case::later("NServiceBus.TimeOfFailure=1700000900", Some(("bills", "New")))]
+    #[case::earlier("NServiceBus.TimeOfFailure=1600000000", Some(("orders", "Old")))]
+    #[case::after_a_replay("x-redrive-replayed-at=1700000500000", Some(("bills", "New")))]
+    #[case::unknown("", None)]
+    fn queue_and_error_are_those_of_the_last_writer(
+        #[case] time: &str,
+        #[case] wanted: Option<(&str, &str)>,
+    ) {
+        let first = "MT-Fault-InputAddress=rabbitmq://host/orders MT-Fault-ExceptionType=Old MT-Fault-Timestamp=1700000000";
+        let all =
+            format!("{first} NServiceBus.FailedQ=bills NServiceBus.ExceptionInfo.ExceptionType=New {time}");
+        let headers = all.split(' ').filter_map(|pair| pair.split_once('='));
+        let mut message = Message::default();
+        message.properties.headers =
+            Some(headers.map(|(name, value)| (name.to_owned(), value.into())).collect());
+        let table = FrameworkTable::BUILT_IN;
+        assert_eq!(work_queue(&message, table).as_deref().zip(table.error_type(&message).as_deref()), wanted);
+    }
+}

@@ -10,6 +10,10 @@ pub enum MissingTarget {
         "the headers of several failures name different origins, and the last one is unknown: name the target with --to queue:NAME"
     )]
     AmbiguousWriter,
+    #[error(
+        "no original subject is recorded: name its header as workQueue in the file of --framework-headers, or write a prefix such as dlq.> there"
+    )]
+    UnrecordedSubject,
     #[error("Lambda does not record the function: name it with --to function:NAME")]
     UnnamedFunction,
     #[error(

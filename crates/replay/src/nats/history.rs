@@ -16,7 +16,10 @@ pub(crate) fn events(view: &NatsView<'_>) -> [MessageEvent; 2] {
         MessageEvent { time: view.published_at.map(NatsTime::seconds), text: published },
         MessageEvent {
             time: Some(view.failed_at.seconds()),
-            text: format!("{failure} the consumer {}", view.work_queue),
+            text: match view.work_queue {
+                "" => format!("{failure} the application"),
+                name => format!("{failure} the consumer {name}"),
+            },
         },
     ]
 }

@@ -1,1 +1,198 @@
+use proptest::prelude::*;
+use rstest::rstest;
+use serde_json::{Value, json};
 
+use super::*;
+use crate::dead_letter::compatibility::ConsumerPreparation;
+use crate::dead_letter::failure::FailureContext;
+use crate::dead_letter::pipeline_queues::PipelineQueues;
+use crate::edit::{JsonPatch, MessageEdit};
+use crate::framework::FrameworkColumn;
+use crate::inspection::export::ExportRules;
+use crate::inspection::key::KeyLocation;
+use crate::inspection::search::{SearchableText, TextSearch};
+use crate::message::body::Compression;
+use crate::message::fingerprint::Fingerprint;
+use crate::run::RunFence;
+use crate::selection::{CompiledSelection, Criteria, Expression};
+use crate::sqs::format::{Arn, ReceivedMessage};
+use crate::words::BrokerWords;
+
+const TABLE: &FrameworkTable = FrameworkTable::BUILT_IN;
+
+/// One sample for each row. `JSON`, `STRING`, `BASE64` and `GZIP` stand for the content.
+const SNS: &str = r#"{"Type":"Notification", "TopicArn":"arn:aws:sns:eu-west-1:1:sales","Message":STRING}"#;
+const CELERY: &str = r#"{"body": "BASE64", "content-type": "application/json", "headers": {"task": "bill", "retries": 3}, "properties": {"body_encoding": "base64"}}"#;
+const MASSTRANSIT: &str = r#"{"messageType":["urn:message:Shop:Bill"],"message":JSON,"messageId":"m"}"#;
+const S3: &str = r#"["software.amazon.payloadoffloading.PayloadS3Pointer",{"s3Key":"k"}]"#;
+const SAMPLES: [&str; 10] = [
+    SNS,
+    CELERY,
+    MASSTRANSIT,
+    r#"{"Records":[{"EventSource":"aws:sns","Sns":{"Message":STRING}}]}"#,
+    r#"{"requestContext":{"functionArn":"arn:aws:lambda:eu-west-1:1:function:f"},"requestPayload":JSON}"#,
+    r#"{"BasicProperties":{},"Message":STRING}"#,
+    r#"{"basicProperties":{},"message":STRING}"#,
+    r#"{"error":"e","num_attempts":1,"failed_at":"","payload":"GZIP"}"#,
+    "BASE64",
+    "GZIP",
+];
+
+fn wrap(content: &str, sample: &str) -> String {
+    let forms = [
+        ("JSON", content.to_owned()),
+        ("STRING", json!(content).to_string()),
+        ("BASE64", base64_text::encode(content.as_bytes())),
+        ("GZIP", base64_text::encode(&Compression::Gzip.compress(content.as_bytes()).unwrap())),
+    ];
+    let (place, form) = forms.iter().find(|(place, _)| sample.contains(place)).unwrap();
+    sample.replace(place, form)
+}
+
+/// Only JSON is put into bare Base64 or into a JSON field.
+fn nest(content: &str, samples: &[&str]) -> Message {
+    let fits =
+        |inner: &str, sample: &str| inner.starts_with('{') || !sample.contains("JSON") && sample != "BASE64";
+    message(&samples.iter().fold(content.to_owned(), |inner, sample| {
+        if fits(&inner, sample) { wrap(&inner, sample) } else { inner }
+    }))
+}
+
+fn message(body: &str) -> Message {
+    let queue = Arn::parse("arn:aws:sqs:eu-west-1:111122223333:dlq").unwrap();
+    ReceivedMessage { body: body.to_owned(), ..ReceivedMessage::default() }.into_message(&queue)
+}
+
+fn evaluate(expression: &str, message: &Message) -> Option<bool> {
+    Expression::new(expression, true).unwrap().evaluate(message).ok()
+}
+
+fn patched(mut message: Message, patch: &Value) -> Option<String> {
+    let patch = Some(JsonPatch::parse(&patch.to_string()).unwrap());
+    MessageEdit { patch, ..MessageEdit::default() }.apply(&mut message).ok()?;
+    String::from_utf8(message.body).ok()
+}
+
+fn observe(message: &Message, wanted: &str) -> String {
+    let context = FailureContext { queues: &PipelineQueues::default(), frameworks: TABLE };
+    let rules = ExportRules { headers: None, with_bodies: true };
+    let key = KeyLocation::Body("/order/id".to_owned()).read(message, context, &rules);
+    let found =
+        TextSearch::new(wanted).unwrap().find(&SearchableText::of(message, context, &rules, usize::MAX));
+    let expressions = [
+        r#"bodyType("/currency") == "missing""#,
+        "body.currency == 'EUR'",
+        "has(body.currency)",
+        "body.contains('EUR')",
+        "size(body) % 2 == 0",
+    ];
+    format!("{key:?} {found:?} {:?}", expressions.map(|expression| evaluate(expression, message)))
+}
+
+#[test]
+fn every_row_has_a_sample() {
+    let bodies = SAMPLES.map(|sample| wrap("{}", sample));
+    let found = Vec::from_iter(
+        bodies.iter().map(String::as_str).chain([S3]).filter_map(|body| table::find_row(body.as_bytes())),
+    );
+    for row in table::ENVELOPES {
+        assert!(found.iter().any(|one| std::ptr::eq(*one, row)), "{}", row.name);
+    }
+}
+
+proptest! {
+    #[test]
+    fn wrapping_changes_no_key_match_or_edit(
+        id in r#"o[a-zü😀"\\/]{1,9}"#,
+        currency in prop::option::of("EUR|USD"),
+        samples in prop::collection::vec(prop::sample::select(&SAMPLES[..]), 1..4),
+    ) {
+        let currency = currency.map(|name| format!(r#", "currency": "{name}""#)).unwrap_or_default();
+        let order = format!(r#"{{"order": {{"id": {}, "total": 1.10}}{currency}}}"#, json!(id));
+        prop_assert_eq!(observe(&nest(&order, &samples), &id), observe(&message(&order), &id));
+        let patch = json!([
+            {"op": "add", "path": "/country", "value": id},
+            {"op": "move", "from": "/currency", "path": "/order/currency"},
+        ]);
+        let wanted = patched(message(&order), &patch).map(|order| nest(&order, &samples).body);
+        prop_assert_eq!(patched(nest(&order, &samples), &patch).map(Vec::from), wanted);
+    }
+}
+
+#[rstest]
+#[case(SNS, "body.TopicArn.endsWith('sales') && body.n == 1")]
+#[case(SNS, "body.Type == 'Notification' && bodyString('/Message/Type') == 'Order'")]
+#[case(SNS, "body.Message.contains('Order') && bodyType('/Message') == 'string'")]
+#[case(SNS, "body.contains('sales')")]
+#[case(MASSTRANSIT, "body.message.n == 1 && bodyType('/message/n') == 'number' && 'messageId' in body")]
+fn expression_can_name_the_envelope(#[case] sample: &str, #[case] expression: &str) {
+    assert_eq!(evaluate(expression, &nest(r#"{"n":1,"Type":"Order"}"#, &[sample])), Some(true));
+}
+
+#[test]
+fn patch_can_name_the_envelope() {
+    let patch = json!([
+        {"op": "copy", "from": "/messageId", "path": "/message/n"},
+        {"op": "replace", "path": "/messageId", "value": "new"},
+    ]);
+    let wanted = wrap(r#"{"n":"m"}"#, &MASSTRANSIT.replace("\"m\"", "\"new\""));
+    assert_eq!(patched(nest(r#"{"n":1}"#, &[MASSTRANSIT]), &patch), Some(wanted));
+}
+
+#[rstest]
+#[case::damaged(CELERY.replace("BASE64", "!"))]
+#[case::pickled(CELERY.replace("BASE64", "gASVAQAAAAAAAAB9Lg=="))]
+#[case::missing(SNS.replace("STRING", "null"))]
+#[case::elsewhere(wrap(S3, SNS))]
+fn unopened_payload_never_matches(#[case] body: String) {
+    for expression in
+        ["bodyType('/currency') != 'string'", "!body.contains('currency')", "!has(body.currency)"]
+    {
+        assert_eq!(evaluate(expression, &message(&body)), None, "{expression}");
+    }
+}
+
+#[rstest]
+#[case("bodyType('/currency') == 'missing'", None)]
+#[case("bodyType('/curency') == 'missing'", Some("PathNotFound"))]
+#[case("!has(body.curency)", Some("PathNotFound"))]
+#[case("body.Type != 'Order'", Some("PathInEnvelope"))]
+fn selection_warns_of_a_path_that_misses_the_payload(#[case] expression: &str, #[case] check: Option<&str>) {
+    let criteria = Criteria { expression: Some(expression.to_owned()), ..Criteria::default() };
+    let mut selection = CompiledSelection::new(criteria, true).unwrap();
+    for message in [r#"{"Type":"Order"}"#, r#"{"currency":"EUR"}"#].map(|order| nest(order, &[SNS])) {
+        selection.select_next(&message, Fingerprint::of(&message), RunFence { count: 2, time: 0 });
+    }
+    assert_eq!(selection.warnings(BrokerWords::COMMON).first().map(|warning| warning.check), check);
+}
+
+/// `None` if the message stays.
+fn prepared(mut message: Message, frameworks: &FrameworkTable) -> Option<Vec<u8>> {
+    let context = FailureContext { queues: &PipelineQueues::default(), frameworks };
+    ConsumerPreparation { context, keep_expiration: false, now: 0 }
+        .prepare(&mut message)
+        .is_none()
+        .then_some(message.body)
+}
+
+#[test]
+fn replay_resets_the_retries_of_celery_inside_base64() {
+    let fresh = nest("[]", &[&CELERY.replace(": 3", ": 0"), "BASE64"]);
+    assert_eq!(prepared(nest("[]", &[CELERY, "BASE64"]), TABLE), Some(fresh.body));
+}
+
+#[rstest]
+#[case("JSON", true)]
+#[case("STRING", true)]
+#[case("\"BASE64\"", true)]
+#[case("null,\"other\":JSON", false)]
+#[case("\"AAEC\",\"other\":JSON", false)]
+fn users_row_reads_and_removes_a_wrapper(#[case] content: &str, #[case] is_exact: bool) {
+    let row = [(FrameworkColumn::ErrorMessage, "/error/text".to_owned())];
+    let frameworks = &FrameworkTable::with_row(row.into()).with_payload(Some("/event"));
+    let event = r#"{"event": "paid", "total": 1.10}"#;
+    let wrapper = nest(event, &[&format!(r#"{{"error":{{"text":"declined"}},"event":{content}}}"#)]);
+    assert_eq!(frameworks.error_message(&wrapper).as_deref(), Some("declined"));
+    assert_eq!(prepared(wrapper, frameworks), is_exact.then(|| event.into()));
+    assert_eq!(prepared(message(event), frameworks), Some(event.into()));
+}

@@ -344,7 +344,7 @@ impl CompiledSelection {
         if self.patterns.is_empty() {
             return true;
         }
-        matches_key(&message.properties, &self.criteria.routing_keys).unwrap_or_else(|| {
+        matches_key(message, &self.frameworks, &self.criteria.routing_keys).unwrap_or_else(|| {
             let origin = origin::origin(message).map(|origin| origin.routing_key);
             let key = origin.as_deref().unwrap_or(origin::arrival(message).1);
             self.patterns.iter().any(|pattern| pattern.matches(key))

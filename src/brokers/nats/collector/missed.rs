@@ -1,8 +1,8 @@
 //! Finds the exhausted messages of a work queue whose advisories were missed.
 //!
-//! If a consumer has no message in work, all that it counts as redelivered are exhausted, and they are stored up to its
-//! last delivered sequence. That range can also contain skipped messages, and acknowledged ones that the server has yet
-//! to remove. The messages in it are therefore proven dead only if their number equals the consumer's count.
+//! A consumer never again delivers a message up to its ack floor, or, if it has none in work, up to its last delivered
+//! sequence. Besides exhausted messages, that range can contain skipped ones, and acknowledged ones that the server has
+//! yet to remove. The consumer's count of redelivered messages must therefore explain all that are found.
 
 use std::time::{Duration, Instant};
 
@@ -17,6 +17,9 @@ use crate::brokers::nats::streams::snapshot::{PipelineStreams, StreamsSnapshot};
 const MAX_SEARCHED_MESSAGES: u64 = 100_000;
 /// The time after a search that has found nothing to copy.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The time in which a replicated work queue removes an acknowledged message.
+const REMOVAL_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 pub(super) struct MissedSearch {
@@ -41,11 +44,19 @@ impl MissedSearch {
         };
         let max_payload = streams.client.max_payload().await?;
         let mut sequences = find_dead(streams, consumer, max_payload).await?;
+        if !sequences.is_empty() && !has_exact_count(consumer) {
+            tracing::debug!("waiting for the removal of acknowledged messages");
+            tokio::time::sleep(REMOVAL_DELAY).await;
+            sequences = find_dead(streams, consumer, max_payload).await?;
+        }
         let after = streams.read().await?;
         // A dead message that was removed during the search would let a healthy one complete the count.
         let is_unchanged = after.identity() == before.identity()
             && after.last_entry == before.last_entry
-            && after.consumer.as_ref().is_some_and(|now| now.num_redelivered >= consumer.num_redelivered);
+            && after.consumer.as_ref().is_some_and(|now| {
+                now.delivered.stream_seq >= last_settled(consumer)
+                    && (!has_exact_count(consumer) || now.num_redelivered >= consumer.num_redelivered)
+            });
         if !is_unchanged || sequences.is_empty() {
             self.last_fruitless = Some(Instant::now());
             return Ok(false);
@@ -68,9 +79,26 @@ fn searchable_consumer(snapshot: &StreamsSnapshot) -> Option<&ConsumerInfo> {
     snapshot.consumer.as_ref().filter(|consumer| {
         snapshot.is_work_queue()
             && snapshot.waiting_advisories() == 0
-            && consumer.num_ack_pending == 0
-            && (1..=MAX_SEARCHED_MESSAGES).contains(&consumer.num_redelivered)
+            && snapshot.source.as_ref().is_some_and(|source| source.state.first_seq <= last_settled(consumer))
+            && (1..=MAX_SEARCHED_MESSAGES).contains(&max_exhausted(consumer))
     })
+}
+
+fn last_settled(consumer: &ConsumerInfo) -> u64 {
+    if consumer.num_ack_pending == 0 { consumer.delivered.stream_seq } else { consumer.ack_floor.stream_seq }
+}
+
+/// With one delivery, the server does not always count an exhausted message as redelivered.
+fn max_exhausted(consumer: &ConsumerInfo) -> u64 {
+    match consumer.config.max_deliver {
+        1 => consumer.delivered.consumer_seq.min(MAX_SEARCHED_MESSAGES),
+        _ => consumer.num_redelivered,
+    }
+}
+
+/// The count includes the redelivered messages that are still in work.
+fn has_exact_count(consumer: &ConsumerInfo) -> bool {
+    consumer.num_ack_pending == 0 && consumer.config.max_deliver != 1
 }
 
 /// The sequences of the dead messages that can be copied. Empty without a proof.
@@ -87,10 +115,10 @@ async fn find_dead(
     let mut copyable = Vec::new();
     for filter in filters {
         let mut sequence = 0;
-        while stored <= consumer.num_redelivered
+        while stored <= max_exhausted(consumer)
             && let Some(message) =
                 streams.client.next_message(streams.name.stream(), sequence + 1, filter).await?
-            && message.sequence <= consumer.delivered.stream_seq
+            && message.sequence <= last_settled(consumer)
         {
             stored += 1;
             sequence = message.sequence;
@@ -101,7 +129,9 @@ async fn find_dead(
             }
         }
     }
-    Ok(if stored == consumer.num_redelivered { copyable } else { Vec::new() })
+    let is_explained =
+        stored == max_exhausted(consumer) || stored < max_exhausted(consumer) && !has_exact_count(consumer);
+    Ok(if is_explained { copyable } else { Vec::new() })
 }
 
 /// The time of the failure is unknown, so the advisory has the time of the search.

@@ -42,6 +42,7 @@ impl StreamEntry {
     /// A filter that matches no earlier message. A copy has none if its consumer has reused an id.
     async fn find_filter(&self, stream: &DeadLetterStream) -> Result<Option<String>, NatsError> {
         let DeadLetterStream { client, name, consumer, .. } = stream;
+        let Some(consumer) = consumer else { return Ok(None) };
         match consumer.find_author(&self.subject) {
             DeadLetterAuthor::Redrive => Ok(Some(self.subject.clone())),
             DeadLetterAuthor::Consumer { id, .. } => {
@@ -75,6 +76,8 @@ pub(super) async fn delete_all(
 pub(super) async fn check_permissions(stream: &DeadLetterStream) -> Result<(), BrokerError> {
     let DeadLetterStream { client, name, consumer, .. } = stream;
     client.delete_message(name, 0).await?;
-    client.purge(name, &consumer.own_subject("claim"), Some(2)).await?;
+    if let Some(consumer) = consumer {
+        client.purge(name, &consumer.own_subject("claim"), Some(2)).await?;
+    }
     Ok(())
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use futures::TryFutureExt;
 use futures::future::{BoxFuture, ready};
 use parking_lot::Mutex;
-use redrive_replay::nats::format::{ConsumerInfo, StoredMessage};
+use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StoredMessage};
 use redrive_replay::plan::settings::RunSettings;
 use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::sleep;
@@ -35,6 +35,8 @@ use crate::brokers::log_session::{DeadLetterLog, LogBatch, LogSession, POLL_INTE
 #[derive(Clone)]
 pub(super) struct NatsSessionSetup {
     stream: DeadLetterStream,
+    /// `None` for a discard.
+    target: Option<ConsumerName>,
     /// The replay as `namespace/name`.
     replay: String,
     /// Replaces the subject of each message.
@@ -48,7 +50,12 @@ impl NatsSessionSetup {
         replay_subject: Option<String>,
     ) -> Result<Self, BrokerError> {
         let stream = DeadLetterStream::of_queue(&NatsCollector::new(client.clone()), &settings.from)?;
-        Ok(Self { stream, replay: settings.rewriting.request.clone(), replay_subject })
+        Ok(Self {
+            target: stream.target_of(settings),
+            stream,
+            replay: settings.rewriting.request.clone(),
+            replay_subject,
+        })
     }
 
     pub(super) fn connect(&self, output: SessionOutput) -> Arc<dyn TransferSession> {
@@ -131,8 +138,8 @@ impl DeadLetterLog for NatsSession {
             let mut delivered = self.delivered.lock();
             let deliver = |stored: StoredMessage| {
                 delivered.on_delivered(stored.sequence);
-                let consumer = &self.setup.stream.consumer;
-                (StreamEntry::of(&stored), stored.into_message(consumer))
+
+                (StreamEntry::of(&stored), self.setup.stream.to_message(stored))
             };
             Ok(batch.into_iter().map(deliver).collect())
         })
@@ -175,7 +182,8 @@ impl DeadLetterLog for NatsSession {
     }
 
     fn read_target(&self) -> BoxFuture<'_, Result<Self::Target, BrokerError>> {
-        let DeadLetterStream { client, consumer, .. } = &self.setup.stream;
+        let client = &self.setup.stream.client;
+        let Some(consumer) = &self.setup.target else { return Box::pin(ready(Ok(None))) };
         Box::pin(async move { Ok(client.consumer_info(consumer.stream(), consumer.consumer()).await?) })
     }
 

@@ -14,7 +14,12 @@ const DLQ_STREAM: &str = NatsFixture::DLQ_STREAM;
 fn new_session(fixture: &NatsFixture, replay: &str) -> NatsSession {
     let client = NatsClient::for_test(&fixture.nats.url());
     let stream = DeadLetterStream::of_queue(&NatsCollector::new(client), fixture.dlq_name()).unwrap();
-    NatsSession::new(NatsSessionSetup { stream, replay: replay.to_owned(), replay_subject: None })
+    NatsSession::new(NatsSessionSetup {
+        target: stream.consumer.clone(),
+        stream,
+        replay: replay.to_owned(),
+        replay_subject: None,
+    })
 }
 
 async fn deliver(session: &NatsSession, claim: &StreamClaim, count: usize) -> Vec<StreamEntry> {
@@ -128,7 +133,8 @@ async fn add_dead_letter(fixture: &NatsFixture, writer: &str, id: &str) {
         return;
     }
     let stream = new_session(fixture, "restore").setup.stream.clone();
-    let exported = StoredMessage { subject, ..Default::default() }.into_message(&stream.consumer);
+    let exported =
+        StoredMessage { subject, ..Default::default() }.into_message(stream.consumer.as_ref().unwrap());
     let batch = [AppendedMessage { properties: exported.properties, body: exported.body }];
     NatsWriter::open(stream).await.unwrap().append(&batch).await;
 }

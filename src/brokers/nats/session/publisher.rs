@@ -11,7 +11,6 @@ use super::NatsSessionSetup;
 use crate::brokers::interface::{BrokerError, PendingPublish, ScanError};
 use crate::brokers::log_session::{LogAnswer, PendingAnswer};
 use crate::brokers::nats::client::{NatsError, NatsErrorKind, PublishAck};
-use crate::brokers::nats::dead_letters::DeadLetterStream;
 
 /// An interest stream confirms and drops a message that no consumer wants, so such a message is not sent.
 pub(super) async fn start_publish(
@@ -19,12 +18,14 @@ pub(super) async fn start_publish(
     target: Option<&ConsumerInfo>,
     pending: Arc<PendingPublish>,
 ) -> Result<PendingAnswer, BrokerError> {
-    let DeadLetterStream { client, consumer, .. } = &setup.stream;
+    let client = &setup.stream.client;
     let Outgoing { routing_key, properties, body, .. } = &pending.message;
     let reject = |why| Ok(ready(Ok(LogAnswer::Rejected(why))).boxed());
-    if pending.is_original || *routing_key != consumer.work_queue() {
+    let Some(consumer) =
+        setup.target.as_ref().filter(|name| !pending.is_original && *routing_key == name.work_queue())
+    else {
         return reject(format!("{routing_key:?} is not the consumer of this queue"));
-    }
+    };
     let defer = || Ok(ready(Ok(LogAnswer::Deferred(pending.clone()))).boxed());
     let Some(target) = target else { return defer() };
     let max_bytes = client.max_payload().await?;

@@ -15,10 +15,8 @@ pub use self::failure::{RecordSource, failure_time, is_of_other_group};
 pub(crate) use self::failure::{
     consumer_group, is_faithful_copy, lacks_content, original_key, replay_warning,
 };
-pub(crate) use self::replay::prepare_replay;
-pub(crate) use self::rewrite::{
-    ARRIVAL_TIMESTAMP, has_altered_name, record_arrival, record_custom_partition,
-};
+pub(crate) use self::replay::{keep_custom_source, prepare_replay};
+pub(crate) use self::rewrite::{ARRIVAL_TIMESTAMP, has_altered_name, record_arrival};
 use crate::framework::{binary_number_bytes, match_record_rows};
 use crate::message::broker::RESERVED_HEADER;
 use crate::message::kafka_view::{HeaderOrder, OrderedHeader, OrderedValue, set_rows};

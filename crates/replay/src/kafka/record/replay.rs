@@ -2,17 +2,43 @@
 
 use super::failure::{RecordSource, original_key};
 use super::rewrite::{ARRIVAL_TIMESTAMP, ORIGIN_PARTITION, ORIGIN_TIMESTAMP, keep_timestamp, read_partition};
-use crate::framework::{FrameworkFormat, all_record_rows, record_rows};
-use crate::message::Properties;
+use crate::framework::{FrameworkColumn, FrameworkFormat, FrameworkTable, all_record_rows, record_rows};
 use crate::message::broker::RESERVED_HEADER;
 use crate::message::kafka_view::RecordView;
+use crate::message::{Message, Properties};
+
+/// The user's row takes precedence. The partition and the group of another topic's failure don't complete it.
+pub(crate) fn keep_custom_source(message: &mut Message, frameworks: &FrameworkTable) {
+    let topic = frameworks.custom_text(message, FrameworkColumn::WorkQueue);
+    let partition =
+        frameworks.custom_value(message, FrameworkColumn::Partition).and_then(|value| read_partition(&value));
+    let properties = &mut message.properties;
+    properties.headers.get_or_insert_default().remove(ORIGIN_PARTITION);
+    if topic.is_none() && partition.is_none() {
+        return;
+    }
+    let mut source = RecordSource::of(properties);
+    if topic.is_some() && source.topic.is_some() && source.topic != topic {
+        source = RecordSource::default();
+    }
+    let source = RecordSource {
+        topic: topic.or(source.topic),
+        partition: partition.or(source.partition),
+        group: source.group,
+    };
+    let reserved =
+        RecordView { kept_source: &source.to_items(), ..RecordView::of(properties).unwrap_or_default() }
+            .to_header();
+    let headers = properties.headers.get_or_insert_default();
+    headers.insert(RESERVED_HEADER.to_owned(), reserved);
+    headers.extend(partition.map(|number| (ORIGIN_PARTITION.to_owned(), number.to_string().as_str().into())));
+}
 
 /// Removes the headers of all failures, because processors pass them on, and writers only add to them. In a retry topic
 /// a record keeps the origin of its last failure, without which that topic would become its work topic.
 pub(crate) fn prepare_replay(properties: &mut Properties, target: &str, with_retries: bool) {
     keep_timestamp(properties, ORIGIN_TIMESTAMP);
-    let mut source = RecordSource::of(properties);
-    source.partition = properties.header(ORIGIN_PARTITION).and_then(read_partition).or(source.partition);
+    let source = RecordSource::of(properties);
     let keeps_origin = source.topic.as_ref().is_some_and(|topic| topic != target);
     let kept = Vec::from_iter(record_rows(properties).filter(|_| keeps_origin));
     let writers = Vec::from_iter(all_record_rows(properties));

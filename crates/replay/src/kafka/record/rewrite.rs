@@ -1,26 +1,15 @@
 //! The changes to a moved record, in addition to those to every message.
 
 use super::RecordView;
-use crate::framework::{FrameworkColumn, FrameworkTable};
 use crate::message::header_types::read_integer;
-use crate::message::{HeaderValue, Message, Properties};
+use crate::message::{HeaderValue, Properties};
 
 /// On a replayed record: the timestamp of its first dead letter, in milliseconds since 1970.
 pub(super) const ORIGIN_TIMESTAMP: &str = "x-redrive-origin-timestamp";
 /// On a set-aside or restored record: the timestamp that it had in its dead-letter topic.
 pub(crate) const ARRIVAL_TIMESTAMP: &str = "x-redrive-arrival-timestamp";
-/// On a replayed record: the partition from the user's row, for the publisher, which doesn't know that row.
+/// On a replayed record: the partition from the user's row.
 pub(super) const ORIGIN_PARTITION: &str = "x-redrive-origin-partition";
-
-pub(crate) fn record_custom_partition(message: &mut Message, frameworks: &FrameworkTable) {
-    let partition =
-        frameworks.custom_value(message, FrameworkColumn::Partition).and_then(|value| read_partition(&value));
-    let headers = message.properties.headers.get_or_insert_default();
-    headers.remove(ORIGIN_PARTITION);
-    if let Some(partition) = partition {
-        headers.insert(ORIGIN_PARTITION.to_owned(), HeaderValue::Text(partition.to_string().into_bytes()));
-    }
-}
 
 pub(super) fn arrival_millis(properties: &Properties) -> Option<u64> {
     let own = u64::try_from(RecordView::of(properties)?.timestamp).ok();

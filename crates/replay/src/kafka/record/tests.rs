@@ -19,6 +19,8 @@ use crate::run::{FailureHandling, Rewriting, RunFence};
 use crate::selection::end_offsets::EndOffsets;
 use crate::selection::expression::Expression;
 
+mod last_writer;
+
 const FAILED_AT: i64 = 1_767_312_000_123;
 const REPLAYED_AT: i64 = FAILED_AT + 3_600_000;
 const EVERYTHING: ExportRules = ExportRules { headers: None, with_bodies: true };
@@ -140,6 +142,22 @@ proptest! {
 #[case::streams("__streams.errors.", "exception=a.Bad message=m topic=t partition=3", "a.Bad m t 3 - -")]
 #[case::share_group("__dlq.errors.", "message=m topic=t partition=3 group=g delivery.count=5", "- m t 3 g 5")]
 #[case::quarkus("dead-letter-", "exception-class-name=E reason=m topic=t partition=3", "E m t 3 - -")]
+#[case::quarkus_twice(
+    "dead-letter-",
+    "reason=m topic=t partition=3 reason=old cause=older topic=u partition=1",
+    "- m t 3 - -"
+)]
+#[case::quarkus_retries(
+    "delayed-retry-",
+    "reason=m topic=t_retry_10000 partition=0 reason=old topic=t partition=3 count=0 count=1",
+    "- m t 3 - 2"
+)]
+#[case::cloud_stream(
+    "x-",
+    "original-topic=t original-partition=\0\0\0\x03 exception-stacktrace=TRACE",
+    "a.StockError gone t 3 - -"
+)]
+#[case::old_karafka("original_", "topic=t partition=3 consumer_group=g attempts=2", "- - t 3 g 2")]
 #[case::watermill("", "reason_poisoned=m topic_poisoned=t", "- m t - - -")]
 #[case::konsumer("x-", "error-message=m retry-count=2", "- m - - - 3")]
 #[case::wolverine(
@@ -224,13 +242,12 @@ fn users_row_applies_to_records() {
 #[rstest]
 #[case(FailureHandling::Retry, "")]
 #[case(FailureHandling::DeadLetter, "retry_topic-attempts=\0\0\0\x02 retry_topic-attempts=\0\0\0\x03")]
-fn replay_keeps_the_origin_and_resets_retry_topics_only_for_retries(
+fn replay_removes_the_origin_and_resets_retry_topics_only_for_retries(
     #[case] on_failure: FailureHandling,
     #[case] kept: &str,
 ) {
-    let own = "z=1 CC=boss z=2 kafka_original-topic=orders kafka_original-partition=\0\0\0\x03";
-    let failure =
-        "kafka_exception-stacktrace=TRACE retry_topic-attempts=\0\0\0\x02 retry_topic-attempts=\0\0\0\x03";
+    let own = "z=1 CC=boss z=2";
+    let failure = "kafka_original-topic=orders kafka_exception-stacktrace=TRACE retry_topic-attempts=\0\0\0\x02 retry_topic-attempts=\0\0\0\x03";
     let mut published = replay(read(record(&format!("{own} {failure}"))), on_failure).unwrap().headers;
     for added in headers(&format!("x-redrive-replay-count=1 x-redrive-origin-timestamp={FAILED_AT}")) {
         assert!(published.contains(&added), "{added:?}");

@@ -174,10 +174,7 @@ impl StoredMessage {
         let parsed = NatsHeaders::parse(&self.headers).ok();
         let recorded = parsed.as_ref().filter(|_| author == DeadLetterAuthor::Redrive).and_then(read_record);
         let (failure, headers) = recorded.unwrap_or_else(|| {
-            let headers = match parsed {
-                Some(headers) => to_table(&headers, |name| Some(name.to_owned())),
-                None => [(UNREADABLE_BLOCK.to_owned(), HeaderValue::Text(self.headers))].into(),
-            };
+            let headers = read_headers(self.headers);
             let subject = match author {
                 DeadLetterAuthor::Consumer { subject, .. } => subject.to_owned(),
                 DeadLetterAuthor::Redrive | DeadLetterAuthor::Unknown => String::new(),
@@ -196,6 +193,14 @@ impl StoredMessage {
             deliveries: failure.deliveries,
         };
         to_message(view, headers, self.body)
+    }
+}
+
+/// The headers of a copy that an application has published.
+pub(super) fn read_headers(block: Vec<u8>) -> HeaderTable {
+    match NatsHeaders::parse(&block) {
+        Ok(headers) => to_table(&headers, |name| Some(name.to_owned())),
+        Err(_) => [(UNREADABLE_BLOCK.to_owned(), HeaderValue::Text(block))].into(),
     }
 }
 

@@ -158,11 +158,10 @@ impl DesiredStreams<'_> {
             let name = other.config.name.clone();
             let earlier =
                 earlier_sources.iter().find(|source| source.name == name && source.filter_subject == subject);
-            config.sources.push(earlier.cloned().unwrap_or_else(|| {
-                let mut source = StreamSource { name, filter_subject: subject, ..StreamSource::default() };
-                // Another tool may have handled the earlier failures.
-                source.other.insert("opt_start_time".to_owned(), json!(other.ts));
-                source
+            config.sources.push(earlier.cloned().unwrap_or(StreamSource {
+                name,
+                filter_subject: subject,
+                ..StreamSource::default()
             }));
         }
     }

@@ -4,6 +4,7 @@
 //! producer instructs the server acts neither on the copy nor on its replay.
 
 mod advisory;
+mod application_stream;
 mod dead_letter;
 mod dead_letter_subject;
 pub mod desired;
@@ -22,6 +23,8 @@ mod version;
 mod view;
 
 pub use self::advisory::{Advisory, AdvisoryKind};
+pub use self::application_stream::SubjectRoute;
+pub(crate) use self::application_stream::{failed_in, origin_subject, restore_subject};
 pub(crate) use self::dead_letter::{TERM_REASON, to_message};
 pub use self::dead_letter_subject::DeadLetterAuthor;
 pub use self::headers::{NatsHeaders, PublishRefusal};

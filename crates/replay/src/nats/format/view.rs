@@ -10,7 +10,8 @@ const ITEMS: usize = 4;
 /// The content of the reserved header.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NatsView<'a> {
-    /// `STREAM.CONSUMER` of the dead-letter queue that it was read from.
+    /// `STREAM.CONSUMER` of the dead-letter queue that it was read from. Empty for an application's own stream,
+    /// where `subject` is that of the dead letter until a replay prepares it.
     pub work_queue: &'a str,
     /// Its position in the dead-letter stream.
     pub sequence: u64,

@@ -121,6 +121,7 @@ impl ConsumerTarget {
     pub(super) fn keeps_terminated(&self) -> bool {
         let config = &self.stream.config;
         match config.retention {
+            _ if self.context.has_application_dlq => true,
             StreamRetention::Limits => true,
             StreamRetention::Interest | StreamRetention::WorkQueue => {
                 self.context.has_recent_stream && republishes_to_redrive(&self.name, config)

@@ -129,7 +129,7 @@ impl ConsumerTarget {
 
     /// An adaptive pace takes a message that does not come back for a success.
     fn check_returns(&self, request: ConsumerRequest) -> Option<PreflightFinding> {
-        let is_unlimited = self.failure_time().is_none();
+        let is_unlimited = self.failure_time().is_none() && !self.context.has_application_dlq;
         if request.is_adaptive && (is_unlimited || !self.keeps_terminated()) {
             let setting = if is_unlimited { "the consumer's max_deliver" } else { "keepTerminated" };
             let message = format!(

@@ -45,6 +45,8 @@ pub struct StreamContext {
     pub uncollected: Result<u64, StreamContextError>,
     /// The failures that wait because the collector has an obstacle, such as a full DLQ.
     pub blocked_advisories: u64,
+    /// Whether the application publishes its failures to a stream of its own.
+    pub has_application_dlq: bool,
 }
 
 /// Why a fact of a [`StreamContext`] is unknown. The text includes the remedy.

@@ -62,6 +62,7 @@ fn replay(criteria: Criteria) -> ReplayClassifier {
 
 /// The number of selected messages, and the findings.
 fn plan(classifier: ReplayClassifier, messages: Vec<Message>, ready: u64) -> (u64, Vec<&'static str>) {
+    let criteria = classifier.selection().criteria().clone();
     let mut counter = SelectionCounter::new(classifier, "", PLANNED, &[]);
     messages.into_iter().for_each(|message| counter.add(message));
     let findings = counter.findings(Some(ready), &criteria, SettingNames::Fields);
@@ -82,20 +83,25 @@ fn plan_says_when_groups_may_have_more_messages(#[case] seen: i64, #[case] ready
 }
 
 #[rstest]
-#[case::head(ids([3]), 3, true)]
+#[case::head(ids([3]), 3, false)]
+#[case::gap(ids([3, 1]), 3, true)]
 #[case::tail(ids([1]), 3, true)]
 #[case::whole(ids(1..=3), 3, false)]
-#[case::only_the_visible(ids(1..=10), 10, true)]
-fn selection_must_not_split_a_group(#[case] criteria: Criteria, #[case] seen: i64, #[case] is_refused: bool) {
+#[case::only_the_visible(ids(1..=10), 10, false)]
+fn selection_may_take_any_prefix_of_a_group(
+    #[case] criteria: Criteria,
+    #[case] seen: i64,
+    #[case] is_refused: bool,
+) {
     let (_, checks) = plan(replay(criteria), [group("a", seen), group("b", 2)].concat(), 0);
     assert_eq!(checks.contains(&"GroupSplit"), is_refused);
 }
 
 #[test]
-fn end_of_a_period_is_a_cut_off_and_its_start_splits() {
+fn time_of_sending_does_not_make_a_failure_old() {
     let time = Timestamp::from_second(PLANNED.timestamp().as_second() - 1).ok();
     let before = replay(Criteria { failed_before: time, ..Criteria::default() });
-    assert_eq!(plan(before, group("a", 3), 3), (2, Vec::new()));
+    assert_eq!(plan(before, group("a", 3), 3), (0, vec!["UnknownAge"]));
     let after = replay(Criteria { failed_after: time, ..Criteria::default() });
     assert!(plan(after, group("a", 3), 3).1.contains(&"GroupSplit"));
 }
@@ -119,6 +125,24 @@ fn discard_warns_if_it_may_leave_a_part_of_a_group(
     let mut counter = SelectionCounter::new(classifier(criteria, ReplayTarget::Discard), "", PLANNED, &[]);
     group("a", seen).into_iter().chain(group("b", 2)).for_each(|message| counter.add(message));
     assert_eq!(counter.partial_discard_finding(limit).is_some(), warns);
+}
+
+#[rstest]
+#[case::long(Criteria::default(), 10, None, true)]
+#[case::short(Criteria::default(), 9, None, false)]
+#[case::limited(Criteria::default(), 10, Some(10), false)]
+#[case::listed(ids(1..=10), 10, None, false)]
+fn discard_covers_the_unseen_rest_of_a_long_group(
+    #[case] criteria: Criteria,
+    #[case] seen: i64,
+    #[case] limit: Option<u64>,
+    #[case] covers: bool,
+) {
+    let mut counter =
+        SelectionCounter::new(classifier(criteria.clone(), ReplayTarget::Discard), "", PLANNED, &[]);
+    group("a", seen).into_iter().for_each(|message| counter.add(message));
+    counter.cover_long_groups(&criteria, limit);
+    assert_eq!(counter.groups.planned_names().is_some(), covers);
 }
 
 #[test]

@@ -121,7 +121,6 @@ fn lambda_records_attempts_frames_and_the_request() {
 #[case::not_json(LAMBDA, "a", "function:bill", None)]
 #[case::rule(RULE, PAYLOAD, "function:bill", Some(PAYLOAD))]
 #[case::sns("", NOTIFICATION, "orders", Some(NOTIFICATION))]
-#[case::sns_to_function("", NOTIFICATION, "function:bill", None)]
 #[case::copy_to_function(COPY, "{}", "function:bill", None)]
 #[case::pointer("", POINTER, "orders", None)]
 #[case::pointer_to_function("", POINTER, "function:bill", None)]
@@ -191,4 +190,24 @@ fn searches_and_keys_look_inside_a_notification_unless_the_body_is_hidden() {
             assert_eq!(key.ok().as_deref(), with_bodies.then_some("Müller"));
         }
     }
+}
+
+#[test]
+fn notification_reaches_a_function_as_the_event_of_sns() {
+    let sent = replay(read(received("", NOTIFICATION)), "function:mail").unwrap();
+    let [event, notification]: [serde_json::Value; 2] =
+        [&sent.body, NOTIFICATION].map(|text| serde_json::from_str(text).unwrap());
+    assert_eq!(event["Records"][0]["Sns"]["Message"], notification["Message"]);
+}
+
+#[test]
+fn fault_of_masstransit_returns_to_its_endpoint_without_the_fault() {
+    let fault = "own=1 MT-Reason=fault MT-Fault-Message=declined MT-Fault-InputAddress=amazonsqs://eu-west-1/bills?durable=true";
+    let message = read(received(fault, NOTIFICATION));
+    assert_eq!(TABLE.error_message(&message).as_deref(), Some("declined"));
+    assert_eq!(return_target(&message, TABLE).as_deref(), Ok("bills"));
+    assert_eq!(
+        Vec::from_iter(replay(message, "bills").unwrap().attributes.into_keys()),
+        ["own", "x-redrive"]
+    );
 }

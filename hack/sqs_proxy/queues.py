@@ -106,7 +106,7 @@ class Queue:
         return lease if lease and lease.receipt == receipt else None
 
     def note_dead_letters(self) -> None:
-        """Call this before a receive, which moves them. AWS resets the SentTimestamp of FIFO dead letters."""
+        """Call this before a receive, which moves them. AWS restarts the retention of FIFO dead letters."""
         if not (self.is_fifo and self.dlq):
             return
         max_receives = json.loads(self.attributes["RedrivePolicy"])["maxReceiveCount"]

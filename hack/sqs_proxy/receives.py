@@ -26,8 +26,8 @@ def fetch(queue: Queue, count: int, visibility: int) -> list[Json]:
             system = message["Attributes"]
             receives = int(system["ApproximateReceiveCount"]) - queue.skips[message["MessageId"]]
             system["ApproximateReceiveCount"] = str(receives)
-            system["SentTimestamp"] = queue.arrivals.get(message["MessageId"], system["SentTimestamp"])
-            if int(system["SentTimestamp"]) < oldest:
+            retained_since = queue.arrivals.get(message["MessageId"], system["SentTimestamp"])
+            if int(retained_since) < oldest:
                 queue.call("DeleteMessage", {"ReceiptHandle": message["ReceiptHandle"]})
             else:
                 kept.append(message)

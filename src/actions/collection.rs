@@ -151,7 +151,7 @@ impl CollectionReport {
             "not copied: too large, or with invalid headers. Read each with `nats stream get STREAM SEQUENCE`. The latest sequences: {latest}"
         );
         let not_reported = "missed: still in the stream, but without an advisory. Such messages may have failed before \
-            the pipeline existed. Find their sequences in the consumer's log, and publish them again unless the DLQ has \
+            the pipeline existed. Find their sequences in the consumer's log, and follow docs/runbooks/dead-letters.md unless the DLQ has \
             them from before a restore";
         let groups = [
             (

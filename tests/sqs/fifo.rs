@@ -8,6 +8,7 @@ use redrive_testkit::sqs::{Effect, Faults, Injection, TestMessage};
 use rstest::rstest;
 
 use crate::orders::Orders;
+use crate::printed::Printed;
 
 const FAST: &str = "--rate=1000";
 const GUARDED: [&str; 5] = ["--yes", "--no-archive", "--wait-for-returns=2s", "--canary-messages=1", FAST];
@@ -96,14 +97,48 @@ async fn message_that_the_target_rejects_is_not_overtaken() {
 }
 
 #[tokio::test]
-async fn discard_takes_only_what_was_seen() {
+async fn discard_takes_single_messages_or_a_whole_long_group() {
     let orders = Orders::create_fifo().await;
     let ids = orders.dead_letter_messages(&group("a", 0..25)).await;
 
     orders.run("replay", &["--yes", "--to=discard", "--message-id", &ids[3]]).succeeds();
-    orders.run("replay", &["--yes", "--to=discard", FAST]).fails().has("delete 10 messages").has("first ten");
+    orders.dead_letter_messages(&[group("b", 0..23), group("c", 0..2)].concat()).await;
+    orders.run("replay", &["--yes", "--to=discard", "--message-group=a", "--limit=13", FAST]).succeeds();
+    orders
+        .run("replay", &["--yes", "--to=discard", "--message-group=b", "--archive=b.jsonl", FAST])
+        .succeeds();
 
-    assert_has(&orders, orders.dlq, &[("a", 11..25)]).await;
+    assert_has(&orders, orders.dlq, &[("a", 14..25), ("c", 0..2)]).await;
+    orders.run("restore", &["b.jsonl"]).succeeds();
+    assert_has(&orders, orders.dlq, &[("b", 0..23)]).await;
+}
+
+#[rstest]
+#[case::first("--expression=body.contains('a-0')", 1)]
+#[case::beyond_the_visible("--expression=!body.contains('a-2') || size(body) == 3", 20)]
+#[tokio::test]
+async fn any_prefix_of_a_group_moves(#[case] selection: &str, #[case] moved: u32) {
+    let orders = with_groups(&[("a", 25)]).await;
+
+    orders.replay(&[selection, FAST]).succeeds();
+
+    assert_has(&orders, orders.queue, &[("a", 0..moved)]).await;
+    assert_has(&orders, orders.dlq, &[("a", moved..25)]).await;
+}
+
+#[tokio::test]
+async fn messages_of_a_standard_queue_move_to_the_named_group() {
+    let orders = Orders::create_fifo().await;
+    orders.sqs.create_queue("rule-dlq", &[]).await;
+    orders.sqs.send("rule-dlq", &[TestMessage::new("event")]).await;
+    let mut replay = orders.redrive(&["replay", "--queue=rule-dlq", &format!("--to=queue:{}", orders.queue)]);
+
+    Printed::of(replay.args(ARCHIVED)).fails().has("MessageGroupId=GROUP");
+    Printed::of(replay.arg("--set-header=MessageGroupId=acme")).succeeds();
+
+    let moved = orders.sqs.take(orders.queue).await.remove(0);
+    assert_eq!(moved.system["MessageGroupId"], "acme");
+    assert_eq!(moved.text_of("MessageGroupId"), None);
 }
 
 #[tokio::test(flavor = "multi_thread")]

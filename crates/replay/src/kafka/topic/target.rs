@@ -230,8 +230,8 @@ impl TopicTarget {
         let message = format!(
             "records return to the partitions in which they have failed, but no common partitioner puts their keys there among the {partitions} partitions of {name:?}: if partitions were added, two consumers can work on one key at the same time"
         );
-        (*partitions > 1 && !records.placed_keys.fit(*partitions))
-            .then(|| PreflightFinding::warning(PARTITION_UNKNOWN_CHECK, message))
+        (records.returns_to_work_topic && *partitions > 1 && !records.placed_keys.fit(*partitions))
+            .then(|| PreflightFinding::warning("KeysMoved", message))
     }
 
     fn check_size(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {

@@ -320,12 +320,23 @@ async fn missed_failures_are_counted_and_recovered_only_on_a_work_queue(
 }
 
 #[tokio::test]
-async fn missed_failures_stay_while_a_message_is_in_work() {
+async fn missed_failures_are_collected_while_a_message_is_in_work() {
     let stream = miss_two_failures("workqueue").await;
     stream.nats.fail("S", "c", &to_messages(&["in work"]), Answer::Hold).await;
     stream.collect().await;
-    let counts = stream.counts().await;
-    assert_eq!((counts.dead_letters, counts.missed.complete(), counts.missed.at_least()), (0, None, 1));
+    assert_eq!(stream.dead_letters().await, ["a", "b"]);
+    assert_eq!(sorted_bodies(&stream.nats.messages("S").await), ["in work"]);
+}
+
+#[tokio::test]
+async fn missed_failures_of_a_consumer_without_redeliveries_are_collected() {
+    let stream = CollectedStream::undeclared(Nats::start().await, json!({"retention": "workqueue"})).await;
+    stream.nats.create_consumer("S", "c", json!({"max_deliver": 1})).await;
+    stream.nats.fail("S", "c", &to_messages(&["a"]), Answer::Nak).await;
+    stream.nats.fail("S", "c", &to_messages(&["handled"]), Answer::Ack).await;
+    stream.declare().await;
+    stream.collect().await;
+    assert_eq!(stream.dead_letters().await, ["a"]);
 }
 
 #[tokio::test]

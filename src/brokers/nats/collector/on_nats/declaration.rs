@@ -68,7 +68,7 @@ async fn nothing_is_declared_after_the_term_or_for_an_unfit_consumer() {
 
 #[rstest]
 #[tokio::test]
-async fn existing_capture_supplies_new_advisories_once(#[values("*", "MSG_TERMINATED")] kind: &str) {
+async fn existing_capture_supplies_all_advisories_once(#[values("*", "MSG_TERMINATED")] kind: &str) {
     let stream = CollectedStream::undeclared(Nats::start().await, json!({})).await;
     let subject = format!("$JS.EVENT.ADVISORY.CONSUMER.{kind}.S.c");
     stream.nats.create_stream("EVENTS", json!({"subjects": [subject]})).await;
@@ -76,16 +76,17 @@ async fn existing_capture_supplies_new_advisories_once(#[values("*", "MSG_TERMIN
     stream.nats.wait_for_count("EVENTS", 1).await;
     stream.declare().await;
     assert_eq!(stream.declare().await.changes, []);
+    stream.nats.wait_for_count(ADVISORIES, 1).await;
     stream.fail(&["a"], Answer::term("")).await;
     stream.fail(&["b"], Answer::Nak).await;
     stream.collect().await;
-    assert_eq!(stream.dead_letters().await, ["a", "b"]);
+    assert_eq!(stream.dead_letters().await, ["a", "b", "earlier"]);
 
     stream.nats.delete_stream("EVENTS").await;
     assert_eq!(stream.declare().await.changes[0].stream, ADVISORIES);
     stream.fail(&["c"], Answer::term("")).await;
     stream.collect().await;
-    assert_eq!(stream.totals().await, [3, 0, 0]);
+    assert_eq!(stream.totals().await, [4, 0, 0]);
 }
 
 #[tokio::test]

@@ -90,7 +90,7 @@ impl EditExampleCollector {
         {
             return Some(EditFailure::OtherQueue);
         }
-        let EditPreview { before, after } =
+        let EditPreview { before, after, .. } =
             match self.edit.preview(message, &self.queue.frameworks, self.keeps_expiration) {
                 Ok(preview) if !self.is_full() => preview,
                 other => return other.err(),

@@ -17,6 +17,7 @@ use redrive_replay::run::RunFence;
 use redrive_replay::run::setting_names::SettingNames;
 use redrive_replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use redrive_replay::view::BrokerView;
+use redrive_replay::words::BrokerWords;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
@@ -40,6 +41,7 @@ pub(crate) struct ExportSummary {
     /// Messages of SQS that may have failed in the selected period.
     pub(crate) without_failure_time: u64,
     pub(crate) time_advice: String,
+    pub(crate) warnings: Vec<String>,
     /// Other messages to which the selection can't be applied.
     pub(crate) unjudged: u64,
     /// Messages that match, and have failed in the queue of another pipeline.
@@ -144,6 +146,11 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
             counts,
             missing_fingerprints: selection.missing_fingerprints(),
             is_unlocked,
+            warnings: selection
+                .warnings(BrokerWords::COMMON)
+                .into_iter()
+                .map(|warning| warning.message)
+                .collect(),
             ..summary
         })
     }

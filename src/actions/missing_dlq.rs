@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use redrive_replay::nats::format::ConsumerName;
+use redrive_replay::nats::format::{ConsumerName, may_name_failures};
 use serde_json::json;
 
 use super::error::ActionError;
@@ -30,7 +30,10 @@ impl ConsumerWithoutDlq {
             }
             Ok(name) => format!("there is no consumer {:?} on a stream {:?}", name.consumer(), name.stream()),
             Err(_) if !queue.contains('.') && broker.has_queue("", queue).await.unwrap_or(true) => {
-                return Ok(None);
+                if may_name_failures(queue) || !has_consumers(broker, queue).await {
+                    return Ok(None);
+                }
+                format!("the stream {queue:?} has consumers, and is not named like a dead-letter queue")
             }
             Err(_) => {
                 format!("{queue:?} is no application's stream, and does not have the form STREAM/CONSUMER")
@@ -100,6 +103,13 @@ spec:
             json!(self.0.consumer())
         )
     }
+}
+
+async fn has_consumers(broker: &dyn Broker, stream: &str) -> bool {
+    let listed = broker.list_queues().await.unwrap_or_default();
+    listed
+        .iter()
+        .any(|one| ConsumerName::from_work_queue(&one.name).is_ok_and(|name| name.stream() == stream))
 }
 
 #[cfg(test)]

@@ -8,6 +8,8 @@ pub const RELEASE: &str = "redrive.dev/release";
 /// On a RetryPipeline: the `internal_cluster_id`, Kafka's cluster id or AWS's `ACCOUNT/REGION` of the broker that
 /// replaces the former one.
 pub const ACCEPT_BROKER: &str = "redrive.dev/accept-broker";
+/// On a RetryPipeline: the JSON Pointer of the event in a wrapper whose error `frameworkHeaders` names.
+pub(crate) const PAYLOAD: &str = "redrive.dev/payload";
 /// On a RetryPipeline: `CLUSTER/NAMESPACE/NAME` of the pipeline whose objects it takes over, once.
 pub const TAKE_OVER: &str = "redrive.dev/take-over";
 /// On a RetryPipeline: a new value makes the operator compare it with its broker immediately.

@@ -1,6 +1,6 @@
 //! The file of `--framework-headers`, which has the same lines as a pipeline's spec.
 
-use redrive_replay::framework::{FrameworkTable, is_body_pointer};
+use redrive_replay::framework::{FrameworkTable, PayloadField};
 
 use super::escape::clean;
 use super::schema;
@@ -63,9 +63,15 @@ fn to_table(root: &serde_json::Value, lines: &yaml::Lines) -> Result<FrameworkTa
         message: format!("{}: {message}", yaml::show(path)),
     };
     let written = value.as_object_mut().and_then(|fields| fields.remove("payload"));
-    let payload = written.as_ref().and_then(|pointer| pointer.as_str()).filter(|text| is_body_pointer(text));
+    let payload = written
+        .as_ref()
+        .and_then(|pointer| pointer.as_str())
+        .filter(|text| PayloadField::parse(text).is_valid());
     if written.is_some() && payload.is_none() {
-        return Err(invalid(&yaml::path("frameworkHeaders.payload"), "write a JSON Pointer, such as /event"));
+        return Err(invalid(
+            &yaml::path("frameworkHeaders.payload"),
+            "write a JSON Pointer, such as /event or base64:/event",
+        ));
     }
     if let Some(mismatch) = schema::check_field(FIELD, &value).first() {
         return Err(invalid(&mismatch.path, &mismatch.message));

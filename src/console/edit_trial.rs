@@ -10,6 +10,7 @@ use redrive_replay::framework::FrameworkTable;
 use redrive_replay::inspection::export::ExportReader;
 use redrive_replay::message::Message;
 use redrive_replay::message::fingerprint::Fingerprint;
+use redrive_replay::payload::EnvelopeFields;
 
 use super::index::MessageDetails;
 use super::scans::QueueScan;
@@ -25,6 +26,7 @@ pub(super) struct ScannedBody {
     /// The key, the id or the fingerprint of its message.
     pub(super) name: String,
     pub(super) body: Vec<u8>,
+    pub(super) envelope_fields: EnvelopeFields,
     wrapped: Option<WrappedMessage>,
 }
 
@@ -93,10 +95,11 @@ impl ScannedBody {
         // The index has decompressed the body.
         message.properties.content_encoding = None;
         message.properties.headers.get_or_insert_default().remove("compression");
-        let body = MessageEdit::default().preview(&message, frameworks, false).ok()?.before.body;
+        let preview = MessageEdit::default().preview(&message, frameworks, false).ok()?;
         Some(Self {
             name,
-            body,
+            body: preview.before.body,
+            envelope_fields: preview.envelope_fields,
             wrapped: wrapped.map(|_| WrappedMessage { message, frameworks: frameworks.clone() }),
         })
     }
@@ -219,6 +222,7 @@ mod tests {
             body.starts_with('{').then(|| ScannedBody {
                 name: String::new(),
                 body: body.into(),
+                envelope_fields: EnvelopeFields::default(),
                 wrapped: None,
             })
         };

@@ -225,7 +225,7 @@ async fn only_retry_failures_removes_the_attempts_of_a_retry_topic() {
     let records = orders.kafka.records(&orders.topic).await;
     let headers = |name| Vec::from_iter(records.iter().map(|record| record.last_header(name)));
     assert_eq!(headers("retry_topic-attempts"), [Some(&4_i32.to_be_bytes()[..]), None]);
-    assert_eq!(headers("kafka_original-topic"), [Some(orders.topic.as_bytes()); 2]);
+    assert_eq!(headers("kafka_original-topic"), [None, None]);
 }
 
 #[tokio::test]

@@ -22,7 +22,7 @@ async fn with_dead_letters(retention: &str) -> Orders {
 }
 
 fn run(orders: &Orders, command: &str, flags: &[&str]) -> Printed {
-    Printed::of(orders.redrive(&[command, "--queue", DLQ]).args(flags))
+    Printed::of(orders.redrive(&[command, "--broker", &orders.nats.url(), "--queue", DLQ]).args(flags))
 }
 
 fn replay(orders: &Orders, flags: &[&str]) -> Printed {
@@ -35,7 +35,7 @@ async fn messages_return_to_their_subjects_after_a_discard_and_a_restore(
     #[values("limits", "workqueue")] retention: &str,
 ) {
     let orders = with_dead_letters(retention).await;
-    Printed::of(&mut orders.redrive(&["status"])).has(DLQ);
+    Printed::of(&mut orders.redrive(&["status", "--broker", &orders.nats.url()])).has(DLQ);
     run(&orders, "inspect", &[]).succeeds().has("no currency");
     run(&orders, "replay", &["--yes", "--to=discard", "--archive=archive.jsonl"]).succeeds();
     assert_eq!(orders.nats.count(DLQ).await, 0);
@@ -62,4 +62,23 @@ async fn subject_with_two_consumers_needs_a_target_and_consent() {
     replay(&orders, &["--to=queue:ORDERS/billing", "--allow-fanout", "--routing-key", SUBJECT]).succeeds();
 
     assert_eq!(orders.take_replayed().await, ["named"]);
+}
+
+#[rstest]
+#[case::full(json!({"max_msgs": 3}), "raise its max_msgs")]
+#[case::full_subject(json!({"max_msgs_per_subject": 2}), "raise its max_msgs_per_subject")]
+#[case::known_id(json!({}), "duplicate_window")]
+#[tokio::test(flavor = "multi_thread")]
+async fn replay_is_refused_if_a_second_failure_can_lose_a_message(
+    #[case] change: serde_json::Value,
+    #[case] wanted: &str,
+) {
+    let orders = with_dead_letters("workqueue").await;
+    let with_id = TestMessage::new("dlq.billing", "new").with_header("Nats-Msg-Id", "order-1");
+    orders.nats.publish(&[with_id.with_header("x-original-subject", SUBJECT)]).await;
+    orders.nats.update_stream(DLQ, change).await;
+
+    replay(&orders, &[]).fails().has(wanted);
+
+    assert_eq!(orders.nats.count(DLQ).await, 3);
 }

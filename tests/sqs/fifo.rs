@@ -131,7 +131,12 @@ async fn messages_of_a_standard_queue_move_to_the_named_group() {
     let orders = Orders::create_fifo().await;
     orders.sqs.create_queue("rule-dlq", &[]).await;
     orders.sqs.send("rule-dlq", &[TestMessage::new("event")]).await;
-    let mut replay = orders.redrive(&["replay", "--queue=rule-dlq", &format!("--to=queue:{}", orders.queue)]);
+    let mut replay = orders.redrive(&[
+        "replay",
+        "--broker=sqs://eu-west-1",
+        "--queue=rule-dlq",
+        &format!("--to=queue:{}", orders.queue),
+    ]);
 
     Printed::of(replay.args(ARCHIVED)).fails().has("MessageGroupId=GROUP");
     Printed::of(replay.arg("--set-header=MessageGroupId=acme")).succeeds();

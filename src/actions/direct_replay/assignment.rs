@@ -5,7 +5,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrive_replay::cause::{Cause, CauseStatistics, CauseSummary, CauseValues};
-use redrive_replay::dead_letter::broker_rules::missing_target;
+use redrive_replay::dead_letter::broker_rules::{MissingTarget, missing_target};
 use redrive_replay::dead_letter::failure::Failure;
 use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
 use redrive_replay::message::Message;
@@ -340,6 +340,9 @@ impl TargetAssignment {
             (ReplayTo::WorkQueue {}, None, Some(_)) => &mut self.unplanned.collected,
             (ReplayTo::WorkQueue {}, None, None) => match missing_target(message, &self.queue.frameworks) {
                 Some(why) => self.unplanned.without_target.entry(why).or_default(),
+                None if BrokerView::of(&message.properties).subject().is_some() => {
+                    self.unplanned.without_target.entry(MissingTarget::UnknownConsumer).or_default()
+                }
                 None => &mut self.unplanned.without_queue,
             },
             (ReplayTo::Origin {}, _, Some(CurrentRoute::Reaches { queue, .. })) => {

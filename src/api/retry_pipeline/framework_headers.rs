@@ -10,9 +10,6 @@ use serde_json::Value;
 
 use super::super::{rules, schema};
 
-/// The pointer of the event inside a wrapper. [`FrameworkHeaders`] is released, and can't gain a field.
-pub(super) const PAYLOAD_ANNOTATION: &str = "redrive.dev/payload";
-
 const NO_HEADER: &str = "no header is named: write at least one, such as errorMessage: x-failure-reason";
 const HEADER_TWICE: &str = "two fields name the same header: keep one of them";
 

@@ -164,8 +164,7 @@ pub struct RetryPipelineSpec {
 
 impl RetryPipeline {
     pub(crate) fn frameworks(&self) -> FrameworkTable {
-        let payload =
-            self.metadata.annotations.as_ref().and_then(|all| all.get(framework_headers::PAYLOAD_ANNOTATION));
+        let payload = self.metadata.annotations.as_ref().and_then(|all| all.get(super::annotations::PAYLOAD));
         let table = self.spec.framework_headers.as_ref().map(FrameworkHeaders::to_table).unwrap_or_default();
         table.with_payload(payload.map(String::as_str))
     }

@@ -17,7 +17,8 @@ use super::dead_letters::DeadLetterStream;
 use crate::brokers::interface::{BrokerError, ScanError};
 use crate::brokers::log_session::{CLAIM_LEASE, POLL_INTERVAL};
 
-const CONSUMER: &str = "redrive-replay";
+pub(super) const APPLICATION_FILTER: &str = "redrive.claim";
+pub(super) const CONSUMER: &str = "redrive-replay";
 const TOKEN_KEY: &str = "redrive.dev/claim";
 const REPLAY_KEY: &str = "redrive.dev/replay";
 
@@ -144,7 +145,7 @@ impl ClaimHolder {
             config["opt_start_time"] = self.token.as_str().into();
         } else {
             // An application's stream can be a work queue, which allows no start time. This limit is immutable too.
-            config["filter_subject"] = "redrive.claim".into();
+            config["filter_subject"] = APPLICATION_FILTER.into();
             config["max_waiting"] = self.number.into();
         }
         let request = json!({"stream_name": name, "action": action, "config": config});

@@ -2,7 +2,8 @@
 
 use futures::{StreamExt, TryStreamExt, stream};
 use redrive_replay::nats::format::desired::{OWNER_KEY, QUEUE_KEY};
-use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StreamInfo, SubjectRoute};
+use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StreamInfo};
+use redrive_replay::nats::origin::SubjectRoute;
 
 use super::client::{NatsClient, NatsErrorKind};
 use super::collector::NatsCollector;
@@ -91,7 +92,9 @@ async fn list_durable_consumers(
         }
         consumers => consumers?,
     };
-    let durable = consumers.into_iter().filter(|one| !one.config.durable_name.is_empty());
+    let durable = consumers
+        .into_iter()
+        .filter(|one| !one.config.durable_name.is_empty() && one.name != super::claim::CONSUMER);
     Ok(durable.filter_map(|one| Some((ConsumerName::new(&one.stream_name, &one.name).ok()?, one))).collect())
 }
 

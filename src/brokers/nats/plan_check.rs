@@ -1,11 +1,12 @@
 //! Checks the consumer and the stream that a run touches, for its plan and again before its start.
 
-use redrive_replay::nats::format::StreamInfo;
+use redrive_replay::nats::format::{ConsumerInfo, StreamInfo, StreamRetention};
 use redrive_replay::nats::target::ConsumerRequest;
 use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::run::setting_names::NamedSetting;
 
+use super::claim;
 use super::client::NatsClient;
 use super::collector::NatsCollector;
 use super::dead_letters::DeadLetterStream;
@@ -29,7 +30,9 @@ impl NatsPlanCheck {
         };
         let mut check = Self::new(ready, None);
         if origin.consumer.is_none() {
-            check.general.extend(check_application_stream(&info));
+            let mut consumers = client.list_consumers(&origin.name).await?;
+            consumers.retain(|consumer| consumer.name != claim::CONSUMER);
+            check.general.extend(check_application_stream(&info, &consumers));
         }
         let Some(query) = settings.exit_query() else { return Ok(check) };
         let Some(name) = origin.target_of(settings).filter(|_| query.limit_queue.is_none()) else {
@@ -60,7 +63,7 @@ impl NatsPlanCheck {
     }
 }
 
-fn check_application_stream(info: &StreamInfo) -> Option<PreflightFinding> {
+fn check_application_stream(info: &StreamInfo, consumers: &[ConsumerInfo]) -> Option<PreflightFinding> {
     let name = &info.config.name;
     if let Some(setting) = info.config.undeletable_setting() {
         let message = format!(
@@ -68,8 +71,23 @@ fn check_application_stream(info: &StreamInfo) -> Option<PreflightFinding> {
         );
         return Some(PreflightFinding::error("OriginUnsupported", message));
     }
+    let limit =
+        info.config.other.get("max_consumers").and_then(|limit| limit.as_u64()).filter(|limit| *limit > 0);
+    let overlaps = info.config.retention == StreamRetention::WorkQueue
+        && consumers.iter().any(|consumer| consumer.config.receives(claim::APPLICATION_FILTER));
+    if overlaps || limit.is_some_and(|limit| consumers.len() as u64 >= limit) {
+        let remedy = if overlaps {
+            "give its consumer a filter with the stream's subjects"
+        } else {
+            "delete a consumer, or raise its max_consumers"
+        };
+        let message = format!(
+            "the stream {name:?} allows no further consumer, which a replay needs as its lock: {remedy}"
+        );
+        return Some(PreflightFinding::error("OriginUnsupported", message));
+    }
     let message = format!(
         "the stream {name:?} has consumers, which lose the messages that leave it: check that it has only dead letters"
     );
-    (info.state.consumer_count > 0).then(|| PreflightFinding::warning("OriginConsumers", message))
+    (!consumers.is_empty()).then(|| PreflightFinding::warning("OriginConsumers", message))
 }

@@ -6,7 +6,7 @@ use futures::future::{BoxFuture, ready};
 use redrive_replay::dead_letter::pipeline_queues::PipelineQueues;
 use redrive_replay::dead_letter::vhost_routes::VhostRoutes;
 use redrive_replay::inspection::coverage::ReadCounts;
-use redrive_replay::nats::format::SubjectRoute;
+use redrive_replay::nats::origin::SubjectRoute;
 use redrive_replay::plan::settings::RunSettings;
 use tokio_util::sync::CancellationToken;
 

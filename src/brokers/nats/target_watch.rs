@@ -10,7 +10,7 @@ use redrive_replay::nats::format::desired::{REPLAY_SUBJECT_KEY, captures_republi
 use redrive_replay::nats::format::{ConsumerName, StreamInfo};
 use redrive_replay::nats::outgoing::{OutgoingSubjects, subject_and_size};
 use redrive_replay::nats::target::{
-    ConsumerTarget, OtherReceiver, StreamContext, StreamContextError, collection_problem,
+    ApplicationDlq, ConsumerTarget, OtherReceiver, StreamContext, StreamContextError, collection_problem,
     list_other_receivers,
 };
 use redrive_replay::words::BrokerWords;
@@ -40,7 +40,7 @@ pub(super) struct NatsTargetReader {
     client: NatsClient,
     name: ConsumerName,
     allows_fanout: bool,
-    has_application_dlq: bool,
+    application_dlq: Option<DeadLetterStream>,
     /// The read that decides which messages can move, and their subject.
     first: OnceLock<Arc<ConsumerTarget>>,
     subjects: Mutex<OutgoingSubjects>,
@@ -64,7 +64,7 @@ impl NatsTargetReader {
             client: origin.client.clone(),
             name,
             allows_fanout,
-            has_application_dlq: origin.consumer.is_none(),
+            application_dlq: origin.consumer.is_none().then(|| origin.clone()),
             first: OnceLock::new(),
             subjects: Mutex::default(),
             context: tokio::sync::Mutex::default(),
@@ -132,7 +132,7 @@ impl NatsTargetReader {
             collection_problem(&self.name, &dead_letters.config, &advisories.config)
         });
         let counted = match problem {
-            _ if self.has_application_dlq => Ok(FailuresOutsideDlq { blocked: 0, given_up: 0 }),
+            _ if self.application_dlq.is_some() => Ok(FailuresOutsideDlq { blocked: 0, given_up: 0 }),
             Some(why) => Err(why),
             None => match self.count_uncollected().await {
                 Err(error @ (BrokerError::Forbidden { .. } | BrokerError::NotFound { .. })) => {
@@ -146,11 +146,23 @@ impl NatsTargetReader {
                 .and_then(|mut found| found.config.metadata.remove(REPLAY_SUBJECT_KEY)),
             max_payload: self.client.max_payload().await? as u64,
             others,
-            has_application_dlq: self.has_application_dlq,
+            application_dlq: self.read_application_dlq().await?,
             has_recent_stream: self.has_recent_stream().await?,
             blocked_advisories: counted.as_ref().map_or(0, |failures| failures.blocked),
             uncollected: counted.map(|failures| failures.given_up),
         })
+    }
+
+    async fn read_application_dlq(&self) -> Result<Option<ApplicationDlq>, BrokerError> {
+        let Some(dlq) = &self.application_dlq else { return Ok(None) };
+        let stream = dlq.describe().await?;
+        let counts = match stream.config.max_msgs_per_subject {
+            1.. => self.client.count_each_subject(&dlq.name).await?,
+            _ => None,
+        };
+        let largest_subject =
+            counts.and_then(|counts| counts.into_values().max()).unwrap_or(stream.state.messages);
+        Ok(Some(ApplicationDlq { stream, largest_subject }))
     }
 
     async fn has_recent_stream(&self) -> Result<bool, BrokerError> {
@@ -227,6 +239,7 @@ impl TargetReader for NatsTargetReader {
     }
 
     fn add(&self, message: &Outgoing) -> bool {
+        self.subjects().add_id(&message.properties);
         self.admit(message).is_some_and(|(subject, bytes)| self.subjects().add(subject, bytes))
     }
 }

@@ -23,8 +23,20 @@ pub(super) async fn check_broker(
     };
     let mut parts = Vec::new();
     let mut next_step = None;
+    let own_stream = queues.iter().find(|queue| !queue.contains('/'));
     for queue in &queues {
         match ConsumerWithoutDlq::find(&*broker, queue).await? {
+            Some(_) if let Some(stream) = own_stream => {
+                let why = format!(
+                    "the consumer has no pipeline, and whether it publishes its failures to {stream:?} is unknown"
+                );
+                parts.push(CheckedPart::new(queue, PartState::NotChecked, why));
+            }
+            None if !queue.contains('/') => parts.push(CheckedPart::new(
+                queue,
+                PartState::NotChecked,
+                "the plan of a replay checks an application's own stream",
+            )),
             Some(consumer) => {
                 parts.push(CheckedPart::new(
                     queue,

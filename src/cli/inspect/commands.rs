@@ -114,6 +114,9 @@ impl InspectCommands {
             return Some(("--to", "origin".to_owned()));
         }
         if let Some((why, _)) = self.without_target.iter().find(|(_, counts)| counts_all(counts)) {
+            if *why == MissingTarget::UnrecordedSubject {
+                return Some(("--framework-headers", "FILE".to_owned()));
+            }
             let placeholder =
                 if *why == MissingTarget::UnnamedFunction { "function:FUNCTION" } else { "queue:QUEUE" };
             return Some(("--to", placeholder.to_owned()));

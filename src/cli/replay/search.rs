@@ -98,6 +98,7 @@ pub(super) async fn select_matches(
     }
     let summary =
         summary.map_err(|error| ReplayStartError::Scan(chosen.explain(error, &arguments.broker)))?;
+    summary.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
     selection_gaps(&summary, "selected", words).iter().for_each(|gap| eprintln!("warning: --search: {gap}"));
     if let Some(advice) = key_advice.filter(|_| summary.exported == 0) {
         eprintln!("note: {}", lines(&advice));

@@ -6,6 +6,7 @@ mod review;
 use maud::{Markup, html};
 use redrive_replay::edit::by_example::{EqualValues, ExamplePatch, OtherValues};
 use redrive_replay::edit::json_difference::{differences, to_patch};
+use redrive_replay::payload::EnvelopeFields;
 use redrive_replay::words::{BrokerWords, capitalized};
 use serde::Deserialize;
 
@@ -34,6 +35,8 @@ pub(super) struct EditFields {
     /// The body of the example, as the form showed it.
     original: String,
     body: String,
+    /// The [`EnvelopeFields`] of the example, as JSON.
+    envelope: String,
     example_name: String,
     /// Comma-separated fingerprints of the first selected messages. That of the example is last.
     candidates: String,
@@ -65,9 +68,10 @@ impl EditFields {
         let mut candidates = self.candidates();
         let found = bodies.read(&candidates).enumerate().find_map(|(position, message)| {
             let message = message?;
-            Some((position, message.name, editable_text(message.body)?))
+            Some((position, message.name, message.envelope_fields, editable_text(message.body)?))
         });
-        if let Some((position, name, text)) = found {
+        if let Some((position, name, envelope, text)) = found {
+            self.envelope = serde_json::json!(envelope).to_string();
             self.example_name = name;
             self.original.clone_from(&text);
             self.body = text;
@@ -123,7 +127,8 @@ impl EditFields {
         if written.is_some() && body_patch.is_some() {
             return Err(EditFormError::BodyAndPatch);
         }
-        let patch = written.or(body_patch);
+        let envelope: EnvelopeFields = serde_json::from_str(&self.envelope).unwrap_or_default();
+        let patch = written.or(body_patch.map(|patch| envelope.redirect(&patch).unwrap_or(patch)));
         let edit = ReplayEdit {
             target: None,
             set_headers: filled_lines(set_headers).map(header).collect::<Result<_, _>>()?,
@@ -178,6 +183,7 @@ impl EditFields {
             input type="hidden" name="candidates" value=(self.candidates);
             @if has_example {
                 input type="hidden" name="original" value=(self.original);
+                input type="hidden" name="envelope" value=(self.envelope);
                 input type="hidden" name="example_name" value=(self.example_name);
                 label.example { "Body" @if !is_single { " of one example: " (self.example_name) }
                     textarea name="body" rows=(self.body.lines().count().clamp(4, 24)) spellcheck="false" { (self.body) }

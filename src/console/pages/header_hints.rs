@@ -35,7 +35,7 @@ pub(super) fn notices(index: &MessageIndex, words: BrokerWords) -> Markup {
 fn describe_missing_target(why: MissingTarget) -> String {
     match why {
 MissingTarget::AmbiguousWriter => "the headers of several failures name different origins. Enter the target in the form of a replay".to_owned(),
-MissingTarget::UnrecordedSubject => why.to_string(),
+MissingTarget::UnrecordedSubject | MissingTarget::UnknownConsumer => why.to_string(),
 MissingTarget::Unrecorded => "no source queue is recorded. Enter a target queue in the form of a replay".to_owned(),
 MissingTarget::UnnamedFunction => "Lambda does not record the function. Enter function:NAME as the target of a replay".to_owned(),
 MissingTarget::Subscription => "SNS would deliver to every subscriber again. Enter the subscriber's queue or function as the target of a replay".to_owned(),

@@ -14,6 +14,9 @@ use crate::replay_worker::store::RequestedEnd;
 /// What is known about planned messages that a leased queue has not delivered.
 const NOT_FOUND: &str = "were not found (hidden or taken by another reader, or expired)";
 
+const BLOCKED_IN_GROUP: &str =
+    "stayed (they can't be edited or sent, or follow a message of their group that stays)";
+
 /// No read shows where a group ends, so a run that ends early can't tell whether it has split one.
 const MAY_BE_SPLIT: &str =
     "a group may be split: its rest is then still in the queue, ahead of any messages that fail again";
@@ -183,6 +186,7 @@ fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
     let planned = plan.shown.exact.as_ref().map_or(plan.shown.matching, |exact| exact.messages);
     let stayed = progress.stayed_because.iter().map(|one| match one.reason {
         StayReason::Unchecked if is_leased(plan) => (one.count, NOT_FOUND.to_owned()),
+        StayReason::Unmovable if plan.shown.moves_groups() => (one.count, BLOCKED_IN_GROUP.to_owned()),
         reason => (one.count, format!("stayed ({})", reason.explanation(words))),
     });
     let unexplained = if progress.stayed_because.is_empty() { progress.failed + progress.skipped } else { 0 };
@@ -219,7 +223,17 @@ fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
             words.messages
         ),
     };
-    clauses.fold(first, |text, (count, clause)| format!("{text}; {count} {clause}"))
+    clauses.fold(first, |text, (count, clause)| format!("{text}; {count} {clause}")) + unread_in_groups(plan)
+}
+
+fn unread_in_groups(plan: &WorkerPlan) -> &'static str {
+    let criteria = &plan.run.criteria;
+    let selects_content =
+        criteria.expression.is_some() || !criteria.causes.is_empty() || !criteria.headers.is_empty();
+    match plan.shown.moves_groups() && selects_content {
+        true => "; a message that stays in its group can hide further matches",
+        false => "",
+    }
 }
 
 #[cfg(test)]

@@ -7,8 +7,8 @@ use crate::message::event::MessageEvent;
 pub use crate::message::missing_target::MissingTarget;
 use crate::message::publishing::{MoveRefusal, Purpose, Wire};
 use crate::message::{Message, Outgoing, Properties, death, kafka_view};
-use crate::nats::format as nats;
-pub use crate::nats::format::SubjectRoute;
+pub use crate::nats::origin::SubjectRoute;
+use crate::nats::{format as nats, origin as nats_origin};
 use crate::sqs::format as sqs;
 pub use crate::sqs::named_target::{NamedTarget, TargetNameError};
 use crate::view::BrokerView;
@@ -34,7 +34,7 @@ pub(super) fn recorded_failure(
             reason: (view.writer == sqs::DeadLetterWriter::RedrivePolicy).then_some(sqs::RECEIVE_LIMIT),
         },
         BrokerView::Nats(view) => RecordedFailure {
-            queue: nats::failed_in(message, frameworks, routes),
+            queue: nats_origin::failed_in(message, frameworks, routes),
             reason: view.kind.map(|kind| kind.reason()),
         },
     })
@@ -81,9 +81,9 @@ pub fn missing_target(message: &Message, frameworks: &FrameworkTable) -> Option<
     }
     match BrokerKind::of(&message.properties) {
         BrokerKind::Sqs => sqs::return_target(message, frameworks).err(),
-        BrokerKind::Nats => {
-            nats::origin_subject(message, frameworks).is_none().then_some(MissingTarget::UnrecordedSubject)
-        }
+        BrokerKind::Nats => nats_origin::origin_subject(message, frameworks)
+            .is_none()
+            .then_some(MissingTarget::UnrecordedSubject),
         BrokerKind::RabbitMq | BrokerKind::Kafka => None,
     }
 }
@@ -151,7 +151,7 @@ pub(crate) fn matches_key(message: &Message, frameworks: &FrameworkTable, keys: 
         // The name of a group can have the wildcards of a pattern.
         BrokerView::Sqs(view) => Some(keys.iter().any(|group| view.group == Some(group.as_str()))),
         BrokerView::Nats(view) => {
-            let origin = nats::origin_subject(message, frameworks).unwrap_or_default();
+            let origin = nats_origin::origin_subject(message, frameworks).unwrap_or_default();
             Some(keys.iter().any(|filter| {
                 nats::subject_matches(filter, view.subject) || nats::subject_matches(filter, &origin)
             }))
@@ -164,7 +164,7 @@ pub(crate) fn matches_key(message: &Message, frameworks: &FrameworkTable, keys: 
 pub(super) fn keep_custom_origin(message: &mut Message, frameworks: &FrameworkTable) {
     match BrokerKind::of(&message.properties) {
         BrokerKind::Kafka => kafka::keep_custom_source(message, frameworks),
-        BrokerKind::Nats => nats::restore_subject(message, frameworks),
+        BrokerKind::Nats => nats_origin::restore_subject(message, frameworks),
         BrokerKind::RabbitMq | BrokerKind::Sqs => {}
     }
 }

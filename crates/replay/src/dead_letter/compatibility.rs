@@ -122,8 +122,10 @@ impl ConsumerPreparation<'_> {
         keep_custom_origin(message, frameworks);
         frameworks.reset_custom_counter(message);
         let is_exact = remove_custom_wrappers(message, frameworks);
-        let mut found = unwrap_envelopes(message)
-            .or((!is_exact).then_some(("frameworkHeaders", Incompatibility::Envelope)));
+        let mut found = unwrap_envelopes(message).or((!is_exact).then_some((
+            "the payload of frameworkHeaders is missing, or needs the prefix base64: or text:",
+            Incompatibility::Envelope,
+        )));
         for format in framework::all_formats(message).collect::<Vec<_>>() {
             let problems = [self.handle_hazard(format, message), self.reset(format, message)];
             found = found.or(problems.into_iter().flatten().next().map(|problem| (format.name, problem)));

@@ -5,9 +5,9 @@ use std::cell::LazyCell;
 
 use super::broker_rules;
 use super::broker_rules::RecordedFailure;
-use crate::dead_letter::origin;
 use crate::dead_letter::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use crate::dead_letter::rewrite::header;
+use crate::dead_letter::{inherited, origin};
 use crate::framework::{self, FrameworkColumn, FrameworkTable};
 use crate::message::broker::BrokerKind;
 use crate::message::death::{self, Death, Deaths};
@@ -56,17 +56,29 @@ impl Failure {
         // The last death explains most messages.
         let deaths = LazyCell::new(|| death::deaths(message));
         let last = death::last(message).filter(|last| !is_end_of_delay(last, message, context));
-        let Death { reason, queue, .. } = last.unwrap_or_default();
-        let before_delay = || deaths.entries.iter().find(|death| !is_expiry(death))?.queue.clone();
+        let known_routes = queues.routes.as_deref();
+        let is_own =
+            |death: &Death| is_expiry(death) || !inherited::is_inherited(death, message, known_routes);
+        let Death { reason, queue, .. } = last.filter(is_own).unwrap_or_default();
+        let before_delay = || {
+            deaths.entries.iter().find(|death| !is_expiry(death)).filter(|death| is_own(death))?.queue.clone()
+        };
         let queue = match queue {
             Some(queue) if queues.contains(&queue) => Some(queue),
             // A user's row must not claim a message that another application has rejected.
             Some(queue) if reason.as_deref() != Some("expired") => {
-                framework::work_queue(message, FrameworkTable::BUILT_IN).or(Some(queue))
+                framework::work_queue(message, FrameworkTable::BUILT_IN)
+                    .filter(|_| inherited::is_written_after_death(message) != Some(false))
+                    .or(Some(queue))
             }
             queue => framework::work_queue(message, frameworks).or(queue).or_else(before_delay),
         };
-        let routes = queues.routes.as_ref().filter(|_| queue.is_none());
+        if reason.is_none()
+            && queue.as_ref().is_some_and(|queue| inherited::is_contradicted(queue, message, known_routes))
+        {
+            return Self { is_routed_elsewhere: queues.work_queue.is_some(), ..Self::default() };
+        }
+        let routes = known_routes.filter(|_| queue.is_none());
         let possible = routes.and_then(|routes| routes.possible_work_queues(message, last_entry(&deaths)));
         let queue = queue.or_else(|| possible.as_ref().filter(|all| all.len() == 1)?.first().cloned());
         let is_routed_elsewhere = queue.is_none()
@@ -141,17 +153,27 @@ impl<'a> FailureContext<'a> {
             && Failure::read(message, self).queue.is_none()
     }
 
-    /// Whether the error in a message's headers is from before its last replay. No consumer reports an error if the message
+    /// Whether the error in a message's headers is from another queue, or from before its last replay. No consumer reports an error if the message
     /// then expires or exceeds a limit.
     pub fn has_outdated_error(self, message: &Message) -> bool {
         if !BrokerKind::of(&message.properties).replays_error_headers() {
             return false;
         }
+        let is_of_other_queue = death::last(message).is_some_and(|last| {
+            let is_other = |queue: &String| {
+                framework::work_queue(message, FrameworkTable::BUILT_IN)
+                    .is_some_and(|recorded| recorded != *queue)
+            };
+            !is_expiry(&last)
+                && last.queue.as_ref().is_some_and(is_other)
+                && Failure::read(message, self).queue == last.queue
+        });
         let time = |name: &str| message.properties.header(name)?.as_time();
-        time(header::AT).is_some_and(|replayed| {
-            Failure::read(message, self).reason.is_some_and(|reason| reason != "rejected")
-                && self.frameworks.failure_times(message).all(|failed| failed < replayed)
-        })
+        is_of_other_queue
+            || time(header::AT).is_some_and(|replayed| {
+                Failure::read(message, self).reason.is_some_and(|reason| reason != "rejected")
+                    && self.frameworks.failure_times(message).all(|failed| failed < replayed)
+            })
     }
 
     /// How often consumers have attempted a message, if the broker or a library has counted that.
@@ -211,7 +233,7 @@ impl FrameworkTable {
     fn failure_times(&self, message: &Message) -> impl Iterator<Item = u64> {
         let custom =
             self.custom_text(message, FrameworkColumn::FailureTime).and_then(|text| parse_time(&text));
-        framework::values(message, |row| row.failure_time).filter_map(|time| time.as_time()).chain(custom)
+        framework::failure_times(message).chain(custom)
     }
 }
 

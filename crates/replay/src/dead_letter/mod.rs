@@ -7,6 +7,7 @@ pub mod error_text;
 pub mod error_type;
 pub mod failure;
 pub mod history;
+mod inherited;
 pub mod origin;
 pub mod pipeline_queues;
 pub mod relocate;

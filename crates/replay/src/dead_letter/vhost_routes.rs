@@ -82,6 +82,21 @@ impl VhostRoutes {
         Self { of_queue: routes.into(), ..Self::new(Observed::default(), dlq) }
     }
 
+    /// Whether the origin that a framework has recorded leads only to other queues.
+    pub(super) fn origin_excludes(&self, queue: &str, message: &Message) -> bool {
+        let reached = origin::by_framework(message)
+            .and_then(|origin| self.work_queues_behind(&origin.exchange, &origin.routing_key));
+        reached.is_some_and(|queues| !queues.contains(queue))
+    }
+
+    /// Whether a message has reached its queue on another route than the dead-letter route of `queue`.
+    pub(super) fn has_arrived_otherwise(&self, queue: &str, message: &Message) -> bool {
+        let (exchange, key) = origin::arrival(message);
+        self.dead_letter_routes.get(queue).is_some_and(|(own_exchange, own_key)| {
+            own_exchange != exchange || own_key.as_ref().is_some_and(|own| own != key)
+        })
+    }
+
     #[doc(hidden)]
     pub fn with_subjects(self, by_subject: Vec<SubjectRoute>) -> Self {
         Self { by_subject, ..self }

@@ -25,7 +25,7 @@ use crate::message::broker::{BrokerKind, RESERVED_HEADER, has_reserved_header};
 use crate::message::fingerprint::Fingerprint;
 use crate::message::header_types::HeaderTypes;
 use crate::message::{HeaderValue, Message, Outgoing};
-use crate::payload::Payload;
+use crate::payload::{EnvelopeFields, Payload};
 pub use crate::run::edit_failure::EditFailure;
 use crate::view::BrokerView;
 
@@ -75,6 +75,7 @@ pub struct MessageEdit {
 pub struct EditPreview {
     pub before: Message,
     pub after: Message,
+    pub envelope_fields: EnvelopeFields,
 }
 
 /// The part of an audit record that describes an edit.
@@ -136,6 +137,7 @@ impl MessageEdit {
         let payload = Payload::open(&before, FrameworkTable::BUILT_IN);
         let layer =
             self.patch.as_ref().map_or(payload.innermost_layer(), |patch| patch.outermost_layer(&payload));
+        let envelope_fields = payload.envelope_fields();
         for message in [&mut before, &mut after] {
             if let Ok(decoded) =
                 Payload::open(message, FrameworkTable::BUILT_IN).layer(layer).map(|body| body.bytes.to_vec())
@@ -143,14 +145,18 @@ impl MessageEdit {
                 message.body = decoded;
             }
         }
-        Ok(EditPreview { before, after })
+        Ok(EditPreview { before, after, envelope_fields })
     }
 
-    /// What a user may not expect of the patch, for a message that it was applied to.
-    pub(crate) fn warnings(&self, edited: &Message) -> Vec<&'static str> {
+    /// What a user may not expect of the patch, for a message to which it is about to be applied.
+    pub(crate) fn warnings(&self, message: &Message) -> Vec<&'static str> {
         let Some(patch) = &self.patch else { return Vec::new() };
-        let payload = Payload::open(edited, FrameworkTable::BUILT_IN);
-        let is_shadowed = patch.0.iter().any(|(path, _)| payload.path_to_shadowed(path).is_some());
+        let payload = Payload::open(message, FrameworkTable::BUILT_IN);
+        let is_shadowed = patch.0.iter().any(|(path, operation)| {
+            !path.is_empty()
+                && operation.locate(path, &payload).layer < payload.innermost_layer()
+                && payload.has_in_content(path)
+        });
         [payload.has_signed_envelope().then_some(BREAKS_SIGNATURE), is_shadowed.then_some(NAMES_ENVELOPE)]
             .into_iter()
             .flatten()

@@ -4,7 +4,7 @@ use super::patch::{JsonPatch, JsonText, PatchOperation};
 use crate::framework::FrameworkTable;
 use crate::message::Message;
 use crate::message::body::{BodyError, MAX_DECODED_BYTES};
-use crate::payload::Payload;
+use crate::payload::{LayerPath, Payload};
 use crate::run::edit_failure::EditFailure;
 
 impl JsonPatch {
@@ -19,7 +19,10 @@ impl JsonPatch {
             return Ok(());
         }
         for ((path, operation), number) in self.0.iter().zip(1..) {
-            let (PatchOperation::Move(from) | PatchOperation::Copy(from)) = operation else {
+            let payload = Payload::open(message, FrameworkTable::BUILT_IN);
+            let Some(from) =
+                operation.source().filter(|from| !payload.is_whole_content(payload.locate(from)))
+            else {
                 apply_operation(message, path, operation, number)?;
                 continue;
             };
@@ -39,7 +42,29 @@ impl JsonPatch {
     /// The layer that contains all its changes.
     pub(super) fn outermost_layer(&self, payload: &Payload<'_>) -> usize {
         let changes = self.0.iter().filter(|(_, operation)| !matches!(operation, PatchOperation::Test(_)));
-        changes.map(|(path, _)| payload.locate(path).layer).min().unwrap_or(payload.innermost_layer())
+        changes
+            .map(|(path, operation)| operation.locate(path, payload).layer)
+            .min()
+            .unwrap_or(payload.innermost_layer())
+    }
+}
+
+impl PatchOperation {
+    fn source(&self) -> Option<&[String]> {
+        if let Self::Move(from) | Self::Copy(from) = self { Some(from) } else { None }
+    }
+
+    /// An operation on the whole content of an envelope belongs to that envelope.
+    pub(super) fn locate<'p>(&self, names: &'p [String], payload: &Payload<'_>) -> LayerPath<'p> {
+        match self {
+            Self::Add(value) => payload.locate_write(names, value, true),
+            Self::Replace(value) | Self::Test(value) => payload.locate_write(names, value, false),
+            Self::Move(from) | Self::Copy(from) if payload.is_whole_content(payload.locate(from)) => {
+                LayerPath { layer: payload.locate(from).layer, names }
+            }
+            Self::Move(_) | Self::Copy(_) => payload.locate_write(names, "", true),
+            Self::Remove => payload.locate(names),
+        }
     }
 }
 
@@ -57,7 +82,7 @@ fn apply_operation(
     number: u8,
 ) -> Result<(), EditFailure> {
     let payload = Payload::open(message, FrameworkTable::BUILT_IN);
-    let path = payload.locate(path);
+    let path = operation.locate(path, &payload);
     let mut document = JsonText::new(read_layer(&payload, path.layer)?).ok_or(EditFailure::NotJson)?;
     document.apply(path.names, operation).map_err(|failure| failure(number))?;
     if let Some(body) = rebuild(&payload, path.layer, document.0.into_bytes())? {

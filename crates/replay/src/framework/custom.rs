@@ -73,24 +73,35 @@ impl FrameworkTable {
         self.custom.as_ref()?.iter().find_map(|(column, name)| (name == header).then_some(*column))
     }
 
-    /// A plain name stands for a field at the top of the body.
-    pub fn with_payload(self, pointer: Option<&str>) -> Self {
+    pub fn with_payload(self, payload: Option<&str>) -> Self {
         let mut row = self.custom.as_deref().cloned().unwrap_or_default();
-        let to_pointer = |text: &str| format!("/{}", text.trim_start_matches('/'));
-        row.extend(pointer.map(|text| (FrameworkColumn::Payload, to_pointer(text))));
+        row.extend(payload.map(|text| (FrameworkColumn::Payload, text.to_owned())));
         Self::with_row(row)
     }
 
-    pub(crate) fn payload_pointer(&self) -> Option<&str> {
-        self.custom_header(FrameworkColumn::Payload)
+    pub(crate) fn payload_field(&self) -> Option<PayloadField<'_>> {
+        self.custom_header(FrameworkColumn::Payload).map(PayloadField::parse)
     }
 
-    /// Where the body has parts of the failure.
-    pub(crate) fn body_pointers(&self) -> impl Iterator<Item = &str> {
-        let columns = self.custom.as_deref().into_iter().flatten();
-        columns
-            .filter(|(column, name)| **column != FrameworkColumn::Payload && is_body_pointer(name))
-            .map(|(_, name)| name.as_str())
+    /// The fields by which a wrapper differs from an event: those of its error, or else all that the row names.
+    pub(crate) fn wrapper_marks(&self) -> Vec<&str> {
+        use FrameworkColumn::{
+            ErrorMessage, ErrorType, FailureTime, Partition, RetryCount, StackTrace, WorkQueue,
+        };
+        let pointers = |columns: &[FrameworkColumn]| {
+            Vec::from_iter(
+                columns
+                    .iter()
+                    .filter_map(|column| self.custom_header(*column))
+                    .filter(|name| is_body_pointer(name)),
+            )
+        };
+        let of_error = pointers(&[ErrorType, ErrorMessage, StackTrace]);
+        if of_error.is_empty() {
+            pointers(&[WorkQueue, FailureTime, RetryCount, Partition])
+        } else {
+            of_error
+        }
     }
 
     pub(crate) fn custom_value<'a>(
@@ -99,6 +110,10 @@ impl FrameworkTable {
         column: FrameworkColumn,
     ) -> Option<Cow<'a, HeaderValue>> {
         let name = self.custom_header(column).filter(|_| !has_only_producer_headers(message))?;
+        let topic = self.custom_header(FrameworkColumn::WorkQueue);
+        if topic.is_some_and(|header| super::is_inherited_topic(&message.properties, header)) {
+            return None;
+        }
         let in_body = || {
             let body = is_body_pointer(name).then(|| DecodedBody::of(message).ok())??.bytes;
             let value: Option<_> = serde_json::from_slice(&body[BodyField::range(&body, name)?]).ok()?;
@@ -107,10 +122,11 @@ impl FrameworkTable {
         message.properties.header(name).map(Cow::Borrowed).or_else(in_body)
     }
 
-    pub(crate) fn wrapper_warning(&self) -> Option<&'static str> {
+    pub(crate) fn wrapper_warning(&self, message: &Message) -> Option<&'static str> {
         let warning = "bodies are replayed with the error that they contain: if they wrap the event, name its field as payload \
                        in the file of --framework-headers, or in the pipeline's annotation redrive.dev/payload";
-        self.body_pointers().next().filter(|_| self.payload_pointer().is_none()).map(|_| warning)
+        let has_mark = |mark: &&str| BodyField::at(&message.body, mark).has_value();
+        (self.payload_field().is_none() && self.wrapper_marks().iter().any(has_mark)).then_some(warning)
     }
 
     /// A counter in the body becomes 0.
@@ -147,6 +163,28 @@ pub(super) fn has_only_producer_headers(message: &Message) -> bool {
     BrokerView::of(&message.properties).lacks_consumer_headers()
 }
 
-pub fn is_body_pointer(text: &str) -> bool {
+/// `/event`, `base64:/event` or `text:/event`.
+#[derive(Clone, Copy, Debug)]
+pub struct PayloadField<'a> {
+    pub(crate) pointer: &'a str,
+    /// `None` if the content must show it.
+    pub(crate) is_base64: Option<bool>,
+}
+
+impl<'a> PayloadField<'a> {
+    pub fn parse(text: &'a str) -> Self {
+        match text.split_once(':') {
+            Some(("base64", pointer)) => Self { pointer, is_base64: Some(true) },
+            Some(("text", pointer)) => Self { pointer, is_base64: Some(false) },
+            _ => Self { pointer: text, is_base64: None },
+        }
+    }
+
+    pub fn is_valid(self) -> bool {
+        is_body_pointer(self.pointer)
+    }
+}
+
+fn is_body_pointer(text: &str) -> bool {
     !text.is_empty() && is_pointer(text)
 }

@@ -5,7 +5,7 @@ use super::writer::REPLAYED_AT;
 use super::{FieldLocation, FrameworkFormat, FrameworkMarker};
 use crate::kafka::names::is_named_after;
 use crate::message::kafka_view::{HeaderOrder, MatchedRows, RecordView};
-use crate::message::{Message, Properties};
+use crate::message::{HeaderValue, Message, Properties};
 
 /// A row that has recorded a failure in the record.
 struct WriterCandidate<'a> {
@@ -51,6 +51,32 @@ pub(crate) fn match_record_rows(message: &Message, order: HeaderOrder<'_>) -> Ma
         !candidates.iter().any(|one| rows & one.bit != 0 && one.has_inherited_topic(message, order))
     });
     MatchedRows { all, current: all & !writers | chosen.unwrap_or_default(), is_ambiguous: chosen.is_none() }
+}
+
+/// Whether a framework has recorded a failure in another topic after this header has named one.
+pub(super) fn is_inherited_topic(properties: &Properties, header: &str) -> bool {
+    let Some((record, topic)) =
+        RecordView::of(properties).zip(properties.header(header).and_then(HeaderValue::as_text))
+    else {
+        return false;
+    };
+    record_rows(properties).flat_map(|row| row.work_queue).any(|location| {
+        // The name of a retry topic continues that of its work topic.
+        location.read_topic(properties).is_some_and(|later| !later.starts_with(topic))
+            && last_position(record.order, |name| location.is_in_header(name))
+                > last_position(record.order, |name| name == header)
+    })
+}
+
+/// Whether a header is older than the topic that the record's last writer has added.
+pub(crate) fn precedes_last_writer(properties: &Properties, header: &FieldLocation) -> bool {
+    let Some(record) = RecordView::of(properties) else { return false };
+    let mut writers =
+        record_rows(properties).filter(|row| row.record.is_some() && !row.failure_time.contains(header));
+    writers.any(|row| {
+        last_position(record.order, |name| row.work_queue.iter().any(|topic| topic.is_in_header(name)))
+            > last_position(record.order, |name| header.is_in_header(name))
+    })
 }
 
 fn match_markers(message: &Message) -> u32 {

@@ -14,10 +14,11 @@ mod suggestion;
 mod table;
 mod writer;
 
-pub use self::custom::{CustomFrameworkRow, FrameworkColumn, FrameworkTable, is_body_pointer};
+pub use self::custom::{CustomFrameworkRow, FrameworkColumn, FrameworkTable, PayloadField};
 pub(crate) use self::kafka_headers::newest_value;
 use self::kafka_table::RECORD_FRAMEWORKS;
 pub(crate) use self::kafka_table::{RecordColumns, binary_number_bytes, is_record_error_text};
+use self::kafka_writer::is_inherited_topic;
 pub(crate) use self::kafka_writer::{all_record_rows, match_record_rows, record_rows};
 pub use self::location::{FieldLocation, FrameworkMarker};
 pub use self::sqs_table::is_sqs_error_text;
@@ -228,6 +229,18 @@ pub(crate) fn values(
 ) -> impl Iterator<Item = HeaderValue> {
     let rows = formats_with(message, move |row| !column(row).is_empty());
     rows.flat_map(column).filter_map(|location| location.read(message))
+}
+
+/// The times that the last writer has recorded, in seconds since 1970.
+pub(crate) fn failure_times(message: &Message) -> impl Iterator<Item = u64> {
+    formats_with(message, |row| !row.failure_time.is_empty()).flat_map(|row| row.failure_time).filter_map(
+        |location| {
+            location
+                .read(message)?
+                .as_time()
+                .filter(|_| !kafka_writer::precedes_last_writer(&message.properties, location))
+        },
+    )
 }
 
 /// The queue of the failed consumer, unless that is ambiguous.

@@ -89,6 +89,10 @@ impl<'a> BodyField<'a> {
         !matches!(self, Self::Missing | Self::Invalid)
     }
 
+    pub(crate) fn has_value(&self) -> bool {
+        self.exists() && self.field_type() != FieldType::Null
+    }
+
     pub(crate) fn field_type(&self) -> FieldType {
         match self {
             Self::Fields(_) => FieldType::Object,
@@ -114,6 +118,13 @@ impl<'a> BodyField<'a> {
     pub(crate) fn as_number(&self) -> Option<&'a str> {
         let Self::Raw(raw) = *self else { return None };
         (self.field_type() == FieldType::Number).then_some(raw.get())
+    }
+
+    /// For the three items of a Celery task: its arguments, its keyword arguments and its options.
+    pub(crate) fn with_positions_as_fields(self) -> Self {
+        let Self::Raw(raw) = self else { return self };
+        let Ok(items) = serde_json::from_str::<[&RawValue; 3]>(raw.get()) else { return self };
+        Self::Fields(["0", "1", "2"].map(|name| JsonString(name.into())).into_iter().zip(items).collect())
     }
 
     /// The fields of an object. If a name is repeated, its last value applies.

@@ -14,6 +14,10 @@ pub enum MissingTarget {
         "no original subject is recorded: name its header as workQueue in the file of --framework-headers, or write a prefix such as dlq.> there"
     )]
     UnrecordedSubject,
+    #[error(
+        "several consumers receive their subject, or none: name the failed one with --to queue:STREAM/CONSUMER"
+    )]
+    UnknownConsumer,
     #[error("Lambda does not record the function: name it with --to function:NAME")]
     UnnamedFunction,
     #[error(

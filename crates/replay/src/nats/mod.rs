@@ -3,6 +3,7 @@
 pub mod format;
 pub(crate) mod history;
 pub mod losses;
+pub mod origin;
 pub mod outgoing;
 pub mod target;
 pub(crate) mod words;

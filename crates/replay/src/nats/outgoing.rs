@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hasher};
 
 use crate::message::publishing::{MoveRefusal, Purpose, Unmovable, Wire};
-use crate::message::{Outgoing, size};
-use crate::nats::format::{self, NatsView, PublishRefusal, replayed_size};
+use crate::message::{HeaderValue, Outgoing, Properties, size};
+use crate::nats::format::{self, NatsTime, NatsView, PublishRefusal, replayed_size};
 
 const MAX_SUBJECTS: usize = 1_000;
 
@@ -28,9 +28,18 @@ pub struct OutgoingSubjects {
     pub total_bytes: u64,
     pub largest: u64,
     pub longest_subject: usize,
+    /// When the newest dead letter with a `Nats-Msg-Id` of its application was stored.
+    pub last_with_id: Option<NatsTime>,
 }
 
 impl OutgoingSubjects {
+    pub fn add_id(&mut self, properties: &Properties) {
+        let id = properties.header("Nats-Msg-Id").and_then(HeaderValue::as_text);
+        let is_own = id.is_some() && id == properties.message_id.as_deref();
+        self.last_with_id =
+            self.last_with_id.max(NatsView::of(properties).filter(|_| is_own).map(|view| view.stored_at));
+    }
+
     /// Returns whether a check of the earlier messages fails to cover this one.
     pub fn add(&mut self, subject: &str, bytes: u64) -> bool {
         let is_larger = bytes > self.largest || subject.len() > self.longest_subject;
@@ -85,7 +94,8 @@ pub(crate) fn check(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<
     format::check_replay(&message.properties, message.body.len(), max_bytes).map_err(
         |refusal| match refusal {
             PublishRefusal::TooLarge { bytes, .. } => Unmovable::Body { bytes }.into(),
-            PublishRefusal::Headers | PublishRefusal::Subject => {
+            PublishRefusal::Subject | PublishRefusal::OtherStream => Unmovable::Headers { bytes: size::header_frame(&message.properties) }.because("their original subject is unknown or invalid: on your own stream, name its header with --framework-headers"),
+PublishRefusal::Headers => {
                 Unmovable::Headers { bytes: size::header_frame(&message.properties) }.into()
             }
         },

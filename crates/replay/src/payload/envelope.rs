@@ -5,7 +5,7 @@ use std::ops::Range;
 use serde_json::json;
 
 use super::table::{self, ContentEncoding, EnvelopeRow};
-use crate::framework::FrameworkTable;
+use crate::framework::{FrameworkTable, PayloadField};
 use crate::message::body::base64_text;
 use crate::message::body_fields::{BodyField, FieldType, pointer_names};
 use crate::message::{Message, Properties};
@@ -36,9 +36,12 @@ impl ContentPlace {
     }
 
     pub(super) fn in_custom_wrapper(body: &[u8], frameworks: &FrameworkTable, depth: usize) -> Option<Self> {
-        let pointer = frameworks.payload_pointer()?;
+        let PayloadField { pointer, is_base64 } =
+            frameworks.payload_field().filter(|field| field.is_valid())?;
         let content = BodyField::at(body, pointer);
-        let marks = Vec::from_iter(frameworks.body_pointers().map(|mark| BodyField::at(body, mark).exists()));
+        let marks = Vec::from_iter(
+            frameworks.wrapper_marks().into_iter().map(|mark| BodyField::at(body, mark).has_value()),
+        );
         let is_wrapper = match depth {
             0 if marks.is_empty() => content.exists(),
             0 => marks.contains(&true),
@@ -46,7 +49,9 @@ impl ContentPlace {
             _ => content.exists() && !marks.is_empty() && !marks.contains(&false),
         };
         let encoding = match content.as_string() {
-            Some(text) if base64_text::decode_undeclared(text.as_bytes()).is_some() => {
+            Some(text)
+                if is_base64.unwrap_or_else(|| base64_text::decode_undeclared(text.as_bytes()).is_some()) =>
+            {
                 ContentEncoding::Base64String
             }
             None if content.field_type() != FieldType::Null => ContentEncoding::Json,

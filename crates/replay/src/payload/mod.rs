@@ -5,11 +5,13 @@
 //! otherwise to the payload. A change keeps every byte of the envelopes around it.
 
 mod envelope;
+mod envelope_fields;
 mod table;
 #[cfg(test)]
 mod tests;
 
 use self::envelope::ContentPlace;
+pub use self::envelope_fields::EnvelopeFields;
 use self::table::ContentEncoding;
 use crate::framework::FrameworkTable;
 use crate::message::Message;
@@ -82,6 +84,10 @@ impl<'a> Payload<'a> {
         Vec::from_iter(parts).concat()
     }
 
+    pub(crate) fn is_task(&self) -> bool {
+        self.envelope_names().next() == Some(table::CELERY)
+    }
+
     pub(crate) fn has_signed_envelope(&self) -> bool {
         self.envelopes.iter().any(|OpenedEnvelope { body, place }| {
             place.row.signature.is_some_and(|pointer| BodyField::at(&body.bytes, pointer).exists())
@@ -127,7 +133,7 @@ impl<'a> Payload<'a> {
             || envelope.place.row.optional.contains(&first[0].as_str()) && !self.has_in_content(first)
     }
 
-    fn has_in_content(&self, names: &[String]) -> bool {
+    pub(crate) fn has_in_content(&self, names: &[String]) -> bool {
         self.content().is_ok_and(|content| BodyField::at(&content.bytes, &to_pointer(names)).exists())
     }
 
@@ -142,6 +148,36 @@ impl<'a> Payload<'a> {
         let is_diverted = found.layer < self.innermost_layer() || found.names.len() < names.len();
         let to_content = self.envelopes.iter().flat_map(|envelope| &envelope.place.path);
         (is_diverted && self.has_in_content(names)).then(|| to_content.chain(names).cloned().collect())
+    }
+
+    /// As [`Self::locate`], for a new value. An envelope takes its optional fields, and a whole envelope of its kind.
+    pub(crate) fn locate_write<'p>(&self, names: &'p [String], value: &str, is_new: bool) -> LayerPath<'p> {
+        let takes_it = |envelope: &OpenedEnvelope<'_>| match names {
+            [] => table::find_row(value.as_bytes()).is_some_and(|row| row.name == envelope.place.row.name),
+            [name] => is_new && envelope.place.row.optional.contains(&name.as_str()),
+            _ => false,
+        };
+        self.envelopes
+            .iter()
+            .position(takes_it)
+            .map_or_else(|| self.locate(names), |layer| LayerPath { layer, names })
+    }
+
+    /// Whether a path names the whole content of its envelope.
+    pub(crate) fn is_whole_content(&self, path: LayerPath<'_>) -> bool {
+        self.envelopes.get(path.layer).is_some_and(|envelope| envelope.place.path == path.names)
+    }
+
+    pub(crate) fn envelope_fields(&self) -> EnvelopeFields {
+        let mut fields = EnvelopeFields::default();
+        for OpenedEnvelope { body, place } in &self.envelopes {
+            fields.to_payload += &to_pointer(&place.path);
+            fields.names.extend(
+                BodyField::of_body(&body.bytes).into_fields().into_keys().map(|name| name.0.into_owned()),
+            );
+            fields.names.extend(place.row.optional.iter().map(|name| (*name).to_owned()));
+        }
+        fields
     }
 
     /// A key prefers the payload's field, because most envelopes get new ids at each delivery.
@@ -171,18 +207,24 @@ impl<'a> Payload<'a> {
 
 /// Replaces a body that the user's row describes as a wrapper by its event. False if that may not be the original.
 pub(crate) fn remove_custom_wrappers(message: &mut Message, frameworks: &FrameworkTable) -> bool {
-    if frameworks.payload_pointer().is_none() {
-        return true;
-    }
+    let Some(field) = frameworks.payload_field() else { return true };
     let payload = Payload::open(message, frameworks);
     let wrappers =
         payload.envelopes.iter().take_while(|envelope| envelope.place.row.name == table::CUSTOM.name);
     let Some(OpenedEnvelope { body, place }) = wrappers.last() else { return true };
     let Some(event) = place.read(&body.bytes) else { return false };
-    let may_be_binary =
-        place.encoding == ContentEncoding::String && base64_text::decode(&event.body).is_some();
+    let may_be_binary = field.is_base64.is_none()
+        && place.encoding == ContentEncoding::String
+        && base64_text::decode(&event.body).is_some();
     // The properties describe the encoding of the wrapper.
-    let is_plain = payload.wrapped_body() == Some(&message.body);
+    if payload.wrapped_body() != Some(&message.body) {
+        message.properties.content_encoding = None;
+        message
+            .properties
+            .headers
+            .get_or_insert_default()
+            .retain(|name, _| name != "compression" && !name.eq_ignore_ascii_case("Content-Encoding"));
+    }
     message.body = event.body;
-    is_plain && !may_be_binary
+    !may_be_binary
 }

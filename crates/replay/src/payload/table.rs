@@ -48,6 +48,8 @@ const EMPTY: EnvelopeRow = EnvelopeRow {
     shadows_keys: false,
 };
 
+pub(super) const CELERY: &str = "Celery message";
+
 pub(super) const BASE64: EnvelopeRow = EnvelopeRow { name: "Base64 text", ..EMPTY };
 
 /// The user's row has the pointer.
@@ -89,7 +91,7 @@ pub(super) static ENVELOPES: &[EnvelopeRow] = &[
         ..EMPTY
     },
     EnvelopeRow {
-        name: "Celery message",
+        name: CELERY,
         marker: "\"body_encoding\"",
         required: &[("/properties/body_encoding", "base64"), ("/content-type", "")],
         content: "/body",

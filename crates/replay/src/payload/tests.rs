@@ -194,5 +194,25 @@ fn users_row_reads_and_removes_a_wrapper(#[case] content: &str, #[case] is_exact
     let wrapper = nest(event, &[&format!(r#"{{"error":{{"text":"declined"}},"event":{content}}}"#)]);
     assert_eq!(frameworks.error_message(&wrapper).as_deref(), Some("declined"));
     assert_eq!(prepared(wrapper, frameworks), is_exact.then(|| event.into()));
-    assert_eq!(prepared(message(event), frameworks), Some(event.into()));
+    let ordinary = r#"{"error":{"text":null},"event":{}}"#;
+    assert_eq!(prepared(message(ordinary), frameworks), Some(ordinary.into()));
+}
+
+#[rstest]
+#[case(json!({"op": "move", "from": "/message", "path": ""}), r#"{"requestId":1}"#)]
+#[case(json!({"op": "move", "from": "/message", "path": "/data"}), r#""m","data":{"requestId":1}}"#)]
+#[case(json!({"op": "add", "path": "/requestId", "value": 2}), r#"1},"messageId":"m","requestId":2}"#)]
+#[case(json!({"op": "replace", "path": "", "value": {"messageType": ["urn:message:B"]}}), r#"B"]}"#)]
+fn patch_can_restructure_the_envelope(#[case] operation: Value, #[case] end: &str) {
+    let body = patched(nest(r#"{"requestId":1}"#, &[MASSTRANSIT]), &json!([operation])).unwrap();
+    assert!(body.ends_with(end), "{body}");
+}
+
+#[test]
+fn patch_from_an_editor_changes_only_the_payload() {
+    let message = nest(r#"{"Type":"Ordr"}"#, &[SNS]);
+    let written =
+        r#"[{"op":"replace","path":"/Type","value":"Order"},{"op":"add","path":"/Subject","value":1}]"#;
+    let patch = Payload::open(&message, TABLE).envelope_fields().redirect(written).unwrap();
+    assert_eq!(patched(message, &patch.parse().unwrap()), Some(wrap(r#"{"Type":"Order","Subject":1}"#, SNS)));
 }

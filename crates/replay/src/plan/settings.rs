@@ -96,6 +96,10 @@ impl RunSettings {
                 format!("{header:?} is the retry counter, which a replay removes: choose another header");
             return Err(vec![Problem { field: "idempotency.header".to_owned(), message }]);
         }
+        if frameworks.payload_field().is_some_and(|field| !field.is_valid()) {
+            let message = "the pipeline's annotation redrive.dev/payload is invalid: write a JSON Pointer, such as /event".to_owned();
+            return Err(vec![Problem { field: "pipelineRef".to_owned(), message }]);
+        }
         let audit_headers = without_error_texts(&self.audit_headers, &frameworks);
         Ok(Self { frameworks, audit_headers, ..self })
     }

@@ -448,11 +448,12 @@ impl ReplayClassifier {
         if incompatibility.is_some() && !self.compatibility.allows_incompatible {
             return MessageDecision::Leave(KeptReason::Incompatible);
         }
+        self.remarks.borrow_mut().extend(edit.into_iter().flat_map(|edit| edit.warnings(&message)));
         if let Some(Err(why)) = edit.map(|edit| edit.apply(&mut message)) {
             self.incompatibility.set(None);
             return MessageDecision::Leave(KeptReason::EditNotApplicable(why));
         }
-        self.remarks.borrow_mut().extend(edit.into_iter().flat_map(|edit| edit.warnings(&message)));
+
         let edited = edit.map(|_| message.clone());
         let rewritten = rewrite_edited(message, identity, to, purpose, &self.rewriting, self.wire, now);
         let decision = rewritten.and_then(|message| {
@@ -473,7 +474,7 @@ impl ReplayClassifier {
         let is_taken_over = !self.selection.criteria().first_death_queues.is_empty()
             && matches!(&self.target, ReplayTarget::Queue(queue) if context.queues.is_work_queue(queue))
             && failure::Failure::read(message, context).is_foreign(context.queues);
-        [by_broker, context.frameworks.wrapper_warning(), is_taken_over.then_some(TAKEN_OVER)]
+        [by_broker, context.frameworks.wrapper_warning(message), is_taken_over.then_some(TAKEN_OVER)]
             .into_iter()
             .flatten()
             .collect()

@@ -62,6 +62,9 @@ impl BodyStatistics {
             && body.len() <= MAX_DECODED_BYTES
         {
             let mut root = BodyField::of_body(body);
+            if payload.is_task() {
+                root = root.with_positions_as_fields();
+            }
             // The expression of a trait would name the envelope's field.
             if let (BodyField::Fields(fields), Some(_)) = (&mut root, payload.wrapped_body()) {
                 fields.retain(|name, _| payload.path_to_shadowed(&[name.0.to_string()]).is_none());

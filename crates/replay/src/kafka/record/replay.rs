@@ -40,13 +40,14 @@ pub(crate) fn prepare_replay(properties: &mut Properties, target: &str, with_ret
     keep_timestamp(properties, ORIGIN_TIMESTAMP);
     let source = RecordSource::of(properties);
     let keeps_origin = source.topic.as_ref().is_some_and(|topic| topic != target);
-    let kept = Vec::from_iter(record_rows(properties).filter(|_| keeps_origin));
+    let current = Vec::from_iter(record_rows(properties));
     let writers = Vec::from_iter(all_record_rows(properties));
     let is_removed = |name: &str| {
         if writers.iter().any(|row| has_retry_progress_in(row, name)) {
-            return with_retries;
+            return with_retries || !current.iter().any(|row| has_retry_progress_in(row, name));
         }
-        let is_kept = kept.iter().any(|row| is_written_by(row, name) && !row.has_error_in(name));
+        let is_kept =
+            keeps_origin && current.iter().any(|row| is_written_by(row, name) && !row.has_error_in(name));
         name == ARRIVAL_TIMESTAMP || !is_kept && writers.iter().any(|row| is_written_by(row, name))
     };
     let view = RecordView::of(properties).unwrap_or_default();

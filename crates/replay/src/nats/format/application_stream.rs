@@ -1,23 +1,17 @@
-//! A stream to which an application publishes its own dead letters. Its messages name no consumer, so each returns to
-//! the subject that it records, for the consumer that receives this subject.
+//! The settings and the messages of a stream to which an application publishes its own dead letters.
 
 use super::dead_letter::{read_headers, to_message};
 use super::desired::OWNER_KEY;
 use super::headers::{NatsHeaders, PublishRefusal, is_server_header};
-use super::settings::{ConsumerConfig, StreamConfig, StreamRetention};
+use super::settings::{StreamConfig, StreamRetention};
 use super::stored::{NewStreamMessage, StoredMessage};
-use super::subject::subject_matches;
 use super::view::NatsView;
-use crate::framework::{self, FrameworkColumn, FrameworkTable};
-use crate::message::broker::RESERVED_HEADER;
 use crate::message::{Message, Properties};
 
-/// A consumer, with the subjects that reach it.
-#[derive(Clone, Debug)]
-pub struct SubjectRoute {
-    pub work_queue: String,
-    pub stream_subjects: Vec<String>,
-    pub consumer: ConsumerConfig,
+/// Whether a stream can be meant as a dead-letter queue although it has consumers. Any other holds their work.
+pub fn may_name_failures(stream: &str) -> bool {
+    let name = stream.to_ascii_lowercase();
+    ["dlq", "dead", "fail", "error", "park", "quarantine", "reject"].iter().any(|word| name.contains(word))
 }
 
 impl StreamConfig {
@@ -79,7 +73,7 @@ impl NewStreamMessage {
     ) -> Result<Self, PublishRefusal> {
         let view = NatsView::of(properties)
             .filter(|view| view.is_of_application_stream() && stream.captures(view.subject));
-        let subject = view.ok_or(PublishRefusal::Subject)?.subject.to_owned();
+        let subject = view.ok_or(PublishRefusal::OtherStream)?.subject.to_owned();
         let mut headers = NatsHeaders::default();
         for (name, value) in properties.shown_headers().filter(|(name, _)| !is_server_header(name)) {
             headers.push_values(name, value)?;
@@ -87,51 +81,4 @@ impl NewStreamMessage {
         headers.room(body.len(), max_bytes)?;
         Ok(Self { subject, headers, body })
     }
-}
-
-/// The subject on which a dead letter has failed. In the user's row, `dlq.>` stands for the rest of its own subject.
-pub(crate) fn origin_subject(message: &Message, frameworks: &FrameworkTable) -> Option<String> {
-    let view = NatsView::of(&message.properties)?;
-    if !view.is_of_application_stream() {
-        return Some(view.subject.to_owned());
-    }
-    let by_filter = || {
-        let filter = frameworks
-            .custom_header(FrameworkColumn::WorkQueue)
-            .filter(|filter| filter.ends_with(".>") && subject_matches(filter, view.subject))?;
-        view.subject.splitn(filter.split('.').count(), '.').last().map(str::to_owned)
-    };
-    let built_in = || framework::values(message, |row| row.topic).find_map(|subject| subject.printed());
-    frameworks.custom_text(message, FrameworkColumn::WorkQueue).or_else(by_filter).or_else(built_in)
-}
-
-/// The consumer in which a dead letter has failed. `None` if several receive its subject.
-pub(crate) fn failed_in(
-    message: &Message,
-    frameworks: &FrameworkTable,
-    routes: &[SubjectRoute],
-) -> Option<String> {
-    let view = NatsView::of(&message.properties)?;
-    if !view.is_of_application_stream() {
-        return Some(view.work_queue.to_owned());
-    }
-    let subject = origin_subject(message, frameworks)?;
-    let mut reached = routes.iter().filter(|route| {
-        route.stream_subjects.iter().any(|filter| subject_matches(filter, &subject))
-            && route.consumer.receives(&subject)
-    });
-    reached.next().filter(|_| reached.next().is_none()).map(|route| route.work_queue.clone())
-}
-
-/// An unknown subject becomes empty, which no replay publishes.
-pub(crate) fn restore_subject(message: &mut Message, frameworks: &FrameworkTable) {
-    let Some(view) = NatsView::of(&message.properties).filter(|view| view.is_of_application_stream()) else {
-        return;
-    };
-    let subject = origin_subject(message, frameworks).unwrap_or_default();
-    let reserved = NatsView { subject: &subject, ..view }.to_header();
-    let headers = message.properties.headers.get_or_insert_default();
-    // A consumer that adds to these headers would make each a list.
-    headers.retain(|name, _| frameworks.custom_column(name).is_none());
-    headers.insert(RESERVED_HEADER.to_owned(), reserved);
 }

@@ -18,6 +18,10 @@ pub enum PublishRefusal {
     #[error("its subject is missing, invalid or reserved for the server")]
     Subject,
     #[error(
+        "the stream does not take its subject, or it is from a pipeline's DLQ: name the stream that it came from, or set its routingKey to one of the stream's subjects"
+    )]
+    OtherStream,
+    #[error(
         "it has {bytes} bytes with Redrive's headers, but max_payload or max_msg_size allows {max_bytes}"
     )]
     TooLarge { bytes: usize, max_bytes: usize },

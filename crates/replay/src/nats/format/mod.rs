@@ -23,8 +23,7 @@ mod version;
 mod view;
 
 pub use self::advisory::{Advisory, AdvisoryKind};
-pub use self::application_stream::SubjectRoute;
-pub(crate) use self::application_stream::{failed_in, origin_subject, restore_subject};
+pub use self::application_stream::may_name_failures;
 pub(crate) use self::dead_letter::{TERM_REASON, to_message};
 pub use self::dead_letter_subject::DeadLetterAuthor;
 pub use self::headers::{NatsHeaders, PublishRefusal};

@@ -53,7 +53,7 @@ impl<'a> NatsView<'a> {
         })
     }
 
-    pub(super) fn to_header(self) -> HeaderValue {
+    pub(crate) fn to_header(self) -> HeaderValue {
         let numbers = [
             Some(self.sequence),
             Some(self.stored_at.0),

@@ -48,6 +48,7 @@ impl ConsumerTarget {
             self.check_collection(&stream),
             self.check_termination(&stream),
             max_age.and_then(|age| stream.check_retention(age, self.failure_time(), "max_age")),
+            self.check_dlq_duplicates(query, subjects),
             self.limit_exit(query),
             self.subject_exit(query),
             check_durability(config, &stream),
@@ -121,7 +122,7 @@ impl ConsumerTarget {
     pub(super) fn keeps_terminated(&self) -> bool {
         let config = &self.stream.config;
         match config.retention {
-            _ if self.context.has_application_dlq => true,
+            _ if self.context.application_dlq.is_some() => true,
             StreamRetention::Limits => true,
             StreamRetention::Interest | StreamRetention::WorkQueue => {
                 self.context.has_recent_stream && republishes_to_redrive(&self.name, config)

@@ -18,6 +18,7 @@ pub struct ConsumerRequest {
     pub(super) requires_client: bool,
     pub(super) max_pending: Option<u64>,
     pub(super) limit: Option<u64>,
+    pub(super) window: u32,
 }
 
 impl ConsumerRequest {
@@ -28,6 +29,7 @@ impl ConsumerRequest {
             requires_client: settings.guard.require_consumers,
             max_pending: settings.guard.pause_above_target_depth,
             limit: settings.limits.messages,
+            window: settings.pace.window,
         }
     }
 }
@@ -54,6 +56,7 @@ impl ConsumerTarget {
         let others = [
             full,
             allowed_fanout.map(|exit| PreflightFinding::info(exit.check, exit.cause)),
+            self.check_dlq_room(query, request, subjects),
             self.check_subjects(subjects),
             self.check_size(subjects),
             self.check_client(query, request),
@@ -79,8 +82,14 @@ impl ConsumerTarget {
         if unreached.is_empty() || self.context.replay_subject.is_some() {
             return None;
         }
+        let remedy = match self.context.application_dlq {
+            Some(_) => "replay them to their own consumer",
+            None => {
+                "add it to the stream's subjects and the consumer's filter, or set the pipeline's broker.nats.replaySubject"
+            }
+        };
         let message = format!(
-            "messages stay if their subject does not reach the consumer {:?} ({}): add it to the stream's subjects and the consumer's filter, or set the pipeline's broker.nats.replaySubject",
+            "messages stay if their subject does not reach the consumer {:?} ({}): {remedy}",
             self.name.consumer(),
             list_names(unreached)
         );
@@ -129,7 +138,7 @@ impl ConsumerTarget {
 
     /// An adaptive pace takes a message that does not come back for a success.
     fn check_returns(&self, request: ConsumerRequest) -> Option<PreflightFinding> {
-        let is_unlimited = self.failure_time().is_none() && !self.context.has_application_dlq;
+        let is_unlimited = self.failure_time().is_none() && self.context.application_dlq.is_none();
         if request.is_adaptive && (is_unlimited || !self.keeps_terminated()) {
             let setting = if is_unlimited { "the consumer's max_deliver" } else { "keepTerminated" };
             let message = format!(

@@ -3,6 +3,7 @@
 //! NATS can't address one consumer, so a replay publishes to the consumer's stream. Only settings that are known to be
 //! safe permit that.
 
+mod application_dlq;
 mod exits;
 mod findings;
 mod receivers;
@@ -15,6 +16,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use self::application_dlq::ApplicationDlq;
 pub use self::exits::collection_problem;
 pub use self::findings::ConsumerRequest;
 pub use self::receivers::{OtherReceiver, list_other_receivers};
@@ -45,8 +47,8 @@ pub struct StreamContext {
     pub uncollected: Result<u64, StreamContextError>,
     /// The failures that wait because the collector has an obstacle, such as a full DLQ.
     pub blocked_advisories: u64,
-    /// Whether the application publishes its failures to a stream of its own.
-    pub has_application_dlq: bool,
+    /// Set if the application publishes its failures to a stream of its own.
+    pub application_dlq: Option<ApplicationDlq>,
 }
 
 /// Why a fact of a [`StreamContext`] is unknown. The text includes the remedy.

@@ -11,7 +11,7 @@ use crate::plan::preflight::PreflightFinding;
 use crate::run::setting_names::NamedSetting;
 
 /// The bytes that file storage counts in addition to subject, headers and body. Memory storage counts fewer.
-const STORAGE_OVERHEAD: u64 = 34;
+pub(super) const STORAGE_OVERHEAD: u64 = 34;
 
 impl ConsumerTarget {
     fn limits(&self) -> LengthLimits {

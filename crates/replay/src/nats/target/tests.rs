@@ -32,7 +32,7 @@ impl Replay {
     /// Of one message on `o.a`, which takes 100 bytes in its stream.
     fn new(stream_config: Value, consumer_config: Value) -> Self {
         let context = StreamContext {
-            has_application_dlq: false,
+            application_dlq: None,
             replay_subject: None,
             max_payload: 1_000,
             others: Ok(Vec::new()),

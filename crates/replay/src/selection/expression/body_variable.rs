@@ -48,7 +48,7 @@ fn with_envelope_fields<'a>(payload: &'a Payload<'_>, uses: &UsedFields) -> Resu
     Ok(serde_json::to_vec(&fields).unwrap_or_default().into())
 }
 
-/// A number or a part of a word can be in an id, a time or a signature by chance, and so names nothing there.
+/// A short number or a part of a word can be in an id, a time or a signature by chance, and so names nothing there.
 fn is_only_in_envelope(text: &str, whole: &[u8], payload: &Payload<'_>) -> bool {
     let is_in_content =
         payload.content().is_ok_and(|content| String::from_utf8_lossy(&content.bytes).contains(text));
@@ -56,9 +56,11 @@ fn is_only_in_envelope(text: &str, whole: &[u8], payload: &Payload<'_>) -> bool 
     let splits_word = |at: usize| {
         whole[..at].ends_with(char::is_alphanumeric) && whole[at..].starts_with(char::is_alphanumeric)
     };
+    let is_long = text.len() >= DISTINCT_TEXT_BYTES;
+    let has_letter = text.contains(char::is_alphabetic);
+    let is_word = |at: usize| !splits_word(at) && !splits_word(at + text.len());
     !is_in_content
-        && text.contains(char::is_alphabetic)
-        && whole.match_indices(text).any(|(at, _)| {
-            text.len() >= DISTINCT_TEXT_BYTES || !splits_word(at) && !splits_word(at + text.len())
-        })
+        && whole
+            .match_indices(text)
+            .any(|(at, _)| is_long && has_letter || (is_long || has_letter) && is_word(at))
 }

@@ -322,6 +322,7 @@ async fn missed_failures_are_counted_and_recovered_only_on_a_work_queue(
 #[tokio::test]
 async fn missed_failures_are_collected_while_a_message_is_in_work() {
     let stream = miss_two_failures("workqueue").await;
+    stream.nats.fail("S", "c", &to_messages(&["handled"]), Answer::Ack).await;
     stream.nats.fail("S", "c", &to_messages(&["in work"]), Answer::Hold).await;
     stream.collect().await;
     assert_eq!(stream.dead_letters().await, ["a", "b"]);

@@ -89,3 +89,11 @@ fn origin_of_an_upstream_failure_is_no_target(#[case] text: &str) {
 fn replay_restores_the_key_that_karafka_has_replaced(#[case] text: &str, #[case] key: Option<&str>) {
     assert_eq!(replay(read(record(text)), FailureHandling::Retry).unwrap().key, key.map(Vec::from));
 }
+
+#[test]
+fn own_headers_of_an_upstream_failure_give_no_topic_and_no_time() {
+    let frameworks = &FrameworkTable::with_row([(FrameworkColumn::WorkQueue, "from".to_owned())].into());
+    let message = read(record("from=carts failed-at=1700000000 kafka_dlt-original-topic=orders"));
+    assert_eq!(crate::framework::work_queue(&message, frameworks).as_deref(), Some("orders"));
+    assert_eq!(frameworks.recorded_time(&message), Some(1_767_312_000));
+}

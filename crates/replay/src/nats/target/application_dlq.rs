@@ -1,0 +1,100 @@
+//! How an application's own stream of dead letters can lose messages when replayed ones fail again.
+
+use std::time::Duration;
+
+use super::findings::ConsumerRequest;
+use super::room::STORAGE_OVERHEAD;
+use super::{ConsumerTarget, to_limit};
+use crate::exits::{ExitBuilder, ExitKind, ExitQuery, TargetExit};
+use crate::nats::format::{StreamDiscard, StreamInfo, StreamRetention};
+use crate::nats::outgoing::OutgoingSubjects;
+use crate::nats::words::WORDS;
+use crate::plan::preflight::PreflightFinding;
+
+#[derive(Clone, Debug)]
+pub struct ApplicationDlq {
+    pub stream: StreamInfo,
+    /// An upper bound for the messages of one subject.
+    pub largest_subject: u64,
+}
+
+impl ApplicationDlq {
+    /// The messages that fit before it deletes its oldest ones, and the limit that decides it.
+    fn room(&self, replayed_bytes: u64) -> Option<(u64, &'static str)> {
+        let StreamInfo { config, state, .. } = &self.stream;
+        // A failure adds its error to the replayed message.
+        let bytes = replayed_bytes + STORAGE_OVERHEAD + state.bytes / state.messages.max(1);
+        let drops_head = config.discard == StreamDiscard::Old;
+        let limits = [
+            (drops_head, config.max_msgs, state.messages, 1, "max_msgs"),
+            (drops_head, config.max_bytes, state.bytes, bytes, "max_bytes"),
+            (
+                !config.discard_new_per_subject,
+                config.max_msgs_per_subject,
+                self.largest_subject,
+                1,
+                "max_msgs_per_subject",
+            ),
+        ];
+        let dropping = limits.into_iter().filter(|(drops, ..)| *drops);
+        dropping
+            .filter_map(|(_, limit, used, unit, name)| {
+                Some((to_limit(limit)?.saturating_sub(used) / unit, name))
+            })
+            .min()
+    }
+}
+
+impl ConsumerTarget {
+    /// A message can fail again before its original is deleted.
+    pub(super) fn check_dlq_room(
+        &self,
+        query: &ExitQuery,
+        request: ConsumerRequest,
+        subjects: &OutgoingSubjects,
+    ) -> Option<PreflightFinding> {
+        let dlq = self
+            .context
+            .application_dlq
+            .as_ref()
+            .filter(|_| !query.accepted.contains(&ExitKind::Overflow))?;
+        let (room, setting) = dlq.room(subjects.largest)?;
+        let selected = subjects.count.min(request.limit.unwrap_or(u64::MAX));
+        // A failure can be larger than the dead letter that it replaces.
+        let needed = if setting == "max_bytes" { selected } else { selected.min(request.window.into()) };
+        let builder = ExitBuilder::new("stream", &dlq.stream.config.name, query, WORDS);
+        let cause = format!(
+            "deletes its oldest dead letters when it is full, and has room for {room} of the {needed} that can fail again"
+        );
+        let exit = builder.refuse(
+            "TargetDropsHead",
+            &cause,
+            &format!("raise its {setting}, or replay fewer at a time"),
+        );
+        let exit = builder.unless_accepted(exit, ExitKind::Overflow);
+        (room < needed)
+            .then(|| PreflightFinding::error(exit.check, format!("{}: {}", exit.cause, exit.remedies())))
+    }
+
+    /// An application may give each failure of a message the same id.
+    pub(super) fn check_dlq_duplicates(
+        &self,
+        query: &ExitQuery,
+        subjects: &OutgoingSubjects,
+    ) -> Option<TargetExit> {
+        let dlq = &self.context.application_dlq.as_ref()?.stream;
+        let end = subjects.last_with_id?.0.saturating_add(to_limit(dlq.config.duplicate_window)?);
+        end.checked_sub(self.stream.ts.0)?;
+        let until =
+            jiff::Timestamp::UNIX_EPOCH.checked_add(Duration::from_secs(end.div_ceil(1_000_000_000))).ok()?;
+        let builder = ExitBuilder::new("stream", &dlq.config.name, query, WORDS);
+        let cause = format!("drops a second failure with the same Nats-Msg-Id until {until}");
+        let repair = "wait until then, select older messages, or lower its duplicate_window";
+        // Only this retention keeps the replayed message after its acknowledgement.
+        Some(match self.stream.config.retention {
+            StreamRetention::Limits => builder.warn("FailuresUnknown", &cause, repair),
+            _ => builder
+                .unless_accepted(builder.refuse("FailuresDropped", &cause, repair), ExitKind::Rejection),
+        })
+    }
+}

@@ -73,9 +73,15 @@ impl Failure {
             }
             queue => framework::work_queue(message, frameworks).or(queue).or_else(before_delay),
         };
-        if reason.is_none()
-            && queue.as_ref().is_some_and(|queue| inherited::is_contradicted(queue, message, known_routes))
-        {
+        let is_ambiguous = |queue: &String| match reason.as_deref() {
+            None => inherited::is_contradicted(queue, message, known_routes),
+            Some(reason) => {
+                reason != EXPIRED
+                    && queues.work_queue.is_none()
+                    && inherited::is_undecided(queue, message, known_routes)
+            }
+        };
+        if queue.as_ref().is_some_and(is_ambiguous) {
             return Self { is_routed_elsewhere: queues.work_queue.is_some(), ..Self::default() };
         }
         let routes = known_routes.filter(|_| queue.is_none());

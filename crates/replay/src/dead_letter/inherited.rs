@@ -24,6 +24,15 @@ pub(super) fn is_inherited(death: &Death, message: &Message, routes: Option<&Vho
         .unwrap_or_else(|| routes.is_some_and(|routes| routes.has_arrived_otherwise(queue, message)))
 }
 
+/// Whether neither a time, a replay nor the route shows which came last. Any consumer can use the default exchange.
+pub(super) fn is_undecided(queue: &str, message: &Message, routes: Option<&VhostRoutes>) -> bool {
+    routes.is_some()
+        && super::origin::arrival(message).0.is_empty()
+        && message.properties.header(header::AT).is_none()
+        && framework::failure_times(message).next().is_none()
+        && is_recorded_elsewhere(queue, message, routes)
+}
+
 /// `None` if a time is missing, or both are in the same second.
 pub(super) fn is_written_after_death(message: &Message) -> Option<bool> {
     let written = framework::failure_times(message).max()?;

@@ -146,4 +146,25 @@ mod tests {
         let error = to_settings(replay).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
+
+    #[rstest]
+    #[case::other_topic(json!(["refunds"]), Ok("refunds"))]
+    #[case::own_topics(json!(["orders", "billing-replay"]), Ok("billing-replay"))]
+    #[case::several(json!(["orders", "refunds"]), Err("one replay for each topic"))]
+    fn records_of_a_shared_topic_return_to_where_they_have_failed(
+        #[case] topics: Value,
+        #[case] wanted: Result<&str, &str>,
+    ) {
+        let mut replay = json!({"select": {"firstDeathQueues": topics}});
+        if wanted == Ok("refunds") {
+            assert!(to_settings(replay.clone()).unwrap_err().to_string().contains("allowedTargets"));
+            replay["to"] = json!({"workQueue": {}});
+        }
+        match wanted {
+            Ok(topic) => {
+                assert_eq!(to_settings(replay).unwrap().target, ReplayTarget::Queue(topic.to_owned()))
+            }
+            Err(why) => assert!(to_settings(replay).unwrap_err().to_string().contains(why)),
+        }
+    }
 }

@@ -65,6 +65,7 @@ fn choose_credentials(endpoint: &SqsEndpoint, own: &SdkConfig) -> Arc<Credential
         CredentialSource::DefaultChain => CredentialCache::from_provider(
             own.credentials_provider(),
             "no credentials could be loaded: set AWS_PROFILE or AWS_ACCESS_KEY_ID, or run `aws sso login`. \
+             For a profile with mfa_serial, set the variables of `aws configure export-credentials --format env`. \
              `aws sts get-caller-identity` shows the cause",
         ),
         CredentialSource::Keys(keys) => {

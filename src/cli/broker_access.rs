@@ -91,7 +91,7 @@ pub(super) struct BrokerAccess {
 impl BrokerAccess {
     /// Whether a flag names the broker.
     pub(super) fn is_given(&self) -> bool {
-        self.is_sqs() || self.broker.as_ref().is_some_and(|uri| !uri.is_empty())
+        self.is_sqs() || self.kafka_url().is_some() || self.broker.as_ref().is_some_and(|uri| !uri.is_empty())
     }
 
     /// Fills unset flags from REDRIVE_BROKER_URI, REDRIVE_BROKER_AMQP_URI and REDRIVE_BROKER_CA. Not for commands that
@@ -101,7 +101,8 @@ impl BrokerAccess {
             return self;
         }
         let given = |text: Option<String>| text.filter(|text| !text.is_empty());
-        let broker = given(self.broker).or_else(|| variable("REDRIVE_BROKER_URI"));
+        let of_kafka = self.kafka_url().map(str::to_owned);
+        let broker = given(self.broker).or_else(|| variable("REDRIVE_BROKER_URI")).or(of_kafka);
         if broker.as_deref().is_some_and(SqsAddress::is_meant) {
             return Self { broker, ..self };
         }

@@ -150,9 +150,14 @@ impl GroupFinder {
                 let group = self.client.describe_group(&name).await?;
                 let members = if group.topics.contains(&topic.name) { group.members as u64 } else { 0 };
                 let position = GroupPosition::new(ranges, &offsets);
-                let reads_topic = members > 0 || !offsets.is_empty();
+                let reads_topic = members > 0 || !offsets.is_empty() && !is_console_group(&name);
                 Ok(reads_topic.then_some(ReadingGroup { name, members: Some(members), position }))
             }
         }
     }
+}
+
+/// Each start of Kafka's console consumer has a new group, so one without members never reads again.
+fn is_console_group(name: &str) -> bool {
+    name.strip_prefix("console-consumer-").is_some_and(|number| number.parse::<u32>().is_ok())
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use redrive_replay::engine::{TargetObservation, TargetQueueState};
 use redrive_replay::exits::RunDepth;
-use redrive_replay::kafka::record::record_size;
+use redrive_replay::kafka::record::{record_size, smallest_size};
 use redrive_replay::message::Outgoing;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::selection::end_offsets::EndOffsets;
@@ -122,7 +122,10 @@ impl Transfer for KafkaTransfer {
 
     fn can_publish(&self, message: &Outgoing) -> bool {
         let limit = self.watch.as_ref().and_then(|watch| watch.max_record_size(&message.routing_key));
-        limit.is_none_or(|limit| record_size(&message.properties, message.body.len()) as u64 <= limit)
+        limit.is_none_or(|limit| {
+            record_size(&message.properties, message.body.len()) as u64 <= limit
+                || smallest_size(&message.properties, &message.body) as u64 <= limit
+        })
     }
 
     fn connect(&self, output: SessionOutput) -> BoxFuture<'_, Result<Arc<dyn TransferSession>, BrokerError>> {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use redrive_replay::exits::ExitQuery;
-use redrive_replay::kafka::record::{NewRecord, RecordSource, RecordView};
+use redrive_replay::kafka::record::{NewRecord, RecordSource, RecordView, smallest_size};
 use redrive_replay::kafka::topic::{ReadingGroups, TopicFacts, TopicLookup, is_dead_letter_name};
 use redrive_replay::message::Message;
 
@@ -53,7 +53,7 @@ impl TopicWriter {
     /// A record returns to the partition from which it was exported, if the topic has that partition.
     async fn enqueue(&self, message: &AppendedMessage) -> Result<PendingRecord, QueueWriteError> {
         let record = NewRecord::from_parts(message.properties.clone(), message.body.clone());
-        let size = record.size() as u64;
+        let size = smallest_size(&message.properties, &message.body) as u64;
         if self.topic.settings.is_some_and(|settings| size > settings.max_message_bytes) {
             return Err(QueueWriteError::Rejected(format!("raise the topic's max.message.bytes to {size}")));
         }

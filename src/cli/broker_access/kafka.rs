@@ -1,11 +1,12 @@
 //! The flags for Kafka, and the meaning that the common flags have there.
 
 use std::path::PathBuf;
+use std::sync::OnceLock;
 
 use super::{BrokerAccess, BrokerAccessError, PASSWORD, TYPED_PASSWORD, prompt_once, read_secret, variable};
 use crate::api::RetryPipelineSpec;
 use crate::brokers::endpoint::BrokerEndpoint;
-use crate::brokers::interface::LedgerState;
+use crate::brokers::interface::{Broker, LedgerState};
 #[cfg(feature = "kafka")]
 use crate::brokers::kafka::{KafkaOptions, config::ClientConfig};
 use crate::brokers::kafka_options::MAX_TOPIC_LENGTH;
@@ -39,6 +40,8 @@ pub(in crate::cli) struct KafkaArguments {
     /// can repeat your replay.
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     pub(in crate::cli) ledger: Option<PathBuf>,
+    #[arg(skip)]
+    url_in_file: OnceLock<Option<String>>,
 }
 
 impl KafkaArguments {
@@ -84,6 +87,13 @@ impl KafkaArguments {
         Ok(BrokerEndpoint::Kafka { endpoint: endpoint.into(), options })
     }
 
+    fn read_url(&self) -> Option<String> {
+        #[cfg(not(feature = "kafka"))]
+        return None;
+        #[cfg(feature = "kafka")]
+        ClientConfig::read_url(self.client_config.as_deref()?)
+    }
+
     /// A command can read its configuration several times.
     #[cfg(feature = "kafka")]
     fn report_unapplied(&self, names: &[String]) {
@@ -103,9 +113,14 @@ impl KafkaArguments {
 }
 
 impl BrokerAccess {
-    /// The value of `--broker`, if it names Kafka.
+    /// The value of `--broker`, if it names Kafka. Without any broker, the servers of `--client-config`.
     pub(super) fn kafka_url(&self) -> Option<&str> {
-        self.broker.as_deref().filter(|uri| is_kafka_url(uri))
+        match self.broker.as_deref() {
+            None if variable("REDRIVE_BROKER_URI").is_none() => {
+                self.kafka.url_in_file.get_or_init(|| self.kafka.read_url()).as_deref()
+            }
+            given => given.filter(|uri| is_kafka_url(uri)),
+        }
     }
 
     pub(super) fn kafka_endpoint(&self, url: &str) -> Result<BrokerEndpoint, BrokerAccessError> {
@@ -186,17 +201,13 @@ fn topic_name(text: &str) -> Result<String, String> {
     Err(format!("write up to {MAX_TOPIC_LENGTH} letters, digits, dots, underscores and hyphens"))
 }
 
-impl super::BrokerAccess {
+impl BrokerAccess {
     pub(in crate::cli) fn has_ledger_file(&self) -> bool {
         self.kafka.ledger.is_some()
     }
 
     /// Reports the records that a ledger or a group hides from a read.
-    pub(in crate::cli) async fn report_omissions(
-        &self,
-        broker: &dyn crate::brokers::interface::Broker,
-        queue: &str,
-    ) {
+    pub(in crate::cli) async fn report_omissions(&self, broker: &dyn Broker, queue: &str) {
         if let Some(file) = self.kafka.ledger.as_ref().filter(|file| !file.exists()) {
             eprintln!("warning: --ledger: {file:?} does not exist, so it hides nothing");
         }

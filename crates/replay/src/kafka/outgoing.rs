@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::partitioning::PlacedKeys;
-use crate::kafka::record::{RecordSource, RecordView, has_altered_name, lacks_content, record_size};
+use crate::kafka::record::{
+    RecordSource, RecordView, has_altered_name, lacks_content, record_size, smallest_size,
+};
 use crate::message::Outgoing;
 use crate::message::publishing::{MoveRefusal, Purpose, Unmovable, Wire};
 
@@ -42,7 +44,7 @@ impl OutgoingRecords {
         if let Some(group) = source.group.filter(|_| self.groups.len() < MAX_GROUPS) {
             self.groups.insert(group.chars().take(MAX_GROUP_LENGTH).collect());
         }
-        self.largest = self.largest.max(record_size(&message.properties, message.body.len()) as u64);
+        self.largest = self.largest.max(smallest_size(&message.properties, &message.body) as u64);
     }
 }
 

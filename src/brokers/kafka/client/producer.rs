@@ -9,8 +9,8 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use krafka::error::ErrorCode;
 use krafka::producer::{Acks, Producer};
-use krafka::{CloseOptions, KrafkaError, ProtocolErrorKind};
-use redrive_replay::kafka::record::NewRecord;
+use krafka::{CloseOptions, Compression, KrafkaError, ProtocolErrorKind};
+use redrive_replay::kafka::record::{MIN_COMPRESSED_BYTES, NewRecord};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -25,6 +25,9 @@ const BUFFER_BYTES: usize = 32 * 1024 * 1024;
 const MAX_BATCH_BYTES: usize = 256 * 1024;
 /// For a topic whose `max.message.bytes` the user may not read.
 const DEFAULT_BATCH_BYTES: usize = 32 * 1024;
+
+/// Kafka's default for `max.message.bytes`.
+const DEFAULT_RECORD_LIMIT: usize = 1_048_588;
 
 /// The record is sent even if this is not polled, as long as it or its producer exists.
 pub(crate) type PendingRecord = BoxFuture<'static, Result<Written, ProduceError>>;
@@ -71,6 +74,8 @@ struct TopicProducer {
     client: KafkaClient,
     topic: String,
     producer: Arc<Producer>,
+    /// The largest record that it takes. A producer that compresses leaves that to the broker.
+    max_record_bytes: usize,
     /// Some errors end the library's producer for good.
     has_failed: AtomicBool,
 }
@@ -107,6 +112,7 @@ impl RecordProducer {
         if record.headers.iter().any(|header| header.name.contains(char::REPLACEMENT_CHARACTER)) {
             return Err(ProduceError::Rejected("a header name is not UTF-8 and would be altered".to_owned()));
         }
+        let size = record.size();
         let mut outgoing = krafka::Record::new(topic.to_owned(), Bytes::new());
         outgoing.partition = partition;
         outgoing.key = record.key.map(Bytes::from);
@@ -115,7 +121,7 @@ impl RecordProducer {
             record.headers.into_iter().map(|header| (header.name, header.value.map(Bytes::from))).collect();
 
         let started = Instant::now();
-        let target = self.producer_for(topic).await?;
+        let target = self.producer_for(topic, size).await?;
         let delivery =
             target.producer.enqueue(outgoing).await.map_err(|error| target.on_error(error, started))?;
         Ok(Box::pin(async move {
@@ -128,21 +134,36 @@ impl RecordProducer {
         }))
     }
 
-    async fn producer_for(&self, topic: &str) -> Result<Arc<TopicProducer>, BrokerError> {
+    /// Compression begins with the first record that needs it, because it is slow, and some services refuse it. Only gzip
+    /// is built into every consumer.
+    async fn producer_for(
+        &self,
+        topic: &str,
+        record_bytes: usize,
+    ) -> Result<Arc<TopicProducer>, ProduceError> {
         let mut topics = self.topics.lock().await;
-        if let Some(producer) = topics.get(topic)
-            && !producer.has_failed.load(Ordering::Relaxed)
-        {
-            return Ok(Arc::clone(producer));
+        let mut current = match topics.get(topic).filter(|known| !known.has_failed.load(Ordering::Relaxed)) {
+            Some(known) if record_bytes <= known.max_record_bytes => return Ok(Arc::clone(known)),
+            Some(known) => Arc::clone(known),
+            None => Arc::new(TopicProducer::start(&self.client, topic, Compression::None).await?),
+        };
+        if record_bytes > current.max_record_bytes {
+            tracing::debug!(topic, "waiting for the earlier records, to continue with compression");
+            let started = Instant::now();
+            current.producer.flush().await.map_err(|error| current.on_error(error, started))?;
+            current = Arc::new(TopicProducer::start(&self.client, topic, Compression::Gzip).await?);
         }
-        let producer = Arc::new(TopicProducer::start(&self.client, topic).await?);
-        topics.insert(topic.to_owned(), Arc::clone(&producer));
-        Ok(producer)
+        topics.insert(topic.to_owned(), Arc::clone(&current));
+        Ok(current)
     }
 }
 
 impl TopicProducer {
-    fn start<'a>(client: &'a KafkaClient, topic: &'a str) -> BoxFuture<'a, Result<Self, BrokerError>> {
+    fn start<'a>(
+        client: &'a KafkaClient,
+        topic: &'a str,
+        compression: Compression,
+    ) -> BoxFuture<'a, Result<Self, BrokerError>> {
         Box::pin(client.call(KafkaCall::Topic(Operation::Write, topic), move |kafka| async move {
             // The library would wait for a missing topic.
             describe(&kafka, topic).await?;
@@ -152,6 +173,7 @@ impl TopicProducer {
                 .producer()
                 .acks(Acks::All)
                 .idempotent(true)
+                .compression(compression)
                 .batch_size(limit.unwrap_or(DEFAULT_BATCH_BYTES).clamp(1, MAX_BATCH_BYTES))
                 .linger(Duration::ZERO)
                 .buffer_memory(BUFFER_BYTES)
@@ -164,6 +186,10 @@ impl TopicProducer {
                 client: client.clone(),
                 topic: topic.to_owned(),
                 producer: Arc::new(producer),
+                max_record_bytes: match compression {
+                    Compression::None => limit.unwrap_or(DEFAULT_RECORD_LIMIT).max(MIN_COMPRESSED_BYTES - 1),
+                    _ => usize::MAX,
+                },
                 has_failed: AtomicBool::new(false),
             })
         }))

@@ -57,10 +57,50 @@ impl ClientConfig {
             settings.replace(SERVERS, "--broker", servers);
         }
         for (name, value) in overrides {
+            match *name {
+                "ssl.ca.location" => {
+                    ["ssl.ca.", "ssl.truststore."].into_iter().for_each(|other| settings.remove_prefix(other))
+                }
+                "ssl.certificate.location" => settings.remove_prefix("ssl.keystore."),
+                _ => {}
+            }
             settings.replace(name, name, value);
         }
-        let unapplied = settings.take_application_settings();
-        Ok(Self { endpoint: KafkaEndpoint::from_settings(settings)?, unapplied })
+        Self::from_settings(settings)
+    }
+
+    /// The value for `--broker` that a file names.
+    pub(crate) fn read_url(path: &Path) -> Option<String> {
+        let mut settings = ClientSettings::new(SettingsOrigin::LocalFile);
+        settings.add_file(&file::read(path).ok()?).ok()?;
+        let servers = take_servers(&mut settings, true).ok()?;
+        Some(format!("kafka://{}", Vec::from_iter(servers.iter().map(BrokerAddress::to_string)).join(",")))
+    }
+
+    fn from_settings(mut settings: ClientSettings) -> Result<Self, ConfigError> {
+        let protocol = settings.take(PROTOCOL);
+        let mut has_tls = settings.has_prefix("ssl.");
+        let mut has_sasl = settings.has_prefix("sasl.");
+        if let Some(protocol) = &protocol {
+            has_tls = protocol.is_one_of(&["SSL", "SASL_SSL"]);
+            has_sasl = protocol.is_one_of(&["SASL_PLAINTEXT", "SASL_SSL"]);
+            if !has_tls && !has_sasl && !protocol.is_one_of(&["PLAINTEXT"]) {
+                return Err(protocol.invalid("is unknown", "use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"));
+            }
+        }
+        let endpoint = KafkaEndpoint {
+            servers: take_servers(&mut settings, has_tls)?,
+            tls: has_tls.then(|| TlsSettings::take(&mut settings, TLS_PREFIX)).transpose()?,
+            sasl: has_sasl.then(|| Sasl::take(&mut settings)).transpose()?,
+            client_id: settings.take(CLIENT_ID).map_or_else(|| "redrive".to_owned(), |id| id.value),
+            registry: RegistryEndpoint::take(&mut settings)?,
+        };
+        let unapplied = settings.into_unapplied()?;
+        if protocol.is_none() && !has_tls && endpoint.sasl.as_ref().is_some_and(Sasl::sends_secret) {
+            let advice = "write SASL_SSL, or SASL_PLAINTEXT to send the credentials unencrypted";
+            return Err(ConfigError::missing(PROTOCOL, advice));
+        }
+        Ok(Self { endpoint, unapplied })
     }
 }
 
@@ -75,33 +115,7 @@ impl KafkaEndpoint {
             ));
         }
         jaas::expand(&mut settings)?;
-        Self::from_settings(settings)
-    }
-
-    fn from_settings(mut settings: ClientSettings) -> Result<Self, ConfigError> {
-        let protocol = settings.take(PROTOCOL);
-        let mut has_tls = settings.has_prefix("ssl.");
-        let mut has_sasl = settings.has_prefix("sasl.");
-        if let Some(protocol) = &protocol {
-            has_tls = protocol.is_one_of(&["SSL", "SASL_SSL"]);
-            has_sasl = protocol.is_one_of(&["SASL_PLAINTEXT", "SASL_SSL"]);
-            if !has_tls && !has_sasl && !protocol.is_one_of(&["PLAINTEXT"]) {
-                return Err(protocol.invalid("is unknown", "use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"));
-            }
-        }
-        let endpoint = Self {
-            servers: take_servers(&mut settings, has_tls)?,
-            tls: has_tls.then(|| TlsSettings::take(&mut settings, TLS_PREFIX)).transpose()?,
-            sasl: has_sasl.then(|| Sasl::take(&mut settings)).transpose()?,
-            client_id: settings.take(CLIENT_ID).map_or_else(|| "redrive".to_owned(), |id| id.value),
-            registry: RegistryEndpoint::take(&mut settings)?,
-        };
-        settings.refuse_remaining()?;
-        if protocol.is_none() && !has_tls && endpoint.sasl.as_ref().is_some_and(Sasl::sends_secret) {
-            let advice = "write SASL_SSL, or SASL_PLAINTEXT to send the credentials unencrypted";
-            return Err(ConfigError::missing(PROTOCOL, advice));
-        }
-        Ok(endpoint)
+        Ok(ClientConfig::from_settings(settings)?.endpoint)
     }
 
     /// The data from which [`Self::from_secret`] makes an equal endpoint.

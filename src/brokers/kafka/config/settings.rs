@@ -23,46 +23,9 @@ const ALIASES: [(&str, &str); 13] = [
     ("https.truststore.certificates", "https.ca.pem"),
 ];
 
-/// Prefixes of settings for the consumers and producers of the application that shares the file, and of their timing.
-/// None decides where a client connects, whom it trusts or who it is.
-const APPLICATION_SETTINGS: [&str; 36] = [
-    "acks",
-    "allow.auto.create.topics",
-    "api.version.",
-    "auto.",
-    "batch.",
-    "broker.version.fallback",
-    "buffer.memory",
-    "client.dns.lookup",
-    "client.rack",
-    "compression.",
-    "connections.max.idle.ms",
-    "default.api.timeout.ms",
-    "delivery.timeout.ms",
-    "enable.auto.",
-    "enable.idempotence",
-    "fetch.",
-    "group.",
-    "heartbeat.interval.ms",
-    "isolation.level",
-    "key.deserializer",
-    "key.serializer",
-    "linger.ms",
-    "max.",
-    "message.",
-    "metadata.max.",
-    "partition.assignment.strategy",
-    "queue.buffering.",
-    "reconnect.backoff.",
-    "request.",
-    "retries",
-    "retry.backoff.",
-    "session.timeout.ms",
-    "socket.",
-    "specific.avro.reader",
-    "value.deserializer",
-    "value.serializer",
-];
+/// The words in the name of a setting that decides where a client connects, whom it trusts or who it is.
+const SECURITY_WORDS: [&str; 10] =
+    ["auth", "https", "keystore", "protocol", "proxy", "sasl", "security", "ssl", "tls", "truststore"];
 
 pub(super) struct ClientSetting {
     /// As the user wrote it.
@@ -167,17 +130,30 @@ impl ClientSettings {
         })
     }
 
-    /// Returns the names of the settings that don't apply to Redrive.
-    pub(super) fn take_application_settings(&mut self) -> Vec<String> {
-        let taken = self
-            .values
-            .extract_if(.., |name, _| APPLICATION_SETTINGS.iter().any(|prefix| name.starts_with(prefix)));
-        taken.filter(|(_, setting)| !setting.value.is_empty()).map(|(_, setting)| setting.name).collect()
+    /// Drops the settings that a flag replaces.
+    pub(super) fn remove_prefix(&mut self, prefix: &str) {
+        self.values.retain(|name, _| !name.starts_with(prefix));
     }
 
-    pub(super) fn refuse_remaining(self) -> Result<(), ConfigError> {
-        let remaining = self.values.into_values().filter(|setting| !setting.value.is_empty());
-        let names: Vec<_> = remaining.map(|setting| setting.name).collect();
-        if names.is_empty() { Ok(()) } else { Err(ConfigError::Unsupported(names)) }
+    /// The names of the settings that don't apply to Redrive. An application can share a file, but not a Secret's own keys.
+    pub(super) fn into_unapplied(self) -> Result<Vec<String>, ConfigError> {
+        let mut refused = Vec::new();
+        let mut unapplied = Vec::new();
+        for (name, setting) in self.values.into_iter().filter(|(_, setting)| !setting.value.is_empty()) {
+            let is_in_file = setting.name == name;
+            if is_in_file && !concerns_security(&name) {
+                unapplied.push(setting.name)
+            } else {
+                refused.push(setting.name)
+            }
+        }
+        if refused.is_empty() { Ok(unapplied) } else { Err(ConfigError::Unsupported(refused)) }
     }
+}
+
+fn concerns_security(name: &str) -> bool {
+    // These protocols are those of rebalances.
+    let is_of_group = name.starts_with("group.") || name == "connect.protocol";
+    !is_of_group
+        && name.to_ascii_lowercase().split(['.', '_', '-']).any(|word| SECURITY_WORDS.contains(&word))
 }

@@ -120,10 +120,16 @@ fn secret_cannot_name_a_local_file(#[case] key: &str, #[case] value: &str) {
 
 #[rstest]
 #[case("group.id", "orders")]
-#[case("client.properties", "group.id=orders")]
-fn setting_of_an_application_is_refused_in_a_secret(#[case] key: &str, #[case] value: &str) {
-    let error = from_secret(&[(key, value)]).unwrap_err();
-    assert!(error.to_string().contains("group.id"), "{error}");
+#[case("client.properties", "sasl.kerberos.service.name=kafka")]
+#[case("client.properties", "securty.protocol=SSL")]
+fn own_key_or_security_setting_that_is_not_honoured_is_refused(#[case] key: &str, #[case] value: &str) {
+    assert!(from_secret(&[(key, value)]).is_err());
+}
+
+#[test]
+fn file_in_a_secret_can_have_the_settings_of_an_application() {
+    let file = "acks=all\nclient.dns.lookup=use_all_dns_ips\napplication.id=billing\ngroup.protocol=consumer";
+    assert_eq!(from_secret(&[("client.properties", file)]).unwrap(), from_secret(&[]).unwrap());
 }
 
 #[test]

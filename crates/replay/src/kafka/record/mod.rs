@@ -18,6 +18,7 @@ pub(crate) use self::failure::{
 pub(crate) use self::replay::{keep_custom_source, prepare_replay};
 pub(crate) use self::rewrite::{ARRIVAL_TIMESTAMP, has_altered_name, record_arrival};
 use crate::framework::{binary_number_bytes, match_record_rows};
+use crate::message::body::Compression;
 use crate::message::broker::RESERVED_HEADER;
 use crate::message::kafka_view::{HeaderOrder, OrderedHeader, OrderedValue, set_rows};
 pub use crate::message::kafka_view::{RecordPosition, RecordView, is_record};
@@ -25,6 +26,9 @@ use crate::message::{HeaderTable, HeaderValue, Message, Properties};
 
 /// The header of a batch, and the longest encoding of a record's own lengths and deltas.
 const RECORD_OVERHEAD: usize = 61 + 36;
+/// A smaller record is never compressed, so that a plan need not compress each record to know its size.
+pub const MIN_COMPRESSED_BYTES: usize = 256 << 10;
+
 /// The longest encoding of the lengths of a name and a value.
 const HEADER_OVERHEAD: usize = 10;
 
@@ -199,6 +203,14 @@ pub fn record_size(properties: &Properties, body_bytes: usize) -> usize {
         _ => 0,
     });
     RECORD_OVERHEAD + view.key.map_or(0, <[u8]>::len) + body_bytes + shown.chain(earlier).sum::<usize>()
+}
+
+/// The size that must fit into `max.message.bytes`. A large record is published with gzip if it does not fit otherwise.
+pub fn smallest_size(properties: &Properties, body: &[u8]) -> usize {
+    let plain = record_size(properties, body.len());
+    let compressed = (plain >= MIN_COMPRESSED_BYTES).then(|| Compression::Gzip.compress(body).ok()).flatten();
+    // The batch is compressed as a whole, which can shift the result a little.
+    compressed.map_or(plain, |value| plain.min(plain - body.len() + value.len() + value.len() / 100))
 }
 
 fn header_size(name: &str, value: Option<&[u8]>) -> usize {

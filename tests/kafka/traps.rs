@@ -266,6 +266,31 @@ async fn record_that_is_too_large_for_the_target_stays() {
 }
 
 #[tokio::test]
+async fn record_that_fits_only_with_compression_moves() {
+    let orders = Orders::create(&[("max.message.bytes", "300000")]).await;
+    let large = "x".repeat(600_000);
+    orders.kafka.set_config(&orders.dlt, "max.message.bytes", "1000000").await;
+    orders.dead_letter(&["a", &large, "b"]).await;
+
+    orders.replay(&[]).succeeds();
+
+    let mut lengths = Vec::from_iter(orders.replayed().await.iter().map(String::len));
+    lengths.sort_unstable();
+    assert_eq!(lengths, [1, 1, large.len()]);
+}
+
+#[tokio::test]
+async fn ended_console_consumer_is_no_second_group() {
+    let orders = Orders::create(&[]).await;
+    orders.dead_letter(&["a"]).await;
+    for group in ["console-consumer-4711", "console-consumer-4712"] {
+        orders.kafka.commit(group, &orders.topic, 0, 0).await;
+    }
+
+    orders.replay(&[]).succeeds().lacks("console-consumer");
+}
+
+#[tokio::test]
 async fn unfit_target_is_refused_and_never_created() {
     let orders = Orders::create(&[]).await;
     orders.dead_letter(&["a"]).await;

@@ -3,6 +3,7 @@
 #![cfg(feature = "nats")]
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
+mod account;
 mod application_stream;
 mod commands;
 mod console;

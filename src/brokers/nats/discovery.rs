@@ -1,6 +1,7 @@
 //! Lists the dead-letter queues, and the application's durable consumers.
 
 use futures::{StreamExt, TryStreamExt, stream};
+use redrive_replay::kafka::topic::is_dead_letter_name;
 use redrive_replay::nats::format::desired::{OWNER_KEY, QUEUE_KEY};
 use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StreamInfo};
 use redrive_replay::nats::origin::SubjectRoute;
@@ -14,9 +15,14 @@ use crate::brokers::interface::{BrokerError, ClientActivity, DiscoveredQueue, un
 const PARALLEL_LOOKUPS: usize = 4;
 
 pub(super) async fn discover_queues(collector: &NatsCollector) -> Result<Vec<DiscoveredQueue>, BrokerError> {
-    let lookups =
-        stream::iter(collector.client.list_streams(None).await?).map(|info| discover_in(collector, info));
+    let streams = collector.client.list_online_streams().await?;
+    let lookups = stream::iter(streams.entries).map(|info| discover_in(collector, info));
     let mut queues = lookups.buffer_unordered(PARALLEL_LOOKUPS).try_concat().await?;
+    // Their depth is unknown, which must not look like the absence of dead letters.
+    let offline = streams.offline.iter().filter(|name| is_dead_letter_name(name));
+    queues.extend(
+        offline.filter_map(|name| Some(to_uncounted(&DeadLetterStream::of_queue(collector, name).ok()?))),
+    );
     queues.sort_by(|one, other| one.name.cmp(&other.name));
     Ok(queues)
 }
@@ -103,9 +109,9 @@ pub(super) async fn list_subject_routes(
     dead_letters: &DeadLetterStream,
 ) -> Result<Vec<SubjectRoute>, BrokerError> {
     let client = &dead_letters.client;
-    let mut streams = match client.list_streams(None).await {
+    let mut streams = match client.list_online_streams().await {
         Err(error) if error.kind == NatsErrorKind::Forbidden => Vec::new(),
-        streams => streams?,
+        streams => streams?.entries,
     };
     streams.retain(|info| {
         info.config.is_of_application()

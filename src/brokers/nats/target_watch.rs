@@ -125,7 +125,7 @@ impl NatsTargetReader {
         let dead_letters = self.client.stream_info(&self.name.dead_letter_stream()).await?;
         let others = match self.list_others().await {
             Err(error @ BrokerError::Forbidden { .. }) => Err(StreamContextError::Refused(error.to_string())),
-            listed => Ok(listed?),
+            listed => listed?,
         };
         let advisories = self.client.stream_info(&self.name.advisory_stream()).await?;
         let problem = dead_letters.as_ref().zip(advisories).and_then(|(dead_letters, advisories)| {
@@ -170,11 +170,14 @@ impl NatsTargetReader {
         Ok(recent.is_some_and(|recent| captures_republished(&self.name, &recent.config)))
     }
 
-    async fn list_others(&self) -> Result<Vec<OtherReceiver>, BrokerError> {
+    async fn list_others(&self) -> Result<Result<Vec<OtherReceiver>, StreamContextError>, BrokerError> {
         let consumers = self.client.list_consumers(self.name.stream()).await?;
         // The list of consumers leaves out most of those that feed a mirror or a source.
-        let streams = self.client.list_streams(None).await?;
-        Ok(list_other_receivers(&self.name, &consumers, &streams))
+        let streams = self.client.list_online_streams().await?;
+        Ok(match streams.offline.into_iter().min() {
+            Some(stream) => Err(StreamContextError::Offline { stream }),
+            None => Ok(list_other_receivers(&self.name, &consumers, &streams.entries)),
+        })
     }
 
     async fn count_uncollected(&self) -> Result<FailuresOutsideDlq, BrokerError> {

@@ -28,7 +28,7 @@ pub(crate) const SENTENCES: BrokerSentences = BrokerSentences {
     rejection: "they are rejected",
     with_consumers: "waits for a consumer",
     without_consumers: "moves records even without a consumer",
-    no_consumer: "the target has no consumer (one that polls is not counted)",
+    no_consumer: "the target has no consumer (one that calls assign() is not counted)",
     rejected_by_target: Some(
         "the target has rejected a record as too large or invalid: raise its max.message.bytes, or grant DescribeConfigs on it, so that a new replay can skip large records",
     ),

@@ -2,8 +2,8 @@
 
 use crate::nats::format::desired::{republished_subject, republishes_to_redrive};
 use crate::nats::format::{
-    ConsumerAckPolicy, ConsumerConfig, ConsumerName, StreamConfig, StreamDiscard, StreamRetention,
-    StreamStorage,
+    ConsumerAckPolicy, ConsumerConfig, ConsumerName, NatsVersion, StreamConfig, StreamDiscard,
+    StreamRetention, StreamStorage,
 };
 use crate::plan::preflight::PreflightFinding;
 
@@ -34,6 +34,20 @@ pub fn loss_findings(
         check_limits(name, stream),
     ];
     findings.into_iter().flatten().collect()
+}
+
+pub fn check_version(
+    name: &ConsumerName,
+    stream: &StreamConfig,
+    version: NatsVersion,
+) -> Option<PreflightFinding> {
+    let message = format!(
+        "on this server, the replicated work queue {} can delete a message that has used up its deliveries before Redrive copies it: upgrade to 2.12.9, 2.14.1 or later",
+        name.stream()
+    );
+    let is_affected = stream.retention == StreamRetention::WorkQueue && stream.num_replicas > 1;
+    (is_affected && version.loses_exhausted())
+        .then(|| PreflightFinding::warning("TerminatedMessagesLost", message))
 }
 
 pub fn check_ack_policy(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<PreflightFinding> {

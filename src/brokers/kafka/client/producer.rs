@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use krafka::error::ErrorCode;
 use krafka::producer::{Acks, Producer};
 use krafka::{CloseOptions, Compression, KrafkaError, ProtocolErrorKind};
-use redrive_replay::kafka::record::{MIN_COMPRESSED_BYTES, NewRecord};
+use redrive_replay::kafka::record::{DEFAULT_RECORD_LIMIT, MIN_COMPRESSED_BYTES, NewRecord};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -25,9 +25,6 @@ const BUFFER_BYTES: usize = 32 * 1024 * 1024;
 const MAX_BATCH_BYTES: usize = 256 * 1024;
 /// For a topic whose `max.message.bytes` the user may not read.
 const DEFAULT_BATCH_BYTES: usize = 32 * 1024;
-
-/// Kafka's default for `max.message.bytes`.
-const DEFAULT_RECORD_LIMIT: usize = 1_048_588;
 
 /// The record is sent even if this is not polled, as long as it or its producer exists.
 pub(crate) type PendingRecord = BoxFuture<'static, Result<Written, ProduceError>>;

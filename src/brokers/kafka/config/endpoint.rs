@@ -69,10 +69,10 @@ impl ClientConfig {
         Self::from_settings(settings)
     }
 
-    /// The value for `--broker` that a file names.
+    /// The value for `--broker` that a file names. A pipe would be empty for the later read of its settings.
     pub(crate) fn read_url(path: &Path) -> Option<String> {
         let mut settings = ClientSettings::new(SettingsOrigin::LocalFile);
-        settings.add_file(&file::read(path).ok()?).ok()?;
+        settings.add_file(&path.is_file().then(|| file::read(path))?.ok()?).ok()?;
         let servers = take_servers(&mut settings, true).ok()?;
         Some(format!("kafka://{}", Vec::from_iter(servers.iter().map(BrokerAddress::to_string)).join(",")))
     }

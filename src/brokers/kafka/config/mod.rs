@@ -1,6 +1,6 @@
 //! The addresses and credentials of a Kafka cluster, from a file for Java's tools or kcat, or from a Secret.
 //!
-//! Each part takes the settings that it honours, and what is left is refused by name. No error contains a value.
+//! Each part takes the settings that it honours, and a security setting that is left is refused by name. No error contains a value.
 
 mod certificates;
 mod endpoint;

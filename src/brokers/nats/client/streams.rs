@@ -2,17 +2,34 @@
 
 use std::collections::BTreeMap;
 
-use redrive_replay::nats::format::{ConsumerInfo, StreamInfo};
+use redrive_replay::nats::format::{AccountInfo, ConsumerInfo, StreamInfo};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::NatsClient;
 use super::api::{checked, repeat_read, unless_missing};
-use super::errors::NatsError;
 use super::errors::NatsErrorKind::{ConsumerNotFound, Refused, StreamNotFound, Unavailable};
+use super::errors::{NatsError, NatsErrorKind};
 
 const MAX_LISTED: usize = 100_000;
+
+const LIST_STREAMS: &str = "list the streams";
+
+pub(crate) struct PartialList<T> {
+    pub(crate) entries: Vec<T>,
+    /// The names of those that are offline, or have no leader.
+    pub(crate) offline: Vec<String>,
+}
+
+impl<T> PartialList<T> {
+    fn into_complete(self, action: &str) -> Result<Vec<T>, NatsError> {
+        match self.offline.iter().min() {
+            Some(name) => Err(Unavailable.because(action, &format!("{name:?} is offline or has no leader"))),
+            None => Ok(self.entries),
+        }
+    }
+}
 
 #[derive(Deserialize)]
 struct JetStreamPage<T> {
@@ -53,9 +70,26 @@ impl NatsClient {
         Ok((state.subjects.len() >= state.num_subjects).then_some(state.subjects))
     }
 
-    /// With a `subject`, only the streams whose subjects overlap it.
+    /// With a `subject`, only the streams whose subjects overlap it. Fails if one of them is offline.
     pub(crate) async fn list_streams(&self, subject: Option<&str>) -> Result<Vec<StreamInfo>, NatsError> {
-        repeat_read(|| self.list("list the streams", "STREAM.LIST", json!({"subject": subject}))).await
+        repeat_read(|| async {
+            self.list(LIST_STREAMS, "STREAM.LIST", json!({"subject": subject}))
+                .await?
+                .into_complete(LIST_STREAMS)
+        })
+        .await
+    }
+
+    pub(crate) async fn list_online_streams(&self) -> Result<PartialList<StreamInfo>, NatsError> {
+        repeat_read(|| self.list(LIST_STREAMS, "STREAM.LIST", json!({}))).await
+    }
+
+    /// `None` if the user may not read them.
+    pub(crate) async fn account_limits(&self) -> Result<Option<AccountInfo>, NatsError> {
+        unless_missing(
+            self.read("read the limits of the account", "INFO", &Value::Null).await,
+            &[NatsErrorKind::Forbidden],
+        )
     }
 
     /// `None` if it or its stream does not exist.
@@ -72,7 +106,7 @@ impl NatsClient {
     pub(crate) async fn list_consumers(&self, stream: &str) -> Result<Vec<ConsumerInfo>, NatsError> {
         let api = format!("CONSUMER.LIST.{}", checked(stream)?);
         let action = format!("list the consumers of the stream {stream:?}");
-        repeat_read(|| self.list(&action, &api, json!({}))).await
+        repeat_read(|| async { self.list(&action, &api, json!({})).await?.into_complete(&action) }).await
     }
 
     pub(crate) async fn create_stream(
@@ -101,33 +135,34 @@ impl NatsClient {
         Ok(unless_missing(result, &[StreamNotFound])?.is_some())
     }
 
-    /// All pages. An incomplete list is an error.
+    /// All pages.
     async fn list<T: DeserializeOwned>(
         &self,
         action: &str,
         api: &str,
         mut query: Value,
-    ) -> Result<Vec<T>, NatsError> {
+    ) -> Result<PartialList<T>, NatsError> {
         let mut all = Vec::new();
+        let mut offline = Vec::new();
         let mut first_total = None;
         loop {
-            query["offset"] = all.len().into();
+            query["offset"] = (all.len() + offline.len()).into();
             let page: JetStreamPage<T> = self.call(action, api, &query).await?;
-            if let Some(name) = page.missing.iter().flatten().min() {
-                return Err(Unavailable.because(action, &format!("{name:?} is offline or has no leader")));
-            }
+            let missing = page.missing.unwrap_or_default();
             if page.total > MAX_LISTED {
                 return Err(Refused.because(action, &format!("there are more than {MAX_LISTED}")));
             }
             let entries = page.entries.unwrap_or_default();
             // A deletion moves an entry to a page that was already read.
-            if *first_total.get_or_insert(page.total) != page.total || (entries.is_empty() && page.total > 0)
+            if *first_total.get_or_insert(page.total) != page.total
+                || (entries.is_empty() && missing.is_empty() && page.total > 0)
             {
                 return Err(Unavailable.because(action, "the list changed while it was read"));
             }
             all.extend(entries);
-            if all.len() >= page.total {
-                return Ok(all);
+            offline.extend(missing);
+            if all.len() + offline.len() >= page.total {
+                return Ok(PartialList { entries: all, offline });
             }
         }
     }

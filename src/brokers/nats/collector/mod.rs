@@ -29,7 +29,7 @@ use futures::future::BoxFuture;
 use redrive_replay::nats::format::ConsumerName;
 use redrive_replay::nats::format::desired::{StreamRole, captures_republished};
 use redrive_replay::nats::format::ledger::bound_missed;
-use redrive_replay::nats::losses::{KeepTerminated, loss_findings};
+use redrive_replay::nats::losses::{KeepTerminated, check_version, loss_findings};
 use redrive_replay::plan::preflight::PreflightFinding;
 use tokio::sync::{Mutex, Notify};
 
@@ -107,7 +107,8 @@ impl DeadLetterCollector for NatsCollector {
             let name = parse_queue(&spec.queue)?;
             let streams = self.streams(&name, term);
             let snapshot = streams.read().await?;
-            let StreamPlan { mut comparison, configs } = StreamPlan::read(streams, &snapshot, spec).await?;
+            let StreamPlan { mut comparison, configs, .. } =
+                StreamPlan::read(streams, &snapshot, spec).await?;
             for (change, config) in std::mem::take(&mut comparison.changes).into_iter().zip(configs) {
                 // The stream of recent messages can have the only copy of a failed message.
                 if change.action == StreamAction::Delete
@@ -235,6 +236,7 @@ impl DeadLetterCollector for NatsCollector {
                 Err(_) => KeepTerminated::Off,
             };
             let mut findings = loss_findings(&name, &source.config, &consumer.config, keep);
+            findings.extend(check_version(&name, &source.config, self.client.version().await?));
             findings.extend(pass::check_drift(&name, &snapshot));
             Ok(findings)
         })

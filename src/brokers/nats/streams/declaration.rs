@@ -3,8 +3,8 @@
 use redrive_replay::nats::format::desired::{
     DesiredStreams, StreamRole, differing_settings, immutable_setting, stream_names,
 };
-use redrive_replay::nats::format::{StreamConfig, StreamInfo, StreamRetention};
-use redrive_replay::nats::losses::{KeepTerminated, check_ack_policy, loss_findings};
+use redrive_replay::nats::format::{AccountTier, StreamConfig, StreamInfo, StreamRetention};
+use redrive_replay::nats::losses::{KeepTerminated, check_ack_policy, check_version, loss_findings};
 use redrive_replay::plan::preflight::PreflightFinding;
 
 use super::snapshot::{PipelineStreams, StreamsSnapshot};
@@ -15,6 +15,8 @@ pub(crate) struct StreamPlan {
     pub(crate) comparison: StreamComparison,
     /// One for each change of the comparison.
     pub(crate) configs: Vec<StreamConfig>,
+    /// Without limits if they are unknown.
+    account: AccountTier,
 }
 
 impl StreamPlan {
@@ -41,12 +43,20 @@ impl StreamPlan {
         let capturing = find_capturing_streams(streams, snapshot).await?;
         let keep = if spec.keep_terminated { KeepTerminated::On } else { KeepTerminated::Off };
         comparison.findings = loss_findings(name, &source.config, consumer, keep);
+        comparison.findings.extend(check_version(name, &source.config, streams.client.version().await?));
         comparison.blockers.extend(check_ack_policy(name, consumer));
         comparison.blockers.extend(capturing.iter().find_map(check_capturing_stream));
         if !comparison.blockers.is_empty() {
             return Ok(plan);
         }
 
+        plan.account = streams
+            .client
+            .account_limits()
+            .await?
+            .unwrap_or_default()
+            .tier(source.config.num_replicas)
+            .clone();
         let replay_subject = spec.replay_subject.as_deref();
         let desired = DesiredStreams {
             name,
@@ -67,7 +77,22 @@ impl StreamPlan {
         {
             plan.add_change(StreamAction::Delete, obsolete.config.clone());
         }
+        plan.check_account();
         Ok(plan)
+    }
+
+    /// Declares no stream unless all fit.
+    fn check_account(&mut self) {
+        let changes = self.comparison.changes.iter().zip(&self.configs);
+        let created = Vec::from_iter(changes.filter(|(change, _)| change.action == StreamAction::Create));
+        let message = match self.account.free_streams() {
+Some(free) if free < created.len() as u64 => format!("the account allows fewer streams than the {} that the pipeline adds: raise its max_streams, or delete other streams", created.len()),
+_ if self.account.requires_sizes() && created.iter().any(|(_, config)| config.max_bytes <= 0) => "the account has no storage left to reserve: raise its limit, or lower the max_bytes of another stream".to_owned(),
+_ => return,
+};
+        self.comparison.blockers.push(PreflightFinding::error("AccountLimit", message));
+        self.comparison.changes.clear();
+        self.configs.clear();
     }
 
     fn compare_stream(
@@ -76,8 +101,14 @@ impl StreamPlan {
         role: StreamRole,
         existing: Option<&StreamInfo>,
     ) {
+        let stored = existing.map_or(0, |existing| existing.state.bytes);
         let existing = existing.map(|existing| &existing.config);
-        let config = desired.config(role, existing);
+        let mut config = desired.config(role, existing);
+        if config.max_bytes <= 0
+            && let Some(size) = self.account.size(role, config.num_replicas, stored)
+        {
+            config.max_bytes = size.cast_signed();
+        }
         let Some(existing) = existing else {
             return self.add_change(StreamAction::Create, config);
         };

@@ -26,6 +26,9 @@ use crate::message::{HeaderTable, HeaderValue, Message, Properties};
 
 /// The header of a batch, and the longest encoding of a record's own lengths and deltas.
 const RECORD_OVERHEAD: usize = 61 + 36;
+/// Kafka's default for `max.message.bytes`.
+pub const DEFAULT_RECORD_LIMIT: usize = 1_048_588;
+
 /// A smaller record is never compressed, so that a plan need not compress each record to know its size.
 pub const MIN_COMPRESSED_BYTES: usize = 256 << 10;
 

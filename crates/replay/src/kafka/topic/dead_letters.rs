@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::facts::{TopicFacts, TopicSettings};
 use crate::exits::describe_time;
+use crate::kafka::record::DEFAULT_RECORD_LIMIT;
 use crate::plan::preflight::PreflightFinding;
 
 /// The bytes that a consumer adds to a failed record, mostly for its stack trace.
@@ -111,7 +112,12 @@ fn compare_size(topic: &TopicFacts, work_topic: &TopicFacts) -> Option<Preflight
         "{:?} has no room for the largest records of {:?} with their stack trace, and such a record blocks its partition: raise the dead-letter topic's max.message.bytes from {limit} to {needed}",
         topic.name, work_topic.name
     );
-    (limit < needed).then(|| PreflightFinding::warning("DeadLetterTopicTooSmall", message))
+    // A team whose records come near the default has raised it.
+    let has_defaults = limit == DEFAULT_RECORD_LIMIT as u64 && work_settings.max_message_bytes == limit;
+    (limit < needed).then(|| match has_defaults {
+        true => PreflightFinding::info("DeadLetterTopicSize", message),
+        false => PreflightFinding::warning("DeadLetterTopicTooSmall", message),
+    })
 }
 
 fn compare_retention(topic: &TopicFacts, work_topic: &TopicFacts) -> Option<PreflightFinding> {

@@ -60,7 +60,8 @@ fn check(target: &TopicTarget) -> String {
 
 #[rstest]
 #[case(&[LARGE], 5, "")]
-#[case(&[], 0, "Warning DeadLetterTopicTooSmall")]
+#[case(&[], 0, "Info DeadLetterTopicSize")]
+#[case(&[("max.message.bytes", "500000")], 0, "Warning DeadLetterTopicTooSmall")]
 #[case(&[LARGE], 6, "Warning DeadLettersExpiring")]
 #[case(&[LARGE, ("retention.ms", "-1")], 900, "")]
 #[case(&[LARGE, ("retention.ms", "86400000")], 0, "Info DeadLetterTopicRetention")]

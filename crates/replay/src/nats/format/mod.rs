@@ -3,6 +3,7 @@
 //! Guarantees: a copy keeps the subject, the body and each header, with the order of its values. A header with which a
 //! producer instructs the server acts neither on the copy nor on its replay.
 
+mod account;
 mod advisory;
 mod application_stream;
 mod dead_letter;
@@ -22,6 +23,7 @@ mod time;
 mod version;
 mod view;
 
+pub use self::account::{AccountInfo, AccountTier};
 pub use self::advisory::{Advisory, AdvisoryKind};
 pub use self::application_stream::may_name_failures;
 pub(crate) use self::dead_letter::{TERM_REASON, to_message};

@@ -59,6 +59,8 @@ pub enum StreamContextError {
     Refused(String),
     #[error("apply the pipeline again, to repair the stream {stream:?}")]
     Drifted { stream: String },
+    #[error("wait for the offline stream {stream:?}, which may source it")]
+    Offline { stream: String },
 }
 
 impl ConsumerTarget {

@@ -268,8 +268,8 @@ async fn record_that_is_too_large_for_the_target_stays() {
 #[tokio::test]
 async fn record_that_fits_only_with_compression_moves() {
     let orders = Orders::create(&[("max.message.bytes", "300000")]).await;
-    let large = "x".repeat(600_000);
-    orders.kafka.set_config(&orders.dlt, "max.message.bytes", "1000000").await;
+    // It is the key too.
+    let large = "x".repeat(200_000);
     orders.dead_letter(&["a", &large, "b"]).await;
 
     orders.replay(&[]).succeeds();

@@ -7,7 +7,6 @@ use redrive_replay::exits::planned::PlannedRoutes;
 use redrive_replay::plan::messages::PlannedMessages;
 use redrive_replay::plan::settings::RunSettings;
 use redrive_replay::run::ReplayTarget;
-use redrive_replay::run::setting_names::SettingNames;
 
 use super::LATER_FINDINGS;
 use crate::api::{MAX_PLAN_ITEMS, ReplayPlan};
@@ -42,11 +41,8 @@ impl WorkerPlan {
     /// Moves a list of groups into the settings, so that `messages` remains only for an exact plan.
     pub(in crate::replay_worker) fn take_groups(&mut self) {
         self.run.groups = self.messages.take_if(|_| self.shown.moves_groups());
-        // The cut-off can't exclude the older messages that have failed while a discard waited for its approval.
-        if self.run.groups.is_some()
-            && self.run.target == ReplayTarget::Discard
-            && self.run.names == SettingNames::Fields
-        {
+        // The cut-off can't exclude the older messages that fail after the plan.
+        if self.run.groups.is_some() && self.run.target == ReplayTarget::Discard {
             let planned = self.shown.in_queue.max(self.shown.matching).unsigned_abs();
             self.run.limits.messages =
                 Some(self.run.limits.messages.map_or(planned, |limit| limit.min(planned)));

@@ -211,7 +211,8 @@ pub(crate) fn replay_warning(message: &Message, target: &str) -> Option<&'static
     match BrokerKind::of(&message.properties) {
         BrokerKind::Sqs => crate::sqs::outgoing::replay_warning(message, target),
         BrokerKind::Kafka => kafka::replay_warning(&message.properties),
-        BrokerKind::RabbitMq | BrokerKind::Nats => None,
+        BrokerKind::Nats => crate::nats::outgoing::replay_warning(&message.properties),
+        BrokerKind::RabbitMq => None,
     }
 }
 

@@ -4,9 +4,7 @@ use crate::dead_letter::broker_rules::{keep_custom_origin, prepare_replay};
 use crate::dead_letter::envelope;
 use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::pipeline_queues::{DeadLetterQueueUse, OWN_HEADERS};
-use crate::framework::{
-    self, FieldLocation, FrameworkColumn, FrameworkFormat, FrameworkHazard, SNEAKERS_INFO, json,
-};
+use crate::framework::{self, FieldLocation, FrameworkFormat, FrameworkHazard, SNEAKERS_INFO, json};
 use crate::message::broker::has_reserved_header;
 use crate::message::{HeaderValue, Message, Properties};
 use crate::payload::remove_custom_wrappers;
@@ -131,12 +129,7 @@ impl ConsumerPreparation<'_> {
             found = found.or(problems.into_iter().flatten().next().map(|problem| (format.name, problem)));
         }
         prepare_replay(message);
-        // An error envelope has the headers of its message.
-        if let Some(counter) = frameworks.custom_header(FrameworkColumn::RetryCount)
-            && let Some(headers) = &mut message.properties.headers
-        {
-            headers.remove(counter);
-        }
+        frameworks.remove_custom_headers(message);
         found
     }
 

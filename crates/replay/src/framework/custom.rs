@@ -9,7 +9,8 @@ use sha2::{Digest, Sha256};
 
 use super::json;
 use crate::message::body::DecodedBody;
-use crate::message::body_fields::{BodyField, is_pointer};
+use crate::message::body_fields::{BodyField, is_pointer, pointer_names, to_pointer};
+use crate::message::broker::{BrokerKind, RESERVED_HEADER};
 use crate::message::{HeaderValue, Message};
 use crate::view::BrokerView;
 
@@ -129,10 +130,37 @@ impl FrameworkTable {
         (self.payload_field().is_none() && self.wrapper_marks().iter().any(has_mark)).then_some(warning)
     }
 
+    /// They would be taken for the record of the next failure. On RabbitMQ, a replayed message keeps its error.
+    pub(crate) fn remove_custom_headers(&self, message: &mut Message) {
+        let keeps_error = BrokerKind::of(&message.properties) == BrokerKind::RabbitMq;
+        let is_removed = |column| {
+            !keeps_error || matches!(column, FrameworkColumn::WorkQueue | FrameworkColumn::RetryCount)
+        };
+        if let (Some(row), Some(headers)) = (&self.custom, &mut message.properties.headers) {
+            for (_, name) in
+                row.iter().filter(|(column, name)| is_removed(**column) && *name != RESERVED_HEADER)
+            {
+                headers.remove(name);
+            }
+        }
+    }
+
+    /// Whether a body has several fields of the row, and lacks none. An exception can have a null message.
+    pub(crate) fn has_all_wrapper_fields(&self, body: &[u8]) -> bool {
+        let columns = self.custom.as_deref().into_iter().flatten();
+        let pointers = Vec::from_iter(
+            columns.filter(|(column, name)| **column != FrameworkColumn::Payload && is_body_pointer(name)),
+        );
+        let has_first_name = |pointer: &str| {
+            BodyField::at(body, &to_pointer(&Vec::from_iter(pointer_names(pointer).take(1)))).exists()
+        };
+        pointers.len() > 1 && pointers.iter().all(|(_, pointer)| has_first_name(pointer))
+    }
+
     /// A counter in the body becomes 0.
     pub(crate) fn reset_custom_counter(&self, message: &mut Message) {
         let Some(counter) = self.custom_header(FrameworkColumn::RetryCount) else { return };
-        message.properties.headers.iter_mut().for_each(|headers| drop(headers.remove(counter)));
+
         if is_body_pointer(counter)
             && let Some(range) = BodyField::range(&message.body, counter)
         {

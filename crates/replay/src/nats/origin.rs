@@ -55,8 +55,5 @@ pub(crate) fn restore_subject(message: &mut Message, frameworks: &FrameworkTable
     };
     let subject = origin_subject(message, frameworks).unwrap_or_default();
     let reserved = NatsView { subject: &subject, ..view }.to_header();
-    let headers = message.properties.headers.get_or_insert_default();
-    // A consumer that adds to these headers would make each a list.
-    headers.retain(|name, _| frameworks.custom_column(name).is_none());
-    headers.insert(RESERVED_HEADER.to_owned(), reserved);
+    message.properties.headers.get_or_insert_default().insert(RESERVED_HEADER.to_owned(), reserved);
 }

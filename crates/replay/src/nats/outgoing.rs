@@ -102,6 +102,12 @@ PublishRefusal::Headers => {
     )
 }
 
+/// The sequences of a DLQ begin at the time of its creation, in microseconds.
+pub(crate) fn replay_warning(properties: &Properties) -> Option<&'static str> {
+    let view = NatsView::of(properties)?;
+    (view.failed_at.micros() < view.sequence).then_some("some messages have failed before this queue existed, so an earlier pipeline or another tool may have replayed them: to leave them out, select by time")
+}
+
 #[cfg(test)]
 mod tests {
     use rstest::rstest;

@@ -44,7 +44,7 @@ impl ContentPlace {
         );
         let is_wrapper = match depth {
             0 if marks.is_empty() => content.exists(),
-            0 => marks.contains(&true),
+            0 => marks.contains(&true) || content.exists() && frameworks.has_all_wrapper_fields(body),
             // The event can have some of the wrapper's names too.
             _ => content.exists() && !marks.is_empty() && !marks.contains(&false),
         };

@@ -124,6 +124,7 @@ proptest! {
 #[case(SNS, "body.Type == 'Notification' && bodyString('/Message/Type') == 'Order'")]
 #[case(SNS, "body.Message.contains('Order') && bodyType('/Message') == 'string'")]
 #[case(SNS, "body.contains('sales')")]
+#[case(SNS, r#"body.contains('sales') && body.contains('"n":1')"#)]
 #[case(MASSTRANSIT, "body.message.n == 1 && bodyType('/message/n') == 'number' && 'messageId' in body")]
 fn expression_can_name_the_envelope(#[case] sample: &str, #[case] expression: &str) {
     assert_eq!(evaluate(expression, &nest(r#"{"n":1,"Type":"Order"}"#, &[sample])), Some(true));
@@ -215,4 +216,25 @@ fn patch_from_an_editor_changes_only_the_payload() {
         r#"[{"op":"replace","path":"/Type","value":"Order"},{"op":"add","path":"/Subject","value":1}]"#;
     let patch = Payload::open(&message, TABLE).envelope_fields().redirect(written).unwrap();
     assert_eq!(patched(message, &patch.parse().unwrap()), Some(wrap(r#"{"Type":"Order","Subject":1}"#, SNS)));
+}
+
+#[test]
+fn field_of_the_envelope_does_not_make_text_an_empty_object() {
+    assert_eq!(
+        evaluate("body.Type == 'Notification' && !has(body.currency)", &message(&wrap("<currency/>", SNS))),
+        None
+    );
+}
+
+#[test]
+fn wrapper_without_an_error_text_is_known_by_its_other_fields() {
+    let row = [
+        (FrameworkColumn::ErrorMessage, "/error/text".to_owned()),
+        (FrameworkColumn::WorkQueue, "/from".to_owned()),
+    ];
+    let frameworks = &FrameworkTable::with_row(row.into()).with_payload(Some("/event"));
+    assert_eq!(
+        prepared(message(r#"{"error":{},"from":"orders","event":[1]}"#), frameworks),
+        Some("[1]".into())
+    );
 }

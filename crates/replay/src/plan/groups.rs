@@ -184,10 +184,19 @@ impl SeenGroups {
         let mut open = self.groups.values().filter(|group| group.may_continue());
         open.any(|group| unread > 0 || group.messages >= VISIBLE_MESSAGES).then(|| {
             let others = match self.is_discard {
-true => "are deleted too if they are in its groups and match the selection; one that stays hides the rest of its group",
-false => "move too if they are in its groups and match the selection; the first one that can't move stays with the rest of its group",
-};
-let message = format!("{}. The plan counts only those that it has seen. The others {others}", describe_unseen(unread));
+                true => {
+                    "are deleted too if they are in its groups and match the selection, as can be \
+                    older messages that fail meanwhile; one that stays hides the rest of its group"
+                }
+                false => {
+                    "move too if they are in its groups and match the selection; the first one \
+                    that can't move stays with the rest of its group"
+                }
+            };
+            let message = format!(
+                "{}. The plan counts only those that it has seen. The others {others}",
+                describe_unseen(unread)
+            );
             PreflightFinding::warning(UNSEEN_CHECK, message)
         })
     }

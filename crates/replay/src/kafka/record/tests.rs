@@ -225,6 +225,7 @@ fn suggested_row_gives_a_replay_its_partition(#[case] text: &str, #[case] wanted
     assert_eq!(context.return_queue(&message).as_deref(), Some("orders"));
     ConsumerPreparation { context, keep_expiration: false, now: 0 }.prepare(&mut message);
     assert_eq!(RecordSource::of(&message.properties).partition, wanted);
+    assert_eq!(message.properties.shown_headers().find(|(name, _)| name.starts_with("src.")), None);
 }
 
 #[test]

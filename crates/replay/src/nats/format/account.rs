@@ -12,6 +12,9 @@ const MAX_BYTES: u64 = 1 << 30;
 /// The DLQ gets this part of the account's free room.
 const SHARE: u64 = 8;
 
+/// Room for a message of the default `max_payload`, which would otherwise block the collector.
+const MIN_DLQ_BYTES: u64 = 2 << 20;
+
 /// The smallest size that holds some entries of the ledger.
 const MIN_BYTES: u64 = 64 << 10;
 
@@ -73,13 +76,15 @@ impl AccountTier {
         let free = free.or(self.requires_sizes().then_some(u64::MAX))?;
         let largest = to_limit(self.limits.storage_max_stream_bytes).unwrap_or(u64::MAX);
         let large = (free / SHARE).min(MAX_BYTES);
+        let fair = free / StreamRole::ALL.len() as u64;
         let share = match role {
-            StreamRole::DeadLetters | StreamRole::Recent => large,
+            StreamRole::DeadLetters => large.max(MIN_DLQ_BYTES.min(fair)),
+            StreamRole::Recent => large,
             StreamRole::Advisories => large / 2,
             StreamRole::Ledger => large / SHARE,
         };
         let size = share.max(MIN_BYTES).min(largest).max(stored.saturating_mul(2));
-        (size <= largest.min(free / StreamRole::ALL.len() as u64)).then_some(size)
+        (size <= largest.min(fair)).then_some(size)
     }
 }
 

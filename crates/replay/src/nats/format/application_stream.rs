@@ -6,12 +6,14 @@ use super::headers::{NatsHeaders, PublishRefusal, is_server_header};
 use super::settings::{StreamConfig, StreamRetention};
 use super::stored::{NewStreamMessage, StoredMessage};
 use super::view::NatsView;
+use crate::kafka::names::is_dead_letter_name;
 use crate::message::{Message, Properties};
 
 /// Whether a stream can be meant as a dead-letter queue although it has consumers. Any other holds their work.
 pub fn may_name_failures(stream: &str) -> bool {
-    let name = stream.to_ascii_lowercase();
-    ["dlq", "dead", "fail", "error", "park", "quarantine", "reject"].iter().any(|word| name.contains(word))
+    let words = ["failed", "failures", "error", "errors", "parked", "quarantine", "rejected"];
+    is_dead_letter_name(stream)
+        || stream.to_ascii_lowercase().split(['_', '-']).any(|word| words.contains(&word))
 }
 
 impl StreamConfig {
@@ -23,7 +25,7 @@ impl StreamConfig {
     }
 
     pub fn has_dead_letter_name(&self) -> bool {
-        self.is_of_application() && crate::kafka::names::is_dead_letter_name(&self.name)
+        self.is_of_application() && is_dead_letter_name(&self.name)
     }
 
     /// The setting with which it can drop a message although it has room.

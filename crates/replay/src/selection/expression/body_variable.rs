@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use super::check::{BodyForm, UsedFields};
 use crate::message::Message;
 use crate::message::body::{self, BodyError};
-use crate::message::body_fields::{BodyField, JsonString};
+use crate::message::body_fields::{BodyField, FieldType, JsonString};
 use crate::payload::Payload;
 
 /// The length from which a text does not occur in Base64 by chance.
@@ -24,11 +24,23 @@ pub(super) fn read<'a>(
         None if !reads_content => return body::decoded(message),
         Some(_) if uses.body_form == BodyForm::Json => with_envelope_fields(payload, uses),
         Some(whole) if uses.body_texts.iter().any(|text| is_only_in_envelope(text, whole, payload)) => {
-            Ok(whole.into())
+            with_whole_body(whole, payload, uses)
         }
         _ => payload.readable_layer(payload.innermost_layer()).map(Cow::from),
     };
     bytes.map_err(|error| error.to_string())
+}
+
+/// The whole body has the payload only escaped or encoded, so any other text needs the payload too.
+fn with_whole_body<'a>(
+    whole: &'a [u8],
+    payload: &Payload<'_>,
+    uses: &UsedFields,
+) -> Result<Cow<'a, [u8]>, BodyError> {
+    if uses.body_texts.iter().all(|text| is_only_in_envelope(text, whole, payload)) {
+        return Ok(whole.into());
+    }
+    Ok([payload.readable_layer(payload.innermost_layer())?, b"\n", whole].concat().into())
 }
 
 fn with_envelope_fields<'a>(payload: &'a Payload<'_>, uses: &UsedFields) -> Result<Cow<'a, [u8]>, BodyError> {
@@ -36,7 +48,10 @@ fn with_envelope_fields<'a>(payload: &'a Payload<'_>, uses: &UsedFields) -> Resu
     let first_names = uses.body_paths.iter().filter(|path| path.len() == 1);
     let (inner, outer): (Vec<_>, Vec<_>) =
         first_names.partition(|path| payload.locate(path).layer == payload.innermost_layer());
-    if outer.is_empty() || content.is_err() && !inner.is_empty() {
+    if outer.is_empty()
+        || !inner.is_empty()
+            && !content.is_ok_and(|bytes| BodyField::of_body(bytes).field_type() == FieldType::Object)
+    {
         return content.map(Cow::from);
     }
     let mut fields = BodyField::of_body(content.unwrap_or_default()).into_fields();

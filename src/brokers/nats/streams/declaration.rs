@@ -86,10 +86,18 @@ impl StreamPlan {
         let changes = self.comparison.changes.iter().zip(&self.configs);
         let created = Vec::from_iter(changes.filter(|(change, _)| change.action == StreamAction::Create));
         let message = match self.account.free_streams() {
-Some(free) if free < created.len() as u64 => format!("the account allows fewer streams than the {} that the pipeline adds: raise its max_streams, or delete other streams", created.len()),
-_ if self.account.requires_sizes() && created.iter().any(|(_, config)| config.max_bytes <= 0) => "the account has no storage left to reserve: raise its limit, or lower the max_bytes of another stream".to_owned(),
-_ => return,
-};
+            Some(free) if free < created.len() as u64 => format!(
+                "the account allows fewer streams than the {} that the pipeline adds: raise its \
+                max_streams, or delete other streams",
+                created.len()
+            ),
+            _ if self.account.requires_sizes() && created.iter().any(|(_, config)| config.max_bytes <= 0) => {
+                "the account has no storage left to reserve: raise its limit, or lower the \
+                max_bytes of another stream"
+                    .to_owned()
+            }
+            _ => return,
+        };
         self.comparison.blockers.push(PreflightFinding::error("AccountLimit", message));
         self.comparison.changes.clear();
         self.configs.clear();

@@ -115,7 +115,7 @@ impl Worker {
             .testing_every_cause(criteria.recovery.is_none())
             .after_overload(self.task.plan.run.recovery.follows_overload)
             .with_failure_time(self.task.plan.run.failure_time)
-            .with_lag(broker.kind.counts_lag())
+            .with_lag(broker.has_consumer_groups && !broker.has_collector)
             .below(self.progress.update(|progress| progress.harmful_rate).map(i32::unsigned_abs))
     }
 

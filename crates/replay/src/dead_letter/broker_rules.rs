@@ -312,14 +312,6 @@ impl BrokerKind {
         }
     }
 
-    /// Whether the depth of a target is a lag, which falls only when its consumers commit.
-    pub fn counts_lag(self) -> bool {
-        match self {
-            Self::Kafka => true,
-            Self::RabbitMq | Self::Sqs | Self::Nats => false,
-        }
-    }
-
     /// Whether a function can write dead letters, and be their target. No list of queues has it.
     pub fn has_functions(self) -> bool {
         match self {

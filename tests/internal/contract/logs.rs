@@ -17,9 +17,9 @@ fn unusual_record() -> TestRecord {
 }
 
 /// Compares everything except the headers that Redrive adds.
-fn assert_unchanged(mut received: TestRecord) {
+fn assert_record(mut received: TestRecord, expected: &TestRecord) {
     received.headers.retain(|(name, _)| !name.starts_with("x-"));
-    assert_eq!(TestRecord { offset: 0, timestamp: None, ..received }, unusual_record());
+    assert_eq!(TestRecord { offset: 0, timestamp: None, ..received }, *expected);
 }
 
 pub(super) async fn replay_keeps_keys_nulls_and_repeated_headers(fixture: &KafkaFixture) {
@@ -28,7 +28,9 @@ pub(super) async fn replay_keeps_keys_nulls_and_repeated_headers(fixture: &Kafka
     TestReplay::plan(fixture, json!({})).await.finish().await;
 
     let [received] = fixture.kafka.records(WORK_QUEUE).await.try_into().unwrap();
-    assert_unchanged(received);
+    let mut without_origin = unusual_record();
+    without_origin.headers.retain(|(name, _)| name != "kafka_dlt-original-topic");
+    assert_record(received, &without_origin);
 }
 
 pub(super) async fn restored_export_keeps_keys_nulls_and_repeated_headers(fixture: &KafkaFixture) {
@@ -38,7 +40,7 @@ pub(super) async fn restored_export_keeps_keys_nulls_and_repeated_headers(fixtur
 
     let [restored] = fixture.kafka.records(DLQ).await.try_into().unwrap();
     assert_eq!(restored.offset, 1);
-    assert_unchanged(restored);
+    assert_record(restored, &unusual_record());
 }
 
 /// Recovery and the adaptive pace draw their evidence from these numbers.

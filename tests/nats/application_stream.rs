@@ -67,7 +67,7 @@ async fn subject_with_two_consumers_needs_a_target_and_consent() {
 #[rstest]
 #[case::full(json!({"max_msgs": 3}), "raise its max_msgs")]
 #[case::full_subject(json!({"max_msgs_per_subject": 2}), "raise its max_msgs_per_subject")]
-#[case::known_id(json!({}), "duplicate_window")]
+#[case::known_id(json!({"duplicate_window": 3_600_000_000_000_u64}), "duplicate_window")]
 #[tokio::test(flavor = "multi_thread")]
 async fn replay_is_refused_if_a_second_failure_can_lose_a_message(
     #[case] change: serde_json::Value,
@@ -81,4 +81,22 @@ async fn replay_is_refused_if_a_second_failure_can_lose_a_message(
     replay(&orders, &[]).fails().has(wanted);
 
     assert_eq!(orders.nats.count(DLQ).await, 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn replay_waits_until_the_stream_takes_a_second_failure_with_the_same_id() {
+    let orders = Orders::without_pipeline(Nats::start().await, json!({}), json!({})).await;
+    orders
+        .nats
+        .create_stream(DLQ, json!({"subjects": ["dlq.>"], "duplicate_window": 5_000_000_000_u64}))
+        .await;
+    let failure = [TestMessage::new("dlq.billing", "order")
+        .with_header("Nats-Msg-Id", "order-1")
+        .with_header("x-original-subject", SUBJECT)];
+    orders.nats.publish(&failure).await;
+
+    replay(&orders, &[]).succeeds();
+    orders.nats.publish(&failure).await;
+
+    assert_eq!([orders.nats.count(STREAM).await, orders.nats.count(DLQ).await], [1, 1]);
 }

@@ -242,7 +242,11 @@ impl TargetReader for NatsTargetReader {
     }
 
     fn add(&self, message: &Outgoing) -> bool {
-        self.subjects().add_id(&message.properties);
-        self.admit(message).is_some_and(|(subject, bytes)| self.subjects().add(subject, bytes))
+        let mut subjects = self.subjects();
+        let window_end = |subjects: &OutgoingSubjects| self.first()?.duplicate_window_end(subjects);
+        let earlier_end = window_end(&subjects);
+        subjects.add_id(&message.properties);
+        self.admit(message).is_some_and(|(subject, bytes)| subjects.add(subject, bytes))
+            || window_end(&subjects) > earlier_end
     }
 }

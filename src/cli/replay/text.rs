@@ -51,7 +51,7 @@ pub(in crate::cli) fn head(replay: &DlqReplay, capabilities: Capabilities) -> St
         ": {} of {} to {}{}",
         source(&spec.from()),
         clean(&spec.pipeline_ref.name),
-        target(&spec.to(), capabilities),
+        target(&replay.shown_target(), capabilities),
         if spec.dry_run { ", a dry run" } else { "" },
     );
     let by = spec.requested_by.as_deref().unwrap_or("an unknown user");

@@ -206,7 +206,7 @@ pub(super) fn request(replay: &DlqReplay, words: BrokerWords) -> Markup {
             ("Approval", approval.or(without_approval)),
             ("Selection", Some(selection(spec.select.as_ref(), words))),
             ("From", Some(fields(&json!(spec.from()), words))),
-            ("To", Some(fields(&json!(spec.to()), words))),
+            ("To", Some(fields(&json!(replay.shown_target()), words))),
             ("Pace", (spec.pace.is_some() || spec.is_adaptive()).then(|| html! {
                 (fields(&json!(spec.pace), words))
                 @if spec.is_adaptive() { small { "Adaptive: the rate is an upper limit." } }

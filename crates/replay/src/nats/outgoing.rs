@@ -94,8 +94,13 @@ pub(crate) fn check(message: &Outgoing, purpose: Purpose, wire: Wire) -> Result<
     format::check_replay(&message.properties, message.body.len(), max_bytes).map_err(
         |refusal| match refusal {
             PublishRefusal::TooLarge { bytes, .. } => Unmovable::Body { bytes }.into(),
-            PublishRefusal::Subject | PublishRefusal::OtherStream => Unmovable::Headers { bytes: size::header_frame(&message.properties) }.because("their original subject is unknown or invalid: on your own stream, name its header with --framework-headers"),
-PublishRefusal::Headers => {
+            PublishRefusal::Subject | PublishRefusal::OtherStream => {
+                Unmovable::Headers { bytes: size::header_frame(&message.properties) }.because(
+                    "their original subject is unknown or invalid: on your own stream, \
+                 name its header with --framework-headers",
+                )
+            }
+            PublishRefusal::Headers => {
                 Unmovable::Headers { bytes: size::header_frame(&message.properties) }.into()
             }
         },
@@ -105,7 +110,10 @@ PublishRefusal::Headers => {
 /// The sequences of a DLQ begin at the time of its creation, in microseconds.
 pub(crate) fn replay_warning(properties: &Properties) -> Option<&'static str> {
     let view = NatsView::of(properties)?;
-    (view.failed_at.micros() < view.sequence).then_some("some messages have failed before this queue existed, so an earlier pipeline or another tool may have replayed them: to leave them out, select by time")
+    (view.failed_at.micros() < view.sequence).then_some(
+        "some messages have failed before this queue existed, so an earlier pipeline or another \
+         tool may have replayed them: to leave them out, select by time",
+    )
 }
 
 #[cfg(test)]

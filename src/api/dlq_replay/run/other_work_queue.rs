@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::api::{DlqReplaySpec, EditedTarget, ReplayTo, RetryPipelineSpec, TargetQueue};
+use crate::api::{DlqReplay, DlqReplaySpec, EditedTarget, ReplayTo, RetryPipelineSpec, TargetQueue};
 
 impl DlqReplaySpec {
     /// The spec with that queue as its target, so that the pipeline's policy and the grants apply to it.
@@ -27,5 +27,20 @@ impl DlqReplaySpec {
         let to_work_queue =
             |name| if name == pipeline.replay_queue() { &pipeline.source.queue.name } else { name };
         named.map(to_work_queue).collect::<BTreeSet<_>>().into_iter().collect()
+    }
+}
+
+impl DlqReplay {
+    /// The target as users see it. The plan shows whether the messages return to a queue that the selection names.
+    pub(crate) fn shown_target(&self) -> ReplayTo {
+        let plan = self.status.as_ref().and_then(|status| status.plan.as_ref());
+        let is_named =
+            |name| self.spec.select.as_ref().is_some_and(|select| select.first_death_queues.contains(name));
+        match (self.spec.to(), plan.map(|plan| plan.routes.as_slice())) {
+            (ReplayTo::WorkQueue {}, Some([name])) if is_named(name) => {
+                ReplayTo::Queue(TargetQueue { name: name.clone() })
+            }
+            (to, _) => to,
+        }
     }
 }

@@ -70,7 +70,7 @@ pub(super) fn read_refusal(queue: &QueueSettings) -> Option<String> {
         queue.dead_letter_queue().map_or("its dead-letter queue".to_owned(), |name| format!("{name:?}"));
     Some(format!(
         "the queue {:?} has a RedrivePolicy, and each read counts as a receive, so SQS would move its messages to \
-         {other}: read that queue instead, or remove the policy",
+         {other}: remove the policy, at least until the replay has ended",
         queue.name
     ))
 }

@@ -5,11 +5,15 @@ use std::time::Duration;
 use super::findings::ConsumerRequest;
 use super::room::STORAGE_OVERHEAD;
 use super::{ConsumerTarget, to_limit};
-use crate::exits::{ExitBuilder, ExitKind, ExitQuery, TargetExit};
-use crate::nats::format::{StreamDiscard, StreamInfo, StreamRetention};
+use crate::exits::{ExitBuilder, ExitEffect, ExitKind, ExitQuery, TargetExit, TargetPermit};
+use crate::nats::format::desired::DUPLICATE_WINDOW;
+use crate::nats::format::{StreamDiscard, StreamInfo};
 use crate::nats::outgoing::OutgoingSubjects;
 use crate::nats::words::WORDS;
 use crate::plan::preflight::PreflightFinding;
+
+/// The server forgets an id shortly after the end of its window.
+const ID_EXPIRY_NANOS: u64 = 1_000_000_000;
 
 #[derive(Clone, Debug)]
 pub struct ApplicationDlq {
@@ -76,25 +80,50 @@ impl ConsumerTarget {
             .then(|| PreflightFinding::error(exit.check, format!("{}: {}", exit.cause, exit.remedies())))
     }
 
-    /// An application may give each failure of a message the same id.
+    /// An application may give each failure of a message the same id. Returns the exit, and the time for which it is open.
+    fn find_duplicate_exit(
+        &self,
+        query: &ExitQuery,
+        subjects: &OutgoingSubjects,
+    ) -> Option<(TargetExit, Duration)> {
+        let dlq = &self.context.application_dlq.as_ref()?.stream;
+        let end = self.duplicate_window_end(subjects)?;
+        let until =
+            jiff::Timestamp::UNIX_EPOCH.checked_add(Duration::from_secs(end.div_ceil(1_000_000_000))).ok()?;
+        let builder = ExitBuilder::new("stream", &dlq.config.name, query, WORDS);
+        let cause = format!("drops a second failure with the same Nats-Msg-Id until {until}");
+        let exit =
+            builder.refuse("FailuresDropped", &cause, "select older messages, or lower its duplicate_window");
+        Some((
+            builder.unless_accepted(exit, ExitKind::Rejection),
+            Duration::from_nanos(end - self.stream.ts.0),
+        ))
+    }
+
+    /// In nanoseconds since 1970. `None` if the DLQ has forgotten the ids of all these messages.
+    pub fn duplicate_window_end(&self, subjects: &OutgoingSubjects) -> Option<u64> {
+        let window = to_limit(self.context.application_dlq.as_ref()?.stream.config.duplicate_window)?;
+        let end = subjects.last_with_id?.0.saturating_add(window + ID_EXPIRY_NANOS);
+        (end > self.stream.ts.0).then_some(end)
+    }
+
+    /// A replay waits for the end of a window of the default length, so only a longer one refuses it.
     pub(super) fn check_dlq_duplicates(
         &self,
         query: &ExitQuery,
         subjects: &OutgoingSubjects,
     ) -> Option<TargetExit> {
-        let dlq = &self.context.application_dlq.as_ref()?.stream;
-        let end = subjects.last_with_id?.0.saturating_add(to_limit(dlq.config.duplicate_window)?);
-        end.checked_sub(self.stream.ts.0)?;
-        let until =
-            jiff::Timestamp::UNIX_EPOCH.checked_add(Duration::from_secs(end.div_ceil(1_000_000_000))).ok()?;
-        let builder = ExitBuilder::new("stream", &dlq.config.name, query, WORDS);
-        let cause = format!("drops a second failure with the same Nats-Msg-Id until {until}");
-        let repair = "wait until then, select older messages, or lower its duplicate_window";
-        // Only this retention keeps the replayed message after its acknowledgement.
-        Some(match self.stream.config.retention {
-            StreamRetention::Limits => builder.warn("FailuresUnknown", &cause, repair),
-            _ => builder
-                .unless_accepted(builder.refuse("FailuresDropped", &cause, repair), ExitKind::Rejection),
-        })
+        let (exit, remaining) = self.find_duplicate_exit(query, subjects)?;
+        let is_too_long = remaining > DUPLICATE_WINDOW + Duration::from_nanos(ID_EXPIRY_NANOS);
+        (is_too_long || exit.effect == ExitEffect::Accepted).then_some(exit)
+    }
+
+    pub(super) fn duplicate_permit(&self, query: &ExitQuery, subjects: &OutgoingSubjects) -> TargetPermit {
+        match self.find_duplicate_exit(query, subjects) {
+            Some((exit, _)) if self.check_dlq_duplicates(query, subjects).is_none() => {
+                TargetPermit::Wait(exit.refusal())
+            }
+            _ => TargetPermit::Allows(u64::MAX),
+        }
     }
 }

@@ -74,7 +74,9 @@ impl ConsumerTarget {
     }
 
     pub fn room_permit(&self, query: &ExitQuery, subjects: &OutgoingSubjects) -> TargetPermit {
-        self.stream_permit(query, subjects).and(self.subject_permit(query, subjects))
+        self.stream_permit(query, subjects)
+            .and(self.subject_permit(query, subjects))
+            .and(self.duplicate_permit(query, subjects))
     }
 
     fn stream_permit(&self, query: &ExitQuery, subjects: &OutgoingSubjects) -> TargetPermit {

@@ -23,7 +23,9 @@ kafka_jars() { # kafka_jars SERIES
 }
 
 kafka_address() { # kafka_address NODE [LISTENER]
-    echo "127.0.0.1:$(kafka_port "$1" "${2:-plaintext}")"
+    local host=127.0.0.1
+    [ "$1" != kafka-hosted ] || host=$KAFKA_HOSTED_HOST
+    echo "$host:$(kafka_port "$1" "${2:-plaintext}")"
 }
 
 kafka_pki() {
@@ -118,10 +120,15 @@ kafka_launch() {
     with_state_lock kafka-pki kafka_certificates
     # Without the optimising compiler, a JVM starts with half the CPU time. Benchmarks set REDRIVE_DEV_JIT_LEVEL=4.
     local run=("$java" -Xms256m -Xmx1g -XX:+UseSerialGC "-XX:TieredStopAtLevel=${REDRIVE_DEV_JIT_LEVEL:-1}"
-        -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -Dorg.slf4j.simpleLogger.log.kafka.server.KafkaRaftServer=info
-        -cp "$jars/*")
+        -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -Dorg.slf4j.simpleLogger.log.kafka.server.KafkaRaftServer=info)
     mkdir -p "$home"
     kafka_configuration "$node" "${@:3}" >"$home/server.properties"
+    if [ "$node" = kafka-hosted ]; then
+        kafka_hosted_configure "$home/server.properties"
+        run+=(-cp "$(kafka_hosted_classpath)" "-Diam.host=$KAFKA_HOSTED_HOST" "-Diam.user=$BROKER_USER")
+    else
+        run+=(-cp "$jars/*")
+    fi
     if [ ! -e "$home/series" ]; then
         rm -rf "$home/data"
         "${run[@]}" kafka.tools.StorageTool format --config "$home/server.properties" \
@@ -167,6 +174,7 @@ kafka_up() {
 kafka_down() {
     # shellcheck disable=SC2086
     kafka_remove kafka-other $KAFKA_TRIO
+    kafka_hosted_down
     daemon_stop schema-registry
     daemon_stop kafka
 }
@@ -201,7 +209,7 @@ schema_registry_up() {
 
 kafka_status() {
     local node
-    for node in kafka kafka-other $KAFKA_TRIO; do
+    for node in kafka kafka-other kafka-hosted $KAFKA_TRIO; do
         if [ -e "$STATE/$node/series" ]; then
             status_line "$node" "$(<"$STATE/$node/series")" "$(kafka_address "$node")" "$node" kafka_is_ready "$node"
         fi
@@ -230,8 +238,13 @@ cmd_kafka() {
         "trio up") with_state_lock kafka-trio kafka_trio_up ;;
         "trio down") kafka_remove $KAFKA_TRIO ;;
         "trio kill "[123]) daemon_kill "kafka-trio$3" || die "node $3 does not run" ;;
+        "hosted install") kafka_hosted_classpath >/dev/null ;;
+        "hosted up") with_state_lock kafka-hosted kafka_hosted_up ;;
+        "hosted down") kafka_hosted_down ;;
+        "hosted refusals") cat "$LOGS/kafka-proxy.log" ;;
+        "hosted quota"*) kafka_hosted_quota "${@:3}" ;;
         "registry up") with_state_lock schema-registry schema_registry_up ;;
         "registry down") daemon_stop schema-registry ;;
-        *) die "usage: hack/dev kafka python | other up VERSION|down|kill|data | trio up|down|kill N | registry up|down" ;;
+        *) die "usage: hack/dev kafka python | other up VERSION|down|kill|data | trio up|down|kill N | hosted install|up|down|quota|refusals | registry up|down" ;;
     esac
 }

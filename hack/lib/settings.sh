@@ -58,6 +58,7 @@ settings_addresses() {
     # Every port of the slot is taken on 127.0.0.1.
     NATS_HOST=127.0.0.2
     NATS_PORT=$(port 8)
+    KAFKA_HOSTED_HOST=127.0.0.3
     NODE_NAME=redrive-$NAME
     KUBECONFIG_ADMIN=$STATE/kube/admin.kubeconfig
 }
@@ -95,7 +96,7 @@ broker_port() {
 kafka_port() {
     local node=$1 listener=$2 base
     case $node in
-        kafka) base=15 ;;
+        kafka | kafka-hosted) base=15 ;;
         kafka-other) base=25 ;;
         kafka-trio1) base=35 ;;
         kafka-trio2) base=45 ;;
@@ -108,6 +109,9 @@ kafka_port() {
         mutual-tls) port $((base + 2)) ;;
         sasl-plaintext) port $((base + 3)) ;;
         controller) port $((base + 4)) ;;
+        # Only kafka-hosted, which has its own address.
+        proxy) port $((base + 5)) ;;
+        proxied) port $((base + 6)) ;;
         *) die "Kafka has no listener $listener" ;;
     esac
 }

@@ -9,6 +9,7 @@ mod killed_leader;
 mod acls;
 mod commands;
 mod console;
+mod hosted;
 mod incident;
 mod ledger;
 mod lost_tail;

@@ -10,6 +10,7 @@ import sys
 import threading
 import time
 import uuid
+from concurrent.futures import ThreadPoolExecutor, wait
 
 import confluent_kafka as kafka
 from confluent_kafka import admin
@@ -195,6 +196,10 @@ class Client:
         offsets = kafka.ConsumerGroupTopicPartitions(group, [kafka.TopicPartition(topic, partition, offset)])
         wait_until(lambda: not results(self.admin.alter_consumer_group_offsets([offsets]))[0].topic_partitions[0].error)
 
+    def create_groups(self, topic, count):
+        with ThreadPoolExecutor(20) as pool:
+            list(pool.map(lambda number: self.commit(f"{self.prefix}group-{number}", topic, 0, 0), range(count)))
+
     def join(self, group, topic, handle=None):
         member = Member(self.new_consumer(group), topic, handle)
         self.members.setdefault(group, []).append(member)
@@ -246,10 +251,10 @@ class Client:
             results(self.admin.alter_user_scram_credentials([admin.UserScramCredentialDeletion(user, SCRAM)]))
         if topics := self.topics():
             results(self.admin.delete_topics(topics))
-        for group in self.admin.list_consumer_groups().result().valid:
-            if group.group_id.startswith(self.prefix):
-                # The group of a killed application still has members, and stays.
-                self.admin.delete_consumer_groups([group.group_id])[group.group_id].exception()
+        listed = self.admin.list_consumer_groups().result().valid
+        if groups := [group.group_id for group in listed if group.group_id.startswith(self.prefix)]:
+            # The group of a killed application still has members, and stays.
+            wait(self.admin.delete_consumer_groups(groups).values())
 
 
 def main():

@@ -48,6 +48,8 @@ pub enum Listener {
     SaslTls = 1,
     MutualTls = 2,
     SaslPlaintext = 3,
+    /// Only on [`Kafka::hosted`].
+    WithoutTopicIds = 5,
 }
 
 #[derive(Clone, Copy, Debug, serde::Serialize)]
@@ -181,6 +183,11 @@ impl Kafka {
         Self::at(&variable("REDRIVE_KAFKA"))
     }
 
+    /// Starts the node of `hack/dev kafka hosted` unless it runs.
+    pub fn hosted() -> Self {
+        Self::at(&dev_kafka(&["hosted", "up"]))
+    }
+
     pub fn at(address: &str) -> Self {
         let prefix = format!("t{:08x}-", getrandom::u32().unwrap());
         let mut command = Command::new(python());
@@ -265,6 +272,11 @@ impl Kafka {
     /// Sets the offset of a group that has no members.
     pub async fn commit(&self, group: &str, topic: &str, partition: i32, offset: i64) {
         self.call(json!(["commit", group, topic, partition, offset])).await
+    }
+
+    /// Creates groups without members, each with an offset in partition 0.
+    pub async fn create_groups(&self, topic: &str, count: usize) {
+        self.call(json!(["create_groups", topic, count])).await
     }
 
     /// Adds a member that commits nothing.

@@ -22,7 +22,7 @@ async fn later_replays_move_only_new_records() {
     orders.dead_letter(&["a", "b"]).await;
 
     replay(&orders).succeeds();
-    replay(&orders).fails().has("2 that the ledger lists");
+    replay(&orders).succeeds().has("2 that the ledger lists");
 
     assert_eq!(orders.replayed().await, ["a", "b"]);
     assert_eq!(inspect(&orders)["messages"], 0);

@@ -1,4 +1,4 @@
-"""What the comparisons on Kafka, SQS and NATS share: the bodies, the measurement of a command, and the table."""
+"""What the comparisons of whole commands share: the bodies, the measurement of a command, and the table."""
 
 import json
 import os
@@ -43,14 +43,19 @@ def measure_running(pid: int, seconds: float) -> Measurement:
     return Measurement(seconds, (int(user) + int(system)) / os.sysconf("SC_CLK_TCK"), int(peak_kib) / 1024)
 
 
-def measure_inspect(command: list[str], count: int) -> Measurement:
+def inspect_causes(command: list[str], count: int) -> tuple[Measurement, dict[str, int]]:
+    """Measures `redrive inspect`, which must find `count` messages. Also returns the count for each cause id."""
     with tempfile.TemporaryFile() as report:
         measurement = measure([*command, "--output=json"], report.fileno())
         report.seek(0)
-        counted = sum(cause["count"] for cause in json.load(report)["causes"])
-    if counted != count:
-        sys.exit(f"inspect has counted {counted} messages instead of {count}")
-    return measurement
+        causes = {cause["id"]: cause["count"] for cause in json.load(report).get("causes", [])}
+    if sum(causes.values()) != count:
+        sys.exit(f"inspect has counted {sum(causes.values())} messages instead of {count}")
+    return measurement, causes
+
+
+def measure_inspect(command: list[str], count: int) -> Measurement:
+    return inspect_causes(command, count)[0]
 
 
 def summarize(runs: list[Measurement]) -> Measurement:

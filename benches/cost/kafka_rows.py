@@ -1,0 +1,58 @@
+"""The comparisons on Kafka."""
+
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from benches.cost.commands import Redrive, select_cause
+from benches.cost.table import Comparison
+from benches.kafka import plain_replay
+from benches.kafka.topics import ADDRESS, DEAD_LETTER_TOPIC, PARTITIONS, WORK_TOPIC, fill, new_topic, replay_target
+from benches.measurement import Measurement, measure
+
+
+@contextmanager
+def filled_topic(binary: str, count: int) -> Iterator[Redrive]:
+    with new_topic(DEAD_LETTER_TOPIC):
+        fill(count)
+        yield Redrive(binary, [f"--broker=kafka://{ADDRESS}", f"--queue={DEAD_LETTER_TOPIC}"])
+
+
+def replay_and_verify(redrive: Redrive, count: int, moved: int, *selection: str) -> Measurement:
+    with replay_target(moved):
+        measurement = redrive.replay(*selection)
+        redrive.inspect(count, replayed=moved)
+    return measurement
+
+
+def replay_middle_record(redrive: Redrive, count: int) -> Measurement:
+    return replay_and_verify(redrive, count, 1, f"--message-id=2:{count // PARTITIONS // 2}")
+
+
+def compare_one(binary: str, count: int) -> Comparison:
+    with filled_topic(binary, count) as redrive:
+        inspection, _ = redrive.inspect(count)
+        return Comparison(count, 1, replay_middle_record(redrive, count), inspection)
+
+
+def compare_growth(binary: str, count: int) -> Comparison:
+    with filled_topic(binary, count) as redrive:
+        small = replay_middle_record(redrive, count)
+    with filled_topic(binary, 10 * count) as redrive:
+        return Comparison(10 * count, 1, replay_middle_record(redrive, 10 * count), small)
+
+
+def compare_cause(binary: str, count: int) -> Comparison:
+    with filled_topic(binary, count) as redrive:
+        inspection, causes = redrive.inspect(count)
+        cause, moved = select_cause(causes)
+        return Comparison(count, moved, replay_and_verify(redrive, count, moved, cause), inspection)
+
+
+def compare_all(binary: str, count: int) -> Comparison:
+    records = 2 * count
+    script = [sys.executable, plain_replay.__file__, ADDRESS, DEAD_LETTER_TOPIC, WORK_TOPIC, str(records)]
+    with filled_topic(binary, records) as redrive:
+        with replay_target(records):
+            anchor = measure(script)
+        return Comparison(records, records, replay_and_verify(redrive, records, records), anchor)

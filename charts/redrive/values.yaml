@@ -74,7 +74,7 @@ brokerEvents:
   # The vhost of the exchange `amq.rabbitmq.event` on these brokers.
   vhost: /
 aws:
-  # For pipelines on SQS, with IRSA: the IAM role of the service accounts of the operator, the replay workers and, with `console.awsRoles`, the team console. It needs only `sts:AssumeRole`. Every user who may create or enter pods in the release's namespace can use it. EKS Pod Identity needs no value here.
+  # For pipelines on SQS or MSK, with IRSA: the IAM role of the service accounts of the operator, the replay workers and, with `console.awsRoles`, the team console. It needs only `sts:AssumeRole`. Every user who may create or enter pods in the release's namespace can use it. EKS Pod Identity needs no value here.
   roleArn: ""
 
 ## Replays
@@ -171,7 +171,7 @@ console:
   groups: []
   # The connection Secrets with which the console may read dead letters, by namespace, such as `{shop: [rabbit-replay]}`.
   secrets: {}
-  # The roles of pipelines on SQS with which the console may read dead letters, by namespace, such as `{shop: ["arn:aws:iam::111122223333:role/orders"]}`.
+  # The roles of pipelines on SQS or MSK with which the console may read dead letters, by namespace, such as `{shop: ["arn:aws:iam::111122223333:role/orders"]}`.
   awsRoles: {}
   # Further namespaces to search for users who may not list pipelines cluster-wide, in addition to those of `secrets`, `awsRoles` and `watchNamespaces`.
   namespaces: []

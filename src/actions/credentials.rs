@@ -9,7 +9,7 @@ use kube::Api;
 use super::cluster::Connected;
 use super::error::{ActionError, chain};
 use crate::api::{Broker, RetryPipeline};
-use crate::kubernetes::aws_role::{RoleReference, RoleReferenceError};
+use crate::kubernetes::aws_role::{RoleReference, RoleReferenceError, external_id};
 use crate::kubernetes::cluster_id::default_cluster_id;
 use crate::kubernetes::connection_secret::{ConnectionSecret, ConnectionSecretError, read_any_endpoint};
 use crate::kubernetes::rabbitmq_cluster::{Clusters, resource_of};
@@ -25,7 +25,9 @@ pub(crate) async fn of_broker(
     broker: &Broker,
 ) -> Result<BrokerEndpoint, ActionError> {
     if let Some(secret) = broker.secret_ref() {
-        return from_checked_secret(cluster, pipeline, &secret.name, |_| Ok(())).await;
+        return Ok(from_checked_secret(cluster, pipeline, &secret.name, |_| Ok(()))
+            .await?
+            .with_own_identity());
     }
     if broker.role_arn().is_some() {
         return Ok(RoleReference::of(broker)?.with_own_credentials()?);
@@ -45,11 +47,25 @@ pub(crate) async fn from_role(
     broker: &Broker,
     cluster_id: Option<&str>,
 ) -> Result<BrokerEndpoint, ActionError> {
-    let cluster_id = match cluster_id {
-        Some(id) => id.to_owned(),
-        None => default_cluster_id(&cluster.client).await?,
-    };
-    Ok(RoleReference::of(broker)?.assume_for(&cluster_id, &cluster.namespace)?)
+    Ok(RoleReference::of(broker)?
+        .assume_for(&read_cluster_id(cluster, cluster_id).await?, &cluster.namespace)?)
+}
+
+/// As [`from_role`], for the role that the Secret of an endpoint names.
+pub(crate) async fn with_role(
+    cluster: &Connected,
+    endpoint: BrokerEndpoint,
+    cluster_id: Option<&str>,
+) -> Result<BrokerEndpoint, ActionError> {
+    Ok(endpoint
+        .with_external_id(&external_id(&read_cluster_id(cluster, cluster_id).await?, &cluster.namespace)))
+}
+
+async fn read_cluster_id(cluster: &Connected, configured: Option<&str>) -> Result<String, ActionError> {
+    match configured {
+        Some(id) => Ok(id.to_owned()),
+        None => Ok(default_cluster_id(&cluster.client).await?),
+    }
 }
 
 impl From<RoleReferenceError> for ActionError {

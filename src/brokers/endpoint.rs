@@ -10,7 +10,7 @@ use super::address_guard::AddressGuard;
 use super::interface::{Broker, Capabilities, RecordStream};
 #[cfg(feature = "kafka")]
 use super::kafka::{Kafka, config::ConfigError, config::KafkaEndpoint, config::SecretSource};
-use super::kafka_options::KafkaOptions;
+use super::kafka_options::{KafkaOptions, RoleAccess};
 #[cfg(feature = "nats")]
 use super::nats::{Nats, endpoint::NatsEndpoint};
 use super::rabbitmq::audit_stream::AuditStreamAddress;
@@ -138,6 +138,34 @@ impl BrokerEndpoint {
             #[cfg(feature = "nats")]
             Self::Nats(_) => None,
         }
+    }
+
+    /// The IAM role that its Secret names, until [`Self::with_role_access`] is called.
+    pub(crate) fn unbound_role(&self) -> Option<&str> {
+        #[cfg(feature = "kafka")]
+        if let Self::Kafka { endpoint, .. } = self {
+            return endpoint.unbound_role();
+        }
+        None
+    }
+
+    #[cfg_attr(not(feature = "kafka"), expect(unused_variables, unused_mut))]
+    fn with_role_access(mut self, access: RoleAccess<'_>) -> Self {
+        #[cfg(feature = "kafka")]
+        if let Self::Kafka { endpoint, .. } = &mut self {
+            Arc::make_mut(endpoint).bind_role(access);
+        }
+        self
+    }
+
+    /// Assumes the role that its Secret may name.
+    pub(crate) fn with_external_id(self, external_id: &str) -> Self {
+        self.with_role_access(RoleAccess::ExternalId(external_id))
+    }
+
+    /// Only for a user's command: the rights of this process replace the role that its Secret may name.
+    pub(crate) fn with_own_identity(self) -> Self {
+        self.with_role_access(RoleAccess::OwnCredentials)
     }
 
     /// The value of a pipeline's `status.brokerAddressHash`.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) const MAX_TOPIC_LENGTH: usize = 249;
 
+/// Only the first is required.
 /// The lag keeps compaction from removing an entry whose replacement is newer than the start of a read.
 pub(crate) const LEDGER_CONFIGS: [(&str, &str); 3] =
     [("cleanup.policy", "compact"), ("min.compaction.lag.ms", "3600000"), ("segment.ms", "86400000")];
@@ -23,4 +24,14 @@ pub(crate) struct KafkaOptions {
     pub(crate) ledger_file: Option<PathBuf>,
     /// If it is empty, names and ledgers show which topics have dead letters.
     pub(crate) dead_letter_topics: BTreeSet<String>,
+}
+
+/// How a process uses the IAM role that a Secret names.
+#[derive(Clone, Copy)]
+#[cfg_attr(not(feature = "kafka"), expect(dead_code))]
+pub(crate) enum RoleAccess<'a> {
+    /// The operator, its workers and the team console assume the role.
+    ExternalId(&'a str),
+    /// A command uses the rights of its user instead, whom the role does not trust.
+    OwnCredentials,
 }

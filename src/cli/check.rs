@@ -64,7 +64,8 @@ pub(super) struct CheckArguments {
     #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
     pipeline: Option<String>,
 
-    /// Check only this SQS queue, or this STREAM/CONSUMER of NATS. The URL or ARN of a queue needs no --broker.
+    /// Check only this dead-letter topic, this SQS queue, or this STREAM/CONSUMER of NATS. The URL or ARN of a queue
+    /// needs no --broker.
     #[arg(long, value_name = "QUEUE", conflicts_with = "pipeline")]
     queue: Option<String>,
 
@@ -97,10 +98,15 @@ pub(super) fn run(arguments: &CheckArguments) -> CommandOutcome {
 }
 
 async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandError> {
-    let only_queue = arguments.broker.only_queue(arguments.queue.as_deref())?;
+    let only_queue = match arguments.broker.capabilities_for(arguments.queue.as_deref()).kind {
+        BrokerKind::Kafka => arguments.queue.clone(),
+        _ => arguments.broker.only_queue(arguments.queue.as_deref())?,
+    };
     let checks_broker = match arguments.broker.capabilities().kind {
         BrokerKind::Sqs | BrokerKind::Nats => true,
-        BrokerKind::RabbitMq | BrokerKind::Kafka => false,
+        // With the flags of a cluster, it is the broker of the audit topic.
+        BrokerKind::Kafka => arguments.cluster.flags().is_empty(),
+        BrokerKind::RabbitMq => false,
     };
     if arguments.pipeline.is_none() && (only_queue.is_some() || checks_broker) {
         if let Some((flag, _)) = arguments.cluster.flags().first() {
@@ -111,7 +117,10 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, CommandErro
             let (parts, text) = nats::check_broker(&access, only_queue).await?;
             return Ok(part::outcome(&parts).max(arguments.output.print(&parts, &text)));
         }
-        let parts = sqs::check_broker(&arguments.broker, only_queue).await?;
+        let parts = match access.capabilities().kind {
+            BrokerKind::Kafka => kafka::check_broker(&access, only_queue).await?,
+            _ => sqs::check_broker(&arguments.broker, only_queue).await?,
+        };
         return Ok(part::outcome(&parts).max(arguments.output.print(&parts, &part::text(&parts))));
     }
     let cluster = arguments.cluster.connect().await?;

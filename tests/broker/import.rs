@@ -344,7 +344,10 @@ async fn import_never_overwrites_an_existing_file(#[values(Version::V43)] versio
 }
 
 #[rstest]
-#[case::no_user("http://127.0.0.1:1", "--broker names no user: write one such as http://USER@HOST:15672")]
+#[case::no_user(
+    "http://127.0.0.1:1",
+    "--broker names no user: write one such as http://USER@HOST:15672, or begin it with kafka:// or nats://"
+)]
 #[case::no_host("http://", "--broker is not a URL: write one such as http://USER@HOST:15672")]
 #[case::nobody("http://u:p@127.0.0.1:1", "127.0.0.1:1 can't be reached: connection refused")]
 fn import_fails_for_an_invalid_url_or_an_unreachable_broker(#[case] broker: &str, #[case] why: &str) {

@@ -206,7 +206,7 @@ async fn open_transaction_makes_a_read_incomplete_and_the_returns_unknown() {
 #[rstest]
 #[case::expiring(1, "delete", "set its cleanup.policy to compact")]
 #[case::compacted_and_expiring(1, "compact,delete", "set its cleanup.policy to compact")]
-#[case::partitioned(2, "compact", "has 2 partitions")]
+#[case::partitioned(2, "compact", "outside its first partition")]
 #[case::of_an_application(1, "compact", "has not written")]
 #[tokio::test]
 async fn unfit_ledger_is_refused_and_not_written(
@@ -216,7 +216,10 @@ async fn unfit_ledger_is_refused_and_not_written(
 ) {
     let orders = create_incident().await;
     orders.kafka.create_topic(&orders.ledger, partitions, &[("cleanup.policy", policy)]).await;
-    orders.kafka.produce(&orders.ledger, &[TestRecord::new("price").key("article")]).await;
+    orders
+        .kafka
+        .produce(&orders.ledger, &[TestRecord::new("price").key("article").partition(partitions - 1)])
+        .await;
 
     orders.replay(&[]).fails().has(why);
 

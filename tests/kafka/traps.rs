@@ -76,7 +76,7 @@ async fn compacted_target_is_refused_and_any_other_gets_a_warning_about_order() 
     let orders = Orders::create(&[("cleanup.policy", "compact,delete")]).await;
     orders.dead_letter(&["a"]).await;
 
-    orders.replay(&["--allow-unknown-settings", "--accept-loss=overflow"]).fails().has("is compacted");
+    orders.replay(&["--allow-unknown-settings"]).fails().has("is compacted");
     assert!(orders.replayed().await.is_empty());
 
     orders.kafka.set_config(&orders.topic, "cleanup.policy", "delete").await;
@@ -140,6 +140,35 @@ async fn first_replay_offers_a_start_time_which_leaves_out_older_records() {
     orders.replay(&["--newer-than=6h"]).succeeds();
 
     assert_eq!(orders.replayed().await, ["new"]);
+}
+
+#[tokio::test]
+async fn consent_to_a_fanout_repeats_no_record_that_two_groups_have_failed() {
+    let orders = Orders::create(&[]).await;
+    let copies = ["billing", "shipping"].map(|group| orders.failed_in(group, TestRecord::new("order")));
+    orders.kafka.produce(&orders.dlt, &copies).await;
+
+    orders.replay(&["--allow-fanout"]).fails().has("the same record twice");
+}
+
+#[tokio::test]
+async fn compacted_target_needs_its_own_consent() {
+    let orders = Orders::create(&[("cleanup.policy", "compact")]).await;
+    orders.dead_letter(&["order"]).await;
+
+    orders.replay(&["--accept-loss=expiry"]).fails().has("--accept-loss overflow");
+    orders.replay(&["--accept-loss=overflow"]).succeeds();
+
+    assert_eq!(orders.replayed().await, ["order"]);
+}
+
+#[tokio::test]
+async fn default_topics_pass_the_check_without_a_cluster() {
+    let orders = Orders::create(&[]).await;
+    orders.run("check", &[]).succeeds().has("no problem");
+
+    orders.kafka.set_config(&orders.dlt, "cleanup.policy", "compact").await;
+    orders.run("check", &[]).fails().has("is compacted");
 }
 
 #[tokio::test]

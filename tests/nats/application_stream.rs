@@ -100,3 +100,15 @@ async fn replay_waits_until_the_stream_takes_a_second_failure_with_the_same_id()
 
     assert_eq!([orders.nats.count(STREAM).await, orders.nats.count(DLQ).await], [1, 1]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restored_message_keeps_its_id_and_is_not_replayed_together_with_its_copy() {
+    let orders = with_dead_letters("limits").await;
+    let with_id = TestMessage::new("dlq.billing", "new").with_header("Nats-Msg-Id", "order-1");
+    orders.nats.publish(&[with_id.with_header("x-original-subject", SUBJECT)]).await;
+    let export = run(&orders, "export", &["--message-id=order-1"]).succeeds().out;
+    std::fs::write(orders.directory.path().join("export.jsonl"), export).unwrap();
+    run(&orders, "restore", &["export.jsonl"]).succeeds();
+
+    replay(&orders, &["--message-id=order-1"]).fails().has("keeps only one");
+}

@@ -17,6 +17,7 @@ fn parse_lines(text: &str) -> Vec<Value> {
 async fn released_streams_keep_their_dead_letters_and_the_collector_continues() {
     let orders = Orders { nats: Nats::start().await, directory: TempDir::new().unwrap() };
     orders.nats.load_streams(&format!("{FOLDER}/applied-streams.tar.gz"), STREAM).await;
+    orders.apply(json!({})).succeeds().has("REDRIVE_DLQ_ORDERS_billing (max_bytes)");
     orders.apply(json!({})).succeeds().has("unchanged");
     // The released version has replayed one.
     assert_eq!(orders.take_replayed().await.len(), 1);

@@ -17,7 +17,7 @@ use crate::running_replay::{RunningReplay, add_dead_letters};
 #[case::short_age(json!({"max_age": 600_000_000_000_u64}), "--accept-loss expiry")]
 #[case::other_subjects(json!({"subjects": ["sales.>"]}), "does not reach the consumer")]
 #[case::republish(json!({"republish": {"src": "orders.>", "dest": "copies.>"}}), "--allow-fanout")]
-#[case::full(json!({"max_msgs": 3}), "has room for 1 of 2 messages")]
+#[case::full(json!({"max_msgs": 3, "discard": "new"}), "has room for 1 of 2 messages")]
 #[case::full_in_bytes(json!({"max_bytes": 900}), "raise its max_bytes")]
 #[tokio::test(flavor = "multi_thread")]
 async fn unfit_stream_is_refused(#[case] change: Value, #[case] wanted: &str) {
@@ -38,6 +38,17 @@ async fn limits_that_the_messages_do_not_reach_permit_a_replay() {
     let ledger = orders.consume(|_| Answer::Ack).await;
     orders.run("replay", &["--yes", "--no-archive"]).succeeds();
     ledger.wait_for_handled(20).await;
+    assert_eq!(ledger.handled(), bodies);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn full_stream_takes_more_messages_than_it_holds_while_its_consumer_finishes_them() {
+    let orders = Orders::create().await;
+    let bodies = add_dead_letters(&orders, 30).await;
+    orders.nats.update_stream(STREAM, json!({"max_msgs": 10})).await;
+    let ledger = orders.consume(|_| Answer::Ack).await;
+    orders.run("replay", &["--yes", "--no-archive", "--deadline=2m"]).succeeds();
+    ledger.wait_for_handled(30).await;
     assert_eq!(ledger.handled(), bodies);
 }
 
@@ -153,8 +164,8 @@ async fn replay_waits_for_room_and_evicts_no_live_message(#[case] limit: Value) 
     orders.nats.update_stream(STREAM, limit).await;
     orders.nats.publish(&[TestMessage::new(SUBJECT, "live")]).await;
     bodies.insert(0, "live".to_owned());
-    orders.replay(&[]).fails().has("if the consumer calls term").has("--accept-loss rejection");
-    let replay = RunningReplay::start(&orders, &UNATTENDED, &["--accept-loss=rejection", "--rate=1000"]);
+
+    let replay = RunningReplay::start(&orders, &UNATTENDED, &["--rate=1000"]);
     replay.wait_for("is nearly full").await;
     let ledger = orders.consume(|_| Answer::Ack).await;
     replay.finish().await.succeeds();

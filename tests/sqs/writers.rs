@@ -239,3 +239,22 @@ async fn plan_warns_that_a_queue_gets_only_the_payload_of_an_invocation_record()
 
     assert_eq!(orders.take_replayed().await, [PAYLOAD]);
 }
+
+#[tokio::test]
+async fn masstransit_envelope_in_a_notification_loses_its_deadline_and_its_count() {
+    let orders = Orders::create().await;
+    let notification = |deadline: Value, count: u8| {
+        let envelope = json!({
+            "messageType": ["urn:message:Shop:Order"],
+            "message": {"id": 1},
+            "expirationTime": deadline,
+            "headers": {"MT-Redelivery-Count": count},
+        });
+        json!({"Type": "Notification", "TopicArn": "arn:aws:sns:orders", "Message": envelope.to_string()})
+    };
+    orders.sqs.send(orders.dlq, &[TestMessage::new(notification(json!("2020-01-01T00:00:00Z"), 3))]).await;
+
+    orders.replay(&["--to=queue:orders"]).succeeds();
+
+    assert_eq!(orders.take_replayed().await, [notification(Value::Null, 0).to_string()]);
+}

@@ -296,6 +296,8 @@ impl BrokerError {
                 | Self::Inequivalent { .. }
                 | Self::Unreadable { .. }
                 | Self::Unaddressable { .. }
+                // Kafka's codes for an invalid topic, an unsupported request or format, an invalid setting, and a policy.
+                | Self::Refused { status: 17 | 35 | 40 | 42..=44 | 76, .. }
         )
     }
 

@@ -142,6 +142,9 @@ pub(crate) enum SessionSignal {
     /// The broker takes no publishes for now.
     Blocked,
     Unblocked,
+    /// A call is slow, as under a quota. The session has its own time limit for it.
+    #[cfg(any(feature = "kafka", feature = "nats"))]
+    StillWaiting,
     Lost,
     /// As `Lost`, because the run has held a message for longer than this.
     ConsumerTimeout(Duration),
@@ -159,7 +162,7 @@ impl From<ScanError> for SessionSignal {
     fn from(error: ScanError) -> Self {
         match error {
             ScanError::Broker(error) if error.is_transient() => Self::Lost,
-            ScanError::Broker(error) => Self::Refused(error),
+            ScanError::Broker(error) if error.can_pass() => Self::Refused(error),
             lasting => Self::Failed(lasting.to_string()),
         }
     }

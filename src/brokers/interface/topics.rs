@@ -20,7 +20,7 @@ pub(crate) trait DeadLetterTopics: Send + Sync {
     fn check_dead_letters<'a>(
         &'a self,
         topic: &'a str,
-        work_topic: &'a str,
+        work_topic: Option<&'a str>,
     ) -> BoxFuture<'a, Result<Vec<PreflightFinding>, BrokerError>>;
 
     /// The members of the groups that read a topic; `None` if the user may not see them.

@@ -255,9 +255,9 @@ impl DeadLetterTopics for Kafka {
     fn check_dead_letters<'a>(
         &'a self,
         topic: &'a str,
-        work_topic: &'a str,
+        work_topic: Option<&'a str>,
     ) -> BoxFuture<'a, Result<Vec<PreflightFinding>, BrokerError>> {
-        Box::pin(self.check_dead_letter_topic(topic, Some(work_topic)))
+        Box::pin(self.check_dead_letter_topic(topic, work_topic))
     }
 
     fn count_consumers<'a>(&'a self, topic: &'a str) -> BoxFuture<'a, Result<Option<u64>, BrokerError>> {

@@ -76,14 +76,7 @@ impl ClusterView {
 
     pub(super) async fn read_facts(&self, name: &str) -> Result<TopicFacts, BrokerError> {
         let topic = self.client.describe_topic(name).await?;
-        let settings = match topic.allows(Operation::DescribeConfigs) {
-            // The broker would log each denied request.
-            Some(false) => None,
-            _ => match self.client.topic_configs(name).await {
-                Err(BrokerError::Forbidden { .. }) => None,
-                configs => TopicSettings::from_configs(&configs?),
-            },
-        };
+        let settings = TopicSettings::from_configs(&self.client.known_configs(&topic).await?);
         Ok(TopicFacts {
             name: name.to_owned(),
             id: topic.id.clone(),

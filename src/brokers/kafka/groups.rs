@@ -8,10 +8,14 @@ use parking_lot::{Mutex, MutexGuard};
 use redrive_replay::kafka::topic::{GroupPosition, ReadingGroup, ReadingGroups};
 use tokio::time::Instant;
 
-use super::client::{GroupList, KafkaClient, OffsetRanges, Offsets, Topic};
+use super::client::{Group, GroupList, KafkaClient, OffsetRanges, Offsets, Topic};
 use crate::brokers::interface::BrokerError;
 
 const PARALLEL_REQUESTS: usize = 16;
+const DESCRIBED_TOGETHER: usize = 500;
+
+/// The groups that were not read in this time are unknown.
+const MAX_SEARCH_TIME: Duration = Duration::from_mins(2);
 
 /// A group that no ACL names. A user who may describe it may describe all groups.
 const UNNAMED_GROUP: &str = "~redrive-any-group";
@@ -29,18 +33,20 @@ pub(super) struct GroupFinder {
 
 #[derive(Clone)]
 struct GroupSearch {
-    candidates: Vec<GroupName>,
+    candidates: Vec<CandidateGroup>,
     is_complete: bool,
     valid_until: Instant,
 }
 
 #[derive(Clone)]
-enum GroupName {
+enum CandidateGroup {
     Consumer(String),
+    /// A consumer group whose members are known already.
+    Described(String, Group),
     Share(String),
 }
 
-impl GroupName {
+impl CandidateGroup {
     fn of(group: &ReadingGroup) -> Self {
         match group.members {
             Some(_) => Self::Consumer(group.name.clone()),
@@ -61,13 +67,11 @@ impl GroupFinder {
         ranges: &OffsetRanges,
     ) -> Result<ReadingGroups, BrokerError> {
         let began = Instant::now();
-        let GroupList { names, share_groups, is_complete, .. } = self.client.list_groups().await?;
-        let is_complete = is_complete || self.may_describe_all().await?;
-        let mut all = Vec::from_iter(names.into_iter().map(GroupName::Consumer));
-        all.extend(share_groups.into_iter().map(GroupName::Share));
-        let found = self.read_groups(all, is_complete, topic, ranges).await?;
+        let list = self.client.list_groups().await?;
+        let is_complete = !list.lacks_broker && (list.is_complete || self.may_describe_all().await?);
+        let found = self.read_groups(self.describe(list).await, is_complete, |_| true, topic, ranges).await?;
         let search = GroupSearch {
-            candidates: found.groups.iter().map(GroupName::of).collect(),
+            candidates: found.groups.iter().map(CandidateGroup::of).collect(),
             is_complete: found.is_complete,
             valid_until: Instant::now() + SEARCH_INTERVAL.max(began.elapsed() * PAUSE_PER_SEARCH_TIME),
         };
@@ -82,18 +86,34 @@ impl GroupFinder {
         topic: &Topic,
         ranges: &OffsetRanges,
     ) -> Result<Option<ReadingGroup>, BrokerError> {
-        let named = Vec::from_iter(own.map(|name| GroupName::Consumer(name.to_owned())));
-        let mut named = self.read_groups(named, true, topic, ranges).await?;
+        let named = Vec::from_iter(own.map(|name| CandidateGroup::Consumer(name.to_owned())));
+        let mut named = self.read_groups(named, true, is_lasting, topic, ranges).await?;
         // The lag of another group must not stand in for that of a hidden one.
         if !named.groups.is_empty() || !named.is_complete {
             return Ok(named.groups.pop());
         }
         let last = self.searches().get(&topic.name).cloned();
         let groups = match last {
-            Some(last) => self.read_groups(last.candidates, last.is_complete, topic, ranges).await?,
+            Some(last) => {
+                self.read_groups(last.candidates, last.is_complete, is_lasting, topic, ranges).await?
+            }
             None => self.search(topic, ranges).await?,
         };
         Ok(groups.watched(own))
+    }
+
+    async fn describe(&self, list: GroupList) -> Vec<CandidateGroup> {
+        let running = Vec::from_iter(list.names.iter().filter(|name| !list.empty.contains(*name)).cloned());
+        let mut described: HashMap<_, _> =
+            list.empty.into_iter().map(|name| (name, Group::default())).collect();
+        for names in running.chunks(DESCRIBED_TOGETHER) {
+            described.extend(self.client.describe_groups(names.to_vec()).await.unwrap_or_default());
+        }
+        let consumers = list.names.into_iter().map(|name| match described.remove(&name) {
+            Some(group) => CandidateGroup::Described(name, group),
+            None => CandidateGroup::Consumer(name),
+        });
+        consumers.chain(list.share_groups.into_iter().map(CandidateGroup::Share)).collect()
     }
 
     /// Drops the searches that are too old.
@@ -107,15 +127,16 @@ impl GroupFinder {
     /// Without Describe on the cluster, the list of groups silently leaves out those that the user may not describe.
     async fn may_describe_all(&self) -> Result<bool, BrokerError> {
         match self.client.describe_group(UNNAMED_GROUP).await {
-            Err(BrokerError::Forbidden { .. }) => Ok(false),
+            Err(error) if !error.concerns_connection() => Ok(false),
             described => described.map(|_| true),
         }
     }
 
     async fn read_groups(
         &self,
-        names: Vec<GroupName>,
+        names: Vec<CandidateGroup>,
         is_complete: bool,
+        makes_unknown: fn(&BrokerError) -> bool,
         topic: &Topic,
         ranges: &OffsetRanges,
     ) -> Result<ReadingGroups, BrokerError> {
@@ -123,41 +144,47 @@ impl GroupFinder {
         let mut found = ReadingGroups { groups: Vec::new(), is_complete, unread };
         let mut reads =
             stream::iter(names).map(|name| self.read_group(name, topic, ranges)).buffered(PARALLEL_REQUESTS);
-        while let Some(read) = reads.next().await {
-            match read {
-                Err(BrokerError::Forbidden { .. }) => found.is_complete = false,
-                read => found.groups.extend(read?),
+        let deadline = Instant::now() + MAX_SEARCH_TIME;
+        while Instant::now() < deadline {
+            match reads.next().await {
+                None => return Ok(found),
+                Some(Err(error)) if makes_unknown(&error) => found.is_complete = false,
+                Some(read) => found.groups.extend(read?),
             }
         }
-        Ok(found)
+        Ok(ReadingGroups { is_complete: false, ..found })
     }
 
     /// `None` if the group does not read the topic.
     async fn read_group(
         &self,
-        name: GroupName,
+        candidate: CandidateGroup,
         topic: &Topic,
         ranges: &OffsetRanges,
     ) -> Result<Option<ReadingGroup>, BrokerError> {
-        match name {
-            GroupName::Share(name) => {
+        let (group, name) = match candidate {
+            CandidateGroup::Share(name) => {
                 let offsets = self.client.share_group_offsets(&name, topic).await?;
                 let position = GroupPosition::new(ranges, &offsets);
-                Ok((!offsets.is_empty()).then_some(ReadingGroup { name, members: None, position }))
+                return Ok((!offsets.is_empty()).then_some(ReadingGroup { name, members: None, position }));
             }
-            GroupName::Consumer(name) => {
-                let offsets = self.client.committed_offsets(&name, topic).await?;
-                let group = self.client.describe_group(&name).await?;
-                let members = if group.topics.contains(&topic.name) { group.members as u64 } else { 0 };
-                let position = GroupPosition::new(ranges, &offsets);
-                let reads_topic = members > 0 || !offsets.is_empty() && !is_console_group(&name);
-                Ok(reads_topic.then_some(ReadingGroup { name, members: Some(members), position }))
-            }
-        }
+            CandidateGroup::Consumer(name) => (self.client.describe_group(&name).await?, name),
+            CandidateGroup::Described(name, group) => (group, name),
+        };
+        let offsets = self.client.committed_offsets(&name, topic).await?;
+        let members = if group.topics.contains(&topic.name) { group.members as u64 } else { 0 };
+        let position = GroupPosition::new(ranges, &offsets);
+        let reads_topic = members > 0 || !offsets.is_empty() && !is_console_group(&name);
+        Ok(reads_topic.then_some(ReadingGroup { name, members: Some(members), position }))
     }
 }
 
 /// Each start of Kafka's console consumer has a new group, so one without members never reads again.
 fn is_console_group(name: &str) -> bool {
     name.strip_prefix("console-consumer-").is_some_and(|number| number.parse::<u32>().is_ok())
+}
+
+/// A run must not take a passing error of its own group for a group that it can't see.
+fn is_lasting(error: &BrokerError) -> bool {
+    matches!(error, BrokerError::Forbidden { .. } | BrokerError::Refused { .. })
 }

@@ -7,14 +7,19 @@ use super::ledger::{LEDGER_CONFIGS, LedgerAccess, LedgerStatus};
 use crate::brokers::interface::LedgerState;
 
 pub(super) fn to_ledger_state(status: LedgerStatus, endpoint: &KafkaEndpoint) -> LedgerState {
-    let is_forbidden =
-        matches!(status.access, LedgerAccess::ReadOnly | LedgerAccess::Missing | LedgerAccess::Hidden);
+    let is_forbidden = matches!(
+        status.access,
+        LedgerAccess::ReadOnly | LedgerAccess::Missing | LedgerAccess::Refused(_) | LedgerAccess::Hidden
+    );
     LedgerState {
         id: status.topic_id.clone(),
-        is_missing: matches!(status.access, LedgerAccess::Creatable | LedgerAccess::Missing),
+        is_missing: matches!(
+            status.access,
+            LedgerAccess::Creatable | LedgerAccess::Missing | LedgerAccess::Refused(_)
+        ),
         refusal: status.refusal(),
         is_hidden: matches!(status.access, LedgerAccess::Hidden),
-        admin_commands: is_forbidden.then(|| admin_commands(&status.topic, endpoint)),
+        admin_commands: is_forbidden.then(|| admin_commands(&status, endpoint)),
         has_history: status.start.is_some(),
         settled: status.settled,
         only_in_file: status.only_in_file,
@@ -25,13 +30,14 @@ pub(super) fn to_ledger_state(status: LedgerStatus, endpoint: &KafkaEndpoint) ->
     }
 }
 
-fn admin_commands(topic: &str, endpoint: &KafkaEndpoint) -> Vec<String> {
+fn admin_commands(status: &LedgerStatus, endpoint: &KafkaEndpoint) -> Vec<String> {
     let place = format!(
         "--bootstrap-server {} --command-config admin.properties --topic {}",
         shell_word(&endpoint.address()),
-        shell_word(topic)
+        shell_word(&status.topic)
     );
-    let configs = LEDGER_CONFIGS.map(|(name, value)| format!("--config {name}={value}")).join(" ");
+    let count = if matches!(status.access, LedgerAccess::Refused(_)) { 1 } else { LEDGER_CONFIGS.len() };
+    let configs = LEDGER_CONFIGS.map(|(name, value)| format!("--config {name}={value}"))[..count].join(" ");
     let principal = format!("User:{}", endpoint.user());
     vec![
         format!("kafka-topics.sh {place} --create --if-not-exists --partitions 1 {configs}"),

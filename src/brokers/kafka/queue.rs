@@ -63,9 +63,9 @@ impl OpenTopic {
             Err(LedgerError::Broker(BrokerError::NotFound { .. })) => None,
             snapshot => Some(snapshot?),
         };
-        let configs = match topic.client.topic_configs(topic.name()).await {
-            Err(BrokerError::NotFound { .. } | BrokerError::Forbidden { .. }) => Default::default(),
-            configs => configs?,
+        let configs = match &snapshot {
+            Some(snapshot) => topic.client.known_configs(snapshot.topic()).await?,
+            None => Default::default(),
         };
         let limit = |name: &str| configs.get(name)?.parse::<i64>().ok().filter(|limit| *limit >= 0);
         // Kafka removes old records to make room, and never refuses new ones.

@@ -33,7 +33,7 @@ impl TopicWatch {
     }
 
     pub(super) fn max_record_size(&self, topic: &str) -> Option<u64> {
-        self.find(topic, |found| Some(found.settings()?.max_message_bytes))
+        self.find(topic, |found| found.settings()?.max_message_bytes)
     }
 }
 

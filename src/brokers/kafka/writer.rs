@@ -54,7 +54,12 @@ impl TopicWriter {
     async fn enqueue(&self, message: &AppendedMessage) -> Result<PendingRecord, QueueWriteError> {
         let record = NewRecord::from_parts(message.properties.clone(), message.body.clone());
         let size = smallest_size(&message.properties, &message.body) as u64;
-        if self.topic.settings.is_some_and(|settings| size > settings.max_message_bytes) {
+        if self
+            .topic
+            .settings
+            .and_then(|settings| settings.max_message_bytes)
+            .is_some_and(|limit| size > limit)
+        {
             return Err(QueueWriteError::Rejected(format!("raise the topic's max.message.bytes to {size}")));
         }
         let existing = 0..self.topic.partitions.cast_signed();

@@ -4,6 +4,7 @@
 mod consumer;
 mod log;
 mod publisher;
+mod slow_call;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -156,7 +157,7 @@ impl<L: DeadLetterLog> TransferSession for LogSession<L> {
         Box::pin(async move {
             let entries = std::mem::take(&mut *self.acknowledged.lock());
             if !entries.is_empty() {
-                self.settle(entries).await?;
+                slow_call::report_wait(&self.tasks.output, self.settle(entries)).await?;
             }
             // The engine requeues all channels together, at the end of a pass.
             if !requeues.is_empty() {

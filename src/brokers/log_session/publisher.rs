@@ -7,6 +7,7 @@ use redrive_replay::engine::Tag;
 use tokio::sync::mpsc;
 
 use super::log::{BATCH_MESSAGES, DeadLetterLog, LogAnswer, PendingAnswer};
+use super::slow_call::report_wait;
 use crate::brokers::interface::{
     BrokerError, PendingPublish, Published, ScanError, SessionOutput, SessionSignal,
 };
@@ -22,16 +23,17 @@ pub(super) async fn publish_all(
     output: SessionOutput,
 ) -> Result<(), ScanError> {
     let (sent, unanswered) = mpsc::unbounded_channel();
+    let output = &output;
     let send = async move {
         let mut batch = Vec::new();
         while requests.recv_many(&mut batch, BATCH_MESSAGES).await > 0 {
-            if sent.send(send_batch(&*log, std::mem::take(&mut batch)).await?).is_err() {
+            if sent.send(report_wait(output, send_batch(&*log, std::mem::take(&mut batch))).await?).is_err() {
                 break;
             }
         }
         Ok(())
     };
-    tokio::try_join!(send, report_answers(unanswered, &output)).map(drop)
+    tokio::try_join!(send, report_answers(unanswered, output)).map(drop)
 }
 
 /// A message is sent only after its original is stored.
@@ -62,21 +64,26 @@ async fn report_answers(
     output: &SessionOutput,
 ) -> Result<(), ScanError> {
     while let Some(batch) = batches.recv().await {
-        let mut answers = Vec::with_capacity(batch.len());
-        for (tag, answer) in batch {
-            answers.push(match answer.await? {
-                LogAnswer::Stored => Published::Confirmed(tag),
-                LogAnswer::Rejected(why) => {
-                    tracing::warn!(why, "the target has rejected a message, which stays a dead letter");
-                    Published::Unroutable(tag)
-                }
-                #[cfg(feature = "nats")]
-                LogAnswer::Deferred(pending) => Published::Refused(tag, pending),
-            });
-        }
+        let answers = report_wait(output, collect_answers(batch)).await?;
         if output.signal(SessionSignal::Published(answers)).await.is_err() {
             break;
         }
     }
     Ok(())
+}
+
+async fn collect_answers(batch: SentBatch) -> Result<Vec<Published>, ScanError> {
+    let mut answers = Vec::with_capacity(batch.len());
+    for (tag, answer) in batch {
+        answers.push(match answer.await? {
+            LogAnswer::Stored => Published::Confirmed(tag),
+            LogAnswer::Rejected(why) => {
+                tracing::warn!(why, "the target has rejected a message, which stays a dead letter");
+                Published::Unroutable(tag)
+            }
+            #[cfg(feature = "nats")]
+            LogAnswer::Deferred(pending) => Published::Refused(tag, pending),
+        });
+    }
+    Ok(answers)
 }

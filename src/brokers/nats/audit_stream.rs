@@ -3,12 +3,16 @@
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, try_join_all};
-use redrive_replay::nats::format::{NatsHeaders, NewStreamMessage, StreamRetention};
-use serde_json::json;
+use redrive_replay::nats::format::account::MIN_BYTES;
+use redrive_replay::nats::format::desired::StreamRole;
+use redrive_replay::nats::format::{
+    NatsHeaders, NewStreamMessage, StreamConfig, StreamDiscard, StreamRetention,
+};
 use sha2::{Digest as _, Sha256};
 use tokio::sync::Mutex;
 
 use super::client::{NatsClient, NatsError, NatsErrorKind};
+use super::streams::sizes::{create_fitted, fit_to_server, read_account};
 use crate::brokers::interface::{RecordStream, RecordStreamError};
 
 const MAX_UNCONFIRMED: usize = 256;
@@ -41,9 +45,17 @@ impl NatsAuditStream {
         let config = match self.client.stream_info(&self.name).await? {
             Some(stream) => stream.config,
             None => {
-                let subjects = [format!("redrive.audit.{}.*", self.name)];
-                let config = json!({"name": self.name, "subjects": subjects, "discard": "new"});
-                self.client.create_stream(&self.name, &config).await?.config
+                let room =
+                    fit_to_server(&self.client, &self.name, read_account(&self.client, 1).await?.room(1, 0))
+                        .await;
+                let config = StreamConfig {
+                    name: self.name.clone(),
+                    subjects: vec![format!("redrive.audit.{}.*", self.name)],
+                    discard: StreamDiscard::New,
+                    max_bytes: room.size(StreamRole::DeadLetters, 0).unwrap_or(MIN_BYTES).cast_signed(),
+                    ..StreamConfig::default()
+                };
+                create_fitted(&self.client, &config).await?.config
             }
         };
         let keeps_all = config.retention == StreamRetention::Limits && config.max_msgs_per_subject <= 0;
@@ -144,7 +156,7 @@ mod on_nats {
         let mut records = Vec::new();
         stream.read("a b.>", &mut |record| records.push(record)).await.unwrap();
         assert_eq!(records, [b"1", b"3"]);
-        nats.update_stream("AUDIT", json!({"max_msgs_per_subject": 1})).await;
+        nats.update_stream("AUDIT", serde_json::json!({"max_msgs_per_subject": 1})).await;
         assert!(stream.check().await.unwrap_err().to_string().contains("max_msgs_per_subject"));
     }
 }

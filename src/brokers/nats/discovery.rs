@@ -96,7 +96,7 @@ async fn list_durable_consumers(
         Err(error) if matches!(error.kind, NatsErrorKind::Forbidden | NatsErrorKind::StreamNotFound) => {
             Vec::new()
         }
-        consumers => consumers?,
+        consumers => consumers?.entries,
     };
     let durable = consumers
         .into_iter()

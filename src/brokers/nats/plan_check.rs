@@ -30,7 +30,7 @@ impl NatsPlanCheck {
         };
         let mut check = Self::new(ready, None);
         if origin.consumer.is_none() {
-            let mut consumers = client.list_consumers(&origin.name).await?;
+            let mut consumers = client.list_consumers(&origin.name).await?.entries;
             consumers.retain(|consumer| consumer.name != claim::CONSUMER);
             check.general.extend(check_application_stream(&info, &consumers));
         }

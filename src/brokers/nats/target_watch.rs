@@ -7,11 +7,11 @@ use parking_lot::{Mutex, MutexGuard};
 use redrive_replay::exits::{ExitBuilder, ExitQuery, TargetExit};
 use redrive_replay::message::Outgoing;
 use redrive_replay::nats::format::desired::{REPLAY_SUBJECT_KEY, captures_republished};
-use redrive_replay::nats::format::{ConsumerName, StreamInfo};
+use redrive_replay::nats::format::{ConsumerName, StreamInfo, StreamRetention};
 use redrive_replay::nats::outgoing::{OutgoingSubjects, subject_and_size};
 use redrive_replay::nats::target::{
     ApplicationDlq, ConsumerTarget, OtherReceiver, StreamContext, StreamContextError, collection_problem,
-    list_other_receivers,
+    find_settled_sequence, list_other_receivers,
 };
 use redrive_replay::words::BrokerWords;
 use tokio::time::Instant;
@@ -51,6 +51,18 @@ struct CachedStreamContext {
     context: Arc<StreamContext>,
     read_at: Instant,
     consumer_count: u64,
+}
+
+struct StreamReceivers {
+    others: Result<Vec<OtherReceiver>, StreamContextError>,
+    offline_stream: Option<String>,
+    settled_sequence: Option<u64>,
+}
+
+impl StreamReceivers {
+    fn unknown(why: StreamContextError) -> Self {
+        Self { others: Err(why), offline_stream: None, settled_sequence: None }
+    }
 }
 
 struct FailuresOutsideDlq {
@@ -115,18 +127,21 @@ impl NatsTargetReader {
         {
             return Ok(last.context.clone());
         }
-        let context = Arc::new(self.read_context().await?);
+        let context = Arc::new(self.read_context(stream).await?);
         *cached =
             Some(CachedStreamContext { context: context.clone(), read_at: Instant::now(), consumer_count });
         Ok(context)
     }
 
-    async fn read_context(&self) -> Result<StreamContext, BrokerError> {
+    async fn read_context(&self, stream: &StreamInfo) -> Result<StreamContext, BrokerError> {
         let dead_letters = self.client.stream_info(&self.name.dead_letter_stream()).await?;
-        let others = match self.list_others().await {
-            Err(error @ BrokerError::Forbidden { .. }) => Err(StreamContextError::Refused(error.to_string())),
-            listed => listed?,
-        };
+        let StreamReceivers { others, offline_stream, settled_sequence } =
+            match self.list_receivers(stream).await {
+                Err(error @ BrokerError::Forbidden { .. }) => {
+                    StreamReceivers::unknown(StreamContextError::Refused(error.to_string()))
+                }
+                listed => listed?,
+            };
         let advisories = self.client.stream_info(&self.name.advisory_stream()).await?;
         let problem = dead_letters.as_ref().zip(advisories).and_then(|(dead_letters, advisories)| {
             collection_problem(&self.name, &dead_letters.config, &advisories.config)
@@ -141,13 +156,20 @@ impl NatsTargetReader {
                 counted => Ok(counted?),
             },
         };
+        let recent = self.client.stream_info(&self.name.recent_stream()).await?;
+        let recent = recent.filter(|recent| captures_republished(&self.name, &recent.config));
         Ok(StreamContext {
             replay_subject: dead_letters
                 .and_then(|mut found| found.config.metadata.remove(REPLAY_SUBJECT_KEY)),
             max_payload: self.client.max_payload().await? as u64,
             others,
+            offline_stream,
+            settled_sequence,
             application_dlq: self.read_application_dlq().await?,
-            has_recent_stream: self.has_recent_stream().await?,
+            has_recent_stream: recent.is_some(),
+            recent_room: recent
+                .filter(|recent| recent.config.max_bytes > 0)
+                .map(|recent| recent.config.max_bytes.unsigned_abs().saturating_sub(recent.state.bytes)),
             blocked_advisories: counted.as_ref().map_or(0, |failures| failures.blocked),
             uncollected: counted.map(|failures| failures.given_up),
         })
@@ -165,18 +187,22 @@ impl NatsTargetReader {
         Ok(Some(ApplicationDlq { stream, largest_subject }))
     }
 
-    async fn has_recent_stream(&self) -> Result<bool, BrokerError> {
-        let recent = self.client.stream_info(&self.name.recent_stream()).await?;
-        Ok(recent.is_some_and(|recent| captures_republished(&self.name, &recent.config)))
-    }
-
-    async fn list_others(&self) -> Result<Result<Vec<OtherReceiver>, StreamContextError>, BrokerError> {
+    async fn list_receivers(&self, stream: &StreamInfo) -> Result<StreamReceivers, BrokerError> {
         let consumers = self.client.list_consumers(self.name.stream()).await?;
+        // The consumers of a work queue share no subject.
+        if stream.config.retention != StreamRetention::WorkQueue
+            && let Some(consumer) = consumers.offline.into_iter().min()
+        {
+            return Ok(StreamReceivers::unknown(StreamContextError::Offline { consumer }));
+        }
         // The list of consumers leaves out most of those that feed a mirror or a source.
         let streams = self.client.list_online_streams().await?;
-        Ok(match streams.offline.into_iter().min() {
-            Some(stream) => Err(StreamContextError::Offline { stream }),
-            None => Ok(list_other_receivers(&self.name, &consumers, &streams.entries)),
+        let others = list_other_receivers(&self.name, &consumers.entries, &streams.entries);
+        Ok(StreamReceivers {
+            settled_sequence: find_settled_sequence(stream, &consumers.entries, &others)
+                .filter(|_| streams.offline.is_empty()),
+            offline_stream: streams.offline.into_iter().min(),
+            others: Ok(others),
         })
     }
 
@@ -245,7 +271,7 @@ impl TargetReader for NatsTargetReader {
         let mut subjects = self.subjects();
         let window_end = |subjects: &OutgoingSubjects| self.first()?.duplicate_window_end(subjects);
         let earlier_end = window_end(&subjects);
-        subjects.add_id(&message.properties);
+        subjects.add_failure(&message.properties);
         self.admit(message).is_some_and(|(subject, bytes)| subjects.add(subject, bytes))
             || window_end(&subjects) > earlier_end
     }

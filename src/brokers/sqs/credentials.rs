@@ -10,7 +10,7 @@ const SECRET_KEY: &str = "AWS_SECRET_ACCESS_KEY";
 const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";
 
 /// It names a setting, never its value.
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum CredentialSourceError {
     #[error("the key {0} is missing: add it")]
     MissingKey(&'static str),
@@ -24,19 +24,39 @@ pub(crate) enum CredentialSourceError {
     ExternalId,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum CredentialSource {
     /// The rights of this process. Only commands use them.
-    DefaultChain,
+    Own(OwnIdentity),
     Keys(AccessKeys),
     Role(PipelineRole),
 }
 
-#[derive(Clone)]
+impl CredentialSource {
+    /// What is known of the user without a request.
+    pub(crate) fn user(&self) -> String {
+        match self {
+            Self::Own(own) => own.role.clone().unwrap_or_else(|| "current AWS identity".to_owned()),
+            Self::Keys(_) => "AWS identity of the Secret".to_owned(),
+            Self::Role(role) => role.arn.clone(),
+        }
+    }
+}
+
+/// The default is the SDK's chain of credentials. A user's own file can choose a profile, and a role to assume with it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct OwnIdentity {
+    pub(crate) profile: Option<String>,
+    pub(crate) role: Option<String>,
+    pub(crate) session_name: Option<String>,
+    pub(crate) external_id: Option<String>,
+}
+
+#[derive(Clone, PartialEq, Eq)]
 pub(crate) struct AccessKeys {
-    pub(super) id: String,
-    pub(super) secret: String,
-    pub(super) session_token: Option<String>,
+    pub(in crate::brokers) id: String,
+    pub(in crate::brokers) secret: String,
+    pub(in crate::brokers) session_token: Option<String>,
 }
 
 impl fmt::Debug for AccessKeys {
@@ -46,7 +66,7 @@ impl fmt::Debug for AccessKeys {
 }
 
 impl AccessKeys {
-    pub(super) fn from_secret(
+    pub(in crate::brokers) fn from_secret(
         data: &BTreeMap<String, Vec<u8>>,
         region: &str,
     ) -> Result<Self, CredentialSourceError> {
@@ -76,7 +96,7 @@ impl AccessKeys {
 }
 
 /// A role that this process assumes for one namespace.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct PipelineRole {
     pub(crate) arn: String,
     /// The operator sets it, never the pipeline.
@@ -84,13 +104,18 @@ pub(crate) struct PipelineRole {
 }
 
 impl PipelineRole {
-    pub(super) fn new(region: &str, arn: &str, external_id: &str) -> Result<Self, CredentialSourceError> {
+    pub(in crate::brokers) fn check_arn(region: &str, arn: &str) -> Result<(), CredentialSourceError> {
         let partition = Partition::of(region).name;
         let parts =
             arn.strip_prefix(&format!("arn:{partition}:iam::")).and_then(|rest| rest.split_once(":role/"));
         if !parts.is_some_and(|(account, name)| is_account(account) && is_iam_text(name)) {
             return Err(CredentialSourceError::RoleArn(partition));
         }
+        Ok(())
+    }
+
+    pub(super) fn new(region: &str, arn: &str, external_id: &str) -> Result<Self, CredentialSourceError> {
+        Self::check_arn(region, arn)?;
         if !is_iam_text(external_id) {
             return Err(CredentialSourceError::ExternalId);
         }

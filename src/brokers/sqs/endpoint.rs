@@ -20,7 +20,7 @@ pub(crate) struct SqsEndpoint {
 }
 
 impl SqsEndpoint {
-    fn new(address: &SqsAddress, credentials: CredentialSource) -> Self {
+    pub(in crate::brokers) fn new(address: &SqsAddress, credentials: CredentialSource) -> Self {
         Self {
             address: address.clone(),
             credentials,
@@ -30,7 +30,7 @@ impl SqsEndpoint {
     }
 
     pub(crate) fn with_default_chain(address: &SqsAddress) -> Self {
-        Self::new(address, CredentialSource::DefaultChain)
+        Self::new(address, CredentialSource::Own(Default::default()))
     }
 
     pub(crate) fn with_secret(
@@ -60,19 +60,14 @@ impl SqsEndpoint {
         self.address.url()
     }
 
-    /// What is known of the user without a request.
     pub(crate) fn user(&self) -> String {
-        match &self.credentials {
-            CredentialSource::DefaultChain => "current AWS identity".to_owned(),
-            CredentialSource::Keys(_) => "AWS identity of the Secret".to_owned(),
-            CredentialSource::Role(role) => role.arn.clone(),
-        }
+        self.credentials.user()
     }
 
     /// It covers the external id, so two namespaces never share the session of a role.
     pub(crate) fn fingerprint(&self) -> String {
         let credentials = match &self.credentials {
-            CredentialSource::DefaultChain => String::new(),
+            CredentialSource::Own(_) => String::new(),
             CredentialSource::Keys(keys) => format!("keys {:?}", keys.to_secret()),
             CredentialSource::Role(role) => format!("role {} {}", role.arn, role.external_id),
         };

@@ -74,7 +74,9 @@ pub(in crate::cli) enum BrokerAccessError {
     UserWithToken(&'static str),
     #[error("--broker and --amqp (or REDRIVE_BROKER_AMQP_URI) name different users: remove one")]
     DifferentUsers,
-    #[error("--broker names no user: write one such as http://USER@HOST:15672")]
+    #[error(
+        "--broker names no user: write one such as http://USER@HOST:15672, or begin it with kafka:// or nats://"
+    )]
     MissingUser,
     #[error("there is no password: use --password-file, or set {PASSWORD}")]
     MissingPassword,

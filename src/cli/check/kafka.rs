@@ -1,11 +1,13 @@
-//! Checks a pipeline on a broker with topics: its dead-letter topic, its ledger and the consumers of replayed records.
+//! Checks dead-letter topics, their ledgers, and the consumers of replayed records.
 
 use redrive_replay::plan::preflight::PreflightSeverity;
 
 use super::part::{CheckedPart, PartState};
 use super::pipeline_report::PipelineCheckReport;
 use crate::api::{RetryPipeline, RetryPipelineSpec};
-use crate::brokers::interface::{Broker, BrokerError, DeadLetterTopics, LedgerState};
+use crate::brokers::interface::{Broker, BrokerError, BrokerStorage, DeadLetterTopics, LedgerState};
+use crate::cli::CommandError;
+use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
 
 const DEAD_LETTER_TOPIC: &str = "dead-letter topic";
@@ -18,8 +20,54 @@ pub(super) async fn check(
 ) -> Result<PipelineCheckReport, BrokerError> {
     let spec = &pipeline.spec;
     let topic = spec.dead_letter_name();
+    let mut parts = check_topic(topics, &topic, Some(&spec.source.queue.name)).await?;
+    parts.extend(broker.storage().ledger(&topic).await.transpose().map(describe_ledger));
+    parts.push(check_consumers(topics, spec).await);
+    Ok(PipelineCheckReport::new(pipeline, parts, cluster))
+}
+
+/// Checks one dead-letter topic, or all, without a cluster.
+pub(super) async fn check_broker(
+    access: &BrokerAccess,
+    only_topic: Option<String>,
+) -> Result<Vec<CheckedPart>, CommandError> {
+    let broker = access.connect().await?.client();
+    let BrokerStorage::Topics(topics) = broker.storage() else { return Ok(Vec::new()) };
     let mut parts = Vec::new();
-    let findings = topics.check_dead_letters(&topic, &spec.source.queue.name).await?;
+    for topic in broker.discover("").await? {
+        if only_topic.as_ref().map_or(topic.is_dead_letter_queue, |only| *only == topic.name) {
+            parts.extend(
+                check_topic(topics, &topic.name, topic.routes.work_queues.first().map(String::as_str))
+                    .await?,
+            );
+            parts.push(match topics.ledger(&topic.name).await {
+                Ok(LedgerState { is_missing: true, refusal: None, name, .. }) => CheckedPart::new(
+                    "ledger",
+                    PartState::Works,
+                    format!("the first replay can create {name}"),
+                ),
+                ledger => describe_ledger(ledger),
+            });
+        }
+    }
+    match only_topic {
+        _ if !parts.is_empty() => Ok(parts),
+        Some(unlisted) => Ok(check_topic(topics, &unlisted, None).await?),
+        None => Ok(vec![CheckedPart::new(
+            DEAD_LETTER_TOPIC,
+            PartState::NotChecked,
+            "none was found: name it with --queue",
+        )]),
+    }
+}
+
+async fn check_topic(
+    topics: &dyn DeadLetterTopics,
+    topic: &str,
+    work_topic: Option<&str>,
+) -> Result<Vec<CheckedPart>, BrokerError> {
+    let mut parts = Vec::new();
+    let findings = topics.check_dead_letters(topic, work_topic).await?;
     if findings.iter().all(|finding| finding.severity == PreflightSeverity::Info) {
         parts.push(CheckedPart::new(
             DEAD_LETTER_TOPIC,
@@ -28,9 +76,7 @@ pub(super) async fn check(
         ));
     }
     parts.extend(findings.iter().map(|finding| CheckedPart::of_finding(DEAD_LETTER_TOPIC, finding)));
-    parts.extend(broker.storage().ledger(&topic).await.transpose().map(describe_ledger));
-    parts.push(check_consumers(topics, spec).await);
-    Ok(PipelineCheckReport::new(pipeline, parts, cluster))
+    Ok(parts)
 }
 
 fn describe_ledger(ledger: Result<LedgerState, BrokerError>) -> CheckedPart {

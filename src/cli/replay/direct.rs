@@ -183,7 +183,10 @@ fn check_broker_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Resu
                         && AcceptedLoss::Rejection.why_impossible(broker.kind).is_some(),
                 ),
                 ("--accept-loss queue-deletion", spec.accept_loss.contains(&AcceptedLoss::QueueDeletion)),
-                ("--accept-loss dlq-overflow", spec.accept_loss.contains(&AcceptedLoss::DlqOverflow)),
+                (
+                    "--accept-loss dlq-overflow",
+                    spec.accept_loss.contains(&AcceptedLoss::DlqOverflow) && !broker.has_collector,
+                ),
                 ("--keep-expiration", arguments.keep_expiration),
                 ("--max-unroutable", arguments.max_unroutable.is_some()),
                 ("--lift-delivery-limit", arguments.direct.lift_delivery_limit),

@@ -199,7 +199,10 @@ pub(super) async fn resolve_endpoint(
         return credentials::from_role(&own, &broker, team.cluster_id.as_deref()).await;
     };
     let check = |second: &str| require_listed_secret(team, &own.namespace, second).map_err(ActionError::from);
-    credentials::from_checked_secret(&own, pipeline, &secret.name, check).await
+    let endpoint = credentials::from_checked_secret(&own, pipeline, &secret.name, check).await?;
+    let Some(role) = endpoint.unbound_role() else { return Ok(endpoint) };
+    require_listed_role(team, &own.namespace, role)?;
+    credentials::with_role(&own, endpoint, team.cluster_id.as_deref()).await
 }
 
 impl ReadGrant {

@@ -13,7 +13,7 @@ use crate::api::conditions::PipelineReason;
 use crate::api::{Broker, RetryPipeline};
 use crate::brokers::endpoint::BrokerEndpoint;
 use crate::brokers::rabbitmq::Endpoint;
-use crate::kubernetes::aws_role::{RoleReference, RoleReferenceError};
+use crate::kubernetes::aws_role::{RoleReference, RoleReferenceError, external_id};
 use crate::kubernetes::rabbitmq_cluster;
 use crate::kubernetes::rabbitmq_cluster::{
     ClusterFacts, ClusterName, check_names, check_namespace, resource_of,
@@ -214,7 +214,9 @@ pub(super) async fn polled_endpoint(
     let connection = connection.map_err(|error| error.for_pipeline(&object.spec))?;
     let noun = broker.capabilities().words.queue;
     secret_grants::check(connection.grants.as_deref(), &secret.name, &namespace, noun, uses)?;
-    Ok(connection.for_pipeline(&object.spec).map_err(|error| secrets::SecretError::invalid(&key, error))?)
+    let endpoint =
+        connection.for_pipeline(&object.spec).map_err(|error| secrets::SecretError::invalid(&key, error))?;
+    Ok(endpoint.with_external_id(&external_id(&context.cluster, &namespace)))
 }
 
 /// Resolves a pipeline's RabbitMQ broker. A cluster's allowed namespaces are checked before its Secrets and Service are

@@ -3,7 +3,9 @@
 use redrive_replay::exits::ORIGINALS_CHECK;
 use redrive_replay::inspection::coverage::{CoverageGap, LeaseGap, ReadCoverage};
 use redrive_replay::plan::counts::SelectionCounter;
+use redrive_replay::plan::preflight::PreflightFinding;
 use redrive_replay::plan::settings::RunSettings;
+use redrive_replay::run::KeptReason;
 use redrive_replay::run::setting_names::{NamedSetting, SettingNames};
 use redrive_replay::words::BrokerWords;
 
@@ -119,4 +121,27 @@ pub(in crate::replay_worker) fn check_planned_originals(
             "the plan reports that {planned}, but replayPolicy.{changed} has changed since: make a new replay"
         )
     })
+}
+
+/// Without exchanges, only the dead letters themselves show that their queue is shared.
+pub(super) fn check_assumed_origin(
+    counter: &SelectionCounter,
+    run: &RunSettings,
+) -> Option<PreflightFinding> {
+    let broker = counter.broker.capabilities();
+    let counts = counter.counts();
+    let criteria = &run.criteria;
+    let selects_own = !criteria.causes.is_empty()
+        || !criteria.message_ids.is_empty()
+        || !criteria.fingerprints.is_empty()
+        || !criteria.headers.is_empty()
+        || criteria.expression.is_some();
+    let is_shared = !broker.has_exchanges && counts.left.contains_key(&KeptReason::OtherQueue);
+    let message = format!(
+        "other {} share this dead-letter {}, and some {} don't record where they have failed: select yours by causes, \
+         headers or an expression",
+        broker.words.queues, broker.words.queue, broker.words.messages
+    );
+    (is_shared && counts.assumed_own > 0 && !selects_own)
+        .then(|| PreflightFinding::error("QueueAssumed", message))
 }

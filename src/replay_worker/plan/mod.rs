@@ -30,7 +30,8 @@ use tokio_util::sync::CancellationToken;
 use self::failing_causes::check_failing_causes;
 pub(crate) use self::findings::INCOMPLETE_READ_CHECK;
 use self::findings::{
-    add_route_findings, check_adaptive_reach, check_coverage, check_originals, routing_key_finding,
+    add_route_findings, check_adaptive_reach, check_assumed_origin, check_coverage, check_originals,
+    routing_key_finding,
 };
 pub(crate) use self::worker_plan::WorkerPlan;
 use super::clock;
@@ -214,6 +215,7 @@ fn check_selection(
 ) -> Vec<PreflightFinding> {
     let mut findings = counter.findings(ready, &run.criteria, run.names);
     findings.extend(counter.check_settings(&run.target, run.edit.as_ref(), &run.rewriting));
+    findings.extend(check_assumed_origin(counter, run));
     findings.extend(counter.partial_discard_finding(run.limits.messages));
     findings
 }

@@ -245,6 +245,8 @@ impl Driver {
         match signal {
             SessionSignal::Blocked => self.send_event(EngineEvent::Blocked),
             SessionSignal::Unblocked => self.send_event(EngineEvent::Unblocked),
+            #[cfg(any(feature = "kafka", feature = "nats"))]
+            SessionSignal::StillWaiting => self.parts.engine.extend_timeouts(self.parts.clock.now()),
             SessionSignal::Lost => self.send_event(EngineEvent::Lost),
             SessionSignal::ConsumerTimeout(timeout) => {
                 self.parts.engine.set_consumer_timeout(timeout);

@@ -1,8 +1,10 @@
 //! Replays, recovery and the consoles for a pipeline on Kafka.
 
 mod consoles;
+mod iam;
 mod recovery;
 pub(crate) mod scene;
+mod shared_topic;
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;

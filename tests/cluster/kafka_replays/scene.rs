@@ -21,9 +21,13 @@ pub(crate) struct KafkaScene {
 impl KafkaScene {
     /// Creates the topics and the Secret. No operator runs yet.
     pub(crate) async fn new(purpose: &str) -> Self {
+        Self::on(Kafka::connect(), purpose).await
+    }
+
+    pub(crate) async fn on(kafka: Kafka, purpose: &str) -> Self {
         let mut world = World::for_replays(purpose).await;
         world.settings.poll_interval = POLL;
-        let kafka = Kafka::connect();
+
         let work = kafka.name("orders");
         let dead_letters = kafka.name("orders-dlt");
         kafka.create_topic(&work, 2, &[]).await;

@@ -95,13 +95,17 @@ async fn groups_are_listed_with_their_members_and_commits() {
 }
 
 #[tokio::test]
-async fn new_connection_to_a_leader_in_the_same_epoch_ends_a_session() {
+async fn new_connection_to_a_leader_in_the_same_epoch_ends_a_session_only_after_a_loss() {
     let kafka = Kafka::connect();
     let topic = new_topic(&kafka, 2, &[]).await;
+    kafka.produce(&topic, &[TestRecord::new("lost")]).await;
     let first = client(kafka.address(), "");
     let mut leaders = PartitionLeaders::read(&first, &topic).await.unwrap();
 
-    leaders.check(&first).await.unwrap();
+    leaders.check(&client(kafka.address(), "")).await.unwrap();
+    kafka.delete_topic(&topic).await;
+    kafka.create_topic(&topic, 2, &[]).await;
+    kafka.produce(&topic, &[TestRecord::new("new")]).await;
     let error = leaders.check(&client(kafka.address(), "")).await.unwrap_err();
 
     assert!(error.is_transient() && error.to_string().contains("connection has ended"), "{error}");

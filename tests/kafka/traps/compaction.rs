@@ -54,7 +54,7 @@ async fn compacted_ledger_hides_exactly_the_replayed_records() {
 }
 
 #[tokio::test]
-async fn ledger_hides_nothing_once_compaction_has_removed_the_record_that_verifies_it() {
+async fn ledger_stays_valid_once_compaction_has_removed_the_record_that_verifies_it() {
     let orders = Orders::create(&[]).await;
     orders.dead_letter(&["first", "last"]).await;
     orders.replay(&[]).succeeds();
@@ -73,6 +73,7 @@ async fn ledger_hides_nothing_once_compaction_has_removed_the_record_that_verifi
     })
     .await;
 
-    orders.replay(&[]).fails().has("compaction has removed");
-    assert_eq!(orders.run("export", &["--message-id=0:0"]).succeeds().out.lines().count(), 1);
+    orders.replay(&[]).succeeds();
+    assert_eq!(orders.replayed().await.iter().filter(|body| *body == "first").count(), 1);
+    assert_eq!(orders.count(&[]), 0);
 }

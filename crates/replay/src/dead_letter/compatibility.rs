@@ -4,10 +4,11 @@ use crate::dead_letter::broker_rules::{keep_custom_origin, prepare_replay};
 use crate::dead_letter::envelope;
 use crate::dead_letter::failure::{Failure, FailureContext};
 use crate::dead_letter::pipeline_queues::{DeadLetterQueueUse, OWN_HEADERS};
+use crate::framework::table::MASSTRANSIT_ENVELOPE;
 use crate::framework::{self, FieldLocation, FrameworkFormat, FrameworkHazard, SNEAKERS_INFO, json};
-use crate::message::broker::has_reserved_header;
+use crate::message::broker::{BrokerKind, has_reserved_header};
 use crate::message::{HeaderValue, Message, Properties};
-use crate::payload::remove_custom_wrappers;
+use crate::payload::{Payload, remove_custom_wrappers};
 
 /// The maximum depth of nested envelopes. An envelope that is replayed unopened fails again, and gets wrapped in
 /// another.
@@ -128,6 +129,8 @@ impl ConsumerPreparation<'_> {
             let problems = [self.handle_hazard(format, message), self.reset(format, message)];
             found = found.or(problems.into_iter().flatten().next().map(|problem| (format.name, problem)));
         }
+        found = found
+            .or(self.reset_undeclared_envelope(message).map(|problem| (MASSTRANSIT_ENVELOPE.name, problem)));
         prepare_replay(message);
         frameworks.remove_custom_headers(message);
         found
@@ -135,6 +138,29 @@ impl ConsumerPreparation<'_> {
 
     fn has_passed(&self, time: FieldLocation, message: &Message) -> bool {
         time.read(message).and_then(|time| time.as_time()).is_some_and(|time| time <= self.now / 1_000)
+    }
+
+    /// MassTransit expects its envelope in a message without a content type, including inside a notification of SNS.
+    fn reset_undeclared_envelope(&self, message: &mut Message) -> Option<Incompatibility> {
+        let properties = &message.properties;
+        if !BrokerKind::of(properties).carries_only_text()
+            || properties.content_type.is_some()
+            || properties.header("Content-Type").is_some()
+        {
+            return None;
+        }
+        let payload = Payload::open(message, self.context.frameworks);
+        let layer = payload.masstransit_layer()?;
+        let original = payload.readable_layer(layer).ok()?;
+        let mut envelope = Message { body: original.to_vec(), ..Message::default() };
+        let problem = self.reset(&MASSTRANSIT_ENVELOPE, &mut envelope);
+        if envelope.body != original {
+            let Some(body) = payload.rebuild(layer, envelope.body) else {
+                return Some(Incompatibility::UneditableBody);
+            };
+            message.body = body;
+        }
+        problem
     }
 
     fn reset(&self, format: &FrameworkFormat, message: &mut Message) -> Option<Incompatibility> {

@@ -645,6 +645,19 @@ impl Engine {
         [&self.flow.publish_backoff, &self.flow.record_backoff, &self.checkpoints.backoff]
     }
 
+    /// Restarts the time limits for confirms, unless the run must end soon.
+    #[doc(hidden)]
+    pub fn extend_timeouts(&mut self, now: Duration) {
+        match &mut self.phase {
+            EnginePhase::Settling(AfterPass::HandOver | AfterPass::End(ReplayOutcome::Cancelled), _) => {
+                return;
+            }
+            EnginePhase::Settling(_, until) => *until = now + CONFIRM_TIMEOUT,
+            _ => {}
+        }
+        self.flow.on_unblocked(now);
+    }
+
     /// Whether the next message may be published now. If so, it is counted against the rate limit.
     fn may_publish(&mut self, now: Duration) -> bool {
         let backoff = self.backoffs().into_iter().map(|backoff| backoff.at).max().unwrap_or_default();

@@ -71,7 +71,7 @@ impl OutgoingMessages {
             BrokerKind::Nats => {
                 if let Some((subject, bytes)) = subject_and_size(message) {
                     self.subjects.add(subject, bytes);
-                    self.subjects.add_id(&message.properties);
+                    self.subjects.add_failure(&message.properties);
                 }
             }
         }

@@ -11,7 +11,7 @@ mod nats_table;
 pub mod php;
 mod sqs_table;
 mod suggestion;
-mod table;
+pub(crate) mod table;
 mod writer;
 
 pub use self::custom::{CustomFrameworkRow, FrameworkColumn, FrameworkTable, PayloadField};

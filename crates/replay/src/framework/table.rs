@@ -138,7 +138,7 @@ pub(super) const MASSTRANSIT: FrameworkFormat = FrameworkFormat {
 };
 
 /// `EnvelopeMessageContext.cs`, `CopyContextPipe.cs`. With another content type, the body is the application's.
-pub(super) const MASSTRANSIT_ENVELOPE: FrameworkFormat = FrameworkFormat {
+pub(crate) const MASSTRANSIT_ENVELOPE: FrameworkFormat = FrameworkFormat {
     name: "MassTransit's message envelope",
     markers: &[ContentType("application/vnd.masstransit")],
     retry_state: &[Body("headers.MT-Redelivery-Count")],

@@ -8,6 +8,7 @@ use crate::kafka::record::{
 };
 use crate::message::Outgoing;
 use crate::message::publishing::{MoveRefusal, Purpose, Unmovable, Wire};
+use crate::message::repeats::RepeatedKeys;
 
 /// The limits for the names of consumer groups, which come from headers.
 const MAX_GROUPS: usize = 8;
@@ -26,6 +27,8 @@ pub struct OutgoingRecords {
     pub placed_keys: PlacedKeys,
     /// In bytes.
     pub largest: u64,
+    /// The records by their content, each with the group in which it has failed.
+    pub copies: RepeatedKeys,
 }
 
 impl OutgoingRecords {
@@ -42,6 +45,7 @@ impl OutgoingRecords {
             self.highest_partition = self.highest_partition.max(partition);
         }
         if let Some(group) = source.group.filter(|_| self.groups.len() < MAX_GROUPS) {
+            self.copies.add((record.key, &message.body), &group);
             self.groups.insert(group.chars().take(MAX_GROUP_LENGTH).collect());
         }
         self.largest = self.largest.max(smallest_size(&message.properties, &message.body) as u64);

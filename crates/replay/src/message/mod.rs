@@ -11,6 +11,7 @@ pub mod id;
 pub(crate) mod kafka_view;
 pub mod missing_target;
 pub(crate) mod publishing;
+pub mod repeats;
 pub mod size;
 
 use std::borrow::Cow;

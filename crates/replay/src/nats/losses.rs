@@ -5,7 +5,7 @@ use crate::nats::format::{
     ConsumerAckPolicy, ConsumerConfig, ConsumerName, NatsVersion, StreamConfig, StreamDiscard,
     StreamRetention, StreamStorage,
 };
-use crate::plan::preflight::PreflightFinding;
+use crate::plan::preflight::{PreflightFinding, PreflightSeverity};
 
 /// The server's default, in nanoseconds.
 const DEFAULT_ACK_WAIT: i64 = 30_000_000_000;
@@ -34,6 +34,24 @@ pub fn loss_findings(
         check_limits(name, stream),
     ];
     findings.into_iter().flatten().collect()
+}
+
+/// A stream that deletes terminated messages does no harm while its consumer terminates none.
+pub fn weigh_by_losses(findings: &mut [PreflightFinding], stream: &StreamConfig, lost: u64) {
+    if lost == 0 && !stream.deletes_exhausted() {
+        for finding in findings.iter_mut().filter(|finding| finding.check == "TerminatedMessagesLost") {
+            finding.severity = PreflightSeverity::Info;
+        }
+    }
+}
+
+/// For one of Redrive's own streams.
+pub fn check_size(config: &StreamConfig) -> Option<PreflightFinding> {
+    let message = format!(
+        "stream {} has no max_bytes, and can fill the account: apply the pipeline again, if necessary after a replay",
+        config.name
+    );
+    (config.max_bytes <= 0).then(|| PreflightFinding::info("StreamUnlimited", message))
 }
 
 pub fn check_version(
@@ -82,14 +100,18 @@ fn check_terminated(
         ),
         (_, KeepTerminated::Interrupted) => lost("apply the pipeline again, to reconnect keepTerminated"),
         (_, KeepTerminated::Off) if republishes_to_redrive(name, config) => lost("set keepTerminated"),
-        (_, KeepTerminated::Off) => lost(&format!("set keepTerminated and {republish}")),
+        (_, KeepTerminated::Off) => {
+            lost(&format!("{OWN_COPY_REMEDY}, or set keepTerminated and {republish}"))
+        }
         (_, KeepTerminated::On) if !republishes_to_redrive(name, config) => {
             PreflightFinding::warning("RepublishMissing", format!("{loss}: for keepTerminated, {republish}"))
         }
         (_, KeepTerminated::On) => {
             let message = format!(
-                "keepTerminated saves a message that is collected within an hour of its publication, unless it has a \
-                 Nats-Expected-* or Nats-Rollup header: for those, {OWN_COPY_REMEDY}"
+                "keepTerminated saves a message that is collected within an hour of its publication and within the \
+                 max_bytes of stream {}, unless it has a \
+                 Nats-Expected-* or Nats-Rollup header: for those, {OWN_COPY_REMEDY}",
+                name.recent_stream()
             );
             PreflightFinding::info("TerminatedMessagesKept", message)
         }
@@ -99,7 +121,8 @@ fn check_terminated(
 fn check_deliveries(name: &ConsumerName, consumer: &ConsumerConfig) -> Option<PreflightFinding> {
     (consumer.max_deliver <= 0).then(|| {
         let message = format!(
-            "consumer {name} redelivers without limit, so only terminated messages become dead letters: set max_deliver"
+            "consumer {name} redelivers without limit, so only terminated messages become dead letters: set \
+             max_deliver, before NATS 2.15 above the deliveries of any message that is failing now"
         );
         PreflightFinding::warning("UnlimitedDeliveries", message)
     })

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hasher};
 
+use super::format::AdvisoryKind;
 use crate::message::publishing::{MoveRefusal, Purpose, Unmovable, Wire};
+use crate::message::repeats::RepeatedKeys;
 use crate::message::{HeaderValue, Outgoing, Properties, size};
 use crate::nats::format::{self, NatsTime, NatsView, PublishRefusal, replayed_size};
 
@@ -30,14 +32,21 @@ pub struct OutgoingSubjects {
     pub longest_subject: usize,
     /// When the newest dead letter with a `Nats-Msg-Id` of its application was stored.
     pub last_with_id: Option<NatsTime>,
+    /// Those ids, each with the sequence of its dead letter.
+    pub ids: RepeatedKeys,
+    /// Whether the consumer has terminated one of them.
+    pub has_terminated: bool,
 }
 
 impl OutgoingSubjects {
-    pub fn add_id(&mut self, properties: &Properties) {
+    pub fn add_failure(&mut self, properties: &Properties) {
+        let Some(view) = NatsView::of(properties) else { return };
+        self.has_terminated |= view.kind == Some(AdvisoryKind::Terminated);
         let id = properties.header("Nats-Msg-Id").and_then(HeaderValue::as_text);
-        let is_own = id.is_some() && id == properties.message_id.as_deref();
-        self.last_with_id =
-            self.last_with_id.max(NatsView::of(properties).filter(|_| is_own).map(|view| view.stored_at));
+        if view.is_of_application_stream() && id.is_some() && id == properties.message_id.as_deref() {
+            self.last_with_id = self.last_with_id.max(Some(view.stored_at));
+            self.ids.add(id, view.sequence);
+        }
     }
 
     /// Returns whether a check of the earlier messages fails to cover this one.

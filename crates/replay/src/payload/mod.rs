@@ -88,6 +88,10 @@ impl<'a> Payload<'a> {
         self.envelope_names().next() == Some(table::CELERY)
     }
 
+    pub(crate) fn masstransit_layer(&self) -> Option<usize> {
+        self.envelopes.iter().position(|envelope| envelope.place.row.name == table::MASSTRANSIT)
+    }
+
     pub(crate) fn has_signed_envelope(&self) -> bool {
         self.envelopes.iter().any(|OpenedEnvelope { body, place }| {
             place.row.signature.is_some_and(|pointer| BodyField::at(&body.bytes, pointer).exists())

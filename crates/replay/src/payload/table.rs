@@ -48,6 +48,7 @@ const EMPTY: EnvelopeRow = EnvelopeRow {
     shadows_keys: false,
 };
 
+pub(super) const MASSTRANSIT: &str = "MassTransit envelope";
 pub(super) const CELERY: &str = "Celery message";
 
 pub(super) const BASE64: EnvelopeRow = EnvelopeRow { name: "Base64 text", ..EMPTY };
@@ -100,7 +101,7 @@ pub(super) static ENVELOPES: &[EnvelopeRow] = &[
         ..EMPTY
     },
     EnvelopeRow {
-        name: "MassTransit envelope",
+        name: MASSTRANSIT,
         marker: "\"urn:message:",
         required: &[("/messageType/0", "urn:message:")],
         content: "/message",

@@ -1,7 +1,7 @@
 //! The shared connections of a client, and the deadline and retries of its calls.
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use krafka::__private::{kafka_metadata, kafka_pool};
@@ -12,6 +12,8 @@ use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::errors::{KafkaCall, Operation};
+use super::iam::IamProvider;
+use super::quota::FetchQuota;
 use super::token;
 use super::tunnel::{ConnectFailures, GuardedTunnel};
 use crate::brokers::address_guard::AddressGuard;
@@ -24,6 +26,17 @@ pub(super) const RETRY_PERIOD: Duration = Duration::from_secs(20);
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) const RETRY_DELAY: Duration = Duration::from_millis(100);
 
+/// Event Hubs and some load balancers silently drop a connection after four idle minutes.
+const DEFAULT_MAX_IDLE_MILLIS: u32 = 180_000;
+
+/// A quota mutes a whole connection, so each kind of write has its own.
+#[derive(Clone, Copy)]
+pub(super) enum ConnectionUse {
+    Requests,
+    Records,
+    LedgerEntries,
+}
+
 /// One cluster, as one user reaches it. It connects at the first call, and clones share the connections.
 #[derive(Clone)]
 pub(crate) struct KafkaClient(Arc<KafkaClientState>);
@@ -32,7 +45,10 @@ struct KafkaClientState {
     endpoint: KafkaEndpoint,
     guard: AddressGuard,
     failures: ConnectFailures,
-    connection: OnceCell<ClusterConnection>,
+    /// One for each [`ConnectionUse`].
+    connections: [OnceCell<ClusterConnection>; 3],
+    iam: OnceLock<IamProvider>,
+    fetch_quota: FetchQuota,
 }
 
 struct ClusterConnection {
@@ -59,7 +75,14 @@ impl fmt::Debug for KafkaClient {
 impl KafkaClient {
     pub(crate) fn new(endpoint: KafkaEndpoint, guard: AddressGuard) -> Self {
         let failures = ConnectFailures::default();
-        Self(Arc::new(KafkaClientState { endpoint, guard, failures, connection: OnceCell::new() }))
+        Self(Arc::new(KafkaClientState {
+            endpoint,
+            guard,
+            failures,
+            connections: Default::default(),
+            iam: OnceLock::new(),
+            fetch_quota: FetchQuota::default(),
+        }))
     }
 
     pub(crate) fn endpoint(&self) -> &KafkaEndpoint {
@@ -74,6 +97,14 @@ impl KafkaClient {
         KafkaCall::Topic(operation, topic).forbidden(self.endpoint())
     }
 
+    pub(super) fn fetch_quota(&self) -> &FetchQuota {
+        &self.0.fetch_quota
+    }
+
+    pub(super) async fn connection(&self, usage: ConnectionUse) -> krafka::Result<Kafka> {
+        Ok(self.0.connections[usage as usize].get_or_try_init(|| self.connect()).await?.kafka.clone())
+    }
+
     /// Connects if necessary and runs `request` with a deadline. A refused address ends it immediately.
     pub(super) async fn call<T, F>(
         &self,
@@ -84,10 +115,7 @@ impl KafkaClient {
         F: Future<Output = krafka::Result<T>>,
     {
         let started = Instant::now();
-        let response = Box::pin(async {
-            let connection = self.0.connection.get_or_try_init(|| self.connect()).await?;
-            request(connection.kafka.clone()).await
-        });
+        let response = Box::pin(async { request(self.connection(ConnectionUse::Requests).await?).await });
         let result = tokio::select! {
             biased;
             refusal = self.0.failures.next_refusal() => return Err(refusal),
@@ -114,11 +142,13 @@ impl KafkaClient {
             let tunnel = GuardedTunnel::open(self.guard().clone(), self.0.failures.clone())
                 .await
                 .map_err(KrafkaError::network)?;
+            let max_idle = self.endpoint().max_idle_millis.unwrap_or(DEFAULT_MAX_IDLE_MILLIS);
             let kafka = Kafka::builder(self.endpoint().address())
                 .client_id(&self.endpoint().client_id)
                 .security(self.security(&tunnel))
                 .proxy(tunnel.proxy())
                 .request_timeout(REQUEST_TIMEOUT)
+                .connections_max_idle(Some(Duration::from_millis(max_idle.into())))
                 .allow_auto_create_topics(false)
                 .connect()
                 .await?;
@@ -134,6 +164,9 @@ impl KafkaClient {
                 PasswordMechanism::ScramSha256 => AuthConfig::sasl_scram_sha256(username, password),
                 PasswordMechanism::ScramSha512 => AuthConfig::sasl_scram_sha512(username, password),
             },
+            Some(Sasl::Iam(login)) => {
+                AuthConfig::aws_msk_iam_provider(self.0.iam.get_or_init(|| IamProvider::new(login)).clone())
+            }
             Some(Sasl::OAuth(settings)) => token::login(settings, self.guard(), tunnel.closed()),
         };
         match &self.endpoint().tls {

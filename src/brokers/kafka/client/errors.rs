@@ -145,6 +145,14 @@ pub(super) fn unsupported_request() -> KrafkaError {
     KrafkaError::protocol_kind(ProtocolErrorKind::UnknownApiVersion, "no common version")
 }
 
+pub(super) fn is_unsupported(error: &KrafkaError) -> bool {
+    matches!(
+        error,
+        KrafkaError::Protocol { kind: ProtocolErrorKind::UnknownApiVersion, .. }
+            | KrafkaError::Broker { code: ErrorCode::UnsupportedVersion, .. }
+    )
+}
+
 fn connection_error(endpoint: &KafkaEndpoint, error: KrafkaError) -> BrokerError {
     if let Some(from_token_endpoint) = find_cause::<BrokerError>(&error) {
         return from_token_endpoint.clone();

@@ -1,10 +1,10 @@
 //! Consumer groups, their members and their commits.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use krafka::KrafkaError;
 use krafka::admin::{
-    ConsumerGroupMember, DescribeClusterOptions, DescribeConsumerGroupsOptions,
+    ConsumerGroupDescription, ConsumerGroupMember, DescribeClusterOptions, DescribeConsumerGroupsOptions,
     DescribeShareGroupOffsetsOptions, ListConsumerGroupOffsetsOptions, ListConsumerGroupsOptions,
     TopicPartition,
 };
@@ -22,6 +22,10 @@ pub(crate) struct GroupList {
     pub(crate) share_groups: Vec<String>,
     /// Without Describe on the cluster, the brokers omit other groups and report no error.
     pub(crate) is_complete: bool,
+    /// Those of `names` that have no members.
+    pub(crate) empty: BTreeSet<String>,
+    /// Whether a broker has not answered.
+    pub(crate) lacks_broker: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -43,7 +47,16 @@ impl KafkaClient {
             for of_broker in
                 admin.list_consumer_groups(ListConsumerGroupsOptions::default()).await?.into_values()
             {
-                for group in of_broker? {
+                let Ok(groups) =
+                    of_broker.inspect_err(|error| tracing::debug!(%error, "a broker lists no groups"))
+                else {
+                    list.lacks_broker = true;
+                    continue;
+                };
+                for group in groups {
+                    if group.state.as_deref() == Some("Empty") {
+                        list.empty.insert(group.group_id.clone());
+                    }
                     match group.protocol_type.as_str() {
                         "share" => list.share_groups.push(group.group_id),
                         _ => list.names.push(group.group_id),
@@ -96,22 +109,40 @@ impl KafkaClient {
         .await
     }
 
+    /// Omits the groups that can't be described.
+    pub(crate) async fn describe_groups(
+        &self,
+        groups: Vec<String>,
+    ) -> Result<HashMap<String, Group>, BrokerError> {
+        self.call(KafkaCall::DescribeCluster, |kafka| async move {
+            let results = admin(&kafka)
+                .describe_consumer_groups(groups, DescribeConsumerGroupsOptions::default())
+                .await?;
+            Ok(results
+                .into_iter()
+                .filter_map(|(name, result)| Some((name, to_group(result).ok()?)))
+                .collect())
+        })
+        .await
+    }
+
     /// A group that does not exist has no members.
     pub(crate) async fn describe_group(&self, group: &str) -> Result<Group, BrokerError> {
         self.call(KafkaCall::DescribeGroup(group), |kafka| async move {
             let options = DescribeConsumerGroupsOptions::default();
             let mut results = admin(&kafka).describe_consumer_groups([group.to_owned()], options).await?;
-            let members = match results.remove(group).ok_or_else(incomplete_response)? {
-                Err(KrafkaError::Broker { code: ErrorCode::GroupIdNotFound, .. }) => Vec::new(),
-                result => result?.members,
-            };
-            Ok(Group {
-                members: members.len(),
-                topics: members.into_iter().flat_map(member_topics).collect(),
-            })
+            to_group(results.remove(group).ok_or_else(incomplete_response)?)
         })
         .await
     }
+}
+
+fn to_group(description: krafka::Result<ConsumerGroupDescription>) -> krafka::Result<Group> {
+    let members = match description {
+        Err(KrafkaError::Broker { code: ErrorCode::GroupIdNotFound, .. }) => Vec::new(),
+        description => description?.members,
+    };
+    Ok(Group { members: members.len(), topics: members.into_iter().flat_map(member_topics).collect() })
 }
 
 fn member_topics(member: ConsumerGroupMember) -> impl Iterator<Item = String> {

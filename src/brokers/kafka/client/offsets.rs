@@ -8,7 +8,7 @@ use krafka::admin::{
 };
 
 use super::connection::{KafkaClient, admin};
-use super::errors::{KafkaCall, Operation};
+use super::errors::{KafkaCall, Operation, is_unsupported};
 use super::metadata::Topic;
 use crate::brokers::interface::BrokerError;
 
@@ -61,6 +61,7 @@ impl KafkaClient {
     }
 
     /// By partition. Fails unless every partition answers, and sends no request without `epochs`.
+    /// Empty if the broker lacks the request.
     pub(crate) async fn epoch_ends(
         &self,
         topic: &Topic,
@@ -77,7 +78,10 @@ impl KafkaClient {
         let options = OffsetForLeaderEpochOptions::default();
         self.call(KafkaCall::Topic(Operation::Describe, &topic.name), |kafka| async move {
             for (key, end) in admin(&kafka).offset_for_leader_epoch(epochs, options).await? {
-                let end = end?;
+                let end = match end {
+                    Err(error) if is_unsupported(&error) => continue,
+                    end => end?,
+                };
                 ends.insert(key.partition, EpochEnd { epoch: end.leader_epoch, offset: end.end_offset });
             }
             Ok(ends)

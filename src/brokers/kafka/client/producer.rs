@@ -9,22 +9,28 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use krafka::error::ErrorCode;
 use krafka::producer::{Acks, Producer};
-use krafka::{CloseOptions, Compression, KrafkaError, ProtocolErrorKind};
+use krafka::{CloseOptions, Compression, Kafka, KrafkaError, ProtocolErrorKind};
 use redrive_replay::kafka::record::{DEFAULT_RECORD_LIMIT, MIN_COMPRESSED_BYTES, NewRecord};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use super::connection::KafkaClient;
+use super::connection::{ConnectionUse, KafkaClient};
 use super::errors::{KafkaCall, Operation};
 use super::metadata::describe;
+use super::quota::MAX_QUOTA_WAIT;
 use crate::brokers::interface::BrokerError;
 
+/// Unless a quota applies.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
 /// For each topic. It is also the size limit of a record.
 const BUFFER_BYTES: usize = 32 * 1024 * 1024;
 const MAX_BATCH_BYTES: usize = 256 * 1024;
 /// For a topic whose `max.message.bytes` the user may not read.
 const DEFAULT_BATCH_BYTES: usize = 32 * 1024;
+
+/// Event Hubs closes the connection at a slightly larger request.
+const DEFAULT_REQUEST_BYTES: usize = 1_040_000;
+const REQUEST_OVERHEAD: usize = 1024;
 
 /// The record is sent even if this is not polled, as long as it or its producer exists.
 pub(crate) type PendingRecord = BoxFuture<'static, Result<Written, ProduceError>>;
@@ -63,6 +69,7 @@ impl From<ProduceError> for BrokerError {
 pub(crate) struct RecordProducer {
     client: KafkaClient,
     topics: Arc<Mutex<BTreeMap<String, Arc<TopicProducer>>>>,
+    usage: ConnectionUse,
 }
 
 /// Each topic needs its own batch size: the library splits a batch above `max.message.bytes` only twice, and then fails
@@ -75,13 +82,19 @@ struct TopicProducer {
     max_record_bytes: usize,
     /// Some errors end the library's producer for good.
     has_failed: AtomicBool,
+    connection: Kafka,
 }
 
 impl KafkaClient {
     /// Fails if the cluster can't be reached.
     pub(crate) async fn producer(&self) -> Result<RecordProducer, BrokerError> {
         self.cluster_id().await?;
-        Ok(RecordProducer { client: self.clone(), topics: Arc::default() })
+        Ok(RecordProducer { client: self.clone(), topics: Arc::default(), usage: ConnectionUse::Records })
+    }
+
+    /// A slow target does not delay it, so a claim is renewed in time.
+    pub(crate) fn ledger_producer(&self) -> RecordProducer {
+        RecordProducer { client: self.clone(), topics: Arc::default(), usage: ConnectionUse::LedgerEntries }
     }
 }
 
@@ -119,10 +132,9 @@ impl RecordProducer {
 
         let started = Instant::now();
         let target = self.producer_for(topic, size).await?;
-        let delivery =
-            target.producer.enqueue(outgoing).await.map_err(|error| target.on_error(error, started))?;
+        let delivery = target.wait_for(target.producer.enqueue(outgoing), started).await?;
         Ok(Box::pin(async move {
-            let written = delivery.await.map_err(|error| target.on_error(error, started))?;
+            let written = target.wait_for(delivery, started).await?;
             if written.offset < 0 {
                 let unknown = KrafkaError::broker(ErrorCode::OffsetNotAvailable, "");
                 return Err(target.on_error(unknown, started));
@@ -142,13 +154,13 @@ impl RecordProducer {
         let mut current = match topics.get(topic).filter(|known| !known.has_failed.load(Ordering::Relaxed)) {
             Some(known) if record_bytes <= known.max_record_bytes => return Ok(Arc::clone(known)),
             Some(known) => Arc::clone(known),
-            None => Arc::new(TopicProducer::start(&self.client, topic, Compression::None).await?),
+            None => Arc::new(TopicProducer::start(&self.client, self.usage, topic, Compression::None).await?),
         };
         if record_bytes > current.max_record_bytes {
             tracing::debug!(topic, "waiting for the earlier records, to continue with compression");
-            let started = Instant::now();
-            current.producer.flush().await.map_err(|error| current.on_error(error, started))?;
-            current = Arc::new(TopicProducer::start(&self.client, topic, Compression::Gzip).await?);
+            current.wait_for(current.producer.flush(), Instant::now()).await?;
+            current =
+                Arc::new(TopicProducer::start(&self.client, self.usage, topic, Compression::Gzip).await?);
         }
         topics.insert(topic.to_owned(), Arc::clone(&current));
         Ok(current)
@@ -158,24 +170,29 @@ impl RecordProducer {
 impl TopicProducer {
     fn start<'a>(
         client: &'a KafkaClient,
+        usage: ConnectionUse,
         topic: &'a str,
         compression: Compression,
     ) -> BoxFuture<'a, Result<Self, BrokerError>> {
-        Box::pin(client.call(KafkaCall::Topic(Operation::Write, topic), move |kafka| async move {
+        Box::pin(client.call(KafkaCall::Topic(Operation::Write, topic), move |_| async move {
+            let kafka = client.connection(usage).await?;
             // The library would wait for a missing topic.
             describe(&kafka, topic).await?;
             let configs = client.topic_configs(topic).await.unwrap_or_default();
             let limit = configs.get("max.message.bytes").and_then(|bytes| bytes.parse().ok());
+            let request_bytes = request_limit(client, limit, compression);
+            let room = request_bytes.saturating_sub(REQUEST_OVERHEAD);
             let producer = kafka
                 .producer()
                 .acks(Acks::All)
                 .idempotent(true)
                 .compression(compression)
-                .batch_size(limit.unwrap_or(DEFAULT_BATCH_BYTES).clamp(1, MAX_BATCH_BYTES))
+                .max_request_size(request_bytes)
+                .batch_size(limit.unwrap_or(DEFAULT_BATCH_BYTES).min(room).clamp(1, MAX_BATCH_BYTES))
                 .linger(Duration::ZERO)
                 .buffer_memory(BUFFER_BYTES)
-                .max_block(DELIVERY_TIMEOUT)
-                .delivery_timeout(DELIVERY_TIMEOUT)
+                .max_block(MAX_QUOTA_WAIT)
+                .delivery_timeout(MAX_QUOTA_WAIT)
                 .metrics_push(false)
                 .build()
                 .await?;
@@ -184,12 +201,44 @@ impl TopicProducer {
                 topic: topic.to_owned(),
                 producer: Arc::new(producer),
                 max_record_bytes: match compression {
-                    Compression::None => limit.unwrap_or(DEFAULT_RECORD_LIMIT).max(MIN_COMPRESSED_BYTES - 1),
+                    Compression::None => {
+                        limit.unwrap_or(DEFAULT_RECORD_LIMIT).max(MIN_COMPRESSED_BYTES - 1).min(room)
+                    }
                     _ => usize::MAX,
                 },
                 has_failed: AtomicBool::new(false),
+                connection: kafka,
             })
         }))
+    }
+
+    /// The library's own timeout counts throttled time, so this one grows by the time for which the connection was throttled.
+    async fn wait_for<T>(
+        &self,
+        step: impl Future<Output = krafka::Result<T>>,
+        started: Instant,
+    ) -> Result<T, ProduceError> {
+        let mut step = std::pin::pin!(step);
+        let began = Instant::now();
+        let mut deadline = began + DELIVERY_TIMEOUT;
+        while Instant::now() < deadline {
+            if let Ok(result) = tokio::time::timeout_at(deadline, &mut step).await {
+                return result.map_err(|error| self.on_error(error, started));
+            }
+            let throttled = Duration::from_millis(self.connection.metrics().connections.throttle_delay_ms);
+            deadline = began + DELIVERY_TIMEOUT + throttled;
+        }
+        self.close();
+        Err(self.on_error(KrafkaError::timeout("delivery"), started))
+    }
+
+    /// The library would go on sending records whose result nothing records.
+    fn close(&self) {
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            let producer = Arc::clone(&self.producer);
+            runtime
+                .spawn(async move { producer.close_with(CloseOptions::new().timeout(Duration::ZERO)).await });
+        }
     }
 
     fn on_error(&self, error: KrafkaError, started: Instant) -> ProduceError {
@@ -212,11 +261,17 @@ impl TopicProducer {
 
 impl Drop for TopicProducer {
     fn drop(&mut self) {
-        // The library would go on sending records whose result nothing records.
-        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-            let producer = Arc::clone(&self.producer);
-            runtime
-                .spawn(async move { producer.close_with(CloseOptions::new().timeout(Duration::ZERO)).await });
+        self.close();
+    }
+}
+
+/// Without the user's own limit, a request is large only for a topic or a record that needs that.
+fn request_limit(client: &KafkaClient, topic_limit: Option<usize>, compression: Compression) -> usize {
+    match client.endpoint().max_request_bytes {
+        Some(bytes) => bytes as usize,
+        None if compression == Compression::None && topic_limit <= Some(DEFAULT_RECORD_LIMIT) => {
+            DEFAULT_REQUEST_BYTES
         }
+        None => BUFFER_BYTES + REQUEST_OVERHEAD,
     }
 }

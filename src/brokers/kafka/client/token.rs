@@ -1,22 +1,28 @@
 //! Tokens for OAUTHBEARER. The library's own HTTP client would bypass the address guard.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use krafka::KrafkaError;
 use krafka::auth::{AuthConfig, CredentialProvider, OAuthBearerToken};
+use parking_lot::Mutex;
 use reqwest::header::CONTENT_TYPE;
 use serde::Deserialize;
 use tokio_util::sync::CancellationToken;
 
 use crate::brokers::address_guard::{AddressGuard, AddressRefused};
 use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::config::{OAuthSettings, TokenEndpoint, TokenSource};
+use crate::brokers::kafka::config::{
+    OAuthSettings, TokenEndpoint, TokenSource, read_token_file, token_claims,
+};
 use crate::brokers::rabbitmq::tls;
 
 const MAX_RESPONSE_BYTES: usize = 256 * 1024;
-/// The library renews a token 30 s before its end, and would do so without a pause if it were shorter.
-const MIN_LIFETIME_SECONDS: i64 = 40;
+/// The library renews a token this long before its end, and would do so without a pause if it were shorter.
+const RENEWAL_MARGIN_SECONDS: i64 = 30;
+const MIN_LIFETIME_SECONDS: i64 = RENEWAL_MARGIN_SECONDS + 10;
+const MAX_FILE_AGE_SECONDS: i64 = 10;
 const MAX_LIFETIME_SECONDS: i64 = 24 * 3600;
 const DEFAULT_LIFETIME_SECONDS: i64 = 120;
 
@@ -26,6 +32,12 @@ pub(super) fn login(settings: &OAuthSettings, guard: &AddressGuard, closed: Canc
         TokenSource::Fixed(token) => {
             AuthConfig::sasl_oauthbearer_token(bearer_token(token, &settings.extensions))
         }
+        TokenSource::File(path) => AuthConfig::sasl_oauthbearer_provider(TokenFile {
+            path: path.clone(),
+            extensions: settings.extensions.clone(),
+            last: Mutex::default(),
+            closed,
+        }),
         TokenSource::Endpoint(endpoint) => AuthConfig::sasl_oauthbearer_provider(TokenProvider {
             endpoint: TokenEndpoint::clone(endpoint),
             extensions: settings.extensions.clone(),
@@ -39,6 +51,38 @@ fn bearer_token(token: &str, extensions: &BTreeMap<String, String>) -> OAuthBear
     extensions
         .iter()
         .fold(OAuthBearerToken::new(token), |token, (name, value)| token.with_extension(name, value))
+}
+
+/// The library's task for renewals outlives a failed connect, and retries every error forever. Only unwinding ends it.
+/// Unlike a panic, this prints nothing.
+fn end_renewals_if(closed: &CancellationToken) {
+    if closed.is_cancelled() {
+        std::panic::resume_unwind(Box::new(()));
+    }
+}
+
+struct TokenFile {
+    path: PathBuf,
+    extensions: BTreeMap<String, String>,
+    /// The file is empty for a moment while it is rewritten.
+    last: Mutex<String>,
+    closed: CancellationToken,
+}
+
+/// The library caches every token, so a short lifetime makes its logins read the file again.
+impl CredentialProvider<OAuthBearerToken> for TokenFile {
+    async fn credentials(&self) -> krafka::Result<OAuthBearerToken> {
+        end_renewals_if(&self.closed);
+        let mut token = self.last.lock();
+        if let Some(current) = read_token_file(&self.path) {
+            *token = current;
+        }
+        let now = jiff::Timestamp::now();
+        let remaining =
+            token_claims(&token)["exp"].as_i64().unwrap_or(i64::MAX).saturating_sub(now.as_second());
+        let seconds = RENEWAL_MARGIN_SECONDS + (remaining / 2).clamp(1, MAX_FILE_AGE_SECONDS);
+        Ok(bearer_token(&token, &self.extensions).with_lifetime_ms(now.as_millisecond() + seconds * 1000))
+    }
 }
 
 struct TokenProvider {
@@ -58,11 +102,7 @@ struct IssuedToken {
 
 impl CredentialProvider<OAuthBearerToken> for TokenProvider {
     async fn credentials(&self) -> krafka::Result<OAuthBearerToken> {
-        if self.closed.is_cancelled() {
-            // The library's task for renewals outlives a failed connect, and retries every error forever. Only
-            // unwinding ends it. Unlike a panic, this prints nothing.
-            std::panic::resume_unwind(Box::new(()));
-        }
+        end_renewals_if(&self.closed);
         let issued =
             self.request().await.map_err(|error| KrafkaError::auth_with_source("no token", error))?;
         let seconds = issued.expires_in.as_i64().or_else(|| issued.expires_in.as_str()?.parse().ok());

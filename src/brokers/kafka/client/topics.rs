@@ -9,13 +9,33 @@ use tokio::time::{Instant, sleep};
 
 use super::connection::{KafkaClient, RETRY_DELAY, RETRY_PERIOD, admin};
 use super::errors::{KafkaCall, Operation, incomplete_response};
-use super::metadata::check_name;
+use super::metadata::{Topic, check_name};
 use super::offsets::OffsetAt;
 use crate::brokers::interface::BrokerError;
 
 const DEFAULT_REPLICATION: i16 = -1;
 
+pub(crate) enum TopicCreation<'a> {
+    /// With the settings that the broker accepts.
+    Possible(&'a [(&'a str, &'a str)]),
+    Forbidden,
+    /// With the broker's reason, such as the text of its topic policy.
+    Refused(String),
+}
+
 impl KafkaClient {
+    /// As [`Self::topic_configs`], but empty if the user may not read them, or the broker lacks the request.
+    pub(crate) async fn known_configs(&self, topic: &Topic) -> Result<BTreeMap<String, String>, BrokerError> {
+        // The broker would log each denied request.
+        if topic.allows(Operation::DescribeConfigs) == Some(false) {
+            return Ok(BTreeMap::new());
+        }
+        match self.topic_configs(&topic.name).await {
+            Err(BrokerError::Forbidden { .. } | BrokerError::Refused { .. }) => Ok(BTreeMap::new()),
+            configs => configs,
+        }
+    }
+
     /// Includes the broker's defaults.
     pub(crate) async fn topic_configs(&self, topic: &str) -> Result<BTreeMap<String, String>, BrokerError> {
         self.call(KafkaCall::Topic(Operation::DescribeConfigs, topic), |kafka| async move {
@@ -51,19 +71,23 @@ impl KafkaClient {
         }
     }
 
-    /// Whether the ACLs permit this topic. Creates nothing.
-    pub(crate) async fn may_create_topic(
+    /// Creates nothing. Leaves out settings from the end until the broker accepts them, but never the first.
+    pub(crate) async fn check_creation<'a>(
         &self,
         topic: &str,
-        partitions: i32,
-        configs: &[(&str, &str)],
-    ) -> Result<bool, BrokerError> {
-        let options = CreateTopicsOptions::default().validate_only(true);
-        match self.request_topic(topic, partitions, configs, options).await {
-            Err(BrokerError::Forbidden { .. }) => Ok(false),
-            // The creation itself reports any other refusal.
-            Ok(_) | Err(BrokerError::Refused { .. }) => Ok(true),
-            Err(error) => Err(error),
+        mut configs: &'a [(&'a str, &'a str)],
+    ) -> Result<TopicCreation<'a>, BrokerError> {
+        loop {
+            let options = CreateTopicsOptions::default().validate_only(true);
+            match self.request_topic(topic, 1, configs, options).await {
+                Ok(_) => return Ok(TopicCreation::Possible(configs)),
+                Err(BrokerError::Forbidden { .. }) => return Ok(TopicCreation::Forbidden),
+                Err(BrokerError::Refused { .. }) if configs.len() > 1 => {
+                    configs = &configs[..configs.len() - 1]
+                }
+                Err(BrokerError::Refused { reason, .. }) => return Ok(TopicCreation::Refused(reason)),
+                Err(error) => return Err(error),
+            }
         }
     }
 

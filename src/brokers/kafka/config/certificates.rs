@@ -1,4 +1,4 @@
-//! Converts certificates and keys from PEM and PKCS#12 into plain PEM.
+//! Converts certificates and keys from PEM, JKS and PKCS#12 into plain PEM.
 
 use std::sync::LazyLock;
 
@@ -12,10 +12,11 @@ use x509_parser::x509::{X509Name, X509Version};
 
 use super::error::ConfigError;
 use super::file;
+use super::jks::{self, JksEntry};
+use super::settings::SettingsOrigin;
 
 const CERTIFICATE: &str = "CERTIFICATE";
 const PRIVATE_KEY: &str = "PRIVATE KEY";
-const JKS_MAGIC: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
 
 /// Java's properties have PEM without line breaks, which stricter parsers refuse.
 static PEM_BLOCK: LazyLock<Regex> =
@@ -26,11 +27,19 @@ struct PemBlock {
     der: Vec<u8>,
 }
 
+/// How a file of certificates and keys is opened.
+#[derive(Clone, Copy)]
+pub(super) struct StoreAccess<'a> {
+    pub(super) origin: SettingsOrigin,
+    pub(super) password: &'a str,
+    pub(super) key_password: Option<&'a str>,
+}
+
 /// The certificates and keys of one setting.
 pub(super) struct CertificateStore {
     setting: String,
     blocks: Vec<PemBlock>,
-    /// The entries of a PKCS#12 file that are no part of its key's chain.
+    /// The entries of a key store that are no part of its key's chain.
     authorities: Vec<Vec<u8>>,
 }
 
@@ -47,23 +56,54 @@ impl CertificateStore {
     }
 
     /// The content decides the format: Java also reads PKCS#12 under the type JKS.
-    pub(super) fn from_file(setting: &str, content: &[u8], password: &str) -> Result<Self, ConfigError> {
-        if content.starts_with(&JKS_MAGIC) {
-            return Err(ConfigError::invalid(
-                setting,
-                "names a JKS file",
-                "convert it with `keytool -importkeystore -srckeystore OLD.jks -destkeystore NEW.p12 -deststoretype PKCS12`",
-            ));
+    pub(super) fn from_file(
+        setting: &str,
+        content: &[u8],
+        access: StoreAccess<'_>,
+    ) -> Result<Self, ConfigError> {
+        if content.starts_with(&jks::PREFIX) {
+            return Self::from_jks(setting, content, access)
+                .ok_or_else(|| ConfigError::invalid(setting, "can't be opened", "check its password"));
         }
         let text = file::to_text(content);
         if text.contains("-----BEGIN ") {
             return Self::from_pem(setting, &text);
         }
+        if access.origin == SettingsOrigin::Secret {
+            let advice = "add its content in PEM as the key ca.crt, or as tls.crt and tls.key";
+            return Err(ConfigError::invalid(
+                setting,
+                "is neither PEM nor JKS, as a Secret requires",
+                advice,
+            ));
+        }
+        Self::from_pkcs12(setting, content, access.password)
+    }
+
+    /// Leaves out the keys that have another password.
+    fn from_jks(setting: &str, content: &[u8], access: StoreAccess<'_>) -> Option<Self> {
+        let mut store = Self { setting: setting.to_owned(), blocks: Vec::new(), authorities: Vec::new() };
+        for entry in jks::read_entries(content, access.password)? {
+            match entry {
+                JksEntry::Certificate(der) => store.authorities.push(der.to_vec()),
+                JksEntry::Key { encrypted, chain } => {
+                    let key = jks::decrypt_key(encrypted, access.key_password.unwrap_or(access.password));
+                    store.blocks.extend(key.map(|der| PemBlock { label: PRIVATE_KEY.to_owned(), der }));
+                    store.blocks.extend(
+                        chain.iter().map(|der| PemBlock { label: CERTIFICATE.to_owned(), der: der.to_vec() }),
+                    );
+                }
+            }
+        }
+        Some(store)
+    }
+
+    fn from_pkcs12(setting: &str, content: &[u8], password: &str) -> Result<Self, ConfigError> {
         let key_store = KeyStore::from_pkcs12(content, password).map_err(|_| {
             ConfigError::invalid(
                 setting,
                 "can't be opened",
-                "check its password, and that it is PEM or PKCS#12",
+                "check its password, and that it is PEM, JKS or PKCS#12",
             )
         })?;
         let mut store = Self { setting: setting.to_owned(), blocks: Vec::new(), authorities: Vec::new() };
@@ -110,9 +150,10 @@ impl CertificateStore {
         let key = match keys[..] {
             [key] => key,
             [] => {
-                return Err(
-                    self.invalid("has no readable private key", "add one, or convert it with `openssl pkey`")
-                );
+                return Err(self.invalid(
+                    "has no readable private key",
+                    "check ssl.key.password, or convert it with `openssl pkey`",
+                ));
             }
             _ => return Err(self.invalid("has several private keys", "keep only the client's")),
         };

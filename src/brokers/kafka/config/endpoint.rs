@@ -7,20 +7,25 @@ use std::path::Path;
 use sha2::{Digest, Sha256};
 
 use super::error::ConfigError;
+use super::iam::IamIdentity;
 use super::registry::RegistryEndpoint;
 use super::sasl::Sasl;
 use super::secret::SecretSource;
 use super::settings::{ClientSettings, SettingsOrigin};
 use super::tls::TlsSettings;
 use super::{file, jaas};
+use crate::brokers::kafka_options::RoleAccess;
 use crate::brokers::rabbitmq::connection::{BrokerAddress, hash_fields};
+use crate::brokers::sqs::credentials::{CredentialSource, OwnIdentity, PipelineRole};
 
 const SERVERS: &str = "bootstrap.servers";
 const PROTOCOL: &str = "security.protocol";
 const CLIENT_ID: &str = "client.id";
+const MAX_REQUEST_SIZE: &str = "max.request.size";
+const MAX_IDLE: &str = "connections.max.idle.ms";
 const TLS_PREFIX: &str = "ssl";
 
-/// A cluster's addresses, the credentials for it, and the trusted certificates. It refers to no file.
+/// A cluster's addresses, the credentials for it, and the trusted certificates. One from a Secret refers to no file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct KafkaEndpoint {
     pub(crate) servers: Vec<BrokerAddress>,
@@ -28,6 +33,8 @@ pub(crate) struct KafkaEndpoint {
     pub(crate) sasl: Option<Sasl>,
     pub(crate) client_id: String,
     pub(crate) registry: Option<RegistryEndpoint>,
+    pub(crate) max_request_bytes: Option<u32>,
+    pub(crate) max_idle_millis: Option<u32>,
 }
 
 /// What a user's file and flags configure.
@@ -88,17 +95,23 @@ impl ClientConfig {
                 return Err(protocol.invalid("is unknown", "use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"));
             }
         }
+        let servers = take_servers(&mut settings, has_tls)?;
         let endpoint = KafkaEndpoint {
-            servers: take_servers(&mut settings, has_tls)?,
             tls: has_tls.then(|| TlsSettings::take(&mut settings, TLS_PREFIX)).transpose()?,
-            sasl: has_sasl.then(|| Sasl::take(&mut settings)).transpose()?,
+            sasl: has_sasl.then(|| Sasl::take(&mut settings, &servers[0].host)).transpose()?,
             client_id: settings.take(CLIENT_ID).map_or_else(|| "redrive".to_owned(), |id| id.value),
             registry: RegistryEndpoint::take(&mut settings)?,
+            max_request_bytes: take_limit(&mut settings, MAX_REQUEST_SIZE),
+            max_idle_millis: take_limit(&mut settings, MAX_IDLE),
+            servers,
         };
         let unapplied = settings.into_unapplied()?;
         if protocol.is_none() && !has_tls && endpoint.sasl.as_ref().is_some_and(Sasl::sends_secret) {
             let advice = "write SASL_SSL, or SASL_PLAINTEXT to send the credentials unencrypted";
             return Err(ConfigError::missing(PROTOCOL, advice));
+        }
+        if !has_tls && endpoint.iam_identity().is_some() {
+            return Err(ConfigError::invalid(PROTOCOL, "must have TLS for IAM", "write SASL_SSL"));
         }
         Ok(Self { endpoint, unapplied })
     }
@@ -131,6 +144,9 @@ impl KafkaEndpoint {
             (PROTOCOL.to_owned(), protocol.into()),
             (CLIENT_ID.to_owned(), self.client_id.as_str().into()),
         ]);
+        for (name, limit) in [(MAX_REQUEST_SIZE, self.max_request_bytes), (MAX_IDLE, self.max_idle_millis)] {
+            data.extend(limit.map(|limit| (name.to_owned(), limit.to_string().into_bytes())));
+        }
         if let Some(tls) = &self.tls {
             tls.write(&mut data, TLS_PREFIX);
         }
@@ -141,6 +157,35 @@ impl KafkaEndpoint {
             registry.write(&mut data);
         }
         data
+    }
+
+    fn iam_identity(&self) -> Option<&IamIdentity> {
+        if let Sasl::Iam(login) = self.sasl.as_ref()? { Some(&login.identity) } else { None }
+    }
+
+    pub(crate) fn unbound_role(&self) -> Option<&str> {
+        if let IamIdentity::UnboundRole(arn) = self.iam_identity()? { Some(arn) } else { None }
+    }
+
+    pub(crate) fn external_id(&self) -> Option<&str> {
+        match self.iam_identity()? {
+            IamIdentity::Credentials(CredentialSource::Role(role)) => Some(&role.external_id),
+            _ => None,
+        }
+    }
+
+    /// Does nothing unless its Secret names a role.
+    pub(crate) fn bind_role(&mut self, access: RoleAccess<'_>) {
+        if let Some(Sasl::Iam(login)) = &mut self.sasl
+            && let IamIdentity::UnboundRole(arn) = &login.identity
+        {
+            login.identity = IamIdentity::Credentials(match access {
+                RoleAccess::ExternalId(id) => {
+                    CredentialSource::Role(PipelineRole { arn: arn.clone(), external_id: id.to_owned() })
+                }
+                RoleAccess::OwnCredentials => CredentialSource::Own(OwnIdentity::default()),
+            });
+        }
     }
 
     /// The bootstrap servers, separated by commas.
@@ -160,7 +205,10 @@ impl KafkaEndpoint {
 
     /// A SHA-256 in hex over all fields. Equal only for equal endpoints.
     pub(crate) fn fingerprint(&self) -> String {
-        hash_fields(self.to_secret().iter().flat_map(|(key, value)| [key.as_bytes(), value]))
+        let mut fields = self.to_secret();
+        // Two namespaces must never share the session of a role.
+        fields.extend(self.external_id().map(|id| ("externalId".to_owned(), id.into())));
+        hash_fields(fields.iter().flat_map(|(key, value)| [key.as_bytes(), value]))
     }
 
     /// It covers no credentials, so a status may show it.
@@ -198,4 +246,10 @@ fn parse_server(server: &str, tls: bool) -> Option<BrokerAddress> {
         host.strip_prefix('[')?.strip_suffix(']')?.parse::<Ipv6Addr>().ok()?.to_string()
     };
     Some(BrokerAddress { tls, host, port: port.parse().ok().filter(|port| *port != 0)? })
+}
+
+/// Leaves a value that means no limit, so that it is reported as not applied.
+fn take_limit(settings: &mut ClientSettings, name: &str) -> Option<u32> {
+    let limit = settings.get(name)?.value.trim().parse().ok().filter(|limit| *limit > 0)?;
+    settings.take(name).map(|_| limit)
 }

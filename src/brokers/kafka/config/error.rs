@@ -1,5 +1,7 @@
 //! Errors in the settings of a client.
 
+use crate::brokers::sqs::credentials::CredentialSourceError;
+
 /// Each message names the setting and the remedy, and never a value that could be secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ConfigError {
@@ -20,6 +22,8 @@ pub(crate) enum ConfigError {
     Syntax(usize),
     #[error("{file} can't be read: {reason}")]
     Unreadable { file: String, reason: String },
+    #[error(transparent)]
+    AwsCredentials(#[from] CredentialSourceError),
 }
 
 impl ConfigError {

@@ -29,10 +29,11 @@ pub(super) fn expand(settings: &mut ClientSettings) -> Result<(), ConfigError> {
         Some("PlainLoginModule") => "PLAIN",
         Some("ScramLoginModule") => "SCRAM-SHA-512",
         Some("OAuthBearerLoginModule") => "OAUTHBEARER",
+        Some("IAMLoginModule") => "AWS_MSK_IAM",
         _ => {
             return Err(config.invalid(
                 "has an unsupported login module",
-                "use PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule",
+                "use PlainLoginModule, ScramLoginModule, OAuthBearerLoginModule or IAMLoginModule",
             ));
         }
     };

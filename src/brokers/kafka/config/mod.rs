@@ -7,7 +7,9 @@ mod endpoint;
 mod error;
 mod file;
 mod http;
+mod iam;
 mod jaas;
+mod jks;
 mod registry;
 mod sasl;
 mod secret;
@@ -18,7 +20,10 @@ mod tls;
 
 pub(crate) use self::endpoint::{ClientConfig, KafkaEndpoint};
 pub(crate) use self::error::ConfigError;
+pub(crate) use self::iam::{IamIdentity, IamLogin};
 pub(crate) use self::registry::RegistryEndpoint;
-pub(crate) use self::sasl::{OAuthSettings, PasswordMechanism, Sasl, TokenEndpoint, TokenSource};
+pub(crate) use self::sasl::{
+    OAuthSettings, PasswordMechanism, Sasl, TokenEndpoint, TokenSource, read_token_file, token_claims,
+};
 pub(crate) use self::secret::SecretSource;
 pub(crate) use self::tls::TlsSettings;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use percent_encoding::percent_decode_str;
 use reqwest::{Client, RequestBuilder, Url};
 
 use super::error::ConfigError;
@@ -42,10 +43,17 @@ impl RegistryEndpoint {
         if !["schema.registry.", USER_INFO, TOKEN].iter().any(|prefix| settings.has_prefix(prefix)) {
             return Ok(None);
         }
-        let url =
-            http::parse_url(&settings.require(URL, "the other settings of the registry need its address")?)?;
-        settings.allow_only("basic.auth.credentials.source", &["USER_INFO"], "use USER_INFO")?;
-        settings.allow_only("bearer.auth.credentials.source", &["STATIC_TOKEN"], "use STATIC_TOKEN")?;
+        let url = take_url(settings)?;
+        // Without its login, the registry refuses its schemas, and reads report that.
+        for (name, values) in [
+            ("basic.auth.credentials.source", ["USER_INFO", "URL"].as_slice()),
+            ("bearer.auth.credentials.source", &["STATIC_TOKEN"]),
+        ] {
+            if let Some(source) = settings.take(name).filter(|source| !source.is_one_of(values)) {
+                settings.report_unapplied(source.name);
+                settings.leave_unapplied("bearer.auth.");
+            }
+        }
         let login = match settings.take(USER_INFO) {
             Some(setting) => match setting.into_credential()?.split_once(':') {
                 Some((username, password)) => Some(RegistryLogin::Basic {
@@ -81,4 +89,24 @@ impl RegistryEndpoint {
             None => request,
         }
     }
+}
+
+/// Takes the first of several addresses, and moves any credentials in it to their own setting.
+fn take_url(settings: &mut ClientSettings) -> Result<Url, ConfigError> {
+    let mut setting = settings.require(URL, "the other settings of the registry need its address")?;
+    setting.value.truncate(setting.value.find(',').unwrap_or(usize::MAX));
+    if let Ok(mut url) = Url::parse(setting.value.trim())
+        && let Some(password) = url.password()
+    {
+        let login = format!("{}:{password}", url.username());
+        settings.add(
+            USER_INFO,
+            &setting.name,
+            percent_decode_str(&login).decode_utf8_lossy().into_owned(),
+        )?;
+        if url.set_password(None).and(url.set_username("")).is_ok() {
+            setting.value = url.into();
+        }
+    }
+    http::parse_url(&setting)
 }

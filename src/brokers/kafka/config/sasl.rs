@@ -1,13 +1,15 @@
-//! The SASL login: PLAIN, SCRAM or OAUTHBEARER.
+//! The SASL login: PLAIN, SCRAM, OAUTHBEARER or MSK's IAM.
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::path::{Path, PathBuf};
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use reqwest::{Client, Url};
 
 use super::error::ConfigError;
-use super::settings::{ClientSetting, ClientSettings};
+use super::iam::{self, IamLogin};
+use super::settings::{ClientSetting, ClientSettings, SettingsOrigin};
 use super::tls::TlsSettings;
 use super::{file, http};
 use crate::brokers::address_guard::AddressGuard;
@@ -36,6 +38,7 @@ const LOGIN_HANDLERS: [&str; 3] = [
 pub(crate) enum Sasl {
     Password { mechanism: PasswordMechanism, username: String, password: String },
     OAuth(OAuthSettings),
+    Iam(IamLogin),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,6 +57,8 @@ pub(crate) struct OAuthSettings {
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) enum TokenSource {
     Fixed(String),
+    /// Another program can replace its token.
+    File(PathBuf),
     Endpoint(Box<TokenEndpoint>),
 }
 
@@ -84,15 +89,26 @@ impl PasswordMechanism {
     fn parse(setting: &ClientSetting) -> Result<Self, ConfigError> {
         let all = [Self::Plain, Self::ScramSha256, Self::ScramSha512];
         all.into_iter().find(|mechanism| setting.is_one_of(&[mechanism.name()])).ok_or_else(|| {
-            setting
-                .invalid("has an unsupported value", "use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER")
+            setting.invalid(
+                "has an unsupported value",
+                "use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM",
+            )
         })
     }
 }
 
 impl Sasl {
-    pub(super) fn take(settings: &mut ClientSettings) -> Result<Self, ConfigError> {
+    pub(super) fn take(settings: &mut ClientSettings, host: &str) -> Result<Self, ConfigError> {
+        for timing in ["connect", "read", "refresh", "retry"] {
+            settings.leave_unapplied(&format!("sasl.login.{timing}."));
+        }
         let mechanism = match settings.take(MECHANISM) {
+            Some(setting)
+                if setting.is_one_of(&[iam::MECHANISM])
+                    || setting.is_one_of(&[OAUTHBEARER]) && IamLogin::has_handler(settings) =>
+            {
+                return IamLogin::take(settings, host).map(Self::Iam);
+            }
             Some(setting) if !setting.is_one_of(&[OAUTHBEARER]) => PasswordMechanism::parse(&setting)?,
             // Strimzi's only mechanism with a password.
             None if !settings.has_prefix("sasl.oauthbearer.") => PasswordMechanism::ScramSha512,
@@ -112,9 +128,11 @@ impl Sasl {
     pub(super) fn user(&self) -> String {
         match self {
             Self::Password { username, .. } => username.clone(),
+            Self::Iam(login) => login.user(),
             Self::OAuth(settings) => match &settings.source {
                 TokenSource::Endpoint(endpoint) => endpoint.client_id.clone(),
-                TokenSource::Fixed(token) => token_subject(token).unwrap_or_else(|| "token".to_owned()),
+                TokenSource::Fixed(token) => token_subject(token),
+                TokenSource::File(path) => token_subject(&read_token_file(path).unwrap_or_default()),
             },
         }
     }
@@ -127,6 +145,10 @@ impl Sasl {
                 set(USERNAME, username);
                 set(PASSWORD, password);
             }
+            Self::Iam(login) => {
+                set(MECHANISM, iam::MECHANISM);
+                login.write(data);
+            }
             Self::OAuth(OAuthSettings { source, extensions }) => {
                 let pairs: Vec<_> =
                     extensions.iter().map(|(name, value)| format!("{name}={value}")).collect();
@@ -134,6 +156,7 @@ impl Sasl {
                 set(EXTENSIONS, &pairs.join(","));
                 match source {
                     TokenSource::Fixed(token) => set(TOKEN, token),
+                    TokenSource::File(path) => set(TOKEN_URL, &format!("file://{}", path.display())),
                     TokenSource::Endpoint(endpoint) => {
                         set(TOKEN_URL, endpoint.url.as_str());
                         set(CLIENT_ID, &endpoint.client_id);
@@ -149,7 +172,8 @@ impl Sasl {
 
 impl OAuthSettings {
     fn take(settings: &mut ClientSettings) -> Result<Self, ConfigError> {
-        let advice = "Redrive runs no Java class, so use a token endpoint with a client id and a secret";
+        let advice = "Redrive runs no Java class, so set sasl.oauthbearer.token.endpoint.url to a token endpoint, \
+                      or to file:PATH with a token that you keep current";
         settings.allow_only("sasl.login.callback.handler.class", &LOGIN_HANDLERS, advice)?;
         settings.allow_only("sasl.oauthbearer.method", &["oidc"], "use oidc")?;
         let extensions = settings.take(EXTENSIONS).as_ref().map(parse_extensions).transpose()?;
@@ -166,7 +190,10 @@ impl TokenSource {
             .require(TOKEN_URL, "write the URL that issues tokens, or file:PATH for a file with one")?;
         let file_url = Url::parse(&url.value).ok().filter(|url| url.scheme() == "file");
         if let Some(path) = file_url.and_then(|url| url.to_file_path().ok()) {
-            return Self::fixed(&url, &file::to_text(&settings.read_file(&url, &path)?));
+            let fixed = Self::fixed(&url, &file::to_text(&settings.read_file(&url, &path)?))?;
+            // A pipe can be read only once.
+            let can_change = settings.origin == SettingsOrigin::LocalFile && path.is_file();
+            return Ok(if can_change { Self::File(path) } else { fixed });
         }
         let advice = "set it, or clientId and clientSecret in sasl.jaas.config";
         Ok(Self::Endpoint(Box::new(TokenEndpoint {
@@ -203,9 +230,18 @@ fn parse_extensions(setting: &ClientSetting) -> Result<BTreeMap<String, String>,
     setting.value.split(',').map(parse).collect()
 }
 
-/// The claim that Kafka takes as the user by default. Only the broker verifies it.
-fn token_subject(token: &str) -> Option<String> {
-    let payload = BASE64_URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?;
-    let claims: serde_json::Value = serde_json::from_slice(&payload).ok()?;
-    claims["sub"].as_str().map(str::to_owned)
+/// `None` if it is unreadable or empty.
+pub(crate) fn read_token_file(path: &Path) -> Option<String> {
+    Some(file::to_text(&file::read(path).ok()?).trim().to_owned()).filter(|token| !token.is_empty())
+}
+
+/// `Null` unless the token is a JWT. Only the broker verifies them.
+pub(crate) fn token_claims(token: &str) -> serde_json::Value {
+    let payload = token.split('.').nth(1).and_then(|payload| BASE64_URL_SAFE_NO_PAD.decode(payload).ok());
+    serde_json::from_slice(&payload.unwrap_or_default()).unwrap_or_default()
+}
+
+/// The claim that Kafka takes as the user by default.
+fn token_subject(token: &str) -> String {
+    token_claims(token)["sub"].as_str().unwrap_or("token").to_owned()
 }

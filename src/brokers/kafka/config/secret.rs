@@ -6,6 +6,17 @@ use super::error::ConfigError;
 use super::file;
 use super::settings::{ClientSettings, SettingsOrigin};
 
+const FILE_KEY: &str = "client.properties";
+
+/// A key in PEM replaces the settings that name a file for the same purpose.
+const REPLACED_STORES: [(&str, &str); 5] = [
+    ("ssl.ca.pem", "ssl.truststore."),
+    ("ssl.ca.pem", "ssl.ca.location"),
+    ("ssl.certificate.pem", "ssl.keystore."),
+    ("ssl.certificate.pem", "ssl.certificate.location"),
+    ("ssl.key.pem", "ssl.key.location"),
+];
+
 #[derive(Clone, Copy)]
 pub(crate) struct SecretSource<'a> {
     pub(crate) data: &'a BTreeMap<String, Vec<u8>>,
@@ -20,15 +31,22 @@ impl<'a> SecretSource<'a> {
 
     pub(super) fn to_settings(self) -> Result<ClientSettings, ConfigError> {
         let mut settings = ClientSettings::new(SettingsOrigin::Secret);
-        for (key, value) in self.data.iter().filter(|(_, value)| !value.is_empty()) {
-            if key == "client.properties" {
-                settings.add_file(value)?;
-            } else if let Some(name) = self.setting_of(key) {
+        settings.secret = self.data.clone();
+        if let Some(file) = self.data.get(FILE_KEY) {
+            settings.add_file(file)?;
+        }
+        for (key, value) in self.data.iter().filter(|(key, value)| *key != FILE_KEY && !value.is_empty()) {
+            if let Some(name) = self.setting_of(key).filter(|_| !settings.names_file(key)) {
                 settings.add(name, &format!("the key {key}"), file::to_text(value))?;
             }
         }
         if let Some(ca) = self.ca {
             settings.replace("ssl.ca.pem", "the key ca.crt", &file::to_text(ca));
+        }
+        for (pem, store) in REPLACED_STORES {
+            if settings.has_prefix(pem) {
+                settings.remove_prefix(store);
+            }
         }
         Ok(settings)
     }
@@ -39,6 +57,7 @@ impl<'a> SecretSource<'a> {
             "bootstrapServers" => Some("bootstrap.servers"),
             "securityProtocol" => Some("security.protocol"),
             "saslMechanism" => Some("sasl.mechanism"),
+            "awsRoleArn" => Some("sasl.jaas.config.awsRoleArn"),
             "username" => Some("sasl.username"),
             "password" => Some("sasl.password"),
             "token" => Some("sasl.oauthbearer.token"),

@@ -60,11 +60,14 @@ pub(super) enum SettingsOrigin {
 pub(super) struct ClientSettings {
     pub(super) origin: SettingsOrigin,
     values: BTreeMap<String, ClientSetting>,
+    /// All keys of the Secret. They stand in for files and environment variables.
+    pub(super) secret: BTreeMap<String, Vec<u8>>,
+    unapplied: Vec<String>,
 }
 
 impl ClientSettings {
     pub(super) fn new(origin: SettingsOrigin) -> Self {
-        Self { origin, values: BTreeMap::new() }
+        Self { origin, values: BTreeMap::new(), secret: BTreeMap::new(), unapplied: Vec::new() }
     }
 
     pub(super) fn add_file(&mut self, content: &[u8]) -> Result<(), ConfigError> {
@@ -93,6 +96,10 @@ impl ClientSettings {
         self.values.iter().any(|(name, setting)| name.starts_with(prefix) && !setting.value.is_empty())
     }
 
+    pub(super) fn get(&self, name: &str) -> Option<&ClientSetting> {
+        self.values.get(name)
+    }
+
     /// An empty setting counts as absent.
     pub(super) fn take(&mut self, name: &str) -> Option<ClientSetting> {
         self.values.remove(name).filter(|setting| !setting.value.is_empty())
@@ -119,10 +126,13 @@ impl ClientSettings {
 
     pub(super) fn read_file(&self, setting: &ClientSetting, path: &Path) -> Result<Vec<u8>, ConfigError> {
         if self.origin == SettingsOrigin::Secret {
-            return Err(setting.invalid(
-                "names a file, which a Secret must not",
-                "put the content into the key ca.crt, tls.crt, tls.key or token",
-            ));
+            let content = path.file_name().and_then(|name| self.secret.get(name.to_str()?));
+            return content.cloned().ok_or_else(|| {
+                setting.invalid(
+                    "names a file that the Secret lacks",
+                    "add a key with the file's name, or the key ca.crt, tls.crt or tls.key in PEM",
+                )
+            });
         }
         file::read(path).map_err(|error| ConfigError::Unreadable {
             file: format!("the file in {}", setting.name),
@@ -130,7 +140,25 @@ impl ClientSettings {
         })
     }
 
-    /// Drops the settings that a flag replaces.
+    /// Whether a setting is the path of a file with this name.
+    pub(super) fn names_file(&self, file: &str) -> bool {
+        self.values.iter().any(|(name, setting)| {
+            (name.ends_with(".location") || setting.value.starts_with("file:"))
+                && Path::new(&setting.value).ends_with(file)
+        })
+    }
+
+    pub(super) fn report_unapplied(&mut self, name: String) {
+        self.unapplied.push(name);
+    }
+
+    /// Takes settings whose absence weakens no connection.
+    pub(super) fn leave_unapplied(&mut self, prefix: &str) {
+        let taken = self.values.extract_if(.., |name, _| name.starts_with(prefix));
+        self.unapplied.extend(taken.map(|(_, setting)| setting.name));
+    }
+
+    /// Drops the settings that a flag or a key of the Secret replaces.
     pub(super) fn remove_prefix(&mut self, prefix: &str) {
         self.values.retain(|name, _| !name.starts_with(prefix));
     }
@@ -138,7 +166,7 @@ impl ClientSettings {
     /// The names of the settings that don't apply to Redrive. An application can share a file, but not a Secret's own keys.
     pub(super) fn into_unapplied(self) -> Result<Vec<String>, ConfigError> {
         let mut refused = Vec::new();
-        let mut unapplied = Vec::new();
+        let mut unapplied = self.unapplied;
         for (name, setting) in self.values.into_iter().filter(|(_, setting)| !setting.value.is_empty()) {
             let is_in_file = setting.name == name;
             if is_in_file && !concerns_security(&name) {

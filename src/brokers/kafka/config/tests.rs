@@ -5,6 +5,8 @@ use tempfile::NamedTempFile;
 
 use super::*;
 
+mod providers;
+
 const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 
 fn temporary_file(content: impl AsRef<[u8]>) -> NamedTempFile {
@@ -67,12 +69,11 @@ fn files_of_java_and_kcat_give_the_same_token_endpoint_and_registry() {
 #[rstest]
 #[case("sasl.mechanism=GSSAPI", "sasl.mechanism has an unsupported value")]
 #[case("ssl.cipher.suites=hunter\nsecurty.protocol=SSL", "honour securty.protocol, ssl.cipher.suites")]
-#[case("security.protocol=SSL\nssl.endpoint.identification.algorithm=", "always verifies")]
 #[case("security.protocol=SSL\nenable.ssl.certificate.verification=false", "always verifies")]
 #[case("security.protocol=PLAINTEXT\nsasl.password=hunter", "honour sasl.password")]
 #[case("sasl.mechanism=PLAIN\nsasl.username=a\nsasl.password=hunter", "security.protocol is missing")]
 #[case("sasl.jaas.config=PlainLoginModule required password=\"hunter;", "sasl.jaas.config can't be parsed")]
-#[case("sasl.jaas.config=IAMLoginModule required;", "unsupported login module")]
+#[case("sasl.jaas.config=Krb5LoginModule required;", "unsupported login module")]
 #[case(
     "sasl.jaas.config=ScramLoginModule required username=a password=hunter tokenauth=true;",
     "tokenauth in"
@@ -80,7 +81,6 @@ fn files_of_java_and_kcat_give_the_same_token_endpoint_and_registry() {
 #[case("sasl.password=\nhunter.2", "line 2")]
 #[case("acks=1\nhunter2==", "line 2")]
 #[case("sasl.mechanism=PLAIN\nsasl.mechanisms=hunter", "contradict")]
-#[case("schema.registry.url=https://a:hunter@registry", "contains credentials")]
 #[case("ssl.ca.pem=hunter", "ssl.ca.pem has no certificate")]
 fn bad_setting_is_refused_by_name_without_its_value(#[case] content: &str, #[case] expected: &str) {
     let error = from_file(content).unwrap_err().to_string();
@@ -101,10 +101,10 @@ fn servers_are_hosts_with_ports(#[case] servers: &str, #[case] expected: Option<
 }
 
 #[test]
-fn jks_file_is_refused_with_the_command_that_converts_it() {
-    let store = temporary_file([0xfe, 0xed, 0xfe, 0xed, 0, 0, 0, 2]);
+fn damaged_jks_file_is_refused() {
+    let store = temporary_file([jks::PREFIX.as_slice(), &[0xff; 40]].concat());
     let error = from_file(format!("ssl.truststore.location={}", store.path().display())).unwrap_err();
-    assert!(error.to_string().contains("keytool -importkeystore"), "{error}");
+    assert!(error.to_string().contains("can't be opened"), "{error}");
 }
 
 #[rstest]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::certificates::CertificateStore;
+use super::certificates::{CertificateStore, StoreAccess};
 use super::error::ConfigError;
 use super::settings::{ClientSettings, SettingsOrigin};
 use crate::brokers::rabbitmq::connection::ClientCertificate;
@@ -18,9 +18,9 @@ pub(crate) struct TlsSettings {
 impl TlsSettings {
     pub(super) fn take(settings: &mut ClientSettings, prefix: &str) -> Result<Self, ConfigError> {
         take_fixed_settings(settings, prefix)?;
-        let trusted = match take_store(settings, prefix, "ca")? {
+        let trusted = match take_store(settings, prefix, "ca", None)? {
             Some(store) => Some(store),
-            None => take_store(settings, prefix, "truststore")?,
+            None => take_store(settings, prefix, "truststore", None)?,
         };
         let ca = trusted.map(|store| store.trusted_certificates()).transpose()?;
         Ok(Self { ca, identity: take_identity(settings, prefix)? })
@@ -44,13 +44,17 @@ impl TlsSettings {
 
 fn take_fixed_settings(settings: &mut ClientSettings, prefix: &str) -> Result<(), ConfigError> {
     let verifies = "Redrive always verifies the certificate and its host name, so remove the setting";
-    settings.allow_only(&format!("{prefix}.endpoint.identification.algorithm"), &["https"], verifies)?;
+    // Some providers' files turn this check off, although their certificates pass it.
+    let host_check = format!("{prefix}.endpoint.identification.algorithm");
+    if settings.allow_only(&host_check, &["https"], verifies).is_err() {
+        settings.report_unapplied(host_check);
+    }
     settings.allow_only(&format!("enable.{prefix}.certificate.verification"), &["true"], verifies)?;
     for store in ["truststore", "keystore"] {
         settings.allow_only(
             &format!("{prefix}.{store}.type"),
             &["PEM", "PKCS12", "JKS"],
-            "use PEM or PKCS12",
+            "use PEM, JKS or PKCS12",
         )?;
     }
     let versions = "Redrive offers TLS 1.2 and 1.3, so remove the setting";
@@ -67,23 +71,19 @@ fn take_identity(
     settings: &mut ClientSettings,
     prefix: &str,
 ) -> Result<Option<ClientCertificate>, ConfigError> {
-    let password = match settings.origin {
-        SettingsOrigin::LocalFile => {
-            settings.take(&format!("{prefix}.key.password")).map(|setting| setting.value)
-        }
-        SettingsOrigin::Secret => None,
-    };
+    let key_password = settings.take(&format!("{prefix}.key.password")).map(|setting| setting.value);
+    let pem_password = key_password.as_deref().filter(|_| settings.origin == SettingsOrigin::LocalFile);
     let identity = |chain: &CertificateStore, key: &CertificateStore| -> Result<_, ConfigError> {
-        Ok(ClientCertificate { chain: chain.client_chain()?, key: key.private_key(password.as_deref())? })
+        Ok(ClientCertificate { chain: chain.client_chain()?, key: key.private_key(pem_password)? })
     };
     let both = "a client certificate needs both the certificate and its key, in a Secret tls.crt and tls.key";
-    match (take_store(settings, prefix, "certificate")?, take_store(settings, prefix, "key")?) {
+    match (take_store(settings, prefix, "certificate", None)?, take_store(settings, prefix, "key", None)?) {
         (Some(chain), Some(key)) => identity(&chain, &key).map(Some),
         (Some(_), None) => Err(ConfigError::missing(format!("{prefix}.key.location"), both)),
         (None, Some(_)) => Err(ConfigError::missing(format!("{prefix}.certificate.location"), both)),
-        (None, None) => {
-            take_store(settings, prefix, "keystore")?.map(|store| identity(&store, &store)).transpose()
-        }
+        (None, None) => take_store(settings, prefix, "keystore", key_password.as_deref())?
+            .map(|store| identity(&store, &store))
+            .transpose(),
     }
 }
 
@@ -91,6 +91,7 @@ fn take_store(
     settings: &mut ClientSettings,
     prefix: &str,
     kind: &str,
+    key_password: Option<&str>,
 ) -> Result<Option<CertificateStore>, ConfigError> {
     if let Some(pem) = settings.take(&format!("{prefix}.{kind}.pem")) {
         return CertificateStore::from_pem(&pem.name, &pem.value).map(Some);
@@ -101,5 +102,7 @@ fn take_store(
     let Some(location) = location else { return Ok(None) };
     let content = settings.read_file(&location, Path::new(&location.value))?;
     let password = settings.take(&format!("{prefix}.{kind}.password")).map(|setting| setting.value);
-    CertificateStore::from_file(&location.name, &content, &password.unwrap_or_default()).map(Some)
+    let access =
+        StoreAccess { origin: settings.origin, password: &password.unwrap_or_default(), key_password };
+    CertificateStore::from_file(&location.name, &content, access).map(Some)
 }

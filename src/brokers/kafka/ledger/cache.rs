@@ -3,35 +3,29 @@
 use std::collections::BTreeMap;
 
 use super::index::SharedIndex;
+use super::log_end::TopicInstance;
 use super::offset_set::OffsetSet;
 use super::settled::{EpochEnds, RecordIdentity, SettledRecords, to_checksum};
 use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::{
-    KafkaClient, LeaderConnection, LeaderEpochs, OffsetAt, OffsetRanges, Topic,
-};
+use crate::brokers::kafka::client::{KafkaClient, LeaderConnection, LeaderEpochs, OffsetRanges, Topic};
 
 pub(super) enum SurvivingOffsets {
     Known(OffsetSet),
-    Unknown(UnverifiedPartition),
+    Unknown(TruncatedPartition),
 }
 
-/// Why a partition may have new records at listed offsets. Continues "the ledger".
+/// A partition that may have new records at listed offsets. The loss was within an epoch, so nothing shows where it begins.
+/// Its text continues "the ledger".
 #[derive(Debug, thiserror::Error)]
-pub(super) enum UnverifiedPartition {
-    /// The loss was within an epoch, so nothing shows where it begins.
-    #[error(
-        "lists records that partition {0} has lost, and would hide new ones at their offsets: delete the ledger and any ledger file, and select replays by time"
-    )]
-    Truncated(i32),
-    #[error(
-        "can't be verified, because compaction has removed its last record of partition {0}: set the dead-letter topic's cleanup.policy to delete, delete the ledger and any ledger file, and select replays by time"
-    )]
-    Compacted(i32),
-}
+#[error(
+    "lists records that partition {0} has lost, and would hide new ones at their offsets: delete the ledger and any \
+     ledger file, and select replays by time"
+)]
+pub(super) struct TruncatedPartition(i32);
 
 #[derive(Default)]
 pub(super) struct LogCache {
-    topic_id: Option<String>,
+    instance: TopicInstance,
     /// The epochs at the last refresh. The fields below describe the logs of their leaders.
     current: LeaderEpochs,
     connections: BTreeMap<i32, LeaderConnection>,
@@ -48,10 +42,10 @@ impl LogCache {
         client: &KafkaClient,
         topic: &Topic,
     ) -> Result<OffsetRanges, BrokerError> {
-        if topic.id.is_none() || topic.id != self.topic_id {
-            *self = Self { topic_id: topic.id.clone(), ..Self::default() };
-        }
         let (ranges, current) = client.ranges_and_epochs(topic).await?;
+        if let Some(instance) = self.instance.find_successor(client, topic, &ranges).await? {
+            *self = Self { instance, ..Self::default() };
+        }
         let connections = client.leader_connections(topic).await?;
         if current != self.current || connections != self.connections {
             let mut changed = self.current.clone();
@@ -59,9 +53,17 @@ impl LogCache {
                 current.get(partition) != Some(&*epoch)
                     || connections.get(partition) != self.connections.get(partition)
             });
-            let ends = client.epoch_ends(topic, changed).await?;
-            let index = self.index.after_leader_changes(&ends);
-            *self = Self { topic_id: topic.id.clone(), current, connections, index, ..Self::default() };
+            let ends = client.epoch_ends(topic, changed.clone()).await?;
+            let has_all_ends = !current.is_empty() && ends.len() == changed.len();
+            let index =
+                if has_all_ends { self.index.after_leader_changes(&ends) } else { SharedIndex::default() };
+            *self = Self {
+                instance: std::mem::take(&mut self.instance),
+                current,
+                connections,
+                index,
+                ..Self::default()
+            };
         }
         Ok(ranges)
     }
@@ -85,7 +87,7 @@ impl LogCache {
         let last_records = settled.last_records(&self.ends);
         let surviving = settled.into_surviving(&self.ends);
         if let Some(partition) = surviving.find_beyond(ranges) {
-            return Ok(SurvivingOffsets::Unknown(UnverifiedPartition::Truncated(partition)));
+            return Ok(SurvivingOffsets::Unknown(TruncatedPartition(partition)));
         }
         for (partition, last) in last_records {
             let is_verified =
@@ -94,27 +96,16 @@ impl LogCache {
                 continue;
             }
             self.verified.remove(&partition);
-            if let Some(why) = verify(client, topic, last).await? {
-                return Ok(SurvivingOffsets::Unknown(why));
+            // Only retention and compaction leave an offset without a record.
+            if client
+                .read_at(topic, last.position)
+                .await?
+                .is_some_and(|record| Some(to_checksum(&record)) != last.checksum)
+            {
+                return Ok(SurvivingOffsets::Unknown(TruncatedPartition(partition)));
             }
             self.verified.insert(partition, last);
         }
         Ok(SurvivingOffsets::Known(surviving))
     }
-}
-
-/// `None` if the partition still has its `last` listed record, or if all its listed records have expired.
-async fn verify(
-    client: &KafkaClient,
-    topic: &Topic,
-    last: RecordIdentity,
-) -> Result<Option<UnverifiedPartition>, BrokerError> {
-    let partition = last.position.partition;
-    if let Some(record) = client.read_at(topic, last.position).await? {
-        let is_another = Some(to_checksum(&record)) != last.checksum;
-        return Ok(is_another.then_some(UnverifiedPartition::Truncated(partition)));
-    }
-    let starts = client.offsets(topic, OffsetAt::Earliest).await?;
-    let has_expired = starts.get(&partition) > Some(&last.position.offset);
-    Ok((!has_expired).then_some(UnverifiedPartition::Compacted(partition)))
 }

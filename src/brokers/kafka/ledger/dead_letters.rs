@@ -132,10 +132,8 @@ impl DeadLetterTopic {
 
     pub(crate) async fn ledger_status(&self) -> Result<LedgerStatus, BrokerError> {
         let mut status = self.snapshot().await?.ledger;
-        if status.access == LedgerAccess::Creatable
-            && !self.client.may_create_topic(&status.topic, 1, &LEDGER_CONFIGS).await?
-        {
-            status.access = LedgerAccess::Missing;
+        if status.access == LedgerAccess::Creatable {
+            status.access = self.client.check_creation(&status.topic, &LEDGER_CONFIGS).await?.into();
         }
         Ok(status)
     }
@@ -146,12 +144,14 @@ impl DeadLetterTopic {
         let mut shared = self.shared.lock().await;
         shared.refresh(&identify(&topic)).await?;
         shared.create().await?;
-        let is_missing = shared.access == LedgerAccess::Missing;
+        let access = shared.access.clone();
         drop(shared);
         let mut status = self.snapshot_of(topic).await?.ledger;
         // Another reader's refresh does not know that the attempt has failed.
-        if is_missing && status.access == LedgerAccess::Creatable {
-            status.access = LedgerAccess::Missing;
+        if matches!(access, LedgerAccess::Missing | LedgerAccess::Refused(_))
+            && status.access == LedgerAccess::Creatable
+        {
+            status.access = access;
         }
         Ok(status)
     }

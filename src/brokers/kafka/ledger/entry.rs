@@ -20,7 +20,15 @@ const MAX_RANGES: usize = 4096;
 #[serde(rename_all = "camelCase")]
 pub(super) struct TopicIdentity {
     pub(super) topic: String,
+    /// Empty if the broker has no topic ids.
     pub(super) topic_id: String,
+}
+
+impl TopicIdentity {
+    /// An entry without an id still applies after the broker has got topic ids. Its checksums verify it.
+    pub(super) fn applies_to(&self, current: &Self) -> bool {
+        self == current || self.topic_id.is_empty() && self.topic == current.topic
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

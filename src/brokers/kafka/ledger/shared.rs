@@ -6,11 +6,13 @@ use redrive_replay::kafka::record::NewRecord;
 use redrive_replay::kafka::topic::LEDGER_SUFFIX;
 
 use super::entry::{LedgerEntry, LedgerEvent, TopicIdentity};
+use super::log_end::TopicInstance;
 use super::state::LedgerContents;
 use super::status::LedgerAccess;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::kafka::client::{
-    KafkaClient, LeaderConnection, LeaderEpochs, OffsetAt, Operation, RecordProducer, Topic,
+    KafkaClient, LeaderConnection, LeaderEpochs, OffsetRanges, Operation, RecordProducer, Topic,
+    TopicCreation,
 };
 use crate::brokers::kafka_options::{LEDGER_CONFIGS, MAX_TOPIC_LENGTH};
 
@@ -25,6 +27,7 @@ pub(super) struct SharedLedger {
     position: i64,
     /// `position` is valid only in the log of this leader: a new or restarted one can have lost its last records.
     leader: LedgerLeader,
+    instance: TopicInstance,
 }
 
 #[derive(Default, PartialEq)]
@@ -44,11 +47,18 @@ impl SharedLedger {
             contents,
             position: 0,
             leader: LedgerLeader::default(),
+            instance: TopicInstance::default(),
         }
     }
 
+    /// Without topic ids, the time of its start tells a ledger from its successor.
     pub(super) fn id(&self) -> Option<String> {
-        self.topic.as_ref()?.id.clone()
+        self.topic.as_ref()?.id.clone().or_else(|| Some(self.contents.started?.to_string()))
+    }
+
+    fn forget_entries(&mut self, about: TopicIdentity) {
+        self.contents = LedgerContents::new(about);
+        self.position = 0;
     }
 
     /// Checks the topic, and reads its new records. Safe to cancel.
@@ -80,19 +90,14 @@ impl SharedLedger {
 
     async fn read(&mut self, about: &TopicIdentity) -> Result<LedgerAccess, BrokerError> {
         let described = match self.client.describe_topic(&self.name).await {
-            _ if about.topic_id.is_empty() => Err(LedgerAccess::Unsafe(
-                "needs topic ids, which this broker lacks: use Kafka 3.6 or newer".to_owned(),
-            )),
             Ok(topic) if topic.allows(Operation::Read) == Some(false) => Err(LedgerAccess::Hidden),
             Ok(topic) => Ok(topic),
             Err(BrokerError::NotFound { .. }) => Err(LedgerAccess::Creatable),
             Err(BrokerError::Forbidden { .. }) => Err(LedgerAccess::Hidden),
             Err(error) => return Err(error),
         };
-        let id = described.as_ref().ok().and_then(|topic| topic.id.clone());
-        if id != self.id() || self.contents.about != *about {
-            self.contents = LedgerContents::new(about.clone());
-            self.position = 0;
+        if described.is_err() || self.contents.about != *about {
+            self.forget_entries(about.clone());
         }
         self.topic = described.as_ref().ok().cloned();
         match described {
@@ -102,11 +107,15 @@ impl SharedLedger {
     }
 
     async fn check_and_read(&mut self, topic: &Topic) -> Result<LedgerAccess, BrokerError> {
-        if let Some(why) = self.check_settings(topic).await? {
-            return Ok(LedgerAccess::Unsafe(why));
-        }
         let connections = self.client.leader_connections(topic).await?;
         let (ranges, epochs) = self.client.ranges_and_epochs(topic).await?;
+        if let Some(instance) = self.instance.find_successor(&self.client, topic, &ranges).await? {
+            self.instance = instance;
+            self.forget_entries(self.contents.about.clone());
+        }
+        if let Some(why) = self.check_settings(topic, &ranges).await? {
+            return Ok(LedgerAccess::Unsafe(why.to_owned()));
+        }
         let leader = LedgerLeader { epochs, connections };
         if leader != self.leader {
             self.leader = leader;
@@ -124,24 +133,24 @@ impl SharedLedger {
         })
     }
 
-    /// Why the topic can't serve as a ledger.
-    async fn check_settings(&self, topic: &Topic) -> Result<Option<String>, BrokerError> {
-        if topic.partitions != 1 {
-            return Ok(Some(format!("has {} partitions: use a compacted topic with one", topic.partitions)));
+    /// Why the topic can't serve as a ledger. A topic policy can require further partitions, which stay empty.
+    async fn check_settings(
+        &self,
+        topic: &Topic,
+        ranges: &OffsetRanges,
+    ) -> Result<Option<&'static str>, BrokerError> {
+        if ranges.range(1..).any(|(_, offsets)| !offsets.is_empty()) {
+            return Ok(Some("has records outside its first partition: name another topic"));
         }
-        let why = if topic.allows(Operation::DescribeConfigs) == Some(false) {
+        Ok(match self.client.known_configs(topic).await?.get("cleanup.policy") {
+            Some(policy) => (policy != "compact").then_some(
+                "would lose its entries: set its cleanup.policy to compact, or name another topic",
+            ),
             // Compaction alone never raises the first offset.
-            let starts = self.client.offsets(topic, OffsetAt::Earliest).await?;
-            (starts.get(&0) > Some(&0)).then_some(
+            None => ranges.get(&0).is_some_and(|offsets| offsets.start > 0).then_some(
                 "has lost entries: set its cleanup.policy to compact, and grant DescribeConfigs on it",
-            )
-        } else {
-            let configs = self.client.topic_configs(&self.name).await?;
-            let is_compacted = configs.get("cleanup.policy").is_some_and(|policy| policy == "compact");
-            (!is_compacted)
-                .then_some("would lose its entries: set its cleanup.policy to compact, or name another topic")
-        };
-        Ok(why.map(str::to_owned))
+            ),
+        })
     }
 
     async fn read_until(&mut self, end: i64) -> Result<(), BrokerError> {
@@ -160,23 +169,38 @@ impl SharedLedger {
     /// Creates the topic if the last refresh has not found it, and records the start once.
     pub(super) async fn create(&mut self) -> Result<(), BrokerError> {
         if self.access == LedgerAccess::Creatable {
-            match self.client.create_topic(&self.name, 1, &LEDGER_CONFIGS).await {
-                Ok(_) => self.refresh(&self.contents.about.clone()).await?,
-                Err(BrokerError::Forbidden { .. }) => self.access = LedgerAccess::Missing,
-                Err(error) => return Err(error),
+            match self.create_topic().await? {
+                TopicCreation::Possible(_) => self.refresh(&self.contents.about.clone()).await?,
+                refusal => self.access = refusal.into(),
             }
         }
         if self.access == LedgerAccess::Writable && self.contents.started.is_none() {
             let start = self.to_record("start", LedgerEvent::Started(jiff::Timestamp::now()));
-            self.append(&self.client.producer().await?, vec![start]).await?;
+            self.append(&self.client.ledger_producer(), vec![start]).await?;
         }
         Ok(())
+    }
+
+    /// Some services validate less than they check at the creation.
+    async fn create_topic(&self) -> Result<TopicCreation<'static>, BrokerError> {
+        let creation = self.client.check_creation(&self.name, &LEDGER_CONFIGS).await?;
+        let TopicCreation::Possible(configs) = creation else { return Ok(creation) };
+        let created = match self.client.create_topic(&self.name, 1, configs).await {
+            Err(BrokerError::Refused { .. }) => self.client.create_topic(&self.name, 1, &configs[..1]).await,
+            created => created,
+        };
+        match created {
+            Err(BrokerError::Forbidden { .. }) => Ok(TopicCreation::Forbidden),
+            Err(BrokerError::Refused { reason, .. }) => Ok(TopicCreation::Refused(reason)),
+            created => created.map(|_| creation),
+        }
     }
 
     /// Compaction keeps the last entry of each `name`.
     pub(super) fn to_record(&self, name: &str, event: LedgerEvent) -> NewRecord {
         let about = self.contents.about.clone();
-        let key = format!("{}/{name}", about.topic_id).into_bytes();
+        let topic = if about.topic_id.is_empty() { &about.topic } else { &about.topic_id };
+        let key = format!("{topic}/{name}").into_bytes();
         NewRecord { key: Some(key), value: Some(LedgerEntry { about, event }.to_json()), headers: Vec::new() }
     }
 

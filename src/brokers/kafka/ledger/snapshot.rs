@@ -8,7 +8,7 @@ use super::offset_set::OffsetSet;
 use super::reader::{MergedReader, ReadSource};
 use super::status::LedgerStatus;
 use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::OffsetRanges;
+use crate::brokers::kafka::client::{OffsetRanges, Topic};
 
 pub(crate) struct TopicSnapshot {
     pub(super) source: Arc<ReadSource>,
@@ -19,6 +19,10 @@ pub(crate) struct TopicSnapshot {
 }
 
 impl TopicSnapshot {
+    pub(crate) fn topic(&self) -> &Topic {
+        &self.source.topic
+    }
+
     pub(crate) fn end_offsets(&self) -> EndOffsets {
         let topic = &self.source.topic;
         let end = |partition| self.ranges.get(&partition).map_or(0, |range| range.end);

@@ -56,14 +56,15 @@ impl LedgerContents {
             self.foreign_keys.insert(key);
             return;
         };
-        let is_replaceable = entry.about != self.about || matches!(entry.event, LedgerEvent::Settled(_));
+        let is_replaceable =
+            !entry.about.applies_to(&self.about) || matches!(entry.event, LedgerEvent::Settled(_));
         if entry.about.topic == self.about.topic && is_replaceable {
             self.replaceable_keys.insert(key);
         }
     }
 
     pub(super) fn add_entry(&mut self, offset: i64, entry: &LedgerEntry) -> Result<(), TooManyOffsets> {
-        if entry.about != self.about {
+        if !entry.about.applies_to(&self.about) {
             return Ok(());
         }
         match &entry.event {

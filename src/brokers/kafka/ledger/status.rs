@@ -4,6 +4,8 @@ use std::path::PathBuf;
 
 use jiff::Timestamp;
 
+use crate::brokers::kafka::client::TopicCreation;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct LedgerStatus {
     /// The name of the ledger topic.
@@ -33,11 +35,23 @@ pub(crate) enum LedgerAccess {
     Creatable,
     /// It is absent, and the user may not create it.
     Missing,
+    /// It is absent, and the broker refuses to create it for this reason.
+    Refused(String),
     /// The user may not read it, so it may exist or not.
     #[default]
     Hidden,
     /// Why it may lack entries, with the remedy. Continues "the ledger".
     Unsafe(String),
+}
+
+impl From<TopicCreation<'_>> for LedgerAccess {
+    fn from(creation: TopicCreation<'_>) -> Self {
+        match creation {
+            TopicCreation::Possible(_) => Self::Creatable,
+            TopicCreation::Forbidden => Self::Missing,
+            TopicCreation::Refused(reason) => Self::Refused(reason),
+        }
+    }
 }
 
 impl LedgerStatus {
@@ -48,6 +62,12 @@ impl LedgerStatus {
             LedgerAccess::Unsafe(why) => return Some(format!("the ledger {topic:?} {why}")),
             LedgerAccess::Writable | LedgerAccess::Creatable => return None,
             _ if self.file.is_some() => return None,
+            LedgerAccess::Refused(reason) => {
+                return Some(format!(
+                    "the broker refuses to create the ledger {topic:?} ({reason}): have it created with \
+                     cleanup.policy=compact, or choose another name for the ledger topic"
+                ));
+            }
             LedgerAccess::ReadOnly => "the ACL Write",
             LedgerAccess::Missing => "the ACLs Create, Read and Write",
             LedgerAccess::Hidden => "the ACLs Read and Write (and Create, if it is absent)",

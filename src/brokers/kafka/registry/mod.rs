@@ -15,21 +15,21 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use redrive_replay::kafka::record::RecordSource;
 use redrive_replay::message::Message;
 use redrive_replay::message::body::MAX_DECODED_BYTES;
-use redrive_replay::message::body::schema::{
-    self, FramedBody, SchemaDecoder, SchemaFailure, SchemaHash, SchemaId,
-};
+use redrive_replay::message::body::schema::{self, FramedBody, SchemaDecoder, SchemaFailure, SchemaHash};
 use serde::de::IgnoredAny;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
 use self::avro_schema::AvroSchema;
-use self::fetch::RegistryClient;
+use self::fetch::{RegistryClient, SchemaKey};
 use self::protobuf::ProtobufSchema;
 use self::source::SchemaSource;
 use super::config::KafkaEndpoint;
 use crate::brokers::address_guard::AddressGuard;
+use crate::brokers::kafka_options::MAX_TOPIC_LENGTH;
 
 /// The time for one schema with its references.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(15);
@@ -60,7 +60,10 @@ impl SchemaReader {
     pub(crate) async fn mark(&self, message: &mut Message) {
         let Some(registry) = &self.0 else { return };
         let Some(FramedBody { id, .. }) = FramedBody::of(message) else { return };
-        let result = registry.lock().await.resolve(id).await;
+        let topic =
+            RecordSource::of(&message.properties).topic.filter(|topic| topic.len() <= MAX_TOPIC_LENGTH);
+        let subject = format!("{}-value", topic.as_ref().unwrap_or(&message.routing_key));
+        let result = registry.lock().await.resolve(SchemaKey { id, subject }).await;
         schema::mark(message, result);
     }
 }
@@ -68,42 +71,44 @@ impl SchemaReader {
 #[derive(Debug)]
 struct CachedRegistry {
     client: RegistryClient,
-    known: HashMap<SchemaId, SchemaHash>,
-    failed: HashMap<SchemaId, SchemaFailure>,
+    known: HashMap<SchemaKey, SchemaHash>,
+    failed: HashMap<SchemaKey, SchemaFailure>,
     /// A failure that applies to every further id.
     outage: Option<SchemaFailure>,
     retry_at: Option<Instant>,
 }
 
 impl CachedRegistry {
-    async fn resolve(&mut self, id: SchemaId) -> Result<SchemaHash, SchemaFailure> {
-        if let Some(hash) = self.known.get(&id).filter(|hash| schema::is_kept(hash)) {
+    async fn resolve(&mut self, key: SchemaKey) -> Result<SchemaHash, SchemaFailure> {
+        if let Some(hash) = self.known.get(&key).filter(|hash| schema::is_kept(hash)) {
             return Ok(*hash);
         }
         if self.retry_at.take_if(|time| *time <= Instant::now()).is_some() {
             self.failed.clear();
             self.outage = None;
         }
-        if let Some(failure) = self.failed.get(&id).copied().or(self.outage) {
+        if let Some(failure) = self.failed.get(&key).copied().or(self.outage) {
             return Err(failure);
         }
-        let hash = Box::pin(self.load(id)).await.inspect_err(|failure| self.record_failure(id, *failure))?;
+        let hash =
+            Box::pin(self.load(&key)).await.inspect_err(|failure| self.record_failure(&key, *failure))?;
         if self.known.len() >= MAX_KNOWN_IDS {
             self.known.clear();
         }
-        self.known.insert(id, hash);
+        self.known.insert(key, hash);
         Ok(hash)
     }
 
-    async fn load(&mut self, id: SchemaId) -> Result<SchemaHash, SchemaFailure> {
-        let source =
-            timeout(FETCH_TIMEOUT, self.client.fetch(id)).await.map_err(|_| SchemaFailure::Unreachable)??;
+    async fn load(&mut self, key: &SchemaKey) -> Result<SchemaHash, SchemaFailure> {
+        let source = timeout(FETCH_TIMEOUT, self.client.fetch(key))
+            .await
+            .map_err(|_| SchemaFailure::Unreachable)??;
         let compiled = tokio::task::spawn_blocking(move || compile(&source)).await;
         compiled.ok().flatten().ok_or(SchemaFailure::InvalidSchema)
     }
 
-    fn record_failure(&mut self, id: SchemaId, failure: SchemaFailure) {
-        self.failed.insert(id, failure);
+    fn record_failure(&mut self, key: &SchemaKey, failure: SchemaFailure) {
+        self.failed.insert(key.clone(), failure);
         self.retry_at.get_or_insert_with(|| Instant::now() + RETRY_DELAY);
         if matches!(failure, SchemaFailure::Unreachable | SchemaFailure::NotAllowed) {
             self.outage = Some(failure);

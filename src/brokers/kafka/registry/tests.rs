@@ -132,10 +132,16 @@ fn undecodable_body_matches_nothing_and_keeps_its_fingerprint() {
     assert_eq!(text.gaps.schema_failures, 1);
 }
 
-fn answer(path: &str) -> Result<String, StatusCode> {
+fn answer(path: &str, query: Option<&str>) -> Result<String, StatusCode> {
     let references = json!([{"name": "Money", "subject": "shop/money", "version": 1}]);
     let money = json!({"type": "record", "name": "Money", "fields": [{"name": "cents", "type": "long"}]});
     let answer = match path {
+        "/api/schemas/ids/1" if query == Some("subject=refunds-value") => {
+            json!({"schema": record_of(&json!("Money")).text, "references": references, "subject": ":.eu:refunds-value"})
+        }
+        "/api/subjects/:.eu:shop%2Fmoney/versions/1" => {
+            json!({"schema": money.to_string().replace("cents", "euros")})
+        }
         "/api/schemas/ids/1" => json!({"schema": record_of(&json!("Money")).text, "references": references}),
         "/api/subjects/shop%2Fmoney/versions/1" => {
             json!({"schema": money.to_string(), "references": references})
@@ -163,7 +169,7 @@ impl MockRegistry {
         let counter = requests.clone();
         let router = axum::Router::new().fallback(move |uri: Uri| {
             counter.fetch_add(1, Ordering::SeqCst);
-            std::future::ready(answer(uri.path()))
+            std::future::ready(answer(uri.path(), uri.query()))
         });
         tokio::spawn(axum::serve(listener, router).into_future());
         let url = format!("http://{address}/api/");
@@ -204,7 +210,7 @@ async fn failures_are_remembered_until_the_retry_delay_has_passed() {
     for (id, wanted) in [(9, Unknown), (9, Unknown), (2, Refused), (3, Unreachable), (1, Unreachable)] {
         assert_eq!(registry.read(framed(id, &[84])).await, Err(wanted));
     }
-    assert_eq!(registry.requests.load(Ordering::SeqCst), 4);
+    assert_eq!(registry.requests.load(Ordering::SeqCst), 6);
     tokio::time::pause();
     tokio::time::advance(RETRY_DELAY).await;
     tokio::time::resume();
@@ -216,4 +222,15 @@ async fn registry_at_a_refused_address_gets_no_request() {
     let registry = MockRegistry::start(false).await;
     assert_eq!(registry.read(framed(1, &[84])).await, Err(NotAllowed));
     assert_eq!(registry.requests.load(Ordering::SeqCst), 0);
+}
+
+#[tokio::test]
+async fn schema_and_its_references_come_from_the_context_of_the_work_topic() {
+    let registry = MockRegistry::start(true).await;
+    for (topic, wanted) in [("orders", r#"{"x":{"cents":42}}"#), ("refunds", r#"{"x":{"euros":42}}"#)] {
+        let origin = RecordHeader { name: "kafka_dlt-original-topic".to_owned(), value: Some(topic.into()) };
+        let record =
+            Record { value: Some(framed(1, &[84]).body), headers: vec![origin], ..Record::default() };
+        assert_eq!(registry.read(record.into_message("dlt", "id")).await.unwrap(), wanted);
+    }
 }

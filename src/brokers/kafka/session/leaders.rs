@@ -6,23 +6,34 @@
 use std::collections::BTreeMap;
 
 use crate::brokers::interface::BrokerError;
-use crate::brokers::kafka::client::{KafkaClient, LeaderConnection, LeaderEpochs, Topic};
+use crate::brokers::kafka::client::{KafkaClient, LeaderConnection, LeaderEpochs, OffsetRanges, Topic};
+use crate::brokers::kafka::ledger::LogEnd;
 
 pub(crate) struct PartitionLeaders {
     topic: Topic,
     connections: BTreeMap<i32, LeaderConnection>,
     epochs: LeaderEpochs,
+    ranges: OffsetRanges,
+    /// Of the partitions that have records. A run moves no later record.
+    ends: BTreeMap<i32, LogEnd>,
 }
 
 impl PartitionLeaders {
     pub(crate) async fn read(client: &KafkaClient, topic: &str) -> Result<Self, BrokerError> {
         let topic = client.describe_topic(topic).await?;
-        let (_, epochs) = client.ranges_and_epochs(&topic).await?;
+        let (ranges, epochs) = client.ranges_and_epochs(&topic).await?;
         let connections = client.leader_connections(&topic).await?;
-        Ok(Self { topic, connections, epochs })
+        let mut ends = BTreeMap::new();
+        for (&partition, offsets) in &ranges {
+            ends.extend(
+                LogEnd::read(client, &topic, partition, offsets.clone()).await?.map(|end| (partition, end)),
+            );
+        }
+        Ok(Self { topic, connections, epochs, ranges, ends })
     }
 
-    /// Follows elections, and fails after any other reconnection. Sends no request while the connections are the same.
+    /// Follows elections, and reconnections without a loss, such as for a new login.
+    /// Sends no request while the connections are the same.
     pub(crate) async fn check(&mut self, client: &KafkaClient) -> Result<(), BrokerError> {
         if client.leader_connections(&self.topic).await? == self.connections {
             return Ok(());
@@ -32,9 +43,17 @@ impl PartitionLeaders {
             current.connections.get(partition) != self.connections.get(partition)
                 && current.epochs.get(partition) == self.epochs.get(partition)
         };
-        if self.connections.keys().any(may_have_restarted) {
-            let address = client.endpoint().address();
-            return Err(BrokerError::Unreachable { address, why: "the connection has ended", source: None });
+        for (partition, end) in &self.ends {
+            if may_have_restarted(partition)
+                && end.has_survived(client, &current.topic, &current.ranges).await? == Some(false)
+            {
+                let address = client.endpoint().address();
+                return Err(BrokerError::Unreachable {
+                    address,
+                    why: "the connection has ended",
+                    source: None,
+                });
+            }
         }
         *self = current;
         Ok(())

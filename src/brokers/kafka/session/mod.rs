@@ -45,7 +45,6 @@ pub(crate) struct SessionSetup {
 pub(crate) struct KafkaSession {
     setup: SessionSetup,
     target_producer: RecordProducer,
-    /// Not the target's producer, so that a slow target does not delay the renewal of the claim.
     ledger_producer: RecordProducer,
     /// The records of this pass. They don't count as ready.
     delivered: Mutex<OffsetSet>,
@@ -60,7 +59,7 @@ impl KafkaSession {
     ) -> Result<Arc<dyn TransferSession>, BrokerError> {
         let session = Self {
             target_producer: setup.topic.client.producer().await?,
-            ledger_producer: setup.topic.client.producer().await?,
+            ledger_producer: setup.topic.client.ledger_producer(),
             setup,
             delivered: Mutex::default(),
             leaders: AsyncMutex::default(),

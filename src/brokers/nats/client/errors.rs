@@ -35,6 +35,8 @@ pub(crate) enum NatsErrorKind {
     WrongStream,
     /// A limit of the stream, the account or the server is reached.
     Full,
+    /// The size of a stream can't be reserved.
+    NoStorage,
     NameInUse,
     SubjectsOverlap,
     Refused,
@@ -58,7 +60,7 @@ impl NatsErrorKind {
                 BrokerError::NotFound { action, reason }
             }
             Self::Unavailable => BrokerError::ServerError { action: format!("{action} ({reason})"), status },
-            Self::Full => BrokerError::QuotaExceeded { action, reason },
+            Self::Full | Self::NoStorage => BrokerError::QuotaExceeded { action, reason },
             _ => BrokerError::Refused { action, status, reason },
         })
     }
@@ -97,7 +99,9 @@ impl JetStreamRefusal {
             (10058 | 10148, _) => NatsErrorKind::NameInUse,
             (10065, _) => NatsErrorKind::SubjectsOverlap,
             (10054 | 10097, _) | (10077, "message too large" | "message to large") => NatsErrorKind::TooLarge,
-            (10002 | 10023 | 10026 | 10027 | 10028 | 10047, _) => NatsErrorKind::Full,
+            (10002 | 10023 | 10026 | 10027 | 10028, _) => NatsErrorKind::Full,
+            (10047, _) => NatsErrorKind::NoStorage,
+            (10005, text) if text.contains("insufficient storage") => NatsErrorKind::NoStorage,
             (10077, text) if text.starts_with("maximum") => NatsErrorKind::Full,
             // JetStream is not enabled.
             (10039 | 10076, _) => NatsErrorKind::Refused,

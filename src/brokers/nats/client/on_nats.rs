@@ -84,7 +84,7 @@ async fn lists_have_all_pages() {
     }
     assert_eq!(client.list_streams(None).await.unwrap().len(), 260);
     assert_eq!(client.list_streams(Some("S7")).await.unwrap().len(), 1);
-    assert_eq!(client.list_consumers("S0").await.unwrap().len(), 260);
+    assert_eq!(client.list_consumers("S0").await.unwrap().entries.len(), 260);
 }
 
 #[tokio::test]

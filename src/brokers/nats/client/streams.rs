@@ -92,6 +92,13 @@ impl NatsClient {
         )
     }
 
+    /// Whether the server is known to have less unreserved storage. Only a single server answers that without a write: it
+    /// checks its limit before it refuses a configuration that is invalid in any case.
+    pub(crate) async fn lacks_storage(&self, stream: &str, bytes: u64) -> bool {
+        let invalid = json!({"name": stream, "storage": "file", "max_bytes": bytes, "duplicate_window": -1});
+        self.create_stream(stream, &invalid).await.is_err_and(|error| error.kind == NatsErrorKind::NoStorage)
+    }
+
     /// `None` if it or its stream does not exist.
     pub(crate) async fn consumer_info(
         &self,
@@ -103,10 +110,10 @@ impl NatsClient {
         unless_missing(self.read(&action, &api, &Value::Null).await, &[StreamNotFound, ConsumerNotFound])
     }
 
-    pub(crate) async fn list_consumers(&self, stream: &str) -> Result<Vec<ConsumerInfo>, NatsError> {
+    pub(crate) async fn list_consumers(&self, stream: &str) -> Result<PartialList<ConsumerInfo>, NatsError> {
         let api = format!("CONSUMER.LIST.{}", checked(stream)?);
         let action = format!("list the consumers of the stream {stream:?}");
-        repeat_read(|| async { self.list(&action, &api, json!({})).await?.into_complete(&action) }).await
+        repeat_read(|| self.list(&action, &api, json!({}))).await
     }
 
     pub(crate) async fn create_stream(

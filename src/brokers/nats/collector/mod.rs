@@ -27,9 +27,11 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use redrive_replay::nats::format::ConsumerName;
-use redrive_replay::nats::format::desired::{StreamRole, captures_republished};
+use redrive_replay::nats::format::desired::{StreamRole, captures_republished, keeps_terminated};
 use redrive_replay::nats::format::ledger::bound_missed;
-use redrive_replay::nats::losses::{KeepTerminated, check_version, loss_findings};
+use redrive_replay::nats::losses::{
+    KeepTerminated, check_size, check_version, loss_findings, weigh_by_losses,
+};
 use redrive_replay::plan::preflight::PreflightFinding;
 use tokio::sync::{Mutex, Notify};
 
@@ -106,16 +108,27 @@ impl DeadLetterCollector for NatsCollector {
         Box::pin(async move {
             let name = parse_queue(&spec.queue)?;
             let streams = self.streams(&name, term);
-            let snapshot = streams.read().await?;
+            let mut snapshot = streams.read().await?;
+            // Streams get their sizes only while no failure waits.
+            if snapshot.has_unlimited_stream()
+                && snapshot.waiting_advisories() > 0
+                && snapshot.find_foreign(&[&spec.owner]).is_none()
+            {
+                if let Err(error) = self.run_pass(streams).await {
+                    tracing::debug!(%error, "the streams get their sizes later");
+                }
+                snapshot = streams.read().await?;
+            }
             let StreamPlan { mut comparison, configs, .. } =
                 StreamPlan::read(streams, &snapshot, spec).await?;
             for (change, config) in std::mem::take(&mut comparison.changes).into_iter().zip(configs) {
                 // The stream of recent messages can have the only copy of a failed message.
-                if change.action == StreamAction::Delete
-                    && let Some(blocker) = self.run_pass(streams).await?
+                if change.action == StreamAction::Delete && !matches!(self.run_pass(streams).await, Ok(None))
                 {
-                    comparison.blockers.push(blocker);
-                    break;
+                    let message =
+                        format!("stream {} is kept until the waiting failures are collected", config.name);
+                    comparison.findings.push(PreflightFinding::info("TerminatedMessagesKept", message));
+                    continue;
                 }
                 write_change(streams, &change.action, &config).await?;
                 comparison.changes.push(change);
@@ -232,10 +245,22 @@ impl DeadLetterCollector for NatsCollector {
             };
             let keep = match snapshot.marked(StreamRole::Recent) {
                 Ok(recent) if captures_republished(&name, &recent.config) => KeepTerminated::On,
-                Ok(_) => KeepTerminated::Interrupted,
-                Err(_) => KeepTerminated::Off,
+                Ok(_) if snapshot.stream(StreamRole::Advisories).is_some_and(keeps_terminated) => {
+                    KeepTerminated::Interrupted
+                }
+                _ => KeepTerminated::Off,
             };
             let mut findings = loss_findings(&name, &source.config, &consumer.config, keep);
+            if matches!(keep, KeepTerminated::Off) && snapshot.marked(StreamRole::Ledger).is_ok() {
+                weigh_by_losses(
+                    &mut findings,
+                    &source.config,
+                    snapshot.last_entry.totals.count_gone().at_least(),
+                );
+            }
+            findings.extend(
+                StreamRole::ALL.into_iter().find_map(|role| check_size(&snapshot.marked(role).ok()?.config)),
+            );
             findings.extend(check_version(&name, &source.config, self.client.version().await?));
             findings.extend(pass::check_drift(&name, &snapshot));
             Ok(findings)

@@ -128,7 +128,13 @@ fn find_blocker(name: &ConsumerName, snapshot: &StreamsSnapshot, is_full: bool) 
             name.dead_letter_stream(),
             name.stream()
         );
-        return Some(PreflightFinding::error("DeadLetterQueueFull", message));
+        let terminated = snapshot.stream(StreamRole::Recent).map(|recent| {
+            format!(". Terminated ones wait in stream {}, whose limits can delete them", recent.config.name)
+        });
+        return Some(PreflightFinding::error(
+            "DeadLetterQueueFull",
+            message + &terminated.unwrap_or_default(),
+        ));
     }
     // The stream may return from a backup. Recent messages can't wait for that, because they expire.
     if snapshot.source.is_none() && snapshot.stream(StreamRole::Recent).is_none() {

@@ -1,12 +1,13 @@
 //! Compares a pipeline's streams with its spec, and writes the differences.
 
 use redrive_replay::nats::format::desired::{
-    DesiredStreams, StreamRole, differing_settings, immutable_setting, stream_names,
+    DesiredStreams, StreamRole, differing_settings, disconnect_recent, immutable_setting, stream_names,
 };
-use redrive_replay::nats::format::{AccountTier, StreamConfig, StreamInfo, StreamRetention};
+use redrive_replay::nats::format::{StreamConfig, StreamInfo, StreamRetention};
 use redrive_replay::nats::losses::{KeepTerminated, check_ack_policy, check_version, loss_findings};
 use redrive_replay::plan::preflight::PreflightFinding;
 
+use super::sizes::{create_fitted, fit_to_server, limit_fitted, read_account};
 use super::snapshot::{PipelineStreams, StreamsSnapshot};
 use crate::brokers::interface::{BrokerError, CollectorSpec, StreamAction, StreamChange, StreamComparison};
 
@@ -15,8 +16,6 @@ pub(crate) struct StreamPlan {
     pub(crate) comparison: StreamComparison,
     /// One for each change of the comparison.
     pub(crate) configs: Vec<StreamConfig>,
-    /// Without limits if they are unknown.
-    account: AccountTier,
 }
 
 impl StreamPlan {
@@ -50,13 +49,6 @@ impl StreamPlan {
             return Ok(plan);
         }
 
-        plan.account = streams
-            .client
-            .account_limits()
-            .await?
-            .unwrap_or_default()
-            .tier(source.config.num_replicas)
-            .clone();
         let replay_subject = spec.replay_subject.as_deref();
         let desired = DesiredStreams {
             name,
@@ -66,57 +58,30 @@ impl StreamPlan {
             keeps_recent,
             capturing: &capturing,
         };
-        for role in StreamRole::ALL.into_iter().filter(|role| *role != StreamRole::Recent) {
-            plan.compare_stream(&desired, role, snapshot.stream(role));
+        let roles = StreamRole::ALL.into_iter().filter(|role| keeps_recent || *role != StreamRole::Recent);
+        let existing = |role| snapshot.stream(role).map(|stream| &stream.config);
+        let mut configs = Vec::from_iter(roles.map(|role| (role, desired.config(role, existing(role)))));
+        let obsolete = match existing(StreamRole::Recent) {
+            Some(recent) if !keeps_recent && !streams.is_recent_shared().await? => Some(recent),
+            _ => None,
+        };
+        if let Some(recent) = obsolete.filter(|_| snapshot.waiting_advisories() > 0) {
+            configs.push((StreamRole::Recent, disconnect_recent(name, recent)));
         }
-        let recent = snapshot.stream(StreamRole::Recent);
-        if keeps_recent {
-            plan.compare_stream(&desired, StreamRole::Recent, recent);
-        } else if let Some(obsolete) = recent
-            && !streams.is_recent_shared().await?
-        {
-            plan.add_change(StreamAction::Delete, obsolete.config.clone());
+        if let Some(problem) = add_sizes(streams, snapshot, &mut configs).await? {
+            plan.comparison.blockers.push(PreflightFinding::error("AccountLimit", problem));
+            return Ok(plan);
         }
-        plan.check_account();
+        for (role, config) in configs {
+            plan.compare_stream(config, existing(role));
+        }
+        if let Some(recent) = obsolete {
+            plan.add_change(StreamAction::Delete, recent.clone());
+        }
         Ok(plan)
     }
 
-    /// Declares no stream unless all fit.
-    fn check_account(&mut self) {
-        let changes = self.comparison.changes.iter().zip(&self.configs);
-        let created = Vec::from_iter(changes.filter(|(change, _)| change.action == StreamAction::Create));
-        let message = match self.account.free_streams() {
-            Some(free) if free < created.len() as u64 => format!(
-                "the account allows fewer streams than the {} that the pipeline adds: raise its \
-                max_streams, or delete other streams",
-                created.len()
-            ),
-            _ if self.account.requires_sizes() && created.iter().any(|(_, config)| config.max_bytes <= 0) => {
-                "the account has no storage left to reserve: raise its limit, or lower the \
-                max_bytes of another stream"
-                    .to_owned()
-            }
-            _ => return,
-        };
-        self.comparison.blockers.push(PreflightFinding::error("AccountLimit", message));
-        self.comparison.changes.clear();
-        self.configs.clear();
-    }
-
-    fn compare_stream(
-        &mut self,
-        desired: &DesiredStreams<'_>,
-        role: StreamRole,
-        existing: Option<&StreamInfo>,
-    ) {
-        let stored = existing.map_or(0, |existing| existing.state.bytes);
-        let existing = existing.map(|existing| &existing.config);
-        let mut config = desired.config(role, existing);
-        if config.max_bytes <= 0
-            && let Some(size) = self.account.size(role, config.num_replicas, stored)
-        {
-            config.max_bytes = size.cast_signed();
-        }
+    fn compare_stream(&mut self, config: StreamConfig, existing: Option<&StreamConfig>) {
         let Some(existing) = existing else {
             return self.add_change(StreamAction::Create, config);
         };
@@ -137,6 +102,45 @@ impl StreamPlan {
         self.comparison.changes.push(StreamChange { stream: config.name.clone(), action });
         self.configs.push(config);
     }
+}
+
+/// Returns why the new streams don't all fit. Sends no request if every stream has a size.
+async fn add_sizes(
+    streams: PipelineStreams<'_>,
+    snapshot: &StreamsSnapshot,
+    configs: &mut [(StreamRole, StreamConfig)],
+) -> Result<Option<String>, BrokerError> {
+    let mut unlimited = Vec::from_iter(configs.iter_mut().filter(|(_, config)| config.max_bytes <= 0));
+    // A limit could delete the only copy of a waiting failure, or leave no room for it.
+    if snapshot.has_unlimited_stream()
+        && (snapshot.waiting_advisories() > 0 || streams.may_others_wait(snapshot).await?)
+    {
+        unlimited.retain(|(role, _)| snapshot.stream(*role).is_none());
+    }
+    let Some((_, first)) = unlimited.first() else { return Ok(None) };
+    let account = read_account(streams.client, first.num_replicas).await?;
+    let new = unlimited.iter().filter(|(role, _)| snapshot.stream(*role).is_none()).count();
+    if account.free_streams().is_some_and(|free| free < new as u64) {
+        return Ok(Some(format!(
+            "the account allows fewer streams than the {new} that the pipeline adds: raise its max_streams, or delete \
+             other streams"
+        )));
+    }
+    let stored = |role| snapshot.stream(role).map_or(0, |stream| stream.state.bytes);
+    let room = account.room(first.num_replicas, unlimited.iter().map(|(role, _)| stored(*role)).sum());
+    let room = fit_to_server(streams.client, &first.name, room).await;
+    for (role, config) in unlimited {
+        match room.size(*role, stored(*role)) {
+            Some(size) => config.max_bytes = size.cast_signed(),
+            None if snapshot.stream(*role).is_some() => {}
+            None => {
+                let problem = "the account or the server has no file storage left to reserve: raise its limit, or lower \
+                               the max_bytes of another stream";
+                return Ok(Some(problem.to_owned()));
+            }
+        }
+    }
+    Ok(None)
 }
 
 fn check_owner(snapshot: &StreamsSnapshot, spec: &CollectorSpec) -> Option<PreflightFinding> {
@@ -191,7 +195,10 @@ pub(crate) async fn write_change(
 ) -> Result<(), BrokerError> {
     let client = streams.writer()?;
     let result = match action {
-        StreamAction::Create => client.create_stream(&config.name, config).await.map(drop),
+        StreamAction::Create => create_fitted(client, config).await.map(drop),
+        StreamAction::Update(settings) if settings.iter().any(|name| name == "max_bytes") => {
+            limit_fitted(client, config).await.map(drop)
+        }
         StreamAction::Update(_) => client.update_stream(&config.name, config).await.map(drop),
         StreamAction::Delete => client.delete_stream(&config.name).await.map(drop),
     };

@@ -2,4 +2,5 @@
 
 pub(super) mod declaration;
 pub(super) mod deletion;
+pub(super) mod sizes;
 pub(super) mod snapshot;

@@ -8,7 +8,7 @@ use redrive_replay::nats::format::{ConsumerInfo, ConsumerName, StreamInfo, Strea
 use redrive_replay::plan::preflight::PreflightFinding;
 
 use crate::brokers::interface::BrokerError;
-use crate::brokers::nats::client::{NatsClient, NatsError};
+use crate::brokers::nats::client::{NatsClient, NatsError, NatsErrorKind};
 use crate::ops::term::Term;
 
 /// The access to the streams of one pipeline.
@@ -98,11 +98,27 @@ impl<'a> PipelineStreams<'a> {
         })
     }
 
-    /// Whether the pipeline of another consumer needs the stream of recent messages.
+    /// Whether the pipeline of another consumer may need the stream of recent messages.
     pub(crate) async fn is_recent_shared(self) -> Result<bool, NatsError> {
+        self.may_have_other_pipeline(needs_recent).await
+    }
+
+    /// Whether the stream of recent messages may have failures that another pipeline has yet to collect.
+    pub(crate) async fn may_others_wait(self, snapshot: &StreamsSnapshot) -> Result<bool, NatsError> {
+        Ok(snapshot.recent.is_some()
+            && self.may_have_other_pipeline(|advisories| advisories.state.messages > 0).await?)
+    }
+
+    async fn may_have_other_pipeline(
+        self,
+        with_advisories: fn(&StreamInfo) -> bool,
+    ) -> Result<bool, NatsError> {
         let subjects = format!("redrive.advisories.{}.*", self.name.stream());
-        let all = self.client.list_streams(Some(&subjects)).await?;
-        Ok(all.iter().any(|other| other.config.name != self.name.advisory_stream() && needs_recent(other)))
+        let all = match self.client.list_streams(Some(&subjects)).await {
+            Err(error) if error.kind == NatsErrorKind::Unavailable => return Ok(true),
+            all => all?,
+        };
+        Ok(all.iter().any(|other| other.config.name != self.name.advisory_stream() && with_advisories(other)))
     }
 
     /// Whether the stream has lost the advisory at the cursor, for example because it has returned from a backup.
@@ -119,6 +135,13 @@ impl<'a> PipelineStreams<'a> {
 }
 
 impl StreamsSnapshot {
+    pub(crate) fn has_unlimited_stream(&self) -> bool {
+        StreamRole::ALL
+            .into_iter()
+            .filter_map(|role| self.stream(role))
+            .any(|stream| stream.config.max_bytes <= 0)
+    }
+
     pub(crate) fn stream(&self, role: StreamRole) -> Option<&StreamInfo> {
         match role {
             StreamRole::Ledger => self.ledger.as_ref(),

@@ -5,7 +5,10 @@ use std::sync::Arc;
 use aws_config::environment::EnvironmentVariableRegionProvider;
 use aws_config::identity::IdentityCache;
 use aws_config::meta::region::RegionProviderChain;
+use aws_config::profile::ProfileFileCredentialsProvider;
+use aws_config::provider_config::ProviderConfig;
 use aws_config::retry::RetryConfig;
+use aws_config::sts::AssumeRoleProvider;
 use aws_config::{BehaviorVersion, Region, SdkConfig};
 use aws_credential_types::Credentials;
 use aws_credential_types::credential_fn::provide_credentials_fn;
@@ -15,8 +18,8 @@ use futures::future::BoxFuture;
 use tokio::sync::OnceCell;
 
 use super::credential_cache::CredentialCache;
-use super::role::assume_role;
-use crate::brokers::sqs::credentials::CredentialSource;
+use super::role::{SESSION_NAME, assume_role};
+use crate::brokers::sqs::credentials::{CredentialSource, OwnIdentity};
 use crate::brokers::sqs::endpoint::SqsEndpoint;
 
 pub(super) struct Connection {
@@ -30,7 +33,7 @@ impl Connection {
     pub(super) fn new(endpoint: &SqsEndpoint) -> BoxFuture<'_, Self> {
         Box::pin(async move {
             let own = load_own_config(endpoint).await;
-            let credentials = choose_credentials(endpoint, &own);
+            let credentials = choose_credentials(endpoint, &own).await;
             let region = Region::new(endpoint.address.region.clone());
             let config = with_credentials(&own, credentials.clone()).into_builder().region(region).build();
             Self { sqs: aws_sdk_sqs::Client::new(&config), config, credentials, lambda: OnceCell::new() }
@@ -50,8 +53,14 @@ async fn load_own_config(endpoint: &SqsEndpoint) -> SdkConfig {
         return config.endpoint_url(url).credentials_provider(keys).build();
     }
     let loader = aws_config::defaults(version);
-    let loader = match endpoint.credentials {
-        CredentialSource::DefaultChain => loader.region(region),
+    let loader = match &endpoint.credentials {
+        // The default chain would prefer the environment's keys to a named profile.
+        CredentialSource::Own(OwnIdentity { profile: Some(name), .. }) => {
+            let config = ProviderConfig::without_region().with_region(Some(region.clone()));
+            let profile = ProfileFileCredentialsProvider::builder().configure(&config).profile_name(name);
+            loader.region(region).credentials_provider(profile.build())
+        }
+        CredentialSource::Own(_) => loader.region(region),
         CredentialSource::Keys(_) => loader.region(region).no_credentials(),
         // The operator shows its own token to STS in its own region, if it has one.
         CredentialSource::Role(_) => loader
@@ -60,9 +69,21 @@ async fn load_own_config(endpoint: &SqsEndpoint) -> SdkConfig {
     loader.load().await
 }
 
-fn choose_credentials(endpoint: &SqsEndpoint, own: &SdkConfig) -> Arc<CredentialCache> {
+async fn choose_credentials(endpoint: &SqsEndpoint, own: &SdkConfig) -> Arc<CredentialCache> {
     match endpoint.credentials.clone() {
-        CredentialSource::DefaultChain => CredentialCache::from_provider(
+        CredentialSource::Own(OwnIdentity { role: Some(arn), session_name, external_id, .. }) => {
+            let mut role = AssumeRoleProvider::builder(arn)
+                .configure(own)
+                .session_name(session_name.as_deref().unwrap_or(SESSION_NAME));
+            if let Some(id) = external_id {
+                role = role.external_id(id);
+            }
+            CredentialCache::from_provider(
+                Some(SharedCredentialsProvider::new(role.build().await)),
+                "the role in awsRoleArn can't be assumed: `aws sts assume-role` shows the cause",
+            )
+        }
+        CredentialSource::Own(_) => CredentialCache::from_provider(
             own.credentials_provider(),
             "no credentials could be loaded: set AWS_PROFILE or AWS_ACCESS_KEY_ID, or run `aws sso login`. \
              For a profile with mfa_serial, set the variables of `aws configure export-credentials --format env`. \

@@ -69,6 +69,17 @@ impl SqsClient {
         Box::pin(async move { self.connect().await.map(drop) })
     }
 
+    /// For the login to MSK, which Kafka's client signs itself.
+    #[cfg(feature = "kafka")]
+    pub(crate) async fn current_keys(&self) -> Result<super::credentials::AccessKeys, BrokerError> {
+        let current = self.connect().await?.credentials.current().await?;
+        Ok(super::credentials::AccessKeys {
+            id: current.access_key_id().to_owned(),
+            secret: current.secret_access_key().to_owned(),
+            session_token: current.session_token().map(str::to_owned),
+        })
+    }
+
     fn connect(&self) -> BoxFuture<'_, Result<&Connection, BrokerError>> {
         Box::pin(async move {
             let connection = self.0.connection.get_or_init(|| Connection::new(&self.0.endpoint)).await;

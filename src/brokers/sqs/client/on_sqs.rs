@@ -24,7 +24,7 @@ fn client_with(sqs: &Sqs, credentials: CredentialSource) -> SqsClient {
 async fn with_queue(queue: &str) -> (Sqs, SqsClient) {
     let sqs = Sqs::connect();
     sqs.create_queue(queue, &[]).await;
-    let client = client_with(&sqs, CredentialSource::DefaultChain);
+    let client = client_with(&sqs, CredentialSource::Own(Default::default()));
     (sqs, client)
 }
 

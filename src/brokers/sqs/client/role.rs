@@ -10,7 +10,7 @@ use super::retry::call_with_retries;
 use crate::brokers::interface::BrokerError;
 use crate::brokers::sqs::credentials::PipelineRole;
 
-const SESSION_NAME: &str = "redrive";
+pub(super) const SESSION_NAME: &str = "redrive";
 
 pub(super) async fn assume_role(
     sts: aws_sdk_sts::Client,

@@ -49,11 +49,8 @@ pub(super) async fn ask_before_plan(
             eprintln!("warning: {ONLY_THIS_MACHINE}\n");
         } else if may_ask(arguments) {
             ledger = switch_to_file(arguments, chosen, spec).await?;
-        } else if !spec.dry_run {
-            return Ok(Some(format!(
-                "the ledger {:?} needs the ACLs Read and Write, and Create once: to keep it only on this machine, add --ledger FILE",
-                ledger.name
-            )));
+        } else if let Some(why) = ledger.refusal.as_ref().filter(|_| !spec.dry_run) {
+            return Ok(Some(format!("{why}. To keep it only on this machine, add --ledger FILE")));
         }
     }
     let file = default_file(chosen);

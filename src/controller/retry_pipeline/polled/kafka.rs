@@ -34,7 +34,7 @@ pub(super) async fn poll(
     clients: &PipelineClients,
 ) -> Result<PollResult, BrokerError> {
     let dead_letter_topic = spec.dead_letter_name();
-    let findings = topics.check_dead_letters(&dead_letter_topic, &spec.source.queue.name).await?;
+    let findings = topics.check_dead_letters(&dead_letter_topic, Some(&spec.source.queue.name)).await?;
     let unreadable = findings.iter().find(|finding| finding.check == "DeadLetterTopicForbidden");
     let blocker = if let Some(finding) = unreadable {
         Some(PollBlocker::UnreadableTopic(finding.message.clone()))

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use redrive_topology::desired::QueuePurpose;
 
 use super::super::{applied, takeover, uid};
-use super::nats_status::{check_collector, check_losses, to_blocker, to_drift, to_status};
+use super::nats_status::{check_collector, check_losses, is_repair, to_blocker, to_drift, to_status};
 use super::result::{PollBlocker, PollResult, to_numbers, unchecked};
 use crate::api::conditions::{PipelineCondition, PipelineReason};
 use crate::api::{RetryPipeline, RetryPipelineStatus};
@@ -30,7 +30,9 @@ pub(super) async fn poll(
     spec.previous_owner = takeover::requested_owner(object).map(|owner| owner.join("/"));
     let declared = collector.declare(&spec, &tasks.term).await?;
     if applied::is_settled(object) && spec.previous_owner.is_none() {
-        context.reported.record_repairs(object, declared.changes.iter().map(to_drift));
+        context
+            .reported
+            .record_repairs(object, declared.changes.iter().filter(|change| is_repair(change)).map(to_drift));
     }
     let blocker = to_blocker(&declared.blockers);
     next.take_over_hash = takeover::hash_after(object, blocker.is_none());

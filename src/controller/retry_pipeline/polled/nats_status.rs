@@ -100,6 +100,15 @@ pub(super) fn to_status(streams: Vec<String>, counts: &CollectorCounts) -> Colle
     }
 }
 
+/// A stream's first size, and the end of the recent messages, can follow long after the spec was applied.
+pub(super) fn is_repair(change: &StreamChange) -> bool {
+    match &change.action {
+        StreamAction::Create => true,
+        StreamAction::Update(settings) => settings != &["max_bytes"],
+        StreamAction::Delete => false,
+    }
+}
+
 pub(super) fn to_drift(change: &StreamChange) -> DetectedDrift {
     DetectedDrift {
         object: format!("stream {}", change.stream),

@@ -29,7 +29,7 @@ pub(super) fn encode(endpoint: &SqsEndpoint) -> Vec<u8> {
             SqsConnectionFile::Role { region, arn: role.arn, external_id: role.external_id }
         }
         // A worker refuses an empty file.
-        CredentialSource::DefaultChain => return Vec::new(),
+        CredentialSource::Own(_) => return Vec::new(),
     };
     // Strings always serialize to JSON.
     serde_json::to_vec(&file).unwrap_or_default()

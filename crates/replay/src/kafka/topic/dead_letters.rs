@@ -73,6 +73,12 @@ pub fn check_dead_letter_topic(
 
 fn check_cleanup(name: &str, settings: TopicSettings, oldest_age: Option<Duration>) -> Vec<PreflightFinding> {
     let mut findings = Vec::new();
+    if let Some(setting) = settings.unreported {
+        let message = format!(
+            "the broker does not report the {setting} of {name:?}: check it with your provider's tools"
+        );
+        findings.push(PreflightFinding::warning("DeadLetterTopicUnknown", message));
+    }
     if settings.is_compacted {
         let message = format!(
             "{name:?} is compacted, so it keeps only the last dead letter of each key, and refuses those without a key: set its cleanup.policy to delete"
@@ -99,7 +105,7 @@ fn check_cleanup(name: &str, settings: TopicSettings, oldest_age: Option<Duratio
 }
 
 fn compare_size(topic: &TopicFacts, work_topic: &TopicFacts) -> Option<PreflightFinding> {
-    let limit = topic.settings?.max_message_bytes;
+    let limit = topic.settings?.max_message_bytes?;
     let Some(work_settings) = work_topic.settings else {
         let message = format!(
             "it is unknown whether {:?} is large enough for the records of {1:?}: grant the ACL DescribeConfigs on {1:?}",
@@ -107,13 +113,13 @@ fn compare_size(topic: &TopicFacts, work_topic: &TopicFacts) -> Option<Preflight
         );
         return Some(PreflightFinding::warning("DeadLetterTopicUnknown", message));
     };
-    let needed = work_settings.max_message_bytes + FAILURE_HEADERS_ROOM;
+    let needed = work_settings.max_message_bytes? + FAILURE_HEADERS_ROOM;
     let message = format!(
         "{:?} has no room for the largest records of {:?} with their stack trace, and such a record blocks its partition: raise the dead-letter topic's max.message.bytes from {limit} to {needed}",
         topic.name, work_topic.name
     );
     // A team whose records come near the default has raised it.
-    let has_defaults = limit == DEFAULT_RECORD_LIMIT as u64 && work_settings.max_message_bytes == limit;
+    let has_defaults = limit == DEFAULT_RECORD_LIMIT as u64 && work_settings.max_message_bytes == Some(limit);
     (limit < needed).then(|| match has_defaults {
         true => PreflightFinding::info("DeadLetterTopicSize", message),
         false => PreflightFinding::warning("DeadLetterTopicTooSmall", message),

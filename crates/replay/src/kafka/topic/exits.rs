@@ -37,7 +37,7 @@ pub fn originals_problem(topic: &TopicLookup) -> Option<&'static str> {
         TopicLookup::Missing => return Some("does not exist: create it"),
         _ => return Some("takes no records from this user: grant the ACL Write on it"),
     };
-    let Some(settings) = facts.settings else {
+    let Some(settings) = facts.settings.filter(|settings| settings.unreported.is_none()) else {
         return Some("has unknown settings: grant the ACL DescribeConfigs on it");
     };
     if settings.is_compacted {
@@ -51,12 +51,20 @@ pub fn originals_problem(topic: &TopicLookup) -> Option<&'static str> {
 
 fn check_settings(builder: &ExitBuilder<'_>, settings: TopicSettings) -> Vec<TargetExit> {
     let mut exits = Vec::new();
+    if let Some(setting) = settings.unreported {
+        let cause = format!("does not report its {setting}");
+        exits.push(builder.warn(SETTINGS_UNKNOWN_CHECK, &cause, "check it with your provider's tools"));
+    }
     if settings.is_compacted {
-        exits.push(builder.refuse(
+        let exit = builder.refuse(
             "TargetCompacted",
             "is compacted, so an old record would replace the newer value of its key",
             "use a topic that is not compacted, such as a retry topic",
-        ));
+        );
+        // One override must not accept two risks.
+        let has_other_overflow =
+            builder.query.target_use == TargetUse::Storage && settings.retention_bytes.is_some();
+        exits.push(if has_other_overflow { exit } else { builder.unless_accepted(exit, ExitKind::Overflow) });
     }
     if let Some(retention) = settings.retention {
         exits.extend(builder.check_retention(retention, None, "retention.ms"));

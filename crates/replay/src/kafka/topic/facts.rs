@@ -29,7 +29,7 @@ pub struct TopicFacts {
     pub name: String,
     pub id: Option<String>,
     pub partitions: u32,
-    /// `None` without the ACL DescribeConfigs.
+    /// `None` without the ACL DescribeConfigs, or if the broker lacks that request.
     pub settings: Option<TopicSettings>,
     /// False only if the broker reports that the ACL is missing.
     pub may_read: bool,
@@ -43,21 +43,28 @@ pub struct TopicSettings {
     pub retention: Option<Duration>,
     /// The limit of each partition.
     pub retention_bytes: Option<u64>,
-    pub max_message_bytes: u64,
+    /// `None` if it is unknown.
+    pub max_message_bytes: Option<u64>,
+    /// A setting that can lose records, and that the broker has left out.
+    pub unreported: Option<&'static str>,
 }
 
 impl TopicSettings {
-    /// `None` if the broker has left out a setting that the checks need.
+    /// `None` if the broker reports no setting.
     pub fn from_configs(configs: &BTreeMap<String, String>) -> Option<Self> {
-        let policy = configs.get("cleanup.policy")?;
+        let policy = configs.get("cleanup.policy").map_or("delete", String::as_str);
         let number = |name: &str| configs.get(name)?.parse::<i64>().ok();
         // A negative number means no limit.
         let to_limit = |number: i64| u64::try_from(number).ok().filter(|_| policy.contains("delete"));
-        Some(Self {
+        (!configs.is_empty()).then(|| Self {
             is_compacted: policy.contains("compact"),
-            retention: to_limit(number("retention.ms")?).map(Duration::from_millis),
+            retention: number("retention.ms").and_then(to_limit).map(Duration::from_millis),
             retention_bytes: number("retention.bytes").and_then(to_limit),
-            max_message_bytes: number("max.message.bytes")?.unsigned_abs(),
+            max_message_bytes: number("max.message.bytes").map(i64::unsigned_abs),
+            unreported: match configs.contains_key("cleanup.policy") {
+                true => number("retention.ms").is_none().then_some("retention.ms"),
+                false => Some("cleanup.policy"),
+            },
         })
     }
 }

@@ -86,7 +86,8 @@ impl TopicTarget {
             "recovery must know whether {:?} is compacted: grant the ACL DescribeConfigs on that topic",
             self.topic.name
         );
-        let is_blocked = self.request.is_automatic && self.topic.settings.is_none();
+        let is_blocked = self.request.is_automatic
+            && self.topic.settings.is_none_or(|settings| settings.unreported.is_some());
         is_blocked.then(|| PreflightFinding::error("TargetForbidden", message))
     }
 
@@ -141,6 +142,10 @@ impl TopicTarget {
             "the selected records have failed in several consumer groups ({}), so a group would get the failures of another",
             list_names(&records.groups)
         );
+        if records.copies.has_repeats {
+            let message = format!("{mixed}, and can get the same record twice: {select}");
+            return Some(PreflightFinding::error("SeveralGroups", message));
+        }
         Some(match self.request.allows_fanout {
             true => PreflightFinding::warning("SeveralGroups", format!("{mixed}: {select}")),
             false => PreflightFinding::error(
@@ -235,7 +240,7 @@ impl TopicTarget {
     }
 
     fn check_size(&self, records: &OutgoingRecords) -> Option<PreflightFinding> {
-        let limit = self.topic.settings?.max_message_bytes;
+        let limit = self.topic.settings?.max_message_bytes?;
         let message = format!(
             "some records are too large for {:?}, and stay: raise its max.message.bytes from {limit} to {}",
             self.topic.name, records.largest

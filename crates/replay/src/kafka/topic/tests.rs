@@ -67,7 +67,7 @@ fn check(target: &TopicTarget) -> String {
 #[case(&[LARGE, ("retention.ms", "86400000")], 0, "Info DeadLetterTopicRetention")]
 #[case(&[LARGE, ("retention.bytes", "1000")], 0, "Warning DeadLetterTopicLimited")]
 #[case(&[LARGE, ("cleanup.policy", "compact")], 9, "Error DeadLetterTopicCompacted")]
-#[case(&[("retention.ms", "")], 0, "Warning DeadLetterTopicUnknown")]
+#[case(&[LARGE, ("retention.ms", "")], 0, "Warning DeadLetterTopicUnknown")]
 fn dead_letter_topic_is_checked_against_its_work_topic(
     #[case] configs: &[(&str, &str)],
     #[case] oldest_days: u32,
@@ -84,12 +84,12 @@ fn expiry_finding_does_not_change_with_time() {
 }
 
 #[rstest]
-#[case(("cleanup.policy", "compact,delete"), TargetUse::Consumption, [ExitEffect::Drops, ExitEffect::Drops])]
+#[case(("cleanup.policy", "compact,delete"), TargetUse::Consumption, [ExitEffect::Drops, ExitEffect::Accepted])]
 #[case(("retention.ms", "60000"), TargetUse::Consumption, [ExitEffect::Drops, ExitEffect::Accepted])]
 #[case(("retention.bytes", "1"), TargetUse::Storage, [ExitEffect::Drops, ExitEffect::Accepted])]
 #[case(("retention.bytes", "1"), TargetUse::Consumption, [ExitEffect::Unverified, ExitEffect::Unverified])]
 #[case(("retention.ms", ""), TargetUse::Consumption, [ExitEffect::Unverified, ExitEffect::Unverified])]
-fn only_a_loss_by_retention_can_be_accepted(
+fn known_loss_can_be_accepted_and_an_unknown_one_cannot(
     #[case] config: (&str, &str),
     #[case] target_use: TargetUse,
     #[case] wanted: [ExitEffect; 2],

@@ -1,6 +1,6 @@
 //! The settings and the messages of a stream to which an application publishes its own dead letters.
 
-use super::dead_letter::{read_headers, to_message};
+use super::dead_letter::{MESSAGE_ID, read_headers, to_message};
 use super::desired::OWNER_KEY;
 use super::headers::{NatsHeaders, PublishRefusal, is_server_header};
 use super::settings::{StreamConfig, StreamRetention};
@@ -8,6 +8,9 @@ use super::stored::{NewStreamMessage, StoredMessage};
 use super::view::NatsView;
 use crate::kafka::names::is_dead_letter_name;
 use crate::message::{Message, Properties};
+
+/// A restored message has its `Nats-Msg-Id` in this header, which the server ignores.
+const RESTORED_ID: &str = "Redrive-Original-Nats_Msg_Id";
 
 /// Whether a stream can be meant as a dead-letter queue although it has consumers. Any other holds their work.
 pub fn may_name_failures(stream: &str) -> bool {
@@ -55,7 +58,11 @@ impl StoredMessage {
             failed_at: self.time,
             ..NatsView::default()
         };
-        to_message(view, read_headers(self.headers), self.body)
+        let mut headers = read_headers(self.headers);
+        if let Some(id) = headers.remove(RESTORED_ID) {
+            headers.entry(MESSAGE_ID.to_owned()).or_insert(id);
+        }
+        to_message(view, headers, self.body)
     }
 }
 
@@ -79,6 +86,9 @@ impl NewStreamMessage {
         let mut headers = NatsHeaders::default();
         for (name, value) in properties.shown_headers().filter(|(name, _)| !is_server_header(name)) {
             headers.push_values(name, value)?;
+        }
+        if let Some(id) = properties.header(MESSAGE_ID) {
+            headers.push_values(RESTORED_ID, id)?;
         }
         headers.room(body.len(), max_bytes)?;
         Ok(Self { subject, headers, body })

@@ -226,5 +226,19 @@ pub fn captures_republished(name: &ConsumerName, recent: &StreamConfig) -> bool 
 
 /// Whether the pipeline of this advisory stream needs the stream of recent messages.
 pub fn needs_recent(advisories: &StreamInfo) -> bool {
-    advisories.config.metadata.contains_key(KEEP_TERMINATED_KEY) || advisories.state.messages > 0
+    keeps_terminated(advisories) || advisories.state.messages > 0
+}
+
+/// Makes the stream of recent messages take no further ones. Unless it can fill the account, it keeps those that it has.
+pub fn disconnect_recent(name: &ConsumerName, recent: &StreamConfig) -> StreamConfig {
+    StreamConfig {
+        subjects: vec![format!("redrive.disconnected.{}", name.stream())],
+        max_age: if recent.max_bytes > 0 { 0 } else { recent.max_age },
+        ..recent.clone()
+    }
+}
+
+/// Whether the pipeline of this advisory stream has `keepTerminated`.
+pub fn keeps_terminated(advisories: &StreamInfo) -> bool {
+    advisories.config.metadata.contains_key(KEEP_TERMINATED_KEY)
 }

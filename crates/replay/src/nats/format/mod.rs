@@ -3,7 +3,7 @@
 //! Guarantees: a copy keeps the subject, the body and each header, with the order of its values. A header with which a
 //! producer instructs the server acts neither on the copy nor on its replay.
 
-mod account;
+pub mod account;
 mod advisory;
 mod application_stream;
 mod dead_letter;

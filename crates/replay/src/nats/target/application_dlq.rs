@@ -61,7 +61,7 @@ impl ConsumerTarget {
             .context
             .application_dlq
             .as_ref()
-            .filter(|_| !query.accepted.contains(&ExitKind::Overflow))?;
+            .filter(|_| !query.accepted.contains(&ExitKind::DlqOverflow))?;
         let (room, setting) = dlq.room(subjects.largest)?;
         let selected = subjects.count.min(request.limit.unwrap_or(u64::MAX));
         // A failure can be larger than the dead letter that it replaces.
@@ -75,7 +75,7 @@ impl ConsumerTarget {
             &cause,
             &format!("raise its {setting}, or replay fewer at a time"),
         );
-        let exit = builder.unless_accepted(exit, ExitKind::Overflow);
+        let exit = builder.unless_accepted(exit, ExitKind::DlqOverflow);
         (room < needed)
             .then(|| PreflightFinding::error(exit.check, format!("{}: {}", exit.cause, exit.remedies())))
     }
@@ -116,6 +116,22 @@ impl ConsumerTarget {
         let (exit, remaining) = self.find_duplicate_exit(query, subjects)?;
         let is_too_long = remaining > DUPLICATE_WINDOW + Duration::from_nanos(ID_EXPIRY_NANOS);
         (is_too_long || exit.effect == ExitEffect::Accepted).then_some(exit)
+    }
+
+    pub(super) fn check_repeated_ids(
+        &self,
+        query: &ExitQuery,
+        subjects: &OutgoingSubjects,
+    ) -> Option<TargetExit> {
+        let dlq = self.context.application_dlq.as_ref().filter(|_| subjects.ids.has_repeats)?;
+        let builder = ExitBuilder::new("stream", &dlq.stream.config.name, query, WORDS);
+        let cause = "has selected messages with the same Nats-Msg-Id, and keeps only one if they fail again";
+        let exit = builder.refuse(
+            "FailuresDropped",
+            cause,
+            "replay them separately, each after the first has succeeded",
+        );
+        Some(builder.unless_accepted(exit, ExitKind::Rejection))
     }
 
     pub(super) fn duplicate_permit(&self, query: &ExitQuery, subjects: &OutgoingSubjects) -> TargetPermit {

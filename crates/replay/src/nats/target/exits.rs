@@ -46,9 +46,10 @@ impl ConsumerTarget {
             self.check_replay_subject(query),
             self.check_fanout(query, subjects).filter(|_| !allows_fanout),
             self.check_collection(&stream),
-            self.check_termination(&stream),
+            self.check_termination(&stream, subjects),
             max_age.and_then(|age| stream.check_retention(age, self.failure_time(), "max_age")),
             self.check_dlq_duplicates(query, subjects),
+            self.check_repeated_ids(query, subjects),
             self.limit_exit(query),
             self.subject_exit(query),
             check_durability(config, &stream),
@@ -130,16 +131,27 @@ impl ConsumerTarget {
         }
     }
 
+    /// Whether the consumer is known to fail in a way that its stream can't keep.
+    pub(super) fn has_lost_failures(&self, subjects: &OutgoingSubjects) -> bool {
+        subjects.has_terminated || self.stream.config.deletes_exhausted() || self.context.uncollected != Ok(0)
+    }
+
     fn check_collection(&self, builder: &ExitBuilder<'_>) -> Option<TargetExit> {
         let why = self.context.uncollected.as_ref().err()?.to_string();
         Some(builder.refuse("FailuresDropped", "has no working DLQ for a message that fails again", &why))
     }
 
-    fn check_termination(&self, builder: &ExitBuilder<'_>) -> Option<TargetExit> {
-        if self.keeps_terminated() {
+    fn check_termination(
+        &self,
+        builder: &ExitBuilder<'_>,
+        subjects: &OutgoingSubjects,
+    ) -> Option<TargetExit> {
+        if self.keeps_terminated() || !self.has_lost_failures(subjects) {
             return None;
         }
-        let mut repair = "set the pipeline's broker.nats.keepTerminated".to_owned();
+        let mut repair =
+            "let the consumer publish its own copy, or set the pipeline's broker.nats.keepTerminated"
+                .to_owned();
         if !republishes_to_redrive(&self.name, &self.stream.config) {
             repair += &format!(
                 ", and make the stream republish \">\" to {:?}",

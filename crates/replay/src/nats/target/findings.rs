@@ -46,7 +46,8 @@ impl ConsumerTarget {
         let mut permit = self.room_permit(query, subjects);
         let full = self
             .check_total_room(query, subjects, request.limit)
-            .or_else(|| self.check_subject_room(query, subjects, request.limit));
+            .or_else(|| self.check_subject_room(query, subjects, request.limit))
+            .or_else(|| self.check_recent_room(subjects, request.limit));
         if full.is_some() {
             // A refused replay has no pace to describe.
             exits.retain(|exit| exit.kind != ExitKind::Overflow);
@@ -57,6 +58,8 @@ impl ConsumerTarget {
             full,
             allowed_fanout.map(|exit| PreflightFinding::info(exit.check, exit.cause)),
             self.check_dlq_room(query, request, subjects),
+            self.check_possible_termination(subjects),
+            self.check_offline_stream(),
             self.check_subjects(subjects),
             self.check_size(subjects),
             self.check_client(query, request),
@@ -75,6 +78,24 @@ impl ConsumerTarget {
             None => "the messages keep their subjects, so core NATS subscribers get them again".to_owned(),
         };
         PreflightFinding::info(TARGET_SUBJECT_CHECK, message)
+    }
+
+    fn check_possible_termination(&self, subjects: &OutgoingSubjects) -> Option<PreflightFinding> {
+        let message = format!(
+            "the stream {:?} loses a replayed message if the consumer calls term. None is known to be lost so far, and \
+             the replay pauses when it sees a loss",
+            self.name.stream()
+        );
+        (!self.keeps_terminated() && !self.has_lost_failures(subjects))
+            .then(|| PreflightFinding::warning("FailuresDropped", message))
+    }
+
+    fn check_offline_stream(&self) -> Option<PreflightFinding> {
+        let stream = self.context.offline_stream.as_ref()?;
+        let message = format!(
+            "the stream {stream:?} is offline, so it is unknown whether it sources the replayed messages"
+        );
+        Some(PreflightFinding::warning("StreamOffline", message))
     }
 
     fn check_subjects(&self, subjects: &OutgoingSubjects) -> Option<PreflightFinding> {

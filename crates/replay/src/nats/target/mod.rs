@@ -7,6 +7,7 @@ mod application_dlq;
 mod exits;
 mod findings;
 mod receivers;
+mod recent_room;
 mod room;
 mod subject_room;
 #[cfg(test)]
@@ -19,7 +20,7 @@ use std::time::Duration;
 pub use self::application_dlq::ApplicationDlq;
 pub use self::exits::collection_problem;
 pub use self::findings::ConsumerRequest;
-pub use self::receivers::{OtherReceiver, list_other_receivers};
+pub use self::receivers::{OtherReceiver, find_settled_sequence, list_other_receivers};
 use crate::capabilities::Capabilities;
 use crate::exits::{ExitBuilder, ExitQuery};
 use crate::nats::format::{ConsumerInfo, ConsumerName, StreamInfo};
@@ -43,12 +44,18 @@ pub struct StreamContext {
     pub others: Result<Vec<OtherReceiver>, StreamContextError>,
     /// Whether the stream of `keepTerminated` exists, and can follow this stream.
     pub has_recent_stream: bool,
+    /// The free bytes of that stream, if it has a size.
+    pub recent_room: Option<u64>,
     /// The total of the failed messages that could not be collected, or why no failure is collected.
     pub uncollected: Result<u64, StreamContextError>,
     /// The failures that wait because the collector has an obstacle, such as a full DLQ.
     pub blocked_advisories: u64,
     /// Set if the application publishes its failures to a stream of its own.
     pub application_dlq: Option<ApplicationDlq>,
+    /// A stream of the account whose sources are unknown.
+    pub offline_stream: Option<String>,
+    /// All consumers have finished the messages up to this sequence. `None` if some receivers are unknown.
+    pub settled_sequence: Option<u64>,
 }
 
 /// Why a fact of a [`StreamContext`] is unknown. The text includes the remedy.
@@ -59,8 +66,8 @@ pub enum StreamContextError {
     Refused(String),
     #[error("apply the pipeline again, to repair the stream {stream:?}")]
     Drifted { stream: String },
-    #[error("wait for the offline stream {stream:?}, which may source it")]
-    Offline { stream: String },
+    #[error("wait for the offline consumer {consumer:?}")]
+    Offline { consumer: String },
 }
 
 impl ConsumerTarget {

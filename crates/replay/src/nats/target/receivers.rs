@@ -55,6 +55,17 @@ pub fn list_other_receivers(
     others
 }
 
+/// `stream` must be read before its `consumers`. `None` if another stream follows it, whose position is unknown.
+pub fn find_settled_sequence(
+    stream: &StreamInfo,
+    consumers: &[ConsumerInfo],
+    others: &[OtherReceiver],
+) -> Option<u64> {
+    let busy = consumers.iter().filter(|consumer| consumer.num_pending + consumer.num_ack_pending > 0);
+    let sequence = busy.map(|consumer| consumer.ack_floor.stream_seq).fold(stream.state.last_seq, u64::min);
+    others.iter().all(|other| other.noun == "consumer").then_some(sequence)
+}
+
 impl ConsumerTarget {
     pub(super) fn check_fanout(&self, query: &ExitQuery, subjects: &OutgoingSubjects) -> Option<TargetExit> {
         let builder = self.stream_exits(query);

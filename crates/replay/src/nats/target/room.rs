@@ -5,7 +5,7 @@ use crate::exits::{
     ExitEffect, ExitKind, ExitQuery, LengthLimits, PaceRule, REFUSING_LIMIT_CHECK, TargetExit, TargetPermit,
     without_reserve,
 };
-use crate::nats::format::{StreamDiscard, StreamRetention};
+use crate::nats::format::{StreamDiscard, StreamInfo, StreamRetention};
 use crate::nats::outgoing::OutgoingSubjects;
 use crate::plan::preflight::PreflightFinding;
 use crate::run::setting_names::NamedSetting;
@@ -62,6 +62,15 @@ impl ConsumerTarget {
         self.limit_exit(query).filter(|exit| exit.effect != ExitEffect::Accepted)
     }
 
+    /// The oldest messages that no consumer needs any more. `None` unless new messages replace them.
+    fn count_replaceable(&self) -> Option<u64> {
+        let StreamInfo { config, state, .. } = &self.stream;
+        let is_rolling = config.retention == StreamRetention::Limits && config.discard == StreamDiscard::Old;
+        let settled =
+            self.context.settled_sequence.filter(|_| is_rolling && self.context.blocked_advisories == 0)?;
+        Some(state.messages.saturating_sub(state.last_seq.saturating_sub(settled)))
+    }
+
     /// The number of messages with `bytes` each that fit into the `usable` part of each limit.
     fn count_room(&self, bytes: u64, subjects: &OutgoingSubjects, usable: fn(u64) -> u64) -> u64 {
         let unused =
@@ -70,13 +79,22 @@ impl ConsumerTarget {
         let state = &self.stream.state;
         let bytes =
             bytes.min(self.size_limit(subjects.longest_subject).0) + self.overhead(subjects.longest_subject);
-        unused(limits.messages, state.messages).min(unused(limits.bytes, state.bytes) / bytes)
+        let settled = self.count_replaceable().unwrap_or_default();
+        // The server reports no sizes, so each other message counts with the largest possible one.
+        let largest = self.size_limit(0).0 + self.overhead(subjects.longest_subject);
+        let settled_bytes = match settled {
+            0 => 0,
+            _ => state.bytes.saturating_sub((state.messages - settled).saturating_mul(largest)),
+        };
+        unused(limits.messages, state.messages - settled)
+            .min(unused(limits.bytes, state.bytes - settled_bytes) / bytes)
     }
 
     pub fn room_permit(&self, query: &ExitQuery, subjects: &OutgoingSubjects) -> TargetPermit {
         self.stream_permit(query, subjects)
             .and(self.subject_permit(query, subjects))
             .and(self.duplicate_permit(query, subjects))
+            .and(self.recent_permit(subjects))
     }
 
     fn stream_permit(&self, query: &ExitQuery, subjects: &OutgoingSubjects) -> TargetPermit {
@@ -118,6 +136,9 @@ impl ConsumerTarget {
             exit.cause,
             exit.remedies()
         );
-        (room < needed).then(|| PreflightFinding::error("TargetFull", message))
+        let gains_room = room > 0
+            && self.count_replaceable().is_some()
+            && (self.has_client(self) || !self.busy_time().is_zero());
+        (room < needed && !gains_room).then(|| PreflightFinding::error("TargetFull", message))
     }
 }

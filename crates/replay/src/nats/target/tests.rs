@@ -37,8 +37,11 @@ impl Replay {
             max_payload: 1_000,
             others: Ok(Vec::new()),
             has_recent_stream: false,
+            recent_room: None,
             uncollected: Ok(0),
             blocked_advisories: 0,
+            offline_stream: None,
+            settled_sequence: None,
         };
         let target = ConsumerTarget {
             name: ConsumerName::from_queue("S/c").unwrap(),
@@ -85,7 +88,7 @@ impl Replay {
 #[case(json!({"republish": {"src": "o.b", "dest": "x"}}), "")]
 #[case(json!({"max_age": 60_000_000_000_u64}), "Error TargetExpires")]
 #[case(json!({"max_age": 3_600_000_000_000_u64}), "")]
-#[case(json!({"retention": "interest"}), "Error FailuresDropped")]
+#[case(json!({"retention": "interest"}), "Warning FailuresDropped")]
 #[case(json!({"storage": "memory"}), "Warning TargetTemporary")]
 #[case(json!({"persist_mode": "async"}), "Warning TargetTemporary")]
 #[case(json!({"max_msg_size": 62}), "Warning MessagesTooLarge")]
@@ -105,8 +108,8 @@ fn consumer_must_receive_and_acknowledge_each_message(#[case] config: Value, #[c
 }
 
 #[rstest]
-#[case(json!({"retention": "interest"}), "Error FailuresDropped")]
-#[case(json!({"retention": "workqueue"}), "Error FailuresDropped")]
+#[case(json!({"retention": "interest"}), "Warning FailuresDropped")]
+#[case(json!({"retention": "workqueue"}), "Warning FailuresDropped")]
 #[case(json!({"retention": "workqueue", "republish": {"src": ">", "dest": "redrive.recent.S.>"}}), "")]
 fn keep_terminated_counts_only_if_it_gets_the_messages(#[case] config: Value, #[case] wanted: &str) {
     let mut replay = Replay::new(config, json!({}));
@@ -234,4 +237,66 @@ fn limit_per_subject_counts_only_the_subjects_of_the_run(
         replay.subjects.add(&format!("o.{number}"), 1);
     }
     assert_eq!(replay.problems(), wanted);
+}
+
+#[rstest]
+#[case::selected(true, 0)]
+#[case::lost_earlier(false, 1)]
+fn work_queue_is_refused_once_its_consumer_is_known_to_terminate(
+    #[case] is_selected: bool,
+    #[case] lost: u64,
+) {
+    let mut replay = Replay::new(json!({"retention": "workqueue"}), json!({}));
+    replay.subjects.has_terminated = is_selected;
+    replay.context().uncollected = Ok(lost);
+    assert_eq!(replay.problems(), "Error FailuresDropped");
+}
+
+#[rstest]
+#[case::idle(0, 0, 80)]
+#[case::behind(50, 450, 30)]
+#[case::stopped(100, 0, 0)]
+fn full_stream_has_room_where_all_consumers_have_finished(
+    #[case] pending: u64,
+    #[case] floor: u64,
+    #[case] room: u64,
+) {
+    let mut replay = Replay::new(json!({"max_msgs": 100}), json!({}));
+    replay.target.stream.state = patched(json!({}), json!({"messages": 100, "last_seq": 500}));
+    let other = patched(json!({}), json!({"num_pending": pending, "ack_floor": {"stream_seq": floor}}));
+    replay.context().settled_sequence = find_settled_sequence(&replay.target.stream, &[other], &[]);
+
+    let permit = replay.target.room_permit(&replay.query, &replay.subjects);
+
+    assert_eq!(if let TargetPermit::Allows(count) = permit { count } else { 0 }, room);
+}
+
+#[test]
+fn offline_stream_hides_no_known_receiver() {
+    let mut replay = Replay::with_others(&[consumer("d", json!({}))], &[]);
+    replay.context().offline_stream = Some("T".to_owned());
+    assert_eq!(replay.problems(), "Error TargetFanout, Warning StreamOffline");
+}
+
+#[rstest]
+#[case::collected(0, 0, "")]
+#[case::room(5, 10_000, "")]
+#[case::full(5, 100, "Error FailuresDropped")]
+fn replay_pushes_no_waiting_failure_out_of_the_recent_messages(
+    #[case] waiting: u64,
+    #[case] free: u64,
+    #[case] wanted: &str,
+) {
+    let mut replay = Replay::new(json!({}), json!({}));
+    replay.context().blocked_advisories = waiting;
+    replay.context().recent_room = Some(free);
+    assert_eq!(replay.problems(), wanted);
+}
+
+#[test]
+fn small_settled_messages_make_no_room_beside_large_pending_ones() {
+    let mut replay = Replay::new(json!({"max_bytes": 10_000}), json!({}));
+    replay.target.stream.state = patched(json!({}), json!({"messages": 30, "bytes": 10_000, "last_seq": 30}));
+    replay.context().settled_sequence = Some(21);
+    assert_eq!(replay.problems(), "Error TargetFull");
 }

@@ -194,6 +194,6 @@ async fn recent_messages_are_collected_before_their_stream_is_removed() {
     let mut stream = CollectedStream::declared("interest", true).await;
     stream.fail(&["a"], Answer::term("")).await;
     stream.spec.keep_terminated = false;
-    assert_eq!(stream.declare().await.changes[1].to_string(), format!("delete stream {RECENT}"));
+    assert_eq!(stream.declare().await.changes[2].to_string(), format!("delete stream {RECENT}"));
     assert_eq!(stream.dead_letters().await, ["a"]);
 }

@@ -29,6 +29,8 @@ be read, and the settings of its consumers. It lists what it can't see, and the
 jobs that on-call can't do, with one patch that allows them. On Kafka it also
 checks the dead-letter topic and the ledger.
 
+With --broker kafka://HOST:PORT, it checks dead-letter topics and their ledgers.
+
 On SQS it finds work queues without a dead-letter queue, a maxReceiveCount of 1,
 and dead-letter queues whose retention is not longer than their source's. With
 --broker sqs://REGION or --queue, that needs no cluster. It reads no message.

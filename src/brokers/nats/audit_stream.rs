@@ -12,7 +12,7 @@ use sha2::{Digest as _, Sha256};
 use tokio::sync::Mutex;
 
 use super::client::{NatsClient, NatsError, NatsErrorKind};
-use super::streams::sizes::{create_fitted, fit_to_server, read_account};
+use super::streams::sizes::{fit_to_server, read_account};
 use crate::brokers::interface::{RecordStream, RecordStreamError};
 
 const MAX_UNCONFIRMED: usize = 256;
@@ -55,7 +55,7 @@ impl NatsAuditStream {
                     max_bytes: room.size(StreamRole::DeadLetters, 0).unwrap_or(MIN_BYTES).cast_signed(),
                     ..StreamConfig::default()
                 };
-                create_fitted(&self.client, &config).await?.config
+                self.client.create_stream(&self.name, &config).await?.config
             }
         };
         let keeps_all = config.retention == StreamRetention::Limits && config.max_msgs_per_subject <= 0;

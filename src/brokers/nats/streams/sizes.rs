@@ -18,30 +18,26 @@ pub(crate) async fn fit_to_server(client: &NatsClient, stream: &str, mut room: S
     room
 }
 
-/// A cluster shows its limit only by a refusal. The stream then keeps a quarter of the largest size that fits.
+/// A cluster checks a new stream against outdated statistics, and can then reserve more than it has. It checks an update
+/// exactly, so the size follows the creation, unless the account requires it from the start.
 pub(crate) async fn create_fitted(
     client: &NatsClient,
     wanted: &StreamConfig,
 ) -> Result<StreamInfo, NatsError> {
-    let mut config = wanted.clone();
-    let mut created = loop {
-        match client.create_stream(&config.name, &config).await {
-            Err(error)
-                if error.kind == NatsErrorKind::NoStorage && config.max_bytes > MIN_BYTES.cast_signed() =>
-            {
-                config.max_bytes /= 2
-            }
-            result => break result?,
+    match client.create_stream(&wanted.name, &StreamConfig { max_bytes: -1, ..wanted.clone() }).await {
+        Ok(created) => {
+            limit_fitted(client, &StreamConfig { max_bytes: wanted.max_bytes, ..created.config }).await
         }
-    };
-    if config.max_bytes == wanted.max_bytes {
-        return Ok(created);
+        // Another process may have created it with the same size.
+        Err(error) if matches!(error.kind, NatsErrorKind::Refused | NatsErrorKind::NameInUse) => {
+            client.create_stream(&wanted.name, wanted).await
+        }
+        Err(error) => Err(error),
     }
-    created.config.max_bytes = (config.max_bytes / 4).max(MIN_BYTES.cast_signed()).min(config.max_bytes);
-    client.update_stream(&config.name, &created.config).await
 }
 
-/// As [`create_fitted`], for a stream that gets its first size. It stays unlimited if twice its content does not fit.
+/// Gives a stream its first size. After a refusal, it keeps a quarter of the largest size that fits.
+/// It stays unlimited if twice its content does not fit.
 pub(crate) async fn limit_fitted(
     client: &NatsClient,
     wanted: &StreamConfig,

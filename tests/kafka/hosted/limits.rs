@@ -66,7 +66,8 @@ async fn replay_under_low_quotas_moves_each_record_once() {
 async fn plan_and_replay_find_the_reading_groups_among_2000_others() {
     let orders = hosted_orders().await;
     let kafka = &orders.kafka;
-    let (unrelated, shipping) = (kafka.name("unrelated"), kafka.name("shipping"));
+    let unrelated = kafka.name("unrelated");
+    let shipping = kafka.name("shipping");
     kafka.create_topic(&unrelated, 1, &[]).await;
     kafka.create_groups(&unrelated, 2_000).await;
     kafka.join(&orders.billing, &orders.topic).await;

@@ -37,9 +37,14 @@ pub fn originals_problem(topic: &TopicLookup) -> Option<&'static str> {
         TopicLookup::Missing => return Some("does not exist: create it"),
         _ => return Some("takes no records from this user: grant the ACL Write on it"),
     };
-    let Some(settings) = facts.settings.filter(|settings| settings.unreported.is_none()) else {
+    let Some(settings) = facts.settings else {
         return Some("has unknown settings: grant the ACL DescribeConfigs on it");
     };
+    if settings.unreported.is_some() {
+        return Some(
+            "has a cleanup.policy or retention.ms that the broker does not report: ask your provider",
+        );
+    }
     if settings.is_compacted {
         return Some("is compacted: set its cleanup.policy to delete");
     }

@@ -82,13 +82,17 @@ impl TopicTarget {
     }
 
     fn check_unknown_settings(&self) -> Option<PreflightFinding> {
-        let message = format!(
-            "recovery must know whether {:?} is compacted: grant the ACL DescribeConfigs on that topic",
-            self.topic.name
-        );
-        let is_blocked = self.request.is_automatic
-            && self.topic.settings.is_none_or(|settings| settings.unreported.is_some());
-        is_blocked.then(|| PreflightFinding::error("TargetForbidden", message))
+        let name = &self.topic.name;
+        let message = match self.topic.settings {
+            None => format!(
+                "recovery must know whether {name:?} is compacted: grant the ACL DescribeConfigs on that topic"
+            ),
+            Some(settings) => format!(
+                "recovery must know the {} of {name:?}, which the broker does not report: use a replay instead",
+                settings.unreported?
+            ),
+        };
+        self.request.is_automatic.then(|| PreflightFinding::error("TargetForbidden", message))
     }
 
     fn check_fanout(&self) -> Option<PreflightFinding> {

@@ -6,6 +6,7 @@ use super::findings::ConsumerRequest;
 use super::room::STORAGE_OVERHEAD;
 use super::{ConsumerTarget, to_limit};
 use crate::exits::{ExitBuilder, ExitEffect, ExitKind, ExitQuery, TargetExit, TargetPermit};
+use crate::message::repeats::MAX_KEYS;
 use crate::nats::format::desired::DUPLICATE_WINDOW;
 use crate::nats::format::{StreamDiscard, StreamInfo};
 use crate::nats::outgoing::OutgoingSubjects;
@@ -123,8 +124,15 @@ impl ConsumerTarget {
         query: &ExitQuery,
         subjects: &OutgoingSubjects,
     ) -> Option<TargetExit> {
-        let dlq = self.context.application_dlq.as_ref().filter(|_| subjects.ids.has_repeats)?;
+        let dlq = self.context.application_dlq.as_ref()?;
         let builder = ExitBuilder::new("stream", &dlq.stream.config.name, query, WORDS);
+        if !subjects.ids.has_repeats {
+            let cause = format!(
+                "keeps only one failure for each Nats-Msg-Id, and only {MAX_KEYS} ids were checked for repeats"
+            );
+            let exit = builder.warn("FailuresDropped", &cause, "select fewer messages");
+            return subjects.ids.is_partial.then_some(exit);
+        }
         let cause = "has selected messages with the same Nats-Msg-Id, and keeps only one if they fail again";
         let exit = builder.refuse(
             "FailuresDropped",

@@ -300,3 +300,23 @@ fn small_settled_messages_make_no_room_beside_large_pending_ones() {
     replay.context().settled_sequence = Some(21);
     assert_eq!(replay.problems(), "Error TargetFull");
 }
+
+#[rstest]
+#[case::all_compared(100_000, false, "")]
+#[case::too_many(100_001, false, "Warning FailuresDropped")]
+#[case::repeated(100_001, true, "Error FailuresDropped")]
+fn ids_count_as_distinct_only_if_all_were_compared(
+    #[case] count: u64,
+    #[case] repeats_first: bool,
+    #[case] problems: &str,
+) {
+    let mut replay = Replay::new(json!({}), json!({}));
+    replay.context().application_dlq = Some(ApplicationDlq { stream: stream(json!({})), largest_subject: 0 });
+    for sequence in 0..count {
+        replay.subjects.ids.add(sequence, sequence);
+    }
+    if repeats_first {
+        replay.subjects.ids.add(0_u64, count);
+    }
+    assert_eq!(replay.problems(), problems);
+}
